@@ -5,7 +5,7 @@
  */
 
 import { randomBytes, randomUUID } from "node:crypto";
-import { readContext } from "../src/cli/session/context.ts";
+import { readContext } from "../src/client/logins/context.ts";
 import { insecure, openSocket } from "../src/transport/credentials.ts";
 import { openSession } from "../src/transport/session.ts";
 import { Http2Connection, type Open, openTls } from "./http2-connection.ts";

@@ -4,11 +4,11 @@
  */
 
 import { UserError } from "../base/errors.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { type ShownChange, titled, titleOfItem } from "../cli/views/apply-view.ts";
-import { type Change, changesFor, makeChange, type Wanted } from "../cli/work/cluster-apply.ts";
-import type { WantedItem } from "../cli/work/cluster-file.ts";
-import { installerWarnings } from "../cli/work/installer-disks.ts";
+import { type Change, changesFor, makeChange, type Wanted } from "./workload-changes.ts";
+import type { WantedItem } from "./cluster-file.ts";
+import { installerWarnings } from "../client/vms/installer-disks.ts";
 import { type CatalogueVm, catalogueVms, prepareVm } from "../importers/catalogue-vm.ts";
 import { refusal, type ResourceChange } from "./resource.ts";
 import { clusterFacts, resourceKinds, type ResourceName } from "./resource-kinds.ts";

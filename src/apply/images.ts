@@ -1,12 +1,12 @@
 /** Images in the file of `apply`: a URL and the checksum of its file. Other content becomes a new version. */
 
 import { Flags, type Interfaces } from "@oclif/core";
-import { parseDigest } from "../cli/flags/digest.ts";
-import { sizeText, withoutEmpty, type Words } from "../cli/flags/setting-forms.ts";
-import { memoryBounds, parseMebibytes } from "../cli/flags/size.ts";
-import { isPublicUrl, parseUrl, shownUrl } from "../cli/flags/url.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
-import type { WantedItem } from "../cli/work/cluster-file.ts";
+import { parseDigest } from "../forms/digest.ts";
+import { sizeText, withoutEmpty, type Words } from "../forms/setting-forms.ts";
+import { memoryBounds, parseMebibytes } from "../client/values/size.ts";
+import { isPublicUrl, parseUrl, shownUrl } from "../client/values/url.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
+import type { WantedItem } from "./cluster-file.ts";
 import { importUrl } from "../importers/disk-import.ts";
 import type { ImageManifest } from "../machine/model/image-record.ts";
 import type { ImageView } from "../transport/messages.generated.ts";

@@ -2,7 +2,7 @@
 
 import type { UserError } from "../base/errors.ts";
 import { titleOfItem } from "../cli/views/apply-view.ts";
-import type { WantedItem } from "../cli/work/cluster-file.ts";
+import type { WantedItem } from "./cluster-file.ts";
 import { refusal } from "./resource.ts";
 
 export function absentSecrets({ secrets }: WantedItem): readonly string[] {

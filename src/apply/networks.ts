@@ -1,9 +1,9 @@
 /** Networks in the file of `apply`. No command changes a network, so one that differs is refused. */
 
-import { type NetworkFlags, networkFlags, networkSettingsOf, networkWords } from "../cli/flags/network-flags.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { type NetworkFlags, networkFlags, networkSettingsOf, networkWords } from "../forms/network-flags.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { wordText } from "../cli/views/apply-view.ts";
-import type { WantedItem } from "../cli/work/cluster-file.ts";
+import type { WantedItem } from "./cluster-file.ts";
 import type { NetworkView } from "../transport/messages.generated.ts";
 import { byNames, changeOf, refusal, type ResourceChange, type ResourceKind } from "./resource.ts";
 

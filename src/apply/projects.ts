@@ -1,7 +1,7 @@
 /** Projects in the file of `apply`. A limit that the file omits is removed. */
 
-import { limitFlags, limitsOf, limitWords } from "../cli/flags/project-flags.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { limitFlags, limitsOf, limitWords } from "../forms/project-flags.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import type { ProjectView } from "../transport/messages.generated.ts";
 import { byNames, changeOf, type ResourceKind } from "./resource.ts";
 

@@ -1,6 +1,6 @@
 /** The objects of a file besides VMs and services. */
 
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { images } from "./images.ts";
 import { networks } from "./networks.ts";
 import { projects } from "./projects.ts";

@@ -2,10 +2,10 @@
 
 import type { Interfaces } from "@oclif/core";
 import { type ErrorCode, UserError } from "../base/errors.ts";
-import type { Words } from "../cli/flags/setting-forms.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import type { Words } from "../forms/setting-forms.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { type ShownChange, type ShownDifference, titleOfItem } from "../cli/views/apply-view.ts";
-import type { WantedItem } from "../cli/work/cluster-file.ts";
+import type { WantedItem } from "./cluster-file.ts";
 
 export interface ResourceKind {
   /** The settings of an object in a file. */

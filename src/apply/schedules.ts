@@ -5,16 +5,16 @@
 
 import { Flags } from "@oclif/core";
 import { requireScheduleLevel } from "../backup/schedule-level.ts";
-import { recoveryKeyNotes } from "../backup/schedule-view.ts";
+import { recoveryKeyNotes } from "../cli/views/schedule-view.ts";
 import { UserError } from "../base/errors.ts";
 import { hidden } from "../base/hidden-secret.ts";
-import { parseTarget } from "../cli/flags/backup-flags.ts";
-import { type ScheduleFlags, scheduleFlags, scheduleRequestOf, scheduleWords } from "../cli/flags/schedule-flags.ts";
-import type { Words } from "../cli/flags/setting-forms.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { parseTarget } from "../forms/backup-flags.ts";
+import { type ScheduleFlags, scheduleFlags, scheduleRequestOf, scheduleWords } from "../forms/schedule-flags.ts";
+import type { Words } from "../forms/setting-forms.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import type { ShownDifference } from "../cli/views/apply-view.ts";
-import type { WantedItem } from "../cli/work/cluster-file.ts";
-import { secretWords, wordOf } from "../cli/work/secret-reference.ts";
+import type { WantedItem } from "./cluster-file.ts";
+import { secretWords, wordOf } from "./secret-reference.ts";
 import { zoneProblem } from "../schedule/time-zone.ts";
 import { BackupKey } from "../system/backup-key.ts";
 import type { S3Key, ScheduleView } from "../transport/messages.generated.ts";

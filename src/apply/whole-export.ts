@@ -1,10 +1,10 @@
 /** `export --all`: a file from which `apply` builds the cluster again. It has references in place of all secrets. */
 
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
-import { settingsIn } from "../cli/views/vm-spec-view.ts";
-import { exportCluster } from "../cli/work/cluster-export.ts";
-import type { Section } from "../cli/work/cluster-file.ts";
-import { secretWords } from "../cli/work/secret-reference.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
+import { settingsIn } from "../client/vms/viewed-settings.ts";
+import { exportCluster } from "./workload-export.ts";
+import type { Section } from "./cluster-file.ts";
+import { secretWords } from "./secret-reference.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { VmView } from "../transport/messages.generated.ts";
 import { isFormerVersion, listImages } from "./images.ts";

@@ -1,13 +1,13 @@
 /** Turns the VMs and services of a file into requests, with their secrets and in the order of their dependencies. */
 
-import { cloudInitOf, type CloudInitFlags } from "../cli/flags/cloud-init-flags.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { cloudInitOf, type CloudInitFlags } from "../forms/cloud-init-flags.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { titleOfItem } from "../cli/views/apply-view.ts";
-import { settingsIn } from "../cli/views/vm-spec-view.ts";
-import type { Wanted } from "../cli/work/cluster-apply.ts";
-import type { WantedItem } from "../cli/work/cluster-file.ts";
-import { documentOf, wordOf } from "../cli/work/secret-reference.ts";
-import { listWorkloads } from "../cli/work/workload-list.ts";
+import { settingsIn } from "../client/vms/viewed-settings.ts";
+import type { Wanted } from "./workload-changes.ts";
+import type { WantedItem } from "./cluster-file.ts";
+import { documentOf, wordOf } from "./secret-reference.ts";
+import { listWorkloads } from "../client/vms/workload-list.ts";
 import { type SettingName, isSettingName, settingValue, vmSettings } from "../machine/model/vm-settings.ts";
 import { readTextFileSync } from "../system/text-file.ts";
 import type { VmCreateRequest, VmView } from "../transport/messages.generated.ts";

@@ -11,7 +11,7 @@ import type { BackupChunk } from "../transport/messages.generated.ts";
 import type { Answer } from "../cli/terminal/answer.ts";
 import type { BackupKey } from "../system/backup-key.ts";
 import { fileTooLarge, readBoundedFile, smallFileMib } from "../system/bounded-file.ts";
-import { keyFileNote } from "./archive-view.ts";
+import { keyFileNote } from "../cli/views/archive-view.ts";
 import { refuseEncrypted, withKey } from "./encrypted-store.ts";
 import { directoryStore, type Draft, type FileStore, firstLine } from "./file-store.ts";
 

@@ -3,11 +3,11 @@
 import { randomInt } from "node:crypto";
 import { dirname } from "node:path";
 import { UserError } from "../base/errors.ts";
-import type { BackupTime } from "../cli/flags/backup-flags.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import type { BackupTime } from "../forms/backup-flags.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
 import { notify } from "../cli/terminal/output.ts";
-import { listWorkloads } from "../cli/work/workload-list.ts";
+import { listWorkloads } from "../client/vms/workload-list.ts";
 import { TimeZone } from "../schedule/time-zone.ts";
 import type { BackupView } from "../transport/messages.generated.ts";
 import {
@@ -24,7 +24,7 @@ import {
 } from "./backup-choice.ts";
 import { filesInTarget, type FoundBackup, listBackups, searchBackups, type SearchFlags } from "./backup-search.ts";
 import { headOf, tagOf } from "./schedule-folder.ts";
-import { chosenLine, doubtLines } from "./schedule-view.ts";
+import { chosenLine, doubtLines } from "../cli/views/schedule-view.ts";
 
 export interface LookupFlags extends SearchFlags {
   readonly at?: BackupTime | undefined;

@@ -1,6 +1,6 @@
 /** The program that writes one backup for a daemon (`node/worker/backup-process.ts`). Its argument is the address. */
 
-import { DaemonSession, unattendedRequestMs } from "../cli/session/daemon-session.ts";
+import { DaemonSession, unattendedRequestMs } from "../client/session/daemon-session.ts";
 import { notify, writeLine } from "../cli/terminal/output.ts";
 import { runJobOfDaemon } from "./scheduled-backup.ts";
 

@@ -5,9 +5,9 @@
 
 import { basename } from "node:path";
 import { UserError } from "../base/errors.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import type { Progress } from "../cli/terminal/progress.ts";
-import { listWorkloads } from "../cli/work/workload-list.ts";
+import { listWorkloads } from "../client/vms/workload-list.ts";
 import type { KeepRule } from "../machine/model/schedule-record.ts";
 import { expiredBeforeNewest, unneededFiles } from "../schedule/retention.ts";
 import { TimeZone } from "../schedule/time-zone.ts";

@@ -11,8 +11,8 @@ import type {
   ScheduleView,
 } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";
-import { accessOf, keyInEnvironment, ownZone, type TargetFlags } from "../cli/flags/backup-flags.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { accessOf, keyInEnvironment, ownZone, type TargetFlags } from "../forms/backup-flags.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { systemErrorOf, userErrorOf } from "../cli/session/failure.ts";
 import { notify } from "../cli/terminal/output.ts";
 import { encryptedStore, withKey } from "./encrypted-store.ts";

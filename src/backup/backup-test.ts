@@ -3,12 +3,12 @@
 import { randomUUID } from "node:crypto";
 import { UserError } from "../base/errors.ts";
 import type { VmSpec } from "../machine/model/records.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
 import type { FoundBackup } from "./backup-search.ts";
 import { VmArchive } from "./vm-archive.ts";
 import { restoreVm } from "./vm-restore.ts";
-import { startWaitMs, waitForVm } from "../cli/work/vm-wait.ts";
+import { startWaitMs, waitForVm } from "../client/vms/vm-wait.ts";
 
 export interface TestedBackup {
   readonly vm: string;

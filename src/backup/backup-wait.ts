@@ -3,7 +3,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../base/errors.ts";
 import type { BackupView, ListBackupsResponse } from "../transport/messages.generated.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { Progress } from "../cli/terminal/progress.ts";
 import { listBackups, noSchedule } from "./backup-search.ts";
 

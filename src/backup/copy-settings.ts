@@ -1,8 +1,8 @@
 /** Decides the settings of a VM that is cloned or restored: what it shares with its original, and what it lacks. */
 
 import type { UserError } from "../base/errors.ts";
-import { formatPublishedPort } from "../cli/flags/published-port.ts";
-import { withoutAddresses } from "../cli/work/volume-sending.ts";
+import { formatPublishedPort } from "../client/values/published-port.ts";
+import { withoutAddresses } from "../client/disks/volume-sending.ts";
 import type { CloudInit } from "../machine/model/cloud-init.ts";
 import { metaDataOf, originFor, withOrigin, withoutIdentity } from "../machine/model/guest-identity.ts";
 import { isOnUserNetwork, nicsOf } from "../machine/model/nic.ts";

@@ -2,7 +2,7 @@
 
 import { lstat, open, readdir, rm, stat } from "node:fs/promises";
 import { UserError } from "../base/errors.ts";
-import type { Clock } from "../cli/session/clock.ts";
+import type { Clock } from "../client/session/clock.ts";
 import type { ArchiveHead } from "./archive-format.ts";
 import { NewFile } from "./new-file.ts";
 

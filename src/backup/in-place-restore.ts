@@ -1,10 +1,10 @@
 /** `vm restore --in-place`: gives the disks of a stopped VM the content that they have in an archive. */
 
 import { UserError } from "../base/errors.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { Progress, shareDone } from "../cli/terminal/progress.ts";
-import { withSentVolume } from "../cli/work/volume-sending.ts";
-import { listWorkloads } from "../cli/work/workload-list.ts";
+import { withSentVolume } from "../client/disks/volume-sending.ts";
+import { listWorkloads } from "../client/vms/workload-list.ts";
 import { disksOf, nvramMib, type Volume } from "../machine/model/volume-layout.ts";
 import { type ArchiveHead, pieceBytes, sha256Of } from "./archive-format.ts";
 import type { VmArchive } from "./vm-archive.ts";

@@ -1,6 +1,6 @@
 /** Counts what a turn reads from its target, and keeps its traffic in both directions within a bandwidth. */
 
-import { type Clock, realClock } from "../cli/session/clock.ts";
+import { type Clock, realClock } from "../client/session/clock.ts";
 import type { FileStore } from "./file-store.ts";
 
 export interface Meter {

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { S3mini, type UploadPart } from "s3mini";
 import { UserError } from "../base/errors.ts";
 import type { S3Access } from "../machine/model/schedule-record.ts";
-import { realClock } from "../cli/session/clock.ts";
+import { realClock } from "../client/session/clock.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
 import { notify } from "../cli/terminal/output.ts";
 import {

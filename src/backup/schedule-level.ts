@@ -1,7 +1,7 @@
 /** A daemon of a former release ignores the settings of a schedule that it does not know, and would write in clear. */
 
 import { UserError } from "../base/errors.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { largeBackupLevel } from "../base/schedule-limits.ts";
 import type { ScheduleView } from "../transport/messages.generated.ts";
 

@@ -15,7 +15,7 @@ import { TimeZone } from "../schedule/time-zone.ts";
 import { continuesChain, isWeeklyDue, readsWholeChain } from "../schedule/weekly-work.ts";
 import { exitStatus, UserError, withAdvice } from "../base/errors.ts";
 import type { BackupFile } from "../machine/model/schedule-record.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { systemErrorOf, userErrorOf } from "../cli/session/failure.ts";
 import { Progress } from "../cli/terminal/progress.ts";
 import { writeBackupFile } from "./backup-file.ts";

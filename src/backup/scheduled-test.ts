@@ -2,10 +2,10 @@
 
 import { createHash } from "node:crypto";
 import { UserError } from "../base/errors.ts";
-import { DaemonSession } from "../cli/session/daemon-session.ts";
+import { DaemonSession } from "../client/session/daemon-session.ts";
 import { notify } from "../cli/terminal/output.ts";
 import type { Progress } from "../cli/terminal/progress.ts";
-import { listWorkloads } from "../cli/work/workload-list.ts";
+import { listWorkloads } from "../client/vms/workload-list.ts";
 import { deleteCopy, testBackup, type TestedFile } from "./backup-test.ts";
 
 const aliveEveryMs = 10_000;

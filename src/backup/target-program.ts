@@ -5,7 +5,7 @@
 
 import { createInterface } from "node:readline";
 import { exitStatus, UserError } from "../base/errors.ts";
-import { DaemonSession, unattendedRequestMs } from "../cli/session/daemon-session.ts";
+import { DaemonSession, unattendedRequestMs } from "../client/session/daemon-session.ts";
 import { systemErrorOf, userErrorOf } from "../cli/session/failure.ts";
 import { notify, writeLine } from "../cli/terminal/output.ts";
 import { Progress } from "../cli/terminal/progress.ts";

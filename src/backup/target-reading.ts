@@ -1,11 +1,11 @@
 /** Lists and restores the files of one schedule on a worker, for a user whose machine does not reach the target. */
 
 import { UserError, withAdvice } from "../base/errors.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import type { Progress } from "../cli/terminal/progress.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { RestoreOrder, TargetFile, TargetOfSchedule } from "../schedule/target-task.ts";
-import { copyAnswer } from "./copy-view.ts";
+import { copyAnswer } from "../cli/views/copy-view.ts";
 import { isMissing } from "./file-store.ts";
 import { restoreInPlace } from "./in-place-restore.ts";
 import { parseFileName } from "./schedule-folder.ts";

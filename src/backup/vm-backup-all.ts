@@ -2,12 +2,12 @@
 
 import { stat } from "node:fs/promises";
 import { UserError } from "../base/errors.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
 import type { VmListResponse } from "../transport/messages.generated.ts";
-import type { FailedBackup } from "./archive-view.ts";
+import type { FailedBackup } from "../cli/views/archive-view.ts";
 import { type BackupOptions, backUpVm, type VmBackup } from "./vm-backup.ts";
-import { listWorkloads } from "../cli/work/workload-list.ts";
+import { listWorkloads } from "../client/vms/workload-list.ts";
 
 export async function backUpAll(
   daemon: DaemonSession,

@@ -9,7 +9,7 @@ import type { ImageManifest } from "../machine/model/image-record.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { BackupKey } from "../system/backup-key.ts";
 import type { HeldDisk } from "../transport/messages.generated.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { Progress, shareDone } from "../cli/terminal/progress.ts";
 import { type ArchivedFile, type ArchiveHead, hashBytes, pieceBytes, piecesOf, sha256Of } from "./archive-format.ts";
 import { ArchiveWriter } from "./archive-writer.ts";

@@ -3,13 +3,13 @@
 import { UserError } from "../base/errors.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { HeldDisk } from "../transport/messages.generated.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { Progress, shareDone } from "../cli/terminal/progress.ts";
 import { hashBytes, pieceBytes } from "./archive-format.ts";
-import { createVmWithVolume, placeRefusal, type SendPiece } from "../cli/work/volume-sending.ts";
+import { createVmWithVolume, placeRefusal, type SendPiece } from "../client/disks/volume-sending.ts";
 import { withoutOrigin } from "../machine/model/guest-identity.ts";
 import { copyOf } from "./copy-settings.ts";
-import type { CopiedVm } from "./copy-view.ts";
+import type { CopiedVm } from "../cli/views/copy-view.ts";
 
 const sectionPieces = 64;
 const copyingStep = "copying the disk";

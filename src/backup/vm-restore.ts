@@ -3,17 +3,17 @@
 import type { VmSpec } from "../machine/model/records.ts";
 import { needsSeed } from "../machine/model/guest-identity.ts";
 import type { ImageManifest } from "../machine/model/image-record.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { Progress, shareDone } from "../cli/terminal/progress.ts";
 import { type ArchiveHead, pieceBytes, piecesOf, sha256Of } from "./archive-format.ts";
-import { createVmWithVolume, placeRefusal } from "../cli/work/volume-sending.ts";
-import { listWorkloads } from "../cli/work/workload-list.ts";
+import { createVmWithVolume, placeRefusal } from "../client/disks/volume-sending.ts";
+import { listWorkloads } from "../client/vms/workload-list.ts";
 import { copyOf, type Wishes, withIdentity } from "./copy-settings.ts";
-import type { CopiedVm } from "./copy-view.ts";
+import type { CopiedVm } from "../cli/views/copy-view.ts";
 import type { FileStore } from "./file-store.ts";
-import { checkMs, uploadFile } from "../cli/work/image-import.ts";
+import { checkMs, uploadFile } from "../client/disks/image-import.ts";
 import { VmArchive } from "./vm-archive.ts";
-import { waitForVm } from "../cli/work/vm-wait.ts";
+import { waitForVm } from "../client/vms/vm-wait.ts";
 
 interface RestoreOptions extends Wishes {
   readonly name: string;

@@ -4,7 +4,7 @@ import { setMaxListeners } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
 import { UserError } from "../base/errors.ts";
 import { storedBytes } from "../trace/removal.ts";

@@ -1,6 +1,6 @@
 /** Finds out which of the members that do not send their traces count as failed. */
 
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
 import type { MemberCopy } from "../verify/follow/trace-source.ts";
 

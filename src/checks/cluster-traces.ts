@@ -1,7 +1,7 @@
 /** Records in a cluster what a check of its traces has found: checkpoints and violations. */
 
 import { setTimeout } from "node:timers/promises";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
 import { notify } from "../cli/terminal/output.ts";
 import type { ViolatingLine } from "../machine/model/violation-record.ts";

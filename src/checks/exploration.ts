@@ -1,6 +1,6 @@
 /** Runs `model`: progress, report and exit status. */
 
-import { formatDuration } from "../cli/flags/duration.ts";
+import { formatDuration } from "../client/values/duration.ts";
 import { detailOf, userErrorOf } from "../cli/session/failure.ts";
 import { notify, writeLine } from "../cli/terminal/output.ts";
 import { exitStatus } from "../base/errors.ts";

@@ -2,11 +2,11 @@
 
 import { once as nextEvent } from "node:events";
 import { join } from "node:path";
-import { formatDuration } from "../cli/flags/duration.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { formatDuration } from "../client/values/duration.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { detailOf } from "../cli/session/failure.ts";
 import { notify, writeLine } from "../cli/terminal/output.ts";
-import { CheckMetrics } from "../cli/work/check-metrics.ts";
+import { CheckMetrics } from "../cli/work/traces/check-metrics.ts";
 import { UserError, exitStatus } from "../base/errors.ts";
 import { errorOf, somethingChecked } from "../verify/check.ts";
 import { type Checkpoint, latestCheckpoint, writeCheckpoint } from "../verify/checkpoint.ts";

@@ -3,7 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { notify, writeLine } from "../cli/terminal/output.ts";
-import { printable } from "../cli/terminal/printable.ts";
+import { printable } from "../client/values/printable.ts";
 import { detailOf } from "../cli/session/failure.ts";
 import { UserError, exitStatus } from "../base/errors.ts";
 import { checkObjects, type ObjectVerdict } from "../verify/objects/object-check.ts";

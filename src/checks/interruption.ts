@@ -1,5 +1,5 @@
 import { constants } from "node:os";
-import { formatDuration } from "../cli/flags/duration.ts";
+import { formatDuration } from "../client/values/duration.ts";
 import { UserError, exitStatus } from "../base/errors.ts";
 
 /** Stops long work at Ctrl-C, at SIGTERM, or when `--timeout` has passed. A second signal ends the program. */

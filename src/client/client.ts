@@ -9,7 +9,7 @@ import {
   callWithRetries,
   functionOf,
   withDefaults,
-} from "../cli/session/any-call.ts";
+} from "./session/any-call.ts";
 import type { Connection } from "../transport/client.ts";
 import { type Session, type SessionOptions as AllSessionOptions, openSession } from "../transport/session.ts";
 import { type Destination, type DestinationOptions, connectInTurn, findDestination } from "./destination.ts";

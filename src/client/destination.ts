@@ -1,8 +1,8 @@
 /** Finds the cluster to which a program connects, by the same rules as the command line. */
 
 import { UserError } from "../base/errors.ts";
-import { parseName } from "../cli/flags/name.ts";
-import { type Context, readContext } from "../cli/session/context.ts";
+import { parseName } from "./values/name.ts";
+import { type Context, readContext } from "./logins/context.ts";
 import { defaultAddress, formatAddress, parseAddress } from "../transport/address.ts";
 import { connectCommand, portSecurity } from "../transport/admin-socket.ts";
 import { type Connection, connectClient } from "../transport/client.ts";

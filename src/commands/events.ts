@@ -1,7 +1,7 @@
 import { Flags } from "@oclif/core";
 import { indexFlag, positionFlag } from "../cli/flags/arguments.ts";
 import { DaemonCommand } from "../cli/session/command.ts";
-import { parseName } from "../cli/flags/name.ts";
+import { parseName } from "../client/values/name.ts";
 import { writeEvents } from "../cli/views/follow-view.ts";
 import { UserError } from "../base/errors.ts";
 

@@ -3,8 +3,8 @@ import { exportWhole } from "../apply/whole-export.ts";
 import { consistentFlag } from "../cli/flags/arguments.ts";
 import { DaemonCommand } from "../cli/session/command.ts";
 import { hidden, secretsIn } from "../base/hidden-secret.ts";
-import { clusterYaml, exportCluster, omissionsOf } from "../cli/work/cluster-export.ts";
-import { listWorkloads } from "../cli/work/workload-list.ts";
+import { clusterYaml, exportCluster, omissionsOf } from "../apply/workload-export.ts";
+import { listWorkloads } from "../client/vms/workload-list.ts";
 
 export default class Export extends DaemonCommand {
   static override summary = "Print the VMs and services, or the whole cluster, as YAML for `apply`.";

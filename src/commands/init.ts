@@ -3,7 +3,7 @@ import { setupFlags } from "../cli/flags/setup-flags.ts";
 import { LocalCommand } from "../cli/session/command.ts";
 import { notify } from "../cli/terminal/output.ts";
 import { machineSetUp } from "../cli/views/setup-view.ts";
-import { initMachine } from "../cli/work/machine-setup.ts";
+import { initMachine } from "../cli/work/machine/machine-setup.ts";
 
 export default class Init extends LocalCommand {
   static override summary = "Make this machine the first one of a new cluster.";

@@ -1,14 +1,14 @@
 import { Flags } from "@oclif/core";
 import { UserError } from "../base/errors.ts";
 import { consistentFlag } from "../cli/flags/arguments.ts";
-import { completes } from "../cli/flags/completes.ts";
-import { parseName } from "../cli/flags/name.ts";
+import { completes } from "../forms/completes.ts";
+import { parseName } from "../client/values/name.ts";
 import { DaemonCommand } from "../cli/session/command.ts";
-import { settingsIn } from "../cli/views/vm-spec-view.ts";
-import { type Access, hostVariables, inventoryOf } from "../cli/work/ansible-inventory.ts";
-import { loginUserOf } from "../cli/work/image-catalogue.ts";
-import { tunnelOptions } from "../cli/work/ssh-settings.ts";
-import { listWorkloads } from "../cli/work/workload-list.ts";
+import { settingsIn } from "../client/vms/viewed-settings.ts";
+import { type Access, hostVariables, inventoryOf } from "../cli/work/vms/ansible-inventory.ts";
+import { loginUserOf } from "../importers/image-catalogue.ts";
+import { tunnelOptions } from "../cli/work/consoles/ssh-settings.ts";
+import { listWorkloads } from "../client/vms/workload-list.ts";
 
 export default class Inventory extends DaemonCommand {
   static override summary = "Print the VMs as a dynamic inventory for Ansible.";

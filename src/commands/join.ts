@@ -5,7 +5,7 @@ import { setupFlags } from "../cli/flags/setup-flags.ts";
 import { LocalCommand } from "../cli/session/command.ts";
 import { notify } from "../cli/terminal/output.ts";
 import { machineSetUp } from "../cli/views/setup-view.ts";
-import { joinMachine } from "../cli/work/machine-setup.ts";
+import { joinMachine } from "../cli/work/machine/machine-setup.ts";
 
 export default class Join extends LocalCommand {
   static override summary = "Add this machine to a cluster.";

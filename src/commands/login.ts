@@ -1,8 +1,8 @@
 import { Args, Flags } from "@oclif/core";
 import { LocalCommand, readAddress } from "../cli/session/command.ts";
-import { defaultRequestMs } from "../cli/session/daemon-session.ts";
+import { defaultRequestMs } from "../client/session/daemon-session.ts";
 import { loggedIn } from "../cli/views/user-view.ts";
-import { login } from "../cli/work/login.ts";
+import { login } from "../client/logins/login.ts";
 import { UserError } from "../base/errors.ts";
 
 export default class Login extends LocalCommand {

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { Args, Flags } from "@oclif/core";
-import { parseDuration } from "../cli/flags/duration.ts";
+import { parseDuration } from "../client/values/duration.ts";
 import { TraceCommand } from "../cli/session/command.ts";
 import { UserError } from "../base/errors.ts";
 import { metricsAddress } from "../transport/address.ts";

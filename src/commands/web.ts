@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { Flags } from "@oclif/core";
-import { parseWholeNumber } from "../cli/flags/name.ts";
+import { parseWholeNumber } from "../client/values/name.ts";
 import { DaemonCommand, defaultAddress } from "../cli/session/command.ts";
 
 export default class Web extends DaemonCommand {

@@ -7,7 +7,7 @@ import { lookup } from "node:dns/promises";
 import { UserError } from "../base/errors.ts";
 import { isLocalOnly, parseIp } from "../base/ip-address.ts";
 import { isLoopback } from "../base/loopback-address.ts";
-import { shownUrl } from "../cli/flags/url.ts";
+import { shownUrl } from "../client/values/url.ts";
 
 /** Resolves to the addresses to which a request may connect. Throws `FORBIDDEN`. */
 export type AddressGuard = (url: URL, hasProxy: boolean) => Promise<readonly string[]>;

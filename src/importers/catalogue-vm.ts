@@ -1,9 +1,9 @@
 /** New VMs with an image of the catalogue: the download of the image, and the defaults of its row. */
 
-import type { SettingFlags } from "../cli/flags/setting-flags.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
-import { type CatalogueRow, catalogueRow } from "../cli/work/image-catalogue.ts";
-import { ownSshKeys } from "../cli/work/own-ssh-keys.ts";
+import type { SettingFlags } from "../forms/setting-flags.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
+import { type CatalogueRow, catalogueRow } from "./image-catalogue.ts";
+import { ownSshKeys } from "../forms/own-ssh-keys.ts";
 import type { ImageManifest } from "../machine/model/image-record.ts";
 import type { VmCreateRequest } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";

@@ -4,12 +4,12 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 
 import { UserError } from "../base/errors.ts";
-import { isUrl } from "../cli/flags/image-reference.ts";
-import { fileNameIn, isPublicUrl, parseUrl, shownUrl } from "../cli/flags/url.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
+import { isUrl } from "../client/values/image-reference.ts";
+import { fileNameIn, isPublicUrl, parseUrl, shownUrl } from "../client/values/url.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
 import { Progress } from "../cli/terminal/progress.ts";
-import { importImage, type ImportOptions } from "../cli/work/image-import.ts";
+import { importImage, type ImportOptions } from "../client/disks/image-import.ts";
 import { readTextFileSync } from "../system/text-file.ts";
 import type { ImageResponse } from "../transport/messages.generated.ts";
 import type { AddressGuard } from "./address-guard.ts";

@@ -1,7 +1,7 @@
 /** Compares the file of a disk with what the description of its VM says about the disk. All functions are pure. */
 
 import { UserError } from "../base/errors.ts";
-import { formatBytes } from "../cli/flags/size.ts";
+import { formatBytes } from "../client/values/size.ts";
 import type { ForeignDisk } from "./foreign-vm.ts";
 import type { FileKind } from "./image-files.ts";
 

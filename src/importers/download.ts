@@ -7,8 +7,8 @@ import { pipeline } from "node:stream/promises";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../base/errors.ts";
-import { formatBytes } from "../cli/flags/size.ts";
-import { fileNameIn, shownUrl } from "../cli/flags/url.ts";
+import { formatBytes } from "../client/values/size.ts";
+import { fileNameIn, shownUrl } from "../client/values/url.ts";
 import { systemErrorOf, userErrorOf } from "../cli/session/failure.ts";
 import { type Progress, progressBar } from "../cli/terminal/progress.ts";
 import type { AddressGuard } from "./address-guard.ts";

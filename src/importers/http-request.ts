@@ -5,7 +5,7 @@ import type { Readable } from "node:stream";
 import { Agent, type Dispatcher, ProxyAgent, request } from "undici";
 
 import { UserError } from "../base/errors.ts";
-import { parseUrl, shownUrl } from "../cli/flags/url.ts";
+import { parseUrl, shownUrl } from "../client/values/url.ts";
 import type { AddressGuard } from "./address-guard.ts";
 
 export interface RequestOptions {

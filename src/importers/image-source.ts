@@ -3,11 +3,11 @@
 import { existsSync } from "node:fs";
 
 import { UserError } from "../base/errors.ts";
-import { isCatalogueName, isUrl } from "../cli/flags/image-reference.ts";
-import { parseUrl } from "../cli/flags/url.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
-import { type CatalogueRow, catalogueRow } from "../cli/work/image-catalogue.ts";
-import { importImage } from "../cli/work/image-import.ts";
+import { isCatalogueName, isUrl } from "../client/values/image-reference.ts";
+import { parseUrl } from "../client/values/url.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
+import { type CatalogueRow, catalogueRow } from "./image-catalogue.ts";
+import { importImage } from "../client/disks/image-import.ts";
 import type { ImageResponse } from "../transport/messages.generated.ts";
 import { checkSums } from "./checksums.ts";
 import { importDisk, importUrl } from "./disk-import.ts";

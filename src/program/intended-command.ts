@@ -1,6 +1,6 @@
 /** Finds the command that a user means by words that other programs have for it, or by a typing error. */
 
-import { nearest } from "../cli/terminal/nearest.ts";
+import { nearest } from "../client/values/nearest.ts";
 import { registry } from "./registry.ts";
 
 const commands = Object.keys(registry).map((id) => id.replace(":", " "));

@@ -2,7 +2,7 @@
 
 import { bashWords } from "../cli/terminal/bash-words.ts";
 import { type CompletedCommand, complete } from "../cli/terminal/completion.ts";
-import { namesFrom } from "../cli/work/completion-names.ts";
+import { namesFrom } from "../cli/work/integrations/completion-names.ts";
 import { writeLine } from "../cli/terminal/output.ts";
 import { exitStatus } from "../base/errors.ts";
 import { registry } from "./registry.ts";

@@ -6,7 +6,7 @@
 import type { Interfaces } from "@oclif/core";
 
 import { UserError } from "../base/errors.ts";
-import type { Words } from "../cli/flags/setting-forms.ts";
+import type { Words } from "../forms/setting-forms.ts";
 import { isKnown, type Value, type Values } from "./values.ts";
 
 /** A type as clients write it in JSON. */

@@ -1,7 +1,7 @@
 /** The way of the provider to a cluster: through a context or to one daemon, as commands choose it. */
 
 import { UserError } from "../base/errors.ts";
-import { DaemonSession } from "../cli/session/daemon-session.ts";
+import { DaemonSession } from "../client/session/daemon-session.ts";
 import { connectInTurn, type Destination, findDestination } from "../client/destination.ts";
 import { NodeConnections } from "../client/node-connections.ts";
 import type { CallOptions, Connection } from "../transport/client.ts";

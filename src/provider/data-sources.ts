@@ -1,8 +1,8 @@
 /** The data sources: `blixard_vm`, `blixard_vms` and `blixard_workers`. */
 
 import { UserError } from "../base/errors.ts";
-import { parseName } from "../cli/flags/name.ts";
-import { listWorkloads } from "../cli/work/workload-list.ts";
+import { parseName } from "../client/values/name.ts";
+import { listWorkloads } from "../client/vms/workload-list.ts";
 import type { VmView, WorkerView } from "../transport/messages.generated.ts";
 import { type Attribute, computed, requiredText, textList, type ValueType } from "./attributes.ts";
 import { consistent } from "./operation.ts";

@@ -1,7 +1,7 @@
 /** `blixard_image`. */
 
 import { UserError } from "../base/errors.ts";
-import { sizeText } from "../cli/flags/setting-forms.ts";
+import { sizeText } from "../forms/setting-forms.ts";
 import ImageImport from "../commands/image/import.ts";
 import { imageSourceOf, type ImportFlags, importSource, type NamedSource } from "../importers/image-source.ts";
 import type { ImageManifest } from "../machine/model/image-record.ts";

@@ -1,6 +1,6 @@
 /** `blixard_key`. */
 
-import { parseKey } from "../cli/flags/name.ts";
+import { parseKey } from "../client/values/name.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
 import { computed, requiredText } from "./attributes.ts";
 import { consistent } from "./operation.ts";

@@ -1,6 +1,6 @@
 /** `blixard_network`. */
 
-import { type NetworkFlags, networkFlags, networkSettingsOf, networkWords } from "../cli/flags/network-flags.ts";
+import { type NetworkFlags, networkFlags, networkSettingsOf, networkWords } from "../forms/network-flags.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
 import { attributesOf, flagsIn, refreshed, valuesOf } from "./attributes.ts";
 import { consistent } from "./operation.ts";

@@ -1,7 +1,7 @@
 /** The work for one call of the client: its sessions with the cluster, and its warnings. */
 
 import { UserError } from "../base/errors.ts";
-import { type DaemonSession, unattendedRequestMs, type WriteOptions } from "../cli/session/daemon-session.ts";
+import { type DaemonSession, unattendedRequestMs, type WriteOptions } from "../client/session/daemon-session.ts";
 import type { ClusterLink } from "./cluster-link.ts";
 import type { Values } from "./values.ts";
 

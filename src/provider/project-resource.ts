@@ -1,6 +1,6 @@
 /** `blixard_project`. */
 
-import { limitFlags, limitsOf, limitWords } from "../cli/flags/project-flags.ts";
+import { limitFlags, limitsOf, limitWords } from "../forms/project-flags.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
 import { attributesOf, flagsIn, refreshed, valuesOf } from "./attributes.ts";
 import { consistent } from "./operation.ts";

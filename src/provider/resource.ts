@@ -1,7 +1,7 @@
 /** What a kind of resource must do, and the part of a plan that is the same for all kinds. */
 
 import { UserError } from "../base/errors.ts";
-import { parseName } from "../cli/flags/name.ts";
+import { parseName } from "../client/values/name.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
 import { type Attribute, meansSame, requiredText } from "./attributes.ts";
 import type { Operation } from "./operation.ts";

@@ -5,8 +5,8 @@
 
 import { requireScheduleLevel } from "../backup/schedule-level.ts";
 import { UserError } from "../base/errors.ts";
-import { keyInEnvironment } from "../cli/flags/backup-flags.ts";
-import { type ScheduleFlags, scheduleFlags, scheduleRequestOf, scheduleWords } from "../cli/flags/schedule-flags.ts";
+import { keyInEnvironment } from "../forms/backup-flags.ts";
+import { type ScheduleFlags, scheduleFlags, scheduleRequestOf, scheduleWords } from "../forms/schedule-flags.ts";
 import { BackupKey } from "../system/backup-key.ts";
 import type { S3Key, ScheduleView } from "../transport/messages.generated.ts";
 import { type Attribute, attributesOf, computed, flagsIn, refreshed, textList, valuesOf } from "./attributes.ts";

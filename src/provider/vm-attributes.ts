@@ -1,9 +1,9 @@
 /** The attributes of `blixard_vm`. They come from the table of settings, through the flags of `vm create`. */
 
-import { parseName } from "../cli/flags/name.ts";
-import { settingFlags, settingsOf } from "../cli/flags/setting-flags.ts";
-import { comesFromFile, flagsOf, wordsOf } from "../cli/flags/setting-forms.ts";
-import { settingsIn } from "../cli/views/vm-spec-view.ts";
+import { parseName } from "../client/values/name.ts";
+import { settingFlags, settingsOf } from "../forms/setting-flags.ts";
+import { comesFromFile, flagsOf, wordsOf } from "../forms/setting-forms.ts";
+import { settingsIn } from "../client/vms/viewed-settings.ts";
 import VmCreate, { type VmFlags } from "../commands/vm/create.ts";
 import {
   differingSettings,

@@ -4,10 +4,10 @@ import { randomUUID } from "node:crypto";
 
 import { exitStatus, UserError } from "../base/errors.ts";
 import { userErrorOf } from "../cli/session/failure.ts";
-import { settingsIn } from "../cli/views/vm-spec-view.ts";
-import { requireSettingLevels } from "../cli/work/cluster-level.ts";
-import { sendSettings } from "../cli/work/vm-set.ts";
-import { startWaitMs, waitForNewVm, waitForVm } from "../cli/work/vm-wait.ts";
+import { settingsIn } from "../client/vms/viewed-settings.ts";
+import { requireSettingLevels } from "../client/cluster/cluster-level.ts";
+import { sendSettings } from "../forms/vm-change.ts";
+import { startWaitMs, waitForNewVm, waitForVm } from "../client/vms/vm-wait.ts";
 import { catalogueRowOf, catalogueVms, plannedVm } from "../importers/catalogue-vm.ts";
 import { importUrl } from "../importers/disk-import.ts";
 import type { VmResponse, VmView } from "../transport/messages.generated.ts";
@@ -27,8 +27,8 @@ import {
 } from "./vm-attributes.ts";
 import { compare, findVm, requireVm, vmNamed } from "./vm-lookup.ts";
 import { reviewRemoval, reviewVm } from "./vm-review.ts";
-import { newVmDefaults } from "../cli/flags/new-vm-defaults.ts";
-import { stopWaitMs, stopWarnings } from "../cli/work/stop-time.ts";
+import { newVmDefaults } from "../client/vms/new-vm-defaults.ts";
+import { stopWaitMs, stopWarnings } from "../client/vms/stop-time.ts";
 
 export const vmResource: Resource = {
   description: "A VM. Its attributes are the flags of `blixard vm create`.",

@@ -1,8 +1,8 @@
 /** What a plan says about a VM: the loss of its data, a restart, and what the cluster would refuse. */
 
 import { UserError } from "../base/errors.ts";
-import { parseNewDisk } from "../cli/flags/new-disk.ts";
-import { settingsIn } from "../cli/views/vm-spec-view.ts";
+import { parseNewDisk } from "../forms/new-disk.ts";
+import { settingsIn } from "../client/vms/viewed-settings.ts";
 import { catalogueRowOf } from "../importers/catalogue-vm.ts";
 import type { ImageManifest } from "../machine/model/image-record.ts";
 import type { PlannedChange } from "../node/services/vms/vm-plan.ts";

@@ -5,7 +5,7 @@ import { closeSync, openSync, readdirSync, readFileSync, writeSync } from "node:
 import { join } from "node:path";
 import { expect } from "vitest";
 import { ClusterCopies } from "../../src/checks/cluster-copies.ts";
-import { DaemonSession } from "../../src/cli/session/daemon-session.ts";
+import { DaemonSession } from "../../src/client/session/daemon-session.ts";
 import { checkpointFiles } from "../../src/trace/checkpoint-files.ts";
 import { becomes, create, said, waitMs } from "./bound-vms.ts";
 import { type Cluster, shortLeases } from "./cluster.ts";

@@ -10,7 +10,7 @@ import { expect } from "vitest";
 import { directoryStore, type FileStore } from "../../src/backup/file-store.ts";
 import { latestArchive } from "../../src/backup/vm-archive.ts";
 import { writeArchive } from "../../src/backup/vm-backup.ts";
-import { DaemonSession } from "../../src/cli/session/daemon-session.ts";
+import { DaemonSession } from "../../src/client/session/daemon-session.ts";
 import { Progress } from "../../src/cli/terminal/progress.ts";
 import { Chance } from "../../src/sim/world/chance.ts";
 import type { Cluster } from "./cluster.ts";

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { newFileName } from "../../src/backup/schedule-folder.ts";
-import { readContext } from "../../src/cli/session/context.ts";
+import { readContext } from "../../src/client/logins/context.ts";
 import { type Daemon, startDaemon } from "../../src/node/daemon.ts";
 import { type Connection, connectClient } from "../../src/transport/client.ts";
 import type { RestoreBackupRequest } from "../../src/transport/messages.generated.ts";

@@ -1,11 +1,11 @@
 /** Arguments and flags that several commands take. */
 
 import { Args, Flags } from "@oclif/core";
-import { completes } from "./completes.ts";
-import { parseDuration } from "./duration.ts";
-import { parseImageName } from "./image-reference.ts";
-import { parseKey, parseName, parseWholeNumber } from "./name.ts";
-import { memoryBounds, parseMebibytes } from "./size.ts";
+import { completes } from "../../forms/completes.ts";
+import { parseDuration } from "../../client/values/duration.ts";
+import { parseImageName } from "../../client/values/image-reference.ts";
+import { parseKey, parseName, parseWholeNumber } from "../../client/values/name.ts";
+import { memoryBounds, parseMebibytes } from "../../client/values/size.ts";
 
 export const durationFlag = Flags.custom<number>({ helpValue: "DURATION", parse: async (text) => parseDuration(text) });
 

@@ -1,7 +1,7 @@
 /** The bandwidth of transfers as users write it: `100MiB/s`, `100MB/s`, `800Mbit`, `1Gbps`, `none`. */
 
 import { UserError } from "../../base/errors.ts";
-import { parseMebibytes } from "./size.ts";
+import { parseMebibytes } from "../../client/values/size.ts";
 
 /** `Mb/s` and `Mbps` are bits, `MB/s` is bytes. */
 const bitForm = /^(\d{1,9}(?:\.\d{1,2})?)\s?([MmGg])(?:[Bb]its?(?:\/s)?|bps|(?<=[MG])b\/s)$/;

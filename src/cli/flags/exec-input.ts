@@ -2,7 +2,7 @@
 
 import { fstatSync } from "node:fs";
 import type { Readable } from "node:stream";
-import type { DaemonSession } from "../session/daemon-session.ts";
+import type { DaemonSession } from "../../client/session/daemon-session.ts";
 
 const pieceBytes = 32 * 1024;
 

@@ -2,7 +2,7 @@
 
 import { Flags } from "@oclif/core";
 import { nodeFlag, waitFlag } from "./arguments.ts";
-import { parseName } from "./name.ts";
+import { parseName } from "../../client/values/name.ts";
 
 export const restoreFlags = {
   name: Flags.custom<string>({ parse: async (text) => parseName(text, "VM") })({

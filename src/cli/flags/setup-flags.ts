@@ -2,7 +2,7 @@
 
 import { resolve } from "node:path";
 import { Flags } from "@oclif/core";
-import { parseName } from "./name.ts";
+import { parseName } from "../../client/values/name.ts";
 import { readListen } from "./listen-address.ts";
 
 export function setupFlags(defaultName: string) {

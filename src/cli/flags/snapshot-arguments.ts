@@ -2,7 +2,7 @@
 
 import { Args } from "@oclif/core";
 import { vmArgument } from "./arguments.ts";
-import { parseName } from "./name.ts";
+import { parseName } from "../../client/values/name.ts";
 import { splitSnapshotName } from "../../base/snapshot-name.ts";
 
 export const snapshotArguments = {

@@ -2,8 +2,8 @@
 
 import { Args, Flags } from "@oclif/core";
 import type { Role } from "../../machine/model/role.ts";
-import { parseDuration } from "./duration.ts";
-import { parseName } from "./name.ts";
+import { parseDuration } from "../../client/values/duration.ts";
+import { parseName } from "../../client/values/name.ts";
 
 const roles: readonly Role[] = ["viewer", "operator", "admin"];
 const defaultTtlMs = 3_600_000;

@@ -2,16 +2,16 @@
 
 import { Command, Flags, type Interfaces } from "@oclif/core";
 import type { Answer } from "../terminal/answer.ts";
-import { DaemonSession } from "./daemon-session.ts";
-import { explainClock } from "./clock-difference.ts";
-import { type Context, readContext } from "./context.ts";
+import { DaemonSession } from "../../client/session/daemon-session.ts";
+import { explainClock } from "../../client/logins/clock-difference.ts";
+import { type Context, readContext } from "../../client/logins/context.ts";
 import { nameNodesIn } from "./failure.ts";
-import { namedAnswer } from "./node-names.ts";
-import type { Notify } from "./wait-report.ts";
-import { completes } from "../flags/completes.ts";
+import { namedAnswer } from "../../client/session/node-names.ts";
+import type { Notify } from "../../client/session/wait-report.ts";
+import { completes } from "../../forms/completes.ts";
 import { durationFlag } from "../flags/arguments.ts";
-import { parseName } from "../flags/name.ts";
-import { sizeNote } from "../flags/size.ts";
+import { parseName } from "../../client/values/name.ts";
+import { sizeNote } from "../../client/values/size.ts";
 import { notify, print } from "../terminal/output.ts";
 import { UserError } from "../../base/errors.ts";
 import { defaultAddress, formatAddress, parseAddress } from "../../transport/address.ts";

@@ -1,9 +1,9 @@
 /** Formats errors of commands (what, where, why, what next, code), and maps them to exit statuses (row O3). */
 
 import { type ErrorCode, type ErrorPlace, UserError, exitStatus, isErrorCode } from "../../base/errors.ts";
-import { printable } from "../terminal/printable.ts";
+import { printable } from "../../client/values/printable.ts";
 import { adviceFor } from "./advice.ts";
-import { mayNameNodes, type NodeNames, withNodeNames } from "./node-names.ts";
+import { mayNameNodes, type NodeNames, withNodeNames } from "../../client/session/node-names.ts";
 
 export interface Failure {
   readonly exit: number;

@@ -2,9 +2,9 @@
 
 import { exitStatus } from "../../base/errors.ts";
 import type { Answer } from "./answer.ts";
-import { isJournal } from "./journal.ts";
+import { isJournal } from "../../system/journal.ts";
 import { paintFor } from "./paint.ts";
-import { printable, shortened } from "./printable.ts";
+import { printable, shortened } from "../../client/values/printable.ts";
 
 /** Prints the answer of a command, for a program or for a person. */
 export async function print(answer: Answer, json: boolean): Promise<void> {

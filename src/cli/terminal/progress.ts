@@ -3,8 +3,8 @@
  * at growing intervals.
  */
 
-import { printable, shortened } from "./printable.ts";
-import { formatBytes } from "../flags/size.ts";
+import { printable, shortened } from "../../client/values/printable.ts";
+import { formatBytes } from "../../client/values/size.ts";
 
 interface ErrorStream {
   readonly isTTY?: boolean;

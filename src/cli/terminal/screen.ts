@@ -3,7 +3,7 @@
 import type { Answer } from "./answer.ts";
 import { print, write } from "./output.ts";
 import { paintFor } from "./paint.ts";
-import { shortened } from "./printable.ts";
+import { shortened } from "../../client/values/printable.ts";
 
 const toTheStart = "\x1b[H";
 const clearLine = "\x1b[K";

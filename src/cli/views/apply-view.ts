@@ -2,10 +2,10 @@
 
 import { isSettingName } from "../../machine/model/vm-settings.ts";
 import { titleIn } from "../../base/workload-name.ts";
-import { settingText } from "../flags/setting-forms.ts";
+import { settingText } from "../../forms/setting-forms.ts";
 import type { Answer } from "../terminal/answer.ts";
-import { printable } from "../terminal/printable.ts";
-import type { ItemKind } from "../work/cluster-file.ts";
+import { printable } from "../../client/values/printable.ts";
+import type { ItemKind } from "../../apply/cluster-file.ts";
 import { nextStartNotes } from "./vm-settings-view.ts";
 
 export interface ShownDifference {

@@ -1,8 +1,8 @@
 /** `image list --catalogue` as an answer. */
 
-import { formatMebibytes } from "../flags/size.ts";
+import { formatMebibytes } from "../../client/values/size.ts";
 import type { Answer } from "../terminal/answer.ts";
-import type { CatalogueRow } from "../work/image-catalogue.ts";
+import type { CatalogueRow } from "../../importers/image-catalogue.ts";
 import { type Column, renderTable } from "./table.ts";
 
 const columns: readonly Column<CatalogueRow>[] = [

@@ -2,9 +2,9 @@
 
 import { catchingUpDetail } from "../../base/check-details.ts";
 import type { Acknowledgement, NodeStatusResponse, TraceCheck } from "../../transport/messages.generated.ts";
-import { formatDuration } from "../flags/duration.ts";
+import { formatDuration } from "../../client/values/duration.ts";
 import type { Answer } from "../terminal/answer.ts";
-import { printable } from "../terminal/printable.ts";
+import { printable } from "../../client/values/printable.ts";
 
 export interface MemberCheck extends TraceCheck {
   /** Name of the member that checks. */

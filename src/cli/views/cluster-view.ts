@@ -2,12 +2,12 @@
 
 import type { ClusterStatusResponse, GroupStatus, MemberStatus, Sharding } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
-import { formatDuration } from "../flags/duration.ts";
+import { formatDuration } from "../../client/values/duration.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { type Choice, chosenRows, type Listing, renderListing, withoutColumn } from "./listing.ts";
 import { type Cell, renderFields } from "./table.ts";
-import { isShard } from "./shard-health.ts";
-import type { ShardSurvey } from "../work/shard-survey.ts";
+import { isShard } from "../../client/cluster/shard-health.ts";
+import type { ShardSurvey } from "../../client/cluster/shard-survey.ts";
 import { groupRows, groupsOfMember, groupTable, shardNotes } from "./shard-view.ts";
 import type { Paint } from "../terminal/paint.ts";
 

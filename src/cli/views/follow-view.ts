@@ -2,10 +2,10 @@
 
 import { UserError } from "../../base/errors.ts";
 import type { ClusterEvent, EventsResponse, KvChange, KvWatchResponse } from "../../transport/messages.generated.ts";
-import { mayNameNodes, type NodeNames, withNodeNames } from "../session/node-names.ts";
+import { mayNameNodes, type NodeNames, withNodeNames } from "../../client/session/node-names.ts";
 import { notify, writeLine } from "../terminal/output.ts";
-import { shortened } from "../terminal/printable.ts";
-import { isShard } from "./shard-health.ts";
+import { shortened } from "../../client/values/printable.ts";
+import { isShard } from "../../client/cluster/shard-health.ts";
 
 /** Prints changes. With `json`, there is one line with an object for each entry and for each marker. */
 export function writeChanges(messages: AsyncIterable<KvWatchResponse>, json: boolean): Promise<void> {

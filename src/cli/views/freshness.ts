@@ -2,7 +2,7 @@
 
 import { UserError } from "../../base/errors.ts";
 import type { Freshness } from "../../transport/messages.generated.ts";
-import { formatDuration } from "../flags/duration.ts";
+import { formatDuration } from "../../client/values/duration.ts";
 
 /** A node that follows its leader lags by about one heartbeat. */
 const usualLagMs = 1_000;

@@ -6,7 +6,7 @@ import type { ImageListResponse, ImageResponse, ImageView } from "../../transpor
 import type { Answer } from "../terminal/answer.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
-import { formatBytes } from "../flags/size.ts";
+import { formatBytes } from "../../client/values/size.ts";
 import { renderFields } from "./table.ts";
 
 const shortDigits = 12;

@@ -4,8 +4,8 @@ import { UserError } from "../../base/errors.ts";
 import type { KvGetResponse, KvItem, KvWriteResponse } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
-import type { KvListing } from "../work/kv-list.ts";
-import { shortened } from "../terminal/printable.ts";
+import type { KvListing } from "../work/kv/kv-list.ts";
+import { shortened } from "../../client/values/printable.ts";
 import { renderTable } from "./table.ts";
 
 /** Shows one record. Only its value is printed on stdout, unchanged. */

@@ -3,7 +3,7 @@
 import type { MaintainedMachine, MaintenancePlan, MaintenanceStatus } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import type { Paint } from "../terminal/paint.ts";
-import { printable } from "../terminal/printable.ts";
+import { printable } from "../../client/values/printable.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { renderMoves } from "./move-plan-view.ts";
 import { type Column, renderFields, renderTable } from "./table.ts";

@@ -18,7 +18,7 @@ import { UserError } from "../../base/errors.ts";
 import { isLoopback } from "../../base/loopback-address.ts";
 import { parseAddress } from "../../transport/address.ts";
 import { invitationIn } from "../../transport/invitation.ts";
-import { clockNotes } from "../session/clock-difference.ts";
+import { clockNotes } from "../../client/logins/clock-difference.ts";
 import type { Answer } from "../terminal/answer.ts";
 
 export function initialized({ clusterId, nodeId }: InitializeResponse): Answer {

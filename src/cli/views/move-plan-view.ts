@@ -6,10 +6,10 @@ import type {
   MovePlanResponse,
   PlannedMove,
 } from "../../transport/messages.generated.ts";
-import { formatMebibytes } from "../flags/size.ts";
+import { formatMebibytes } from "../../client/values/size.ts";
 import type { Answer } from "../terminal/answer.ts";
 import type { Paint, Tone } from "../terminal/paint.ts";
-import { printable } from "../terminal/printable.ts";
+import { printable } from "../../client/values/printable.ts";
 import { type Column, renderTable } from "./table.ts";
 
 const tones: Readonly<Record<string, Tone>> = { live: "good", restart: "warning", shutdown: "warning", blocked: "bad" };

@@ -3,7 +3,7 @@
 import { exitStatus } from "../../base/errors.ts";
 import type { NetworkFinding, NetworkStatusResponse, NetworkWorker } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
-import { printable } from "../terminal/printable.ts";
+import { printable } from "../../client/values/printable.ts";
 import { type Column, renderTable } from "./table.ts";
 
 const shownLimit = 20;

@@ -6,12 +6,12 @@ import type { Answer } from "../terminal/answer.ts";
 import { checkText } from "./check-view.ts";
 import { groupJson, leaderText } from "./cluster-view.ts";
 import { driverWithoutKvm, kvmFields } from "./kvm-view.ts";
-import { formatDuration } from "../flags/duration.ts";
+import { formatDuration } from "../../client/values/duration.ts";
 import { type Choice, chosenRows, type Listing, renderListing, withoutColumn } from "./listing.ts";
-import { formatBytes } from "../flags/size.ts";
+import { formatBytes } from "../../client/values/size.ts";
 import { type Cell, renderFields } from "./table.ts";
-import { isShard } from "./shard-health.ts";
-import type { ReachedNode } from "../work/node-survey.ts";
+import { isShard } from "../../client/cluster/shard-health.ts";
+import type { ReachedNode } from "../../client/cluster/node-survey.ts";
 
 export function nodeStatus(status: NodeStatusResponse): Answer {
   const { groups, clusterId, commit, program, nextLevel, opened: _, ...rest } = status;

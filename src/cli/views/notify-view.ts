@@ -1,9 +1,9 @@
 /** Targets of notifications as answers. */
 
 import type { ListNotifyTargetsResponse, NotifyTargetView } from "../../transport/messages.generated.ts";
-import { formatDuration } from "../flags/duration.ts";
+import { formatDuration } from "../../client/values/duration.ts";
 import type { Answer } from "../terminal/answer.ts";
-import { printable } from "../terminal/printable.ts";
+import { printable } from "../../client/values/printable.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
 

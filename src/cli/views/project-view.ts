@@ -1,7 +1,7 @@
 /** Projects as answers. */
 
 import type { ListProjectsResponse, ProjectResponse, ProjectView } from "../../transport/messages.generated.ts";
-import { formatMebibytes } from "../flags/size.ts";
+import { formatMebibytes } from "../../client/values/size.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";

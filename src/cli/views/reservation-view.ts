@@ -5,7 +5,7 @@ import type { Answer } from "../terminal/answer.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
 import type { Paint } from "../terminal/paint.ts";
-import { formatMebibytes } from "../flags/size.ts";
+import { formatMebibytes } from "../../client/values/size.ts";
 
 /** The columns of `reservation list`. */
 export const reservationListing: Listing<ReservationView> = {

@@ -7,8 +7,8 @@ import type { Answer } from "../terminal/answer.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
 import type { Tone } from "../terminal/paint.ts";
-import { shortened } from "../terminal/printable.ts";
-import { formatMebibytes } from "../flags/size.ts";
+import { shortened } from "../../client/values/printable.ts";
+import { formatMebibytes } from "../../client/values/size.ts";
 import { type Cell, renderFields } from "./table.ts";
 import { detailsIn, exitText, healthCell, restartText, stateAfter, vmJson } from "./vm-view.ts";
 

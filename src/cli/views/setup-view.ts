@@ -3,7 +3,7 @@
 import { isLoopback } from "../../base/loopback-address.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { NodeStatusResponse, WorkerView } from "../../transport/messages.generated.ts";
-import { formatMebibytes } from "../flags/size.ts";
+import { formatMebibytes } from "../../client/values/size.ts";
 import type { Answer } from "../terminal/answer.ts";
 
 export interface MachineSetup {

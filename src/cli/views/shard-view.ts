@@ -1,11 +1,11 @@
 /** The groups of a cluster with shards as answers. */
 
 import type { GroupStatus, Sharding, TreeSize } from "../../transport/messages.generated.ts";
-import { formatBytes } from "../flags/size.ts";
+import { formatBytes } from "../../client/values/size.ts";
 import type { Answer } from "../terminal/answer.ts";
 import type { Paint } from "../terminal/paint.ts";
-import { busyAdvice, type Health, holdersOf, nameIn, shardAdvice, unplannedShards } from "./shard-health.ts";
-import type { ShardSurvey } from "../work/shard-survey.ts";
+import { busyAdvice, type Health, holdersOf, nameIn, shardAdvice, unplannedShards } from "../../client/cluster/shard-health.ts";
+import type { ShardSurvey } from "../../client/cluster/shard-survey.ts";
 import { type Cell, renderTable } from "./table.ts";
 
 /** A group for programs. Unknown values are null. */

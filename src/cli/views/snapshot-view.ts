@@ -1,7 +1,7 @@
 /** Snapshots of VMs as answers. */
 
 import type { SnapshotListResponse, SnapshotView, UnreachableWorker } from "../../transport/messages.generated.ts";
-import { formatBytes } from "../flags/size.ts";
+import { formatBytes } from "../../client/values/size.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
 

@@ -1,7 +1,7 @@
 /** Tables for people: headings in capitals, two spaces between columns, no lines. */
 
 import type { Paint, Tone } from "../terminal/paint.ts";
-import { printable, shortened } from "../terminal/printable.ts";
+import { printable, shortened } from "../../client/values/printable.ts";
 
 export type Cell = string | number | null | { readonly text: string; readonly tone: Tone };
 

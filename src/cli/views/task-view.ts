@@ -4,13 +4,13 @@ import { UserError } from "../../base/errors.ts";
 import type { Program, RestartPolicy } from "../../machine/model/records.ts";
 import type { VmListResponse, VmResponse, VmView } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
-import { formatDuration } from "../flags/duration.ts";
+import { formatDuration } from "../../client/values/duration.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
 import type { Tone } from "../terminal/paint.ts";
-import { printable, shortened } from "../terminal/printable.ts";
+import { printable, shortened } from "../../client/values/printable.ts";
 import { programFields, programText, roomFields, serviceJson } from "./service-view.ts";
-import { formatMebibytes } from "../flags/size.ts";
+import { formatMebibytes } from "../../client/values/size.ts";
 import { type Cell, renderFields } from "./table.ts";
 import { detailsIn, exitText, waitingCell } from "./vm-view.ts";
 

@@ -2,9 +2,9 @@
 
 import type { WorkerView } from "../../transport/messages.generated.ts";
 import { kindOf, shortName } from "../../base/workload-name.ts";
-import { formatBytes, formatMebibytes } from "../flags/size.ts";
+import { formatBytes, formatMebibytes } from "../../client/values/size.ts";
 import type { Answer } from "../terminal/answer.ts";
-import type { ReachedNode } from "../work/node-survey.ts";
+import type { ReachedNode } from "../../client/cluster/node-survey.ts";
 import { type Column, renderTable } from "./table.ts";
 
 export interface Sample {

@@ -2,11 +2,11 @@
 
 import { UserError } from "../../base/errors.ts";
 import type { TreeSize } from "../../transport/messages.generated.ts";
-import { formatBytes } from "../flags/size.ts";
+import { formatBytes } from "../../client/values/size.ts";
 import type { Answer } from "../terminal/answer.ts";
-import type { ClusterSurvey } from "../work/cluster-wait.ts";
-import { shardHealth } from "./shard-health.ts";
-import type { ShardSurvey } from "../work/shard-survey.ts";
+import type { ClusterSurvey } from "../../client/cluster/cluster-wait.ts";
+import { shardHealth } from "../../client/cluster/shard-health.ts";
+import type { ShardSurvey } from "../../client/cluster/shard-survey.ts";
 import { shardTrees } from "./shard-view.ts";
 
 const warnFromShare = 0.8;

@@ -4,9 +4,9 @@ import type { UsageResponse } from "../../transport/messages.generated.ts";
 import type { SeriesName } from "../../usage/series.ts";
 import type { Answer } from "../terminal/answer.ts";
 import type { Paint } from "../terminal/paint.ts";
-import { printable } from "../terminal/printable.ts";
+import { printable } from "../../client/values/printable.ts";
 import { type Column, renderTable } from "./table.ts";
-import { type Graph, graphs, markGroups, measured } from "./usage-text.ts";
+import { type Graph, graphs, markGroups, measured } from "../../client/monitoring/usage-text.ts";
 
 interface Row {
   readonly title: string;

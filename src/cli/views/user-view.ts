@@ -1,13 +1,13 @@
 /** Users and contexts as answers. */
 
 import type { ListUsersResponse, UserInfo, UserTokenResponse } from "../../transport/messages.generated.ts";
-import type { ScrapeDirectory } from "../work/scrape-directory.ts";
+import type { ScrapeDirectory } from "../../client/monitoring/scrape-directory.ts";
 import type { Answer } from "../terminal/answer.ts";
-import type { ContextSummary } from "../session/context.ts";
+import type { ContextSummary } from "../../client/logins/context.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
 import { type Column, renderTable } from "./table.ts";
-import type { LoggedIn } from "../work/login.ts";
+import type { LoggedIn } from "../../client/logins/login.ts";
 
 /** The columns of `user list`. */
 export const userListing: Listing<UserInfo> = {

@@ -6,7 +6,7 @@ import { adviceFor } from "../session/advice.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { freshnessJson } from "./freshness.ts";
 import type { Tone } from "../terminal/paint.ts";
-import { formatMebibytes } from "../flags/size.ts";
+import { formatMebibytes } from "../../client/values/size.ts";
 import { renderTable } from "./table.ts";
 
 const tones: Readonly<Record<PlannedWorker["verdict"], Tone>> = {

@@ -1,9 +1,9 @@
 /** The answer of `vm set`: the settings of the VM, and which of them wait for the next start. */
 
 import type { VmSetResponse } from "../../transport/messages.generated.ts";
-import { formatMebibytes } from "../flags/size.ts";
+import { formatMebibytes } from "../../client/values/size.ts";
 import type { Answer } from "../terminal/answer.ts";
-import { printable } from "../terminal/printable.ts";
+import { printable } from "../../client/values/printable.ts";
 
 /** `others`: the settings that were changed besides those of the response, each with its value for people. */
 export function vmSet(name: string, set: VmSetResponse, others: readonly (readonly [string, string])[]): Answer {

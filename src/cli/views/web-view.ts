@@ -2,7 +2,7 @@
 
 import { X509Certificate } from "node:crypto";
 import type { WebServer, WebStatus } from "../../transport/messages.generated.ts";
-import { formatDuration } from "../flags/duration.ts";
+import { formatDuration } from "../../client/values/duration.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { type Column, renderTable } from "./table.ts";
 

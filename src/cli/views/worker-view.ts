@@ -13,7 +13,7 @@ import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { kvmNotes, workerWithoutKvm } from "./kvm-view.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
 import { renderRoomTaken } from "./reservation-view.ts";
-import { formatMebibytes } from "../flags/size.ts";
+import { formatMebibytes } from "../../client/values/size.ts";
 import { renderFields } from "./table.ts";
 
 /** The columns of `worker list`. */

@@ -1,8 +1,8 @@
 import { Flags } from "@oclif/core";
 import { consistentFlag } from "../../cli/flags/arguments.ts";
-import { fromFlags, scheduleFlag } from "../../cli/flags/backup-flags.ts";
+import { fromFlags, scheduleFlag } from "../../forms/backup-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { backupList, fileList } from "../../backup/schedule-view.ts";
+import { backupList, fileList } from "../../cli/views/schedule-view.ts";
 import { findBackups, listBackups, noSchedule } from "../../backup/backup-search.ts";
 
 export default class BackupList extends DaemonCommand {

@@ -1,8 +1,8 @@
 import { Flags } from "@oclif/core";
 import { planPrune } from "../../backup/backup-prune.ts";
-import { pruned } from "../../backup/schedule-view.ts";
-import { decryptFlags, keepFlag, scheduleArgument } from "../../cli/flags/backup-flags.ts";
-import { parseName } from "../../cli/flags/name.ts";
+import { pruned } from "../../cli/views/schedule-view.ts";
+import { decryptFlags, keepFlag, scheduleArgument } from "../../forms/backup-flags.ts";
+import { parseName } from "../../client/values/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, confirmByTyping, inCluster, yesFlag } from "../../cli/terminal/confirm.ts";
 import { plain } from "../../cli/terminal/paint.ts";

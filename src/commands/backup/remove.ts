@@ -1,4 +1,4 @@
-import { scheduleArgument } from "../../cli/flags/backup-flags.ts";
+import { scheduleArgument } from "../../forms/backup-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
 

@@ -1,9 +1,9 @@
 import { requireScheduleLevel } from "../../backup/schedule-level.ts";
-import { scheduled } from "../../backup/schedule-view.ts";
-import { scheduleArgument } from "../../cli/flags/backup-flags.ts";
-import { scheduleFlags, scheduleRequestOf } from "../../cli/flags/schedule-flags.ts";
+import { scheduled } from "../../cli/views/schedule-view.ts";
+import { scheduleArgument } from "../../forms/backup-flags.ts";
+import { scheduleFlags, scheduleRequestOf } from "../../forms/schedule-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import type { DaemonSession } from "../../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../../client/session/daemon-session.ts";
 import type { BackupKey } from "../../system/backup-key.ts";
 
 export default class BackupSchedule extends DaemonCommand {

@@ -1,9 +1,9 @@
 import { Args } from "@oclif/core";
-import { atFlag, decryptFlags, fromFlags, scheduleFlag, sourceFlag } from "../../cli/flags/backup-flags.ts";
-import { completes } from "../../cli/flags/completes.ts";
-import { parseName } from "../../cli/flags/name.ts";
+import { atFlag, decryptFlags, fromFlags, scheduleFlag, sourceFlag } from "../../forms/backup-flags.ts";
+import { completes } from "../../forms/completes.ts";
+import { parseName } from "../../client/values/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { backupTested } from "../../backup/schedule-view.ts";
+import { backupTested } from "../../cli/views/schedule-view.ts";
 import { lookUpVm } from "../../backup/backup-lookup.ts";
 import { testBackup } from "../../backup/backup-test.ts";
 

@@ -1,6 +1,6 @@
 import { Args, Flags } from "@oclif/core";
 import { writeBackup } from "../../backup/backup-file.ts";
-import { encryptFlags } from "../../cli/flags/backup-flags.ts";
+import { encryptFlags } from "../../forms/backup-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 
 export default class ClusterBackup extends DaemonCommand {

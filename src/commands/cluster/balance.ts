@@ -1,9 +1,9 @@
 import { Flags } from "@oclif/core";
-import { parseWholeNumber } from "../../cli/flags/name.ts";
+import { parseWholeNumber } from "../../client/values/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { balanceAnswer } from "../../cli/views/move-plan-view.ts";
-import { awaitMoved } from "../../cli/work/vm-wait.ts";
-import { planMs } from "../../cli/work/worker-drain.ts";
+import { awaitMoved } from "../../client/vms/vm-wait.ts";
+import { planMs } from "../../client/workers/worker-drain.ts";
 
 /** A live migration also sends the disk, and ends by itself if it makes no progress. */
 const movesMs = 86_400_000;

@@ -1,7 +1,7 @@
-import { healthWarnings } from "../../checks/health-warnings.ts";
-import { clusterHealth } from "../../cli/work/cluster-health.ts";
+import { healthWarnings } from "../../client/monitoring/health-warnings.ts";
+import { clusterHealth } from "../../cli/work/cluster/cluster-health.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { surveyCluster } from "../../cli/work/cluster-wait.ts";
+import { surveyCluster } from "../../client/cluster/cluster-wait.ts";
 
 export default class ClusterHealth extends DaemonCommand {
   static override summary = "Check the health of every member and of the cluster.";

@@ -2,8 +2,8 @@ import { Args, Flags } from "@oclif/core";
 import { DaemonCommand, readAddress } from "../../cli/session/command.ts";
 import { keepDisksFlag } from "../../cli/flags/keep-disks.ts";
 import { joined } from "../../cli/views/membership-view.ts";
-import { broughtNotes, joinCluster } from "../../cli/work/cluster-join.ts";
-import { regionWarnings } from "../../cli/work/region-warnings.ts";
+import { broughtNotes, joinCluster } from "../../client/cluster/cluster-join.ts";
+import { regionWarnings } from "../../client/cluster/region-warnings.ts";
 
 export default class ClusterJoin extends DaemonCommand {
   static override summary = "Join a cluster with this daemon, which must be new or a former member.";

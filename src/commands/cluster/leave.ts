@@ -1,6 +1,6 @@
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { leaveCluster } from "../../cli/work/leave.ts";
+import { leaveCluster } from "../../cli/work/cluster/leave.ts";
 
 export default class ClusterLeave extends DaemonCommand {
   static override summary = "Remove this daemon from its cluster.";

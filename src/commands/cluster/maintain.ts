@@ -5,9 +5,9 @@ import { durationFlag, nodeFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
 import { planAnswer, renderPlan, statusAnswer } from "../../cli/views/maintenance-view.ts";
-import { followRound, roundGoesOn } from "../../cli/work/maintenance-round.ts";
-import { planMs } from "../../cli/work/worker-drain.ts";
-import { killsSince } from "../../cli/work/stop-time.ts";
+import { followRound, roundGoesOn } from "../../client/workers/maintenance-round.ts";
+import { planMs } from "../../client/workers/worker-drain.ts";
+import { killsSince } from "../../client/vms/stop-time.ts";
 
 const weekMs = 7 * 86_400_000;
 const ofRound = ["run", "reboot", "only", "if-not-live", "step-timeout", "dry-run", "detach"];

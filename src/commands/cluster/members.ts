@@ -3,7 +3,7 @@ import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { clusterMembers, memberListing } from "../../cli/views/cluster-view.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
 import { ListCommand } from "../../cli/session/list-command.ts";
-import { surveyCluster } from "../../cli/work/cluster-wait.ts";
+import { surveyCluster } from "../../client/cluster/cluster-wait.ts";
 
 export default class ClusterMembers extends ListCommand {
   static override summary = "List the members of the committed configuration.";

@@ -2,7 +2,7 @@ import { Flags } from "@oclif/core";
 import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { preferred, preferredNode, requireRegions } from "../../cli/views/membership-view.ts";
-import { groupFlag, preferInShard } from "../../cli/work/shard-leaders.ts";
+import { groupFlag, preferInShard } from "../../cli/work/cluster/shard-leaders.ts";
 
 export default class ClusterPrefer extends DaemonCommand {
   static override summary = "Set the preferred leader.";

@@ -1,6 +1,6 @@
 import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { defaultWaitMs } from "../../cli/session/daemon-session.ts";
+import { defaultWaitMs } from "../../client/session/daemon-session.ts";
 import { promoted } from "../../cli/views/membership-view.ts";
 
 export default class ClusterPromote extends DaemonCommand {

@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { Flags } from "@oclif/core";
 import { UserError } from "../../base/errors.ts";
 import { DaemonCommand, readAddress } from "../../cli/session/command.ts";
-import { defaultWaitMs } from "../../cli/session/daemon-session.ts";
+import { defaultWaitMs } from "../../client/session/daemon-session.ts";
 import { readdressed } from "../../cli/views/address-view.ts";
 
 export default class ClusterReaddress extends DaemonCommand {

@@ -1,13 +1,13 @@
 import { resolve } from "node:path";
 import { Flags, type Interfaces } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { defaultWaitMs } from "../../cli/session/daemon-session.ts";
+import { defaultWaitMs } from "../../client/session/daemon-session.ts";
 import { confirmByTyping, inCluster } from "../../cli/terminal/confirm.ts";
 import { writeLine } from "../../cli/terminal/output.ts";
 import { paintFor } from "../../cli/terminal/paint.ts";
 import { compared, evidenceText, founded, requireLostQuorum } from "../../cli/views/recovery-view.ts";
 import { shardRecovered, survivorsText } from "../../cli/views/shard-recovery-view.ts";
-import { beginShardRecovery, planShardRecovery, waitForShard } from "../../cli/work/shard-recovery.ts";
+import { beginShardRecovery, planShardRecovery, waitForShard } from "../../client/cluster/shard-recovery.ts";
 import { UserError } from "../../base/errors.ts";
 
 type Given = Interfaces.InferredFlags<typeof ClusterRecover.flags & typeof ClusterRecover.baseFlags>;

@@ -2,9 +2,9 @@ import { Flags } from "@oclif/core";
 import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { prepareExit } from "../../cli/work/shard-exit.ts";
+import { prepareExit } from "../../client/cluster/shard-exit.ts";
 import { removed } from "../../cli/views/membership-view.ts";
-import { lossByRemoval, withLosses } from "../../cli/work/snapshot-loss.ts";
+import { lossByRemoval, withLosses } from "../../client/snapshots/snapshot-loss.ts";
 
 export default class ClusterRemove extends DaemonCommand {
   static override summary = "Remove a node from the cluster. It can be offline.";

@@ -1,9 +1,9 @@
 import { Args, Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { prepareExit } from "../../cli/work/shard-exit.ts";
+import { prepareExit } from "../../client/cluster/shard-exit.ts";
 import { replaced } from "../../cli/views/membership-view.ts";
-import { parseNames } from "../../cli/flags/name.ts";
-import { lossByRemoval } from "../../cli/work/snapshot-loss.ts";
+import { parseNames } from "../../client/values/name.ts";
+import { lossByRemoval } from "../../client/snapshots/snapshot-loss.ts";
 
 const names = async (text: string) => parseNames(text, "node");
 

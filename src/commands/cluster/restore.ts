@@ -1,10 +1,10 @@
 import { resolve } from "node:path";
 import { Args, Flags } from "@oclif/core";
-import { accessOf, atFlag, decryptFlags, fromFlags, sourceFlag } from "../../cli/flags/backup-flags.ts";
+import { accessOf, atFlag, decryptFlags, fromFlags, sourceFlag } from "../../forms/backup-flags.ts";
 import { readBackup } from "../../backup/backup-file.ts";
 import { keyedDirectory } from "../../backup/encrypted-store.ts";
 import { LocalCommand, readAddress } from "../../cli/session/command.ts";
-import { parseName } from "../../cli/flags/name.ts";
+import { parseName } from "../../client/values/name.ts";
 import { founded } from "../../cli/views/recovery-view.ts";
 import { lookUpState } from "../../backup/backup-lookup.ts";
 import { UserError } from "../../base/errors.ts";

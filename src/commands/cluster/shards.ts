@@ -1,9 +1,9 @@
 import { Args, Flags } from "@oclif/core";
-import { parseWholeNumber } from "../../cli/flags/name.ts";
+import { parseWholeNumber } from "../../client/values/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
 import { shardsShown } from "../../cli/views/shard-view.ts";
-import { surveyShards, waitForShards } from "../../cli/work/shard-survey.ts";
+import { surveyShards, waitForShards } from "../../client/cluster/shard-survey.ts";
 import { UserError } from "../../base/errors.ts";
 
 const numberOf = (what: string, least: number, most: number) => ({

@@ -1,8 +1,8 @@
 import { Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { defaultWaitMs } from "../../cli/session/daemon-session.ts";
+import { defaultWaitMs } from "../../client/session/daemon-session.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
-import { followShutdown, shutdownAnswer, shutdownWaitMs } from "../../cli/work/cluster-shutdown.ts";
+import { followShutdown, shutdownAnswer, shutdownWaitMs } from "../../client/cluster/cluster-shutdown.ts";
 
 export default class ClusterShutdown extends DaemonCommand {
   static override summary = "Shut all guests down in order, so that the machines can be switched off.";

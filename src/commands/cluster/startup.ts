@@ -2,8 +2,8 @@ import { Flags } from "@oclif/core";
 import { counted } from "../../base/counted.ts";
 import { exitStatus } from "../../base/errors.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { followShutdown, shutdownAnswer, shutdownWaitMs } from "../../cli/work/cluster-shutdown.ts";
-import { failedStarts, markedGuests } from "../../cli/work/startup-result.ts";
+import { followShutdown, shutdownAnswer, shutdownWaitMs } from "../../client/cluster/cluster-shutdown.ts";
+import { failedStarts, markedGuests } from "../../client/cluster/startup-result.ts";
 
 export default class ClusterStartup extends DaemonCommand {
   static override summary = "Start the guests that ran before `cluster shutdown`.";

@@ -1,7 +1,7 @@
 import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { clusterStatus } from "../../cli/views/cluster-view.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { surveyShards } from "../../cli/work/shard-survey.ts";
+import { surveyShards } from "../../client/cluster/shard-survey.ts";
 
 export default class ClusterStatus extends DaemonCommand {
   static override summary = "Show the cluster: leader, log and members.";

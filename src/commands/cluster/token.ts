@@ -1,8 +1,8 @@
 import { Args, Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { tokenCreated } from "../../cli/views/membership-view.ts";
-import { parseName } from "../../cli/flags/name.ts";
-import { parseDuration } from "../../cli/flags/duration.ts";
+import { parseName } from "../../client/values/name.ts";
+import { parseDuration } from "../../client/values/duration.ts";
 
 const longestTtlMs = 3_600_000;
 

@@ -1,7 +1,7 @@
 import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { transferred } from "../../cli/views/membership-view.ts";
-import { groupFlag, transferShard } from "../../cli/work/shard-leaders.ts";
+import { groupFlag, transferShard } from "../../cli/work/cluster/shard-leaders.ts";
 
 export default class ClusterTransfer extends DaemonCommand {
   static override summary = "Transfer leadership to another voter.";

@@ -1,6 +1,6 @@
 import { Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import type { DaemonSession } from "../../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../../client/session/daemon-session.ts";
 import {
   checksOf,
   checksShown,
@@ -8,7 +8,7 @@ import {
   type MemberCheck,
   violationAcknowledged,
 } from "../../cli/views/check-view.ts";
-import { surveyNodes } from "../../cli/work/node-survey.ts";
+import { surveyNodes } from "../../client/cluster/node-survey.ts";
 import { exitStatus } from "../../base/errors.ts";
 import type { Acknowledgement } from "../../transport/messages.generated.ts";
 

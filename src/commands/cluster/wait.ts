@@ -1,7 +1,7 @@
 import { Flags } from "@oclif/core";
-import { waitForCluster } from "../../cli/work/cluster-wait.ts";
+import { waitForCluster } from "../../client/cluster/cluster-wait.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { parseWholeNumber } from "../../cli/flags/name.ts";
+import { parseWholeNumber } from "../../client/values/name.ts";
 
 export default class ClusterWait extends DaemonCommand {
   static override summary = "Wait until the cluster has reached a state.";

@@ -1,10 +1,10 @@
 import { Flags } from "@oclif/core";
 import { UserError, exitStatus } from "../../base/errors.ts";
 import { durationFlag } from "../../cli/flags/arguments.ts";
-import { parseWholeNumber } from "../../cli/flags/name.ts";
+import { parseWholeNumber } from "../../client/values/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { webAnswer } from "../../cli/views/web-view.ts";
-import { changeWeb } from "../../cli/work/web-change.ts";
+import { changeWeb } from "../../client/logins/web-change.ts";
 import { readTextFileSync } from "../../system/text-file.ts";
 import type { SetWebRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";

@@ -1,5 +1,5 @@
 import { LocalCommand } from "../../cli/session/command.ts";
-import { summarizeContexts } from "../../cli/session/context.ts";
+import { summarizeContexts } from "../../client/logins/context.ts";
 import { contextList } from "../../cli/views/user-view.ts";
 
 export default class ContextList extends LocalCommand {

@@ -1,8 +1,8 @@
 import { Args } from "@oclif/core";
-import { completes } from "../../cli/flags/completes.ts";
-import { parseName } from "../../cli/flags/name.ts";
+import { completes } from "../../forms/completes.ts";
+import { parseName } from "../../client/values/name.ts";
 import { LocalCommand } from "../../cli/session/command.ts";
-import { removeContext } from "../../cli/session/context.ts";
+import { removeContext } from "../../client/logins/context.ts";
 
 export default class ContextRemove extends LocalCommand {
   static override summary = "Delete a context and its TLS key.";

@@ -1,11 +1,11 @@
 import { Args, Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { imageSourceOf, importSource } from "../../importers/image-source.ts";
-import { fileNameIn, parseUrl } from "../../cli/flags/url.ts";
+import { fileNameIn, parseUrl } from "../../client/values/url.ts";
 import { imageChanged } from "../../cli/views/image-view.ts";
-import { parseDigest } from "../../cli/flags/digest.ts";
-import { parseName } from "../../cli/flags/name.ts";
-import { memoryBounds, parseMebibytes } from "../../cli/flags/size.ts";
+import { parseDigest } from "../../forms/digest.ts";
+import { parseName } from "../../client/values/name.ts";
+import { memoryBounds, parseMebibytes } from "../../client/values/size.ts";
 import { UserError } from "../../base/errors.ts";
 
 export default class ImageImport extends DaemonCommand {

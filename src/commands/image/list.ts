@@ -2,7 +2,7 @@ import { Flags } from "@oclif/core";
 import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { ListCommand } from "../../cli/session/list-command.ts";
 import { catalogueList } from "../../cli/views/catalogue-view.ts";
-import { readCatalogue } from "../../cli/work/image-catalogue.ts";
+import { readCatalogue } from "../../importers/image-catalogue.ts";
 import { imageList, imageListing } from "../../cli/views/image-view.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
 

@@ -1,6 +1,6 @@
 import { imageArgument, nodeFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { pullImage } from "../../cli/work/image-pull.ts";
+import { pullImage } from "../../client/disks/image-pull.ts";
 import { imagePulled } from "../../cli/views/image-view.ts";
 
 export default class ImagePull extends DaemonCommand {

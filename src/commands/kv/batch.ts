@@ -1,6 +1,6 @@
 import { Args } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { batchOutcome, readOperations } from "../../cli/work/kv-batch.ts";
+import { batchOutcome, readOperations } from "../../cli/work/kv/kv-batch.ts";
 
 export default class KvBatch extends DaemonCommand {
   static override summary = "Write, swap and delete several keys atomically.";

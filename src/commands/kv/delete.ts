@@ -2,7 +2,7 @@ import { Flags } from "@oclif/core";
 import { keyArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { kvWritten } from "../../cli/views/kv-view.ts";
-import { parseWholeNumber } from "../../cli/flags/name.ts";
+import { parseWholeNumber } from "../../client/values/name.ts";
 
 export default class KvDelete extends DaemonCommand {
   static override summary = "Delete a key.";

@@ -1,8 +1,8 @@
 import { Args } from "@oclif/core";
-import { parseMebibytes } from "../../cli/flags/size.ts";
+import { parseMebibytes } from "../../client/values/size.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { treeSizes } from "../../cli/views/tree-size-view.ts";
-import { surveyShards } from "../../cli/work/shard-survey.ts";
+import { surveyShards } from "../../client/cluster/shard-survey.ts";
 
 export default class KvLimit extends DaemonCommand {
   static override summary = "Show the memory use of the key-value store, or set its quota.";

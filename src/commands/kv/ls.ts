@@ -1,9 +1,9 @@
 import { Args, Flags } from "@oclif/core";
 import { consistentFlag, maxLagFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { listKeys } from "../../cli/work/kv-list.ts";
+import { listKeys } from "../../cli/work/kv/kv-list.ts";
 import { kvList } from "../../cli/views/kv-view.ts";
-import { parseWholeNumber } from "../../cli/flags/name.ts";
+import { parseWholeNumber } from "../../client/values/name.ts";
 
 export default class KvLs extends DaemonCommand {
   static override summary = "List the keys that begin with a prefix.";

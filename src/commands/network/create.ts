@@ -1,4 +1,4 @@
-import { networkFlags, networkSettingsOf, newNetworkArgument } from "../../cli/flags/network-flags.ts";
+import { networkFlags, networkSettingsOf, newNetworkArgument } from "../../forms/network-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { networkChanged } from "../../cli/views/network-view.ts";
 

@@ -1,4 +1,4 @@
-import { networkArgument } from "../../cli/flags/network-flags.ts";
+import { networkArgument } from "../../forms/network-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { networkStatusAnswer } from "../../cli/views/network-status-view.ts";
 

@@ -1,7 +1,7 @@
 import { Args, Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { settingsAnswer } from "../../cli/views/settings-view.ts";
-import { addressIn, usualNodeFile } from "../../cli/work/node-file.ts";
+import { addressIn, usualNodeFile } from "../../cli/work/machine/node-file.ts";
 import NodeStart from "./start.ts";
 
 export default class NodeConfig extends DaemonCommand {

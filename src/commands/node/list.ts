@@ -1,5 +1,5 @@
 import { ListCommand } from "../../cli/session/list-command.ts";
-import { surveyNodes } from "../../cli/work/node-survey.ts";
+import { surveyNodes } from "../../client/cluster/node-survey.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
 import { nodeList, nodeListing } from "../../cli/views/node-view.ts";
 

@@ -1,6 +1,6 @@
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { reloadAnswer } from "../../cli/views/settings-view.ts";
-import { addressIn, usualNodeFile } from "../../cli/work/node-file.ts";
+import { addressIn, usualNodeFile } from "../../cli/work/machine/node-file.ts";
 
 export default class NodeReload extends DaemonCommand {
   static override summary = "Make a daemon read its configuration file and its certificates again.";

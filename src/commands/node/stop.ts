@@ -1,6 +1,6 @@
 import { Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { stopNode } from "../../cli/work/node-stop.ts";
+import { stopNode } from "../../cli/work/machine/node-stop.ts";
 
 export default class NodeStop extends DaemonCommand {
   static override summary = "Stop a daemon and wait until it has ended. Its VMs continue to run.";

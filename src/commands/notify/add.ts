@@ -1,6 +1,6 @@
 import { Flags } from "@oclif/core";
 import { UserError } from "../../base/errors.ts";
-import { parseDuration } from "../../cli/flags/duration.ts";
+import { parseDuration } from "../../client/values/duration.ts";
 import { targetArgument } from "../../cli/flags/target-argument.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { readTextFileSync } from "../../system/text-file.ts";

@@ -1,6 +1,6 @@
 import { targetArgument } from "../../cli/flags/target-argument.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { defaultWaitMs } from "../../cli/session/daemon-session.ts";
+import { defaultWaitMs } from "../../client/session/daemon-session.ts";
 
 export default class NotifyTest extends DaemonCommand {
   static override summary = "Send a test message to a notification target.";

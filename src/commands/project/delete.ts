@@ -1,4 +1,4 @@
-import { projectArgument } from "../../cli/flags/project-flags.ts";
+import { projectArgument } from "../../forms/project-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { projectChanged } from "../../cli/views/project-view.ts";
 

@@ -1,4 +1,4 @@
-import { limitFlags, limitsOf, projectArgument } from "../../cli/flags/project-flags.ts";
+import { limitFlags, limitsOf, projectArgument } from "../../forms/project-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { projectChanged } from "../../cli/views/project-view.ts";
 import { UserError } from "../../base/errors.ts";

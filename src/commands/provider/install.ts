@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { Flags } from "@oclif/core";
 import { LocalCommand } from "../../cli/session/command.ts";
-import { installProvider, providerSource } from "../../cli/work/provider-install.ts";
+import { installProvider, providerSource } from "../../cli/work/integrations/provider-install.ts";
 
 export default class ProviderInstall extends LocalCommand {
   static override summary = "Install the provider for OpenTofu and Terraform.";

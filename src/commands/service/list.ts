@@ -2,7 +2,7 @@ import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { ListCommand } from "../../cli/session/list-command.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
 import { serviceList, serviceListing } from "../../cli/views/service-view.ts";
-import { listWorkloads } from "../../cli/work/workload-list.ts";
+import { listWorkloads } from "../../client/vms/workload-list.ts";
 
 export default class ServiceList extends ListCommand {
   static override summary = "List the services of the cluster.";

@@ -1,7 +1,7 @@
 import { nodeFlag, serviceArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { serviceChanged } from "../../cli/views/service-view.ts";
-import { awaitColdMove } from "../../cli/work/vm-wait.ts";
+import { awaitColdMove } from "../../client/vms/vm-wait.ts";
 
 export default class ServiceMigrate extends DaemonCommand {
   static override summary = "Move a service to another worker, with a restart.";

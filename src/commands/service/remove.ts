@@ -1,7 +1,7 @@
 import { serviceArgument, waitFlag, wordsBehind } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { yesFlag } from "../../cli/terminal/confirm.ts";
-import { confirmRemoval, namesToRemove, removeWorkloads } from "../../cli/work/removal.ts";
+import { confirmRemoval, namesToRemove, removeWorkloads } from "../../cli/work/vms/removal.ts";
 import { serviceChanged } from "../../cli/views/service-view.ts";
 
 export default class ServiceRemove extends DaemonCommand {

@@ -1,13 +1,13 @@
 import type { Interfaces } from "@oclif/core";
 import { nodeFlag, programFlags, serviceArgument, waitFlag, wordsBehind } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { lifeFlags, lifeOf, restartFlag } from "../../cli/flags/life-flags.ts";
-import { placementFlags, placementOf } from "../../cli/flags/placement-flags.ts";
+import { lifeFlags, lifeOf, restartFlag } from "../../forms/life-flags.ts";
+import { placementFlags, placementOf } from "../../forms/placement-flags.ts";
 import { serviceChanged } from "../../cli/views/service-view.ts";
 import type { VmCreateRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import { changeVm } from "../../cli/work/vm-wait.ts";
-import { projectFlag } from "../../cli/flags/project-flags.ts";
+import { changeVm } from "../../client/vms/vm-wait.ts";
+import { projectFlag } from "../../forms/project-flags.ts";
 
 /** The flags that describe a service. */
 export const serviceFlags = {

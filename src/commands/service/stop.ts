@@ -1,7 +1,7 @@
 import { serviceArgument, stopFlags, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { serviceChanged } from "../../cli/views/service-view.ts";
-import { changeVm } from "../../cli/work/vm-wait.ts";
+import { changeVm } from "../../client/vms/vm-wait.ts";
 
 export default class ServiceStop extends DaemonCommand {
   static override summary = "Stop a service: SIGTERM to all of its processes, SIGKILL after the grace period.";

@@ -1,6 +1,6 @@
 import { snapshotArguments } from "../../cli/flags/snapshot-arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { changeSnapshot } from "../../cli/work/snapshot-change.ts";
+import { changeSnapshot } from "../../client/snapshots/snapshot-change.ts";
 
 export default class SnapshotCreate extends DaemonCommand {
   static override summary = "Take a snapshot of the disks of a running or stopped VM.";

@@ -1,7 +1,7 @@
 import { existingSnapshotArguments } from "../../cli/flags/snapshot-arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
-import { changeSnapshot } from "../../cli/work/snapshot-change.ts";
+import { changeSnapshot } from "../../client/snapshots/snapshot-change.ts";
 
 export default class SnapshotDelete extends DaemonCommand {
   static override summary = "Delete a snapshot of a VM.";

@@ -1,7 +1,7 @@
 import { existingSnapshotArguments } from "../../cli/flags/snapshot-arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
-import { changeSnapshot, effectsOfRollback } from "../../cli/work/snapshot-change.ts";
+import { changeSnapshot, effectsOfRollback } from "../../client/snapshots/snapshot-change.ts";
 
 export default class SnapshotRestore extends DaemonCommand {
   static override summary = "Roll the disks of a stopped VM back to a snapshot.";

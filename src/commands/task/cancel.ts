@@ -2,7 +2,7 @@ import { stopFlags, taskArgument } from "../../cli/flags/arguments.ts";
 import { Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { taskChanged } from "../../cli/views/task-view.ts";
-import { awaitTask } from "../../cli/work/task-wait.ts";
+import { awaitTask } from "../../client/vms/task-wait.ts";
 
 export default class TaskCancel extends DaemonCommand {
   static override summary =

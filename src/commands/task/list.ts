@@ -3,7 +3,7 @@ import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { ListCommand } from "../../cli/session/list-command.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
 import { taskList, taskListing } from "../../cli/views/task-view.ts";
-import { listWorkloads } from "../../cli/work/workload-list.ts";
+import { listWorkloads } from "../../client/vms/workload-list.ts";
 
 const states = [
   "pending",

@@ -2,7 +2,7 @@ import { Flags } from "@oclif/core";
 import { taskArgument, wordsBehind } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { yesFlag } from "../../cli/terminal/confirm.ts";
-import { confirmRemoval, namesToRemove, removeWorkloads } from "../../cli/work/removal.ts";
+import { confirmRemoval, namesToRemove, removeWorkloads } from "../../cli/work/vms/removal.ts";
 import { taskChanged } from "../../cli/views/task-view.ts";
 
 export default class TaskRemove extends DaemonCommand {

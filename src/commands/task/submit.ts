@@ -2,12 +2,12 @@ import { randomUUID } from "node:crypto";
 import { Flags } from "@oclif/core";
 import { nodeFlag, programFlags, wordsBehind, durationFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { parseName, parseUuid, parseWholeNumber } from "../../cli/flags/name.ts";
-import { placementFlags, placementOf } from "../../cli/flags/placement-flags.ts";
+import { parseName, parseUuid, parseWholeNumber } from "../../client/values/name.ts";
+import { placementFlags, placementOf } from "../../forms/placement-flags.ts";
 import { expectCompleted, taskChanged } from "../../cli/views/task-view.ts";
-import { awaitTask } from "../../cli/work/task-wait.ts";
+import { awaitTask } from "../../client/vms/task-wait.ts";
 import { UserError } from "../../base/errors.ts";
-import { projectFlag } from "../../cli/flags/project-flags.ts";
+import { projectFlag } from "../../forms/project-flags.ts";
 
 export default class TaskSubmit extends DaemonCommand {
   static override summary = "Submit a task: a program that a worker runs to completion.";

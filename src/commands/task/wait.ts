@@ -1,7 +1,7 @@
 import { taskArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { expectCompleted, taskChanged } from "../../cli/views/task-view.ts";
-import { awaitTask } from "../../cli/work/task-wait.ts";
+import { awaitTask } from "../../client/vms/task-wait.ts";
 
 export default class TaskWait extends DaemonCommand {
   static override summary = "Wait until a task has ended.";

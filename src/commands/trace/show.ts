@@ -1,6 +1,6 @@
 import { Args, Flags } from "@oclif/core";
 import { TraceCommand } from "../../cli/session/command.ts";
-import { parseWholeNumber } from "../../cli/flags/name.ts";
+import { parseWholeNumber } from "../../client/values/name.ts";
 
 export default class TraceShow extends TraceCommand {
   static override summary = "Print the traces of a run, merged in causal order.";

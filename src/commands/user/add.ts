@@ -1,9 +1,9 @@
 import { roleFlag, ttlSecondsOf, ttlFlag, userArgument } from "../../cli/flags/user-flags.ts";
 import { Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { defaultRequestMs } from "../../cli/session/daemon-session.ts";
+import { defaultRequestMs } from "../../client/session/daemon-session.ts";
 import { scrapeDirectory, userToken } from "../../cli/views/user-view.ts";
-import { prepareScrapeDirectory, writeScrapeDirectory } from "../../cli/work/scrape-directory.ts";
+import { prepareScrapeDirectory, writeScrapeDirectory } from "../../client/monitoring/scrape-directory.ts";
 
 export default class UserAdd extends DaemonCommand {
   static override summary = "Add a user, and create a token to log in once.";

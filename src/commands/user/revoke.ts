@@ -1,5 +1,5 @@
 import { Args } from "@oclif/core";
-import { parseName } from "../../cli/flags/name.ts";
+import { parseName } from "../../client/values/name.ts";
 import { userArgument } from "../../cli/flags/user-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { apiTokenRevoked } from "../../cli/views/api-token-view.ts";

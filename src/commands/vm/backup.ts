@@ -1,9 +1,9 @@
 import { Args, Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { encryptFlags } from "../../cli/flags/backup-flags.ts";
-import { completes } from "../../cli/flags/completes.ts";
-import { parseName } from "../../cli/flags/name.ts";
-import { allBackedUp, vmBackedUp } from "../../backup/archive-view.ts";
+import { encryptFlags } from "../../forms/backup-flags.ts";
+import { completes } from "../../forms/completes.ts";
+import { parseName } from "../../client/values/name.ts";
+import { allBackedUp, vmBackedUp } from "../../cli/views/archive-view.ts";
 import { backUpAll } from "../../backup/vm-backup-all.ts";
 import { backUpVm } from "../../backup/vm-backup.ts";
 import { exitStatus, UserError } from "../../base/errors.ts";

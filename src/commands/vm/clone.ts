@@ -1,12 +1,12 @@
 import { Args, Flags } from "@oclif/core";
 import { nodeFlag, vmArgument } from "../../cli/flags/arguments.ts";
-import { parseName } from "../../cli/flags/name.ts";
+import { parseName } from "../../client/values/name.ts";
 import { restoreFlags } from "../../cli/flags/restore-flags.ts";
 import { parseExistingSnapshot } from "../../cli/flags/snapshot-arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { copyAnswer } from "../../backup/copy-view.ts";
+import { copyAnswer } from "../../cli/views/copy-view.ts";
 import { cloneVm } from "../../backup/vm-clone.ts";
-import { startWaitMs, waitForVm } from "../../cli/work/vm-wait.ts";
+import { startWaitMs, waitForVm } from "../../client/vms/vm-wait.ts";
 
 const { name: _name, address: _address, ...flags } = restoreFlags;
 

@@ -1,7 +1,7 @@
 import { Flags } from "@oclif/core";
 import { vmArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { attachConsole, openTyping } from "../../cli/work/vm-console.ts";
+import { attachConsole, openTyping } from "../../cli/work/consoles/vm-console.ts";
 
 export default class VmConsole extends DaemonCommand {
   static override summary = "Open the serial console of a VM.";

@@ -2,15 +2,15 @@ import { Flags, type Interfaces } from "@oclif/core";
 import { nodeFlag, vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { networkNotes, vmChanged } from "../../cli/views/vm-view.ts";
-import { installerWarnings } from "../../cli/work/installer-disks.ts";
-import { startWaitMs, waitForNewVm } from "../../cli/work/vm-wait.ts";
+import { installerWarnings } from "../../client/vms/installer-disks.ts";
+import { startWaitMs, waitForNewVm } from "../../client/vms/vm-wait.ts";
 import { catalogueRowOf, prepareVm } from "../../importers/catalogue-vm.ts";
 import type { VmCreateRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import { settingFlags, settingsOf } from "../../cli/flags/setting-flags.ts";
-import { osFlag, withPreset } from "../../cli/flags/os-presets.ts";
-import { requireSettingLevels } from "../../cli/work/cluster-level.ts";
-import { newVmDefaults } from "../../cli/flags/new-vm-defaults.ts";
+import { settingFlags, settingsOf } from "../../forms/setting-flags.ts";
+import { osFlag, withPreset } from "../../forms/os-presets.ts";
+import { requireSettingLevels } from "../../client/cluster/cluster-level.ts";
+import { newVmDefaults } from "../../client/vms/new-vm-defaults.ts";
 
 export default class VmCreate extends DaemonCommand {
   static override summary = "Create a VM, place it on a worker and start it.";

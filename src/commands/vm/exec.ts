@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { vmArgument, wordsBehind } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { feedInput, isRedirected } from "../../cli/flags/exec-input.ts";
-import { relayExec } from "../../cli/work/vm-exec.ts";
+import { relayExec } from "../../cli/work/vms/vm-exec.ts";
 import { UserError } from "../../base/errors.ts";
 
 /** The daemon gets this time to end a command in the guest, and to say so. */

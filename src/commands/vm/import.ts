@@ -1,19 +1,19 @@
 import { Args, Flags } from "@oclif/core";
-import { byName, pairFlag } from "../../cli/flags/pair.ts";
+import { byName, pairFlag } from "../../forms/pair.ts";
 import { restoreFlags } from "../../cli/flags/restore-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { foreignNotes, foreignPlan } from "../../importers/foreign-view.ts";
+import { foreignNotes, foreignPlan } from "../../cli/views/foreign-view.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
 import { readForeignVm, sendForeign, withForeign } from "../../importers/foreign-import.ts";
 import type { ForeignVm } from "../../importers/foreign-vm.ts";
 import { withUnpackedVm } from "../../importers/disk-image.ts";
-import { copyAnswer } from "../../backup/copy-view.ts";
+import { copyAnswer } from "../../cli/views/copy-view.ts";
 import { keyedDirectory } from "../../backup/encrypted-store.ts";
-import { decryptFlags } from "../../cli/flags/backup-flags.ts";
+import { decryptFlags } from "../../forms/backup-flags.ts";
 import { createFromArchive } from "../../backup/vm-restore.ts";
-import { startWaitMs, waitForVm } from "../../cli/work/vm-wait.ts";
+import { startWaitMs, waitForVm } from "../../client/vms/vm-wait.ts";
 import { UserError } from "../../base/errors.ts";
-import { clusterLevel } from "../../cli/work/cluster-level.ts";
+import { clusterLevel } from "../../client/cluster/cluster-level.ts";
 
 export default class VmImport extends DaemonCommand {
   static override summary = "Create a VM from a file of `vm export`, libvirt or Proxmox VE, or from an OVA.";

@@ -1,7 +1,7 @@
 import { vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
-import { changeVm } from "../../cli/work/vm-wait.ts";
+import { changeVm } from "../../client/vms/vm-wait.ts";
 
 export default class VmKill extends DaemonCommand {
   static override summary = "Power off a VM immediately, without a guest shutdown.";

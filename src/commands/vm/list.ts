@@ -2,7 +2,7 @@ import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { ListCommand } from "../../cli/session/list-command.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
 import { vmList, vmListing } from "../../cli/views/vm-list.ts";
-import { listWorkloads } from "../../cli/work/workload-list.ts";
+import { listWorkloads } from "../../client/vms/workload-list.ts";
 
 export default class VmList extends ListCommand {
   static override summary = "List the VMs of the cluster.";

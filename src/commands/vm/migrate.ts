@@ -2,8 +2,8 @@ import { Flags } from "@oclif/core";
 import { nodeFlag, vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
-import { awaitColdMove, awaitMoved, startWaitMs } from "../../cli/work/vm-wait.ts";
-import { killWarnings } from "../../cli/work/stop-time.ts";
+import { awaitColdMove, awaitMoved, startWaitMs } from "../../client/vms/vm-wait.ts";
+import { killWarnings } from "../../client/vms/stop-time.ts";
 
 export default class VmMigrate extends DaemonCommand {
   static override summary = "Migrate a VM to another worker, live or with a restart.";

@@ -1,6 +1,6 @@
 import { Args } from "@oclif/core";
 import { vmArgument } from "../../cli/flags/arguments.ts";
-import { parseName } from "../../cli/flags/name.ts";
+import { parseName } from "../../client/values/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
 

@@ -1,7 +1,7 @@
 import { Flags } from "@oclif/core";
 import { vmArgument } from "../../cli/flags/arguments.ts";
-import { volumeFlag } from "../../cli/flags/new-disk.ts";
-import { diskBounds, formatMebibytes, parseMebibytes } from "../../cli/flags/size.ts";
+import { volumeFlag } from "../../forms/new-disk.ts";
+import { diskBounds, formatMebibytes, parseMebibytes } from "../../client/values/size.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 
 export default class VmResize extends DaemonCommand {

@@ -1,17 +1,17 @@
 import { Args, Flags, type Interfaces } from "@oclif/core";
-import { atFlag, decryptFlags, fromFlags, scheduleFlag, sourceFlag } from "../../cli/flags/backup-flags.ts";
-import { parseName } from "../../cli/flags/name.ts";
+import { atFlag, decryptFlags, fromFlags, scheduleFlag, sourceFlag } from "../../forms/backup-flags.ts";
+import { parseName } from "../../client/values/name.ts";
 import { restoreFlags } from "../../cli/flags/restore-flags.ts";
 import { type CommonFlags, DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
 import { lookUpVm } from "../../backup/backup-lookup.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
-import { copyAnswer } from "../../backup/copy-view.ts";
+import { copyAnswer } from "../../cli/views/copy-view.ts";
 import { keyedDirectory } from "../../backup/encrypted-store.ts";
 import { presentName, restoreInPlace } from "../../backup/in-place-restore.ts";
 import { VmArchive } from "../../backup/vm-archive.ts";
 import { createFromArchive } from "../../backup/vm-restore.ts";
-import { changeVm, startWaitMs } from "../../cli/work/vm-wait.ts";
+import { changeVm, startWaitMs } from "../../client/vms/vm-wait.ts";
 
 export default class VmRestore extends DaemonCommand {
   static override summary = "Create a VM from a backup, or restore the disks of a stopped VM.";

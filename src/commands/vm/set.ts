@@ -1,9 +1,9 @@
 import { Flags } from "@oclif/core";
 import { vmArgument } from "../../cli/flags/arguments.ts";
-import { changeFlags, unsetFlag } from "../../cli/flags/change-flags.ts";
-import { parseDiskSize, parseNewDisk } from "../../cli/flags/new-disk.ts";
+import { changeFlags, unsetFlag } from "../../forms/change-flags.ts";
+import { parseDiskSize, parseNewDisk } from "../../forms/new-disk.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { setVm } from "../../cli/work/vm-set.ts";
+import { setVm } from "../../forms/vm-change.ts";
 import { UserError } from "../../base/errors.ts";
 
 export default class VmSet extends DaemonCommand {

@@ -1,20 +1,20 @@
 import { Args, Flags, type Interfaces } from "@oclif/core";
 import { UserError } from "../../base/errors.ts";
 import { wordsBehind } from "../../cli/flags/arguments.ts";
-import { completes } from "../../cli/flags/completes.ts";
-import { parseName } from "../../cli/flags/name.ts";
+import { completes } from "../../forms/completes.ts";
+import { parseName } from "../../client/values/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { loginUserOf } from "../../cli/work/image-catalogue.ts";
-import { identityFiles } from "../../cli/work/own-ssh-keys.ts";
+import { loginUserOf } from "../../importers/image-catalogue.ts";
+import { identityFiles } from "../../forms/own-ssh-keys.ts";
 import {
   hostBlock,
   identityOptions,
   knownHostsFile,
   serverWaitMs,
   tunnelOptions,
-} from "../../cli/work/ssh-settings.ts";
-import { type Tunnel, openTunnel, runSsh } from "../../cli/work/vm-ssh.ts";
-import { listWorkloads } from "../../cli/work/workload-list.ts";
+} from "../../cli/work/consoles/ssh-settings.ts";
+import { type Tunnel, openTunnel, runSsh } from "../../cli/work/consoles/vm-ssh.ts";
+import { listWorkloads } from "../../client/vms/workload-list.ts";
 import { findHomeDirectory } from "../../system/user-account.ts";
 import type { VmView } from "../../transport/messages.generated.ts";
 

@@ -2,10 +2,10 @@ import { Flags } from "@oclif/core";
 import { UserError } from "../../base/errors.ts";
 import { vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import type { DaemonSession } from "../../cli/session/daemon-session.ts";
-import { damageWarning } from "../../cli/views/damage-view.ts";
+import type { DaemonSession } from "../../client/session/daemon-session.ts";
+import { damageWarning } from "../../client/disks/damage-text.ts";
 import { detailsIn, vmChanged } from "../../cli/views/vm-view.ts";
-import { startWaitMs, waitForVm } from "../../cli/work/vm-wait.ts";
+import { startWaitMs, waitForVm } from "../../client/vms/vm-wait.ts";
 import type { DiskDamage } from "../../transport/messages.generated.ts";
 
 /** Daemons that support this level know the field `from`. */

@@ -5,9 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { vmArgument } from "../../cli/flags/arguments.ts";
-import { parseWholeNumber } from "../../cli/flags/name.ts";
+import { parseWholeNumber } from "../../client/values/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { serveScreen } from "../../cli/work/vm-screen.ts";
+import { serveScreen } from "../../cli/work/consoles/vm-screen.ts";
 
 export default class VmVnc extends DaemonCommand {
   static override summary = "Make the screen of a VM available to a VNC viewer on this machine.";

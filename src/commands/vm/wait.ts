@@ -2,7 +2,7 @@ import { Flags } from "@oclif/core";
 import { vmArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
-import { awaitVm, startWaitMs, vmGoals } from "../../cli/work/vm-wait.ts";
+import { awaitVm, startWaitMs, vmGoals } from "../../client/vms/vm-wait.ts";
 
 export default class VmWait extends DaemonCommand {
   static override summary = "Wait until a VM is in a state.";

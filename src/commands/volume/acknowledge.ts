@@ -1,6 +1,6 @@
 import { vmArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { damageText } from "../../cli/views/damage-view.ts";
+import { damageText } from "../../client/disks/damage-text.ts";
 
 export default class VolumeAcknowledge extends DaemonCommand {
   static override summary = "End the warnings about the damaged disk of a VM.";

@@ -1,7 +1,7 @@
 import { Flags } from "@oclif/core";
 import { diskArgument, vmArgument } from "../../cli/flags/arguments.ts";
-import { parseDiskSize } from "../../cli/flags/new-disk.ts";
-import { formatMebibytes } from "../../cli/flags/size.ts";
+import { parseDiskSize } from "../../forms/new-disk.ts";
+import { formatMebibytes } from "../../client/values/size.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 
 export default class VolumeCreate extends DaemonCommand {

@@ -1,7 +1,7 @@
 import { nodeArgument, vmArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
-import { lossByForgetting, withLosses } from "../../cli/work/snapshot-loss.ts";
+import { lossByForgetting, withLosses } from "../../client/snapshots/snapshot-loss.ts";
 
 export default class VolumeForget extends DaemonCommand {
   static override summary = "Delete a copy of the disk of a VM that a worker keeps.";

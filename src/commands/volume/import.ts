@@ -1,6 +1,6 @@
 import { Args, Flags } from "@oclif/core";
 import { nodeArgument } from "../../cli/flags/arguments.ts";
-import { parseName } from "../../cli/flags/name.ts";
+import { parseName } from "../../client/values/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 
 export default class VolumeImport extends DaemonCommand {

@@ -2,7 +2,7 @@ import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { ListCommand } from "../../cli/session/list-command.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
 import { volumeList, volumeListing } from "../../cli/views/volume-view.ts";
-import { listVolumes } from "../../cli/work/workload-list.ts";
+import { listVolumes } from "../../client/vms/workload-list.ts";
 
 export default class VolumeList extends ListCommand {
   static override summary = "List the disks of VMs, and the copies that workers keep.";

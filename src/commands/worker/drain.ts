@@ -8,7 +8,7 @@ import {
   parseAssertion,
   planMs,
   restartNotes,
-} from "../../cli/work/worker-drain.ts";
+} from "../../client/workers/worker-drain.ts";
 import { drainPlan } from "../../cli/views/move-plan-view.ts";
 import { workerChanged } from "../../cli/views/worker-view.ts";
 

@@ -1,9 +1,9 @@
 import { Flags } from "@oclif/core";
 import { labelFlag, nodeFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { defaultWaitMs } from "../../cli/session/daemon-session.ts";
-import { parseWholeNumber } from "../../cli/flags/name.ts";
-import { diskBounds, memoryBounds, parseMebibytes } from "../../cli/flags/size.ts";
+import { defaultWaitMs } from "../../client/session/daemon-session.ts";
+import { parseWholeNumber } from "../../client/values/name.ts";
+import { diskBounds, memoryBounds, parseMebibytes } from "../../client/values/size.ts";
 import { workerRegistered } from "../../cli/views/worker-view.ts";
 
 export default class WorkerRegister extends DaemonCommand {

@@ -1,7 +1,7 @@
 import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { workerChanged } from "../../cli/views/worker-view.ts";
-import { lossByRemoval } from "../../cli/work/snapshot-loss.ts";
+import { lossByRemoval } from "../../client/snapshots/snapshot-loss.ts";
 
 export default class WorkerRemove extends DaemonCommand {
   static override summary = "Remove a worker that has no VMs.";

@@ -2,8 +2,8 @@ import { Flags } from "@oclif/core";
 import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { returnNotes, workerChanged } from "../../cli/views/worker-view.ts";
-import { startWaitMs } from "../../cli/work/vm-wait.ts";
-import { awaitReturned } from "../../cli/work/worker-drain.ts";
+import { startWaitMs } from "../../client/vms/vm-wait.ts";
+import { awaitReturned } from "../../client/workers/worker-drain.ts";
 
 export default class WorkerUndrain extends DaemonCommand {
   static override summary = "Allow new VMs on a worker again.";

@@ -1,7 +1,7 @@
 /** The operations of the HTTP API. They are derived from the proto, so a new call or field needs nothing here. */
 
 import { present } from "../../base/assert.ts";
-import { type AnyCall, allCalls } from "../../cli/session/any-call.ts";
+import { type AnyCall, allCalls } from "../../client/session/any-call.ts";
 import type { Role } from "../../machine/model/role.ts";
 import type { Field, Schema, ServiceMethod } from "../../transport/generate-schema.ts";
 import { JsonMapping, isBytes, isMessage } from "./json-mapping.ts";

@@ -1,6 +1,6 @@
 /** Turns the query or the body of an HTTP request into the request of a call. */
 
-import { withDefaults } from "../../cli/session/any-call.ts";
+import { withDefaults } from "../../client/session/any-call.ts";
 import type { Field } from "../../transport/generate-schema.ts";
 import { type JsonMapping, type JsonObject, invalid, isMessage, scalarOf, unknownName } from "./json-mapping.ts";
 import { type WantedPage, wantedPage } from "./list-pages.ts";

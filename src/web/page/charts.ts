@@ -8,7 +8,7 @@ import {
   markGroups,
   measured,
   type UsageData,
-} from "../../cli/views/usage-text.ts";
+} from "../../client/monitoring/usage-text.ts";
 import type { SeriesName } from "../../usage/series.ts";
 
 const height = 138;

@@ -1,6 +1,6 @@
 /** Carries out the calls of the page. Neither a second click nor a repeated request acts twice. */
 
-import { parseUuid } from "../../cli/flags/name.ts";
+import { parseUuid } from "../../client/values/name.ts";
 import { failureOf } from "../../cli/session/failure.ts";
 import { printError } from "../../cli/terminal/output.ts";
 import type { CallError, Outcome } from "../page-data.ts";

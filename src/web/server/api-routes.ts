@@ -2,11 +2,11 @@
 
 import { once } from "node:events";
 import { UserError } from "../../base/errors.ts";
-import { functionOf, keysOf } from "../../cli/session/any-call.ts";
-import type { DaemonSession } from "../../cli/session/daemon-session.ts";
+import { functionOf, keysOf } from "../../client/session/any-call.ts";
+import type { DaemonSession } from "../../client/session/daemon-session.ts";
 import { detailOf, userErrorOf } from "../../cli/session/failure.ts";
-import { readProto } from "../../cli/session/proto-file.ts";
-import { nearest } from "../../cli/terminal/nearest.ts";
+import { readProto } from "../../client/session/proto-file.ts";
+import { nearest } from "../../client/values/nearest.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { JsonObject } from "../api/json-mapping.ts";
 import { pageOf } from "../api/list-pages.ts";

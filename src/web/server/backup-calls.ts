@@ -3,8 +3,8 @@
 import { listBackups } from "../../backup/backup-search.ts";
 import { requireScheduleLevel } from "../../backup/schedule-level.ts";
 import { UserError } from "../../base/errors.ts";
-import { scheduleFlags, scheduleRequestOf } from "../../cli/flags/schedule-flags.ts";
-import { parseName } from "../../cli/flags/name.ts";
+import { scheduleFlags, scheduleRequestOf } from "../../forms/schedule-flags.ts";
+import { parseName } from "../../client/values/name.ts";
 import { backupsData, filesData, restoreRow } from "../views/backup-rows.ts";
 import type { Call, CallParts } from "./call.ts";
 import type { Fields } from "./fields.ts";

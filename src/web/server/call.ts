@@ -1,6 +1,6 @@
 /** What a call of the page is. `calls.ts` has the table. */
 
-import type { DaemonSession } from "../../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../../client/session/daemon-session.ts";
 import type { ClusterState } from "../views/cluster-state.ts";
 import type { Fields } from "./fields.ts";
 import type { Jobs } from "./jobs.ts";

@@ -1,10 +1,10 @@
 /** The table of the calls that the page may make. The daemon checks the role of the user for each one. */
 
-import { parseName } from "../../cli/flags/name.ts";
-import { parseNewDisk } from "../../cli/flags/new-disk.ts";
-import { changeSnapshot } from "../../cli/work/snapshot-change.ts";
+import { parseName } from "../../client/values/name.ts";
+import { parseNewDisk } from "../../forms/new-disk.ts";
+import { changeSnapshot } from "../../client/snapshots/snapshot-change.ts";
 import { joinAdvice } from "../../cli/views/membership-view.ts";
-import { assertedBy, parseAssertion } from "../../cli/work/worker-drain.ts";
+import { assertedBy, parseAssertion } from "../../client/workers/worker-drain.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { VmNameRequest, VmResponse } from "../../transport/messages.generated.ts";
 import type { Kind } from "../page-data.ts";

@@ -1,10 +1,10 @@
 /** The calls of the pages about networks, projects, users and maintenance. */
 
-import { parseName } from "../../cli/flags/name.ts";
-import { networkFlags, networkSettingsOf } from "../../cli/flags/network-flags.ts";
-import { limitFlags, limitsOf } from "../../cli/flags/project-flags.ts";
+import { parseName } from "../../client/values/name.ts";
+import { networkFlags, networkSettingsOf } from "../../forms/network-flags.ts";
+import { limitFlags, limitsOf } from "../../forms/project-flags.ts";
 import { ttlSecondsOf } from "../../cli/flags/user-flags.ts";
-import { planMs } from "../../cli/work/worker-drain.ts";
+import { planMs } from "../../client/workers/worker-drain.ts";
 import type { UserTokenResponse } from "../../transport/messages.generated.ts";
 import type { Invitation } from "../cluster-data.ts";
 import { networkFindings, networkRow, projectRow, userRow } from "../views/cluster-rows.ts";

@@ -1,7 +1,7 @@
 /** Keeps what the pages show. It follows the events, and polls the rest once for all tabs. */
 
 import { userErrorOf } from "../../cli/session/failure.ts";
-import { holdersOf } from "../../cli/views/shard-health.ts";
+import { holdersOf } from "../../client/cluster/shard-health.ts";
 import type { ClusterEvent, NodeStatusResponse, ShardStatus, WorkerView } from "../../transport/messages.generated.ts";
 import { type ClusterState, membersOf, votes } from "../views/cluster-state.ts";
 import type { DaemonLink } from "./daemon-link.ts";

@@ -1,7 +1,7 @@
 /** The connection of the server to one member of the cluster. If that fails, another member takes its place. */
 
 import { setMaxListeners } from "node:events";
-import type { DaemonSession } from "../../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../../client/session/daemon-session.ts";
 import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
 import type { NodeStatusResponse } from "../../transport/messages.generated.ts";

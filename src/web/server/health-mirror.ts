@@ -1,6 +1,6 @@
 /** Keeps the warnings of `cluster health` while an overview is open. */
 
-import { type HealthWarning, healthWarnings } from "../../checks/health-warnings.ts";
+import { type HealthWarning, healthWarnings } from "../../client/monitoring/health-warnings.ts";
 import { type ClusterState, reachedNodes } from "../views/cluster-state.ts";
 import type { DaemonLink } from "./daemon-link.ts";
 import { Repeater } from "./repeater.ts";

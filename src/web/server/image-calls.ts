@@ -1,12 +1,12 @@
 /** The calls of the page about images. This process downloads and converts them, as `image import` does. */
 
 import { UserError } from "../../base/errors.ts";
-import { parseDigest } from "../../cli/flags/digest.ts";
-import { parseName } from "../../cli/flags/name.ts";
-import { parseUrl } from "../../cli/flags/url.ts";
+import { parseDigest } from "../../forms/digest.ts";
+import { parseName } from "../../client/values/name.ts";
+import { parseUrl } from "../../client/values/url.ts";
 import { userErrorOf } from "../../cli/session/failure.ts";
-import { type CatalogueRow, catalogueRow, readCatalogue } from "../../cli/work/image-catalogue.ts";
-import { importedImages } from "../../cli/work/imported-images.ts";
+import { type CatalogueRow, catalogueRow, readCatalogue } from "../../importers/image-catalogue.ts";
+import { importedImages } from "../../client/disks/imported-images.ts";
 import { type AddressGuard, addressGuard, addressRefusal } from "../../importers/address-guard.ts";
 import { compareChecksum } from "../../importers/checksums.ts";
 import { withScratch } from "../../importers/scratch-directory.ts";

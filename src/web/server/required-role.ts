@@ -1,7 +1,7 @@
 /** For work that this process does before the daemon gets a call that it could refuse, such as a download. */
 
 import { UserError } from "../../base/errors.ts";
-import type { DaemonSession } from "../../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../../client/session/daemon-session.ts";
 
 /** Asks the daemon for the role of the user. A cluster without users takes everybody as an admin. */
 export async function requireRole(session: DaemonSession, needed: "operator" | "admin", what: string): Promise<void> {

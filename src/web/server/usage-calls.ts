@@ -1,6 +1,6 @@
 /** The calls with which the page reads the graphs of VMs and workers. */
 
-import type { DaemonSession } from "../../cli/session/daemon-session.ts";
+import type { DaemonSession } from "../../client/session/daemon-session.ts";
 import type { Fields } from "./fields.ts";
 
 function usage(service: "vm" | "worker") {

@@ -2,7 +2,7 @@
 
 import { UserError } from "../../base/errors.ts";
 import { userErrorOf } from "../../cli/session/failure.ts";
-import { type WebSocketPlace, connectForLogins, sessionOfLogin } from "../../cli/session/web-connection.ts";
+import { type WebSocketPlace, connectForLogins, sessionOfLogin } from "../../client/logins/web-connection.ts";
 import type { Role } from "../../machine/model/role.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { CallerStatus } from "../../transport/messages.generated.ts";

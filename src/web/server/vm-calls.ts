@@ -1,13 +1,13 @@
 /** The calls of the dialogs that create, change, move and clone a VM. */
 
-import { copyAnswer } from "../../backup/copy-view.ts";
+import { copyAnswer } from "../../cli/views/copy-view.ts";
 import { cloneVm } from "../../backup/vm-clone.ts";
 import { UserError } from "../../base/errors.ts";
-import { parseName } from "../../cli/flags/name.ts";
-import { formatMebibytes } from "../../cli/flags/size.ts";
-import { importedImages } from "../../cli/work/imported-images.ts";
-import { installerWarnings } from "../../cli/work/installer-disks.ts";
-import { setVm } from "../../cli/work/vm-set.ts";
+import { parseName } from "../../client/values/name.ts";
+import { formatMebibytes } from "../../client/values/size.ts";
+import { importedImages } from "../../client/disks/imported-images.ts";
+import { installerWarnings } from "../../client/vms/installer-disks.ts";
+import { setVm } from "../../forms/vm-change.ts";
 import { catalogueRowOf, plannedVm } from "../../importers/catalogue-vm.ts";
 import type { PlannedCreate } from "../../node/services/vms/vm-plan.ts";
 import type { VmCreateRequest, VmView } from "../../transport/messages.generated.ts";

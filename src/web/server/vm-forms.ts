@@ -6,21 +6,21 @@
 import { createHash } from "node:crypto";
 import { Parser } from "@oclif/core";
 import { UserError } from "../../base/errors.ts";
-import type { TextSource } from "../../cli/flags/cloud-init-flags.ts";
-import { parseName } from "../../cli/flags/name.ts";
-import { parseDiskSize } from "../../cli/flags/new-disk.ts";
-import { withPreset } from "../../cli/flags/os-presets.ts";
-import { type SettingFlags, settingFlags, settingsOf } from "../../cli/flags/setting-flags.ts";
-import { wordsOf } from "../../cli/flags/setting-forms.ts";
-import { settingsIn } from "../../cli/views/vm-spec-view.ts";
-import { droppedFlags, type VmChange } from "../../cli/work/vm-set.ts";
+import type { TextSource } from "../../forms/cloud-init-flags.ts";
+import { parseName } from "../../client/values/name.ts";
+import { parseDiskSize } from "../../forms/new-disk.ts";
+import { withPreset } from "../../forms/os-presets.ts";
+import { type SettingFlags, settingFlags, settingsOf } from "../../forms/setting-flags.ts";
+import { wordsOf } from "../../forms/setting-forms.ts";
+import { settingsIn } from "../../client/vms/viewed-settings.ts";
+import { droppedFlags, type VmChange } from "../../forms/vm-change.ts";
 import { settingNames, settingValue } from "../../machine/model/vm-settings.ts";
 import type { VmCreateRequest, VmView } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { FormField } from "../page-data.ts";
 import { formFields, formFlags } from "../views/vm-form.ts";
 import type { Fields } from "./fields.ts";
-import { newVmDefaults } from "../../cli/flags/new-vm-defaults.ts";
+import { newVmDefaults } from "../../client/vms/new-vm-defaults.ts";
 
 const isFilled = (fields: Fields, { flag }: FormField): boolean => fields.text(flag).trim() !== "";
 /** It stands for the name of a file, also in errors. */

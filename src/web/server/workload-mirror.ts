@@ -1,7 +1,7 @@
 /** Keeps the lists of VMs, services and tasks. It reads them once, and then what events name and what is in sight. */
 
 import { userErrorOf } from "../../cli/session/failure.ts";
-import { listWorkloads } from "../../cli/work/workload-list.ts";
+import { listWorkloads } from "../../client/vms/workload-list.ts";
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
 import { fullName, kindOf, shortName } from "../../base/workload-name.ts";
 import type { Kind } from "../page-data.ts";

@@ -1,8 +1,8 @@
 /** The content of the pages about backups. */
 
-import { formatDayTimes } from "../../cli/flags/backup-flags.ts";
-import { scheduleWords } from "../../cli/flags/schedule-flags.ts";
-import { formatBytes } from "../../cli/flags/size.ts";
+import { formatDayTimes } from "../../forms/backup-flags.ts";
+import { scheduleWords } from "../../forms/schedule-flags.ts";
+import { formatBytes } from "../../client/values/size.ts";
 import type {
   BackupView,
   ListBackupFilesResponse,

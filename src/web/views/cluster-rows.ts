@@ -1,6 +1,6 @@
 /** The content of the pages about networks, projects and users. */
 
-import { formatMebibytes } from "../../cli/flags/size.ts";
+import { formatMebibytes } from "../../client/values/size.ts";
 import { isNote } from "../../cli/views/network-status-view.ts";
 import { networkKind } from "../../cli/views/network-view.ts";
 import type { NetworkStatusResponse, NetworkView, ProjectView, UserInfo } from "../../transport/messages.generated.ts";

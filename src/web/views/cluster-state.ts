@@ -1,8 +1,8 @@
 /** What the server knows about the cluster. All pages are computed from it. */
 
-import type { HealthWarning } from "../../checks/health-warnings.ts";
-import { holdersOf, shardAdvice, shardHealth, shardSentence } from "../../cli/views/shard-health.ts";
-import type { ReachedNode } from "../../cli/work/node-survey.ts";
+import type { HealthWarning } from "../../client/monitoring/health-warnings.ts";
+import { holdersOf, shardAdvice, shardHealth, shardSentence } from "../../client/cluster/shard-health.ts";
+import type { ReachedNode } from "../../client/cluster/node-survey.ts";
 import type {
   ClusterEvent,
   MemberStatus,

@@ -1,7 +1,7 @@
 /** What `cluster health` says beyond silent nodes, shards and the check, for the overview. */
 
-import type { WarningTopic } from "../../checks/health-warnings.ts";
-import { peerState } from "../../cli/work/cluster-wait.ts";
+import type { WarningTopic } from "../../client/monitoring/health-warnings.ts";
+import { peerState } from "../../client/cluster/cluster-wait.ts";
 import type { Link, Need } from "../page-data.ts";
 import { asSentence, bold, listed, say } from "../sentence.ts";
 import { type ClusterState, membersOf, reachedNodes } from "./cluster-state.ts";

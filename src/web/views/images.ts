@@ -1,7 +1,7 @@
 /** The images of the cluster and those of the catalogue. */
 
-import { formatBytes, formatMebibytes } from "../../cli/flags/size.ts";
-import type { CatalogueRow } from "../../cli/work/image-catalogue.ts";
+import { formatBytes, formatMebibytes } from "../../client/values/size.ts";
+import type { CatalogueRow } from "../../importers/image-catalogue.ts";
 import type { ImageManifest } from "../../machine/model/image-record.ts";
 import type { ImageView } from "../../transport/messages.generated.ts";
 import type { Choice, ImagesData } from "../page-data.ts";

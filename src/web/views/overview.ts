@@ -1,6 +1,6 @@
 /** The first page: whether all is well, and what to do if not. */
 
-import { formatMebibytes } from "../../cli/flags/size.ts";
+import { formatMebibytes } from "../../client/values/size.ts";
 import type { Need, OverviewPage } from "../page-data.ts";
 import { asSentence, bold, counted, digits, hrefOf, listed, say } from "../sentence.ts";
 import { eventRows } from "../timeline/event-rows.ts";

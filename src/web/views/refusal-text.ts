@@ -1,6 +1,6 @@
 /** Refusals name flags and fields of commands. The page names the fields of its dialogs instead. */
 
-import { settingFlags } from "../../cli/flags/setting-flags.ts";
+import { settingFlags } from "../../forms/setting-flags.ts";
 import { settingNames, vmSettings } from "../../machine/model/vm-settings.ts";
 import { labelOf } from "./vm-form.ts";
 

@@ -4,10 +4,10 @@
  */
 
 import type { Interfaces } from "@oclif/core";
-import { changeableSettings } from "../../cli/flags/change-flags.ts";
-import { osFlag } from "../../cli/flags/os-presets.ts";
-import { settingFlags } from "../../cli/flags/setting-flags.ts";
-import { comesFromFile, flagsOf, wordsOf } from "../../cli/flags/setting-forms.ts";
+import { changeableSettings } from "../../forms/change-flags.ts";
+import { osFlag } from "../../forms/os-presets.ts";
+import { settingFlags } from "../../forms/setting-flags.ts";
+import { comesFromFile, flagsOf, wordsOf } from "../../forms/setting-forms.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
 import { type SettingName, settingNames, settingValue, vmSettings } from "../../machine/model/vm-settings.ts";
 import type { Choice, FormField, FormSection } from "../page-data.ts";

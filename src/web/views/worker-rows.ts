@@ -1,6 +1,6 @@
 /** Workers with their room. Bars show reservations, because these decide where a VM fits. */
 
-import { formatBytes, formatMebibytes } from "../../cli/flags/size.ts";
+import { formatBytes, formatMebibytes } from "../../client/values/size.ts";
 import type { WorkerView } from "../../transport/messages.generated.ts";
 import type { State, WorkerRow } from "../page-data.ts";
 import { digits, hrefOf, listed } from "../sentence.ts";

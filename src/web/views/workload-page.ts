@@ -1,10 +1,10 @@
 /** The page of one VM, service or task. */
 
-import { comesFromFile, settingText, wordsOf } from "../../cli/flags/setting-forms.ts";
-import { formatMebibytes } from "../../cli/flags/size.ts";
-import { settingsIn } from "../../cli/views/vm-spec-view.ts";
+import { comesFromFile, settingText, wordsOf } from "../../forms/setting-forms.ts";
+import { formatMebibytes } from "../../client/values/size.ts";
+import { settingsIn } from "../../client/vms/viewed-settings.ts";
 import type { Placement, VmSpec } from "../../machine/model/records.ts";
-import { damageText } from "../../cli/views/damage-view.ts";
+import { damageText } from "../../client/disks/damage-text.ts";
 import { rollbackNotes } from "../../cli/views/snapshot-view.ts";
 import type { DiskDamage, ClusterEvent, SnapshotView, VmView } from "../../transport/messages.generated.ts";
 import { type SettingName, settingNames, settingValue } from "../../machine/model/vm-settings.ts";

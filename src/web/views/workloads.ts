@@ -1,6 +1,6 @@
 /** The VMs, services or tasks of the cluster. What lists need of each is computed once, when it changes. */
 
-import { formatMebibytes } from "../../cli/flags/size.ts";
+import { formatMebibytes } from "../../client/values/size.ts";
 import { detailsIn, exitText } from "../../cli/views/vm-view.ts";
 import type { PublishedPort } from "../../machine/model/records.ts";
 import { userAddress } from "../../machine/model/nic.ts";

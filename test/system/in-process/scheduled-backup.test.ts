@@ -7,7 +7,7 @@ import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import type { BackupJob } from "../../../src/schedule/job.ts";
 import type { KeepRule } from "../../../src/machine/model/schedule-record.ts";
-import { DaemonSession } from "../../../src/cli/session/daemon-session.ts";
+import { DaemonSession } from "../../../src/client/session/daemon-session.ts";
 import { Progress } from "../../../src/cli/terminal/progress.ts";
 import { isolatedSpec } from "../../../src/backup/backup-test.ts";
 import { storeFor } from "../../../src/backup/schedule-folder.ts";

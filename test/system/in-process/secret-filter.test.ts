@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { readContext } from "../../../src/cli/session/context.ts";
+import { readContext } from "../../../src/client/logins/context.ts";
 import { withoutSecrets } from "../../../src/base/hidden-secret.ts";
 import { type Daemon, startDaemon } from "../../../src/node/daemon.ts";
 import { type Connection, connectClient } from "../../../src/transport/client.ts";

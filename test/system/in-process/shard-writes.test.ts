@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { DaemonSession } from "../../../src/cli/session/daemon-session.ts";
+import { DaemonSession } from "../../../src/client/session/daemon-session.ts";
 import { UserError } from "../../../src/base/errors.ts";
 import { connectClient } from "../../../src/transport/client.ts";
 import { startedDaemon } from "../../unit/node/started-daemon.ts";

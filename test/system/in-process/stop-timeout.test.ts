@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { DaemonSession } from "../../../src/cli/session/daemon-session.ts";
+import { DaemonSession } from "../../../src/client/session/daemon-session.ts";
 import { startDaemon } from "../../../src/node/daemon.ts";
 import { Operation } from "../../../src/provider/operation.ts";
 import { vmResource } from "../../../src/provider/vm-resource.ts";

@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { resourceKinds } from "../../../src/apply/resource-kinds.ts";
 import { wantedWorkloads } from "../../../src/apply/workloads.ts";
-import { networkSettingsOf, networkWords } from "../../../src/cli/flags/network-flags.ts";
-import { limitsOf, limitWords } from "../../../src/cli/flags/project-flags.ts";
-import { scheduleRequestOf, scheduleWords } from "../../../src/cli/flags/schedule-flags.ts";
+import { networkSettingsOf, networkWords } from "../../../src/forms/network-flags.ts";
+import { limitsOf, limitWords } from "../../../src/forms/project-flags.ts";
+import { scheduleRequestOf, scheduleWords } from "../../../src/forms/schedule-flags.ts";
 import { readItems, requestOf } from "../../../src/commands/apply.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-apply-"));

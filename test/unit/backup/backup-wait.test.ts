@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { waitForRun } from "../../../src/backup/backup-wait.ts";
 import { UserError } from "../../../src/base/errors.ts";
-import { DaemonSession } from "../../../src/cli/session/daemon-session.ts";
+import { DaemonSession } from "../../../src/client/session/daemon-session.ts";
 import { connectClient } from "../../../src/transport/client.ts";
 import { errorOf, handlersOf, startServer } from "../transport/loopback.ts";
 

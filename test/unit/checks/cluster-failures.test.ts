@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { UserError } from "../../../src/base/errors.ts";
 import { MemberFailures } from "../../../src/checks/cluster-failures.ts";
-import type { DaemonSession } from "../../../src/cli/session/daemon-session.ts";
+import type { DaemonSession } from "../../../src/client/session/daemon-session.ts";
 
 /** Returns a function that plays a round at a time, and returns the members that have failed. */
 function rounds() {

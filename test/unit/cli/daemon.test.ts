@@ -1,5 +1,5 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
-import { realClock } from "../../../src/cli/session/clock.ts";
+import { realClock } from "../../../src/client/session/clock.ts";
 import { UserError } from "../../../src/base/errors.ts";
 import { insecure } from "../../../src/transport/credentials.ts";
 import type { RequestId, VmView } from "../../../src/transport/messages.generated.ts";
@@ -7,7 +7,7 @@ import { type RunningServer, createServer } from "../../../src/transport/server.
 import type { ServiceHandlers } from "../../../src/transport/service.ts";
 import type { Init } from "../../../src/transport/wire.ts";
 import { blixard } from "./captured.ts";
-import { FakeClock } from "./fake-clock.ts";
+import { FakeClock } from "../client/fake-clock.ts";
 
 const web: Init<VmView> = {
   name: "web",

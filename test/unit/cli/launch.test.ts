@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { launchDaemon, reasonIn } from "../../../src/cli/work/node-launch.ts";
+import { launchDaemon, reasonIn } from "../../../src/cli/work/machine/node-launch.ts";
 
 let directory: string;
 beforeEach(() => {

@@ -1,7 +1,7 @@
 /** The default time limits of `--wait`. */
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { realClock } from "../../../src/cli/session/clock.ts";
+import { realClock } from "../../../src/client/session/clock.ts";
 import { handlersOf, startServer } from "../transport/loopback.ts";
 import { blixard } from "./captured.ts";
 

@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { DaemonSession } from "../../../src/cli/session/daemon-session.ts";
-import { prepareStop } from "../../../src/cli/work/safe-stop.ts";
+import { DaemonSession } from "../../../src/client/session/daemon-session.ts";
+import { prepareStop } from "../../../src/client/cluster/safe-stop.ts";
 import { startDaemon, type Daemon } from "../../../src/node/daemon.ts";
 import { connectClient } from "../../../src/transport/client.ts";
 

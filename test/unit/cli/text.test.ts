@@ -1,10 +1,10 @@
 import { fc, test as property } from "@fast-check/vitest";
 import { describe, expect, test } from "vitest";
-import { formatDuration, parseDuration } from "../../../src/cli/flags/duration.ts";
-import { parseKey, parseName, parseWholeNumber } from "../../../src/cli/flags/name.ts";
-import { nearest } from "../../../src/cli/terminal/nearest.ts";
-import { printable, shortened } from "../../../src/cli/terminal/printable.ts";
-import { formatBytes, formatMebibytes, memoryBounds, parseMebibytes } from "../../../src/cli/flags/size.ts";
+import { formatDuration, parseDuration } from "../../../src/client/values/duration.ts";
+import { parseKey, parseName, parseWholeNumber } from "../../../src/client/values/name.ts";
+import { nearest } from "../../../src/client/values/nearest.ts";
+import { printable, shortened } from "../../../src/client/values/printable.ts";
+import { formatBytes, formatMebibytes, memoryBounds, parseMebibytes } from "../../../src/client/values/size.ts";
 import { renderFields, renderTable } from "../../../src/cli/views/table.ts";
 import { paintFor, plain } from "../../../src/cli/terminal/paint.ts";
 

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { UserError } from "../../../src/base/errors.ts";
-import { parseUrl } from "../../../src/cli/flags/url.ts";
+import { parseUrl } from "../../../src/client/values/url.ts";
 import { Progress } from "../../../src/cli/terminal/progress.ts";
 import { downloadFile, downloadText } from "../../../src/importers/download.ts";
 import { proxyFor } from "../../../src/importers/http-request.ts";

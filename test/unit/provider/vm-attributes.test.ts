@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { compareSync } from "bcryptjs";
 import { build, type Plugin } from "esbuild";
 import { expect, onTestFinished, test } from "vitest";
-import { flagsOf } from "../../../src/cli/flags/setting-forms.ts";
+import { flagsOf } from "../../../src/forms/setting-forms.ts";
 import { settingNames, vmSettings } from "../../../src/machine/model/vm-settings.ts";
 import { planOf } from "../../../src/provider/resource.ts";
 import { attributesOfSetting, vmAttributes, wantedIn } from "../../../src/provider/vm-attributes.ts";

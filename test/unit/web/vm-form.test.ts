@@ -3,8 +3,8 @@
 import { Parser } from "@oclif/core";
 import { compareSync } from "bcryptjs";
 import { expect, test } from "vitest";
-import { changeFlags } from "../../../src/cli/flags/change-flags.ts";
-import { settingFlags, settingsOf } from "../../../src/cli/flags/setting-flags.ts";
+import { changeFlags } from "../../../src/forms/change-flags.ts";
+import { settingFlags, settingsOf } from "../../../src/forms/setting-flags.ts";
 import { errorOf } from "../../../src/web/server/actions.ts";
 import { Fields } from "../../../src/web/server/fields.ts";
 import { changeOf, createRequest } from "../../../src/web/server/vm-forms.ts";

@@ -2,9 +2,9 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { parseDayTimes, parseKeep, parseTarget } from "../../../../src/cli/flags/backup-flags.ts";
-import { formatPublishedPort, parsePublishedPort } from "../../../../src/cli/flags/published-port.ts";
-import { diskBounds, parseMebibytes, sizeNote } from "../../../../src/cli/flags/size.ts";
+import { parseDayTimes, parseKeep, parseTarget } from "../../../../src/forms/backup-flags.ts";
+import { formatPublishedPort, parsePublishedPort } from "../../../../src/client/values/published-port.ts";
+import { diskBounds, parseMebibytes, sizeNote } from "../../../../src/client/values/size.ts";
 import { zoneProblem } from "../../../../src/schedule/time-zone.ts";
 
 const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));

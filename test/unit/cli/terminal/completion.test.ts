@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import { bashWords } from "../../../../src/cli/terminal/bash-words.ts";
 import { complete, type CompletionParts, completionScripts } from "../../../../src/cli/terminal/completion.ts";
-import { completes } from "../../../../src/cli/flags/completes.ts";
+import { completes } from "../../../../src/forms/completes.ts";
 import { registry } from "../../../../src/program/registry.ts";
 
 const asked: string[] = [];
@@ -70,7 +70,7 @@ describe("suggestions for the word at the cursor", () => {
 });
 
 test("every argument that names a VM, service, task, image, node, key or context is completed", async () => {
-  const { kindCompleted } = await import("../../../../src/cli/flags/completes.ts");
+  const { kindCompleted } = await import("../../../../src/forms/completes.ts");
   const plain: string[] = [];
   for (const [id, load] of Object.entries(registry)) {
     const { args } = (await load()).default;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { parseImage } from "../../../../src/cli/flags/image-reference.ts";
-import { settingFlags } from "../../../../src/cli/flags/setting-flags.ts";
+import { parseImage } from "../../../../src/client/values/image-reference.ts";
+import { settingFlags } from "../../../../src/forms/setting-flags.ts";
 import { Progress, shareDone } from "../../../../src/cli/terminal/progress.ts";
 
 function captured(isTTY: boolean): { progress: Progress; said: () => string; at: (ms: number) => void } {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { withNodeNames } from "../../../../src/cli/session/node-names.ts";
+import { withNodeNames } from "../../../../src/client/session/node-names.ts";
 import { freshnessNotes } from "../../../../src/cli/views/freshness.ts";
 
 const notes = (stale: boolean, lagMs: number | null) => freshnessNotes({ nodeId: "n1", appliedIndex: 7, stale, lagMs });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { parseColumns as columnsOf, parseFilter as filterOf, parseOrder } from "../../../../src/cli/views/listing.ts";
 import { vmList, vmListing } from "../../../../src/cli/views/vm-list.ts";
-import { parsePublishedPort, formatPublishedPort } from "../../../../src/cli/flags/published-port.ts";
+import { parsePublishedPort, formatPublishedPort } from "../../../../src/client/values/published-port.ts";
 import { clusterMembers } from "../../../../src/cli/views/cluster-view.ts";
 import { serviceList, serviceListing } from "../../../../src/cli/views/service-view.ts";
 import { taskList, taskListing } from "../../../../src/cli/views/task-view.ts";

@@ -1,7 +1,7 @@
 /** The settings of a PC, and the place of its NVRAM (row X9). */
 
 import { expect, test } from "vitest";
-import { withPreset } from "../../../../src/cli/flags/os-presets.ts";
+import { withPreset } from "../../../../src/forms/os-presets.ts";
 import type { VmSpec } from "../../../../src/machine/model/records.ts";
 import { gapsOf, imageOffsetMib, relocationsOf, usedMib } from "../../../../src/machine/model/volume-layout.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { networkFields, parseNic } from "../../../../src/cli/flags/network.ts";
+import { networkFields, parseNic } from "../../../../src/forms/network.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import { getVm, getWorker } from "../../../../src/machine/state/query.ts";
 import type { Name, Nic, VmNetwork } from "../../../../src/machine/model/records.ts";

@@ -11,13 +11,13 @@ import { afterAll, expect, test } from "vitest";
 
 import { wholeWorkloads } from "../../../../src/apply/whole-export.ts";
 import { wantedWorkloads } from "../../../../src/apply/workloads.ts";
-import { changeableSettings } from "../../../../src/cli/flags/change-flags.ts";
-import { settingFlags } from "../../../../src/cli/flags/setting-flags.ts";
-import { comesFromFile, flagsOf } from "../../../../src/cli/flags/setting-forms.ts";
+import { changeableSettings } from "../../../../src/forms/change-flags.ts";
+import { settingFlags } from "../../../../src/forms/setting-flags.ts";
+import { comesFromFile, flagsOf } from "../../../../src/forms/setting-forms.ts";
 import { plain } from "../../../../src/cli/terminal/paint.ts";
 import { vmStatus } from "../../../../src/cli/views/vm-view.ts";
-import { clusterYaml, exportCluster, omissionsOf } from "../../../../src/cli/work/cluster-export.ts";
-import { readClusterFile } from "../../../../src/cli/work/cluster-file.ts";
+import { clusterYaml, exportCluster, omissionsOf } from "../../../../src/apply/workload-export.ts";
+import { readClusterFile } from "../../../../src/apply/cluster-file.ts";
 import { readItems, requestOf, vmFlags } from "../../../../src/commands/apply.ts";
 import VmCreate, { specOf, type VmFlags } from "../../../../src/commands/vm/create.ts";
 import VmSet from "../../../../src/commands/vm/set.ts";

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { withNodeFile } from "../../../../src/cli/work/node-file.ts";
+import { withNodeFile } from "../../../../src/cli/work/machine/node-file.ts";
 import NodeStart from "../../../../src/commands/node/start.ts";
 import { parseConfig } from "../../../../src/node/host/config.ts";
 import { changesBetween, checkedSettings, settingsIn, takenOver } from "../../../../src/node/host/settings.ts";

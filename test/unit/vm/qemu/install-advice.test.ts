@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 
-import { checkMachine } from "../../../../src/cli/work/machine-preflight.ts";
+import { checkMachine } from "../../../../src/cli/work/machine/machine-preflight.ts";
 import { findGuestKernel } from "../../../../src/vm/qemu/guest-image.ts";
 import { installAdvice, kernelAdvice } from "../../../../src/vm/qemu/install-advice.ts";
 import { qemuDriver } from "../../../../src/vm/qemu/qemu-driver.ts";

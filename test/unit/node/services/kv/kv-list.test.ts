@@ -1,8 +1,8 @@
 /** `Kv.List`: its answers fit into a message, and `kv ls` combines them. */
 
 import { expect, test } from "vitest";
-import { DaemonSession } from "../../../../../src/cli/session/daemon-session.ts";
-import { listKeys } from "../../../../../src/cli/work/kv-list.ts";
+import { DaemonSession } from "../../../../../src/client/session/daemon-session.ts";
+import { listKeys } from "../../../../../src/cli/work/kv/kv-list.ts";
 import type { KvOperation } from "../../../../../src/machine/model/commands.ts";
 import { kvService } from "../../../../../src/node/services/kv/kv-service.ts";
 import { maxMessageBytes } from "../../../../../src/transport/channel.ts";

@@ -1,8 +1,8 @@
 /** Lists of VMs, services and tasks that exceed the size of a message, and how `task list` combines them. */
 
 import { expect, test, vi } from "vitest";
-import { DaemonSession } from "../../../../../src/cli/session/daemon-session.ts";
-import { listWorkloads } from "../../../../../src/cli/work/workload-list.ts";
+import { DaemonSession } from "../../../../../src/client/session/daemon-session.ts";
+import { listWorkloads } from "../../../../../src/client/vms/workload-list.ts";
 import { taskService } from "../../../../../src/node/services/vms/program-service.ts";
 import type { VmServiceParts } from "../../../../../src/node/services/vms/vm-service-parts.ts";
 import { listKind } from "../../../../../src/node/services/vms/vm-service.ts";

@@ -1,0 +1,175 @@
+/** Compares a cluster with a file of `apply`, and makes the differences disappear. */
+
+import { type ErrorCode, UserError } from "../base/errors.ts";
+import type { PlannedChange, PlannedCreate } from "../node/services/vms/vm-plan.ts";
+import type { VmCreateRequest, VmSetRequest } from "../transport/messages.generated.ts";
+import type { Init } from "../transport/wire.ts";
+import { isSettingName, type SettingName } from "../machine/model/vm-settings.ts";
+import { rootDisk } from "../machine/model/volume-layout.ts";
+import { titleIn } from "../base/workload-name.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
+import { type ShownChange, type ShownDifference, titled } from "../cli/views/apply-view.ts";
+import { waitingIn } from "../cli/views/vm-settings-view.ts";
+import { ownFieldsOf, sendSettings, tooOld } from "../forms/vm-change.ts";
+import { hidden, secretsIn } from "../base/hidden-secret.ts";
+import { newVmDefaults } from "../client/vms/new-vm-defaults.ts";
+
+export interface Wanted {
+  readonly kind: "vm" | "service";
+  readonly name: string;
+  readonly request: Init<VmCreateRequest>;
+  /** Whether an existing VM should run. Undefined: the file does not say. */
+  readonly start: boolean | undefined;
+  /** The VM of this name is renamed, unless one has the new name. */
+  readonly formerName: string | undefined;
+  /** Whether the cluster lacks its image, which is downloaded before the VM is created. */
+  readonly awaitsImage?: boolean;
+  /** Whether its project, image or network changes first, or a workload that it must be near. */
+  readonly awaitsOthers?: boolean;
+  /** Notes that do not depend on the plan. */
+  readonly remarks?: readonly string[];
+}
+
+export interface Change extends Wanted, Omit<ShownChange, "kind"> {}
+
+/** Asks the cluster what each VM and service of the file would change. Throws if it would refuse one of the changes. */
+export async function changesFor(daemon: DaemonSession, wanted: readonly Wanted[]): Promise<readonly Change[]> {
+  refuseAmbiguous(wanted);
+  const changes: Change[] = [];
+  const comingLabels = new Set<string>();
+  for (const asked of wanted) {
+    const isNearComing = asked.request.place?.near?.some((label) => comingLabels.has(label)) === true;
+    const item = isNearComing ? { ...asked, awaitsOthers: true } : asked;
+    if (secretsIn(item.request).includes(hidden)) {
+      const next = `Replace each ${hidden} by its value, or export the file as an operator.`;
+      throw refused(item, { code: "INVALID_ARGUMENT", message: `the file has ${hidden} in place of a secret`, next });
+    }
+    const own = await planFor(daemon, item, item.name);
+    const former =
+      own.differences === null && item.formerName !== undefined && (await planFor(daemon, item, item.formerName));
+    const change =
+      former && former.differences !== null
+        ? renaming(item, former)
+        : (own.differences === null ? creationOf : changeOf)(item, own);
+    changes.push({ ...change, notes: [...change.notes, ...(item.remarks ?? [])] });
+    if (change.action !== "none") for (const label of item.request.labels ?? []) comingLabels.add(label);
+  }
+  return changes;
+}
+
+function creationOf(item: Wanted, { refusal }: PlannedCreate): Change {
+  const { awaitsImage = false, request } = item;
+  if (refusal !== null && lasts(item, refusal.code) && !(awaitsImage && refusal.code === "NOT_FOUND"))
+    throw refused(item, refusal);
+  const notes = awaitsImage ? [`${titleIn(item)} needs the image ${request.image}, which is downloaded first`] : [];
+  return { ...item, action: "create", differences: [], nextStart: [], notes };
+}
+
+/** Returns whether a refusal stays when the changes before this one are made. */
+function lasts({ awaitsOthers = false }: Wanted, code: ErrorCode): boolean {
+  return !awaitsOthers || !["NOT_FOUND", "NO_CAPACITY"].includes(code);
+}
+
+function refuseAmbiguous(wanted: readonly Wanted[]): void {
+  const names = new Set(wanted.filter(({ kind }) => kind === "vm").map(({ name }) => name));
+  for (const item of wanted) {
+    if (item.formerName === undefined) continue;
+    if (names.has(item.formerName)) {
+      const message = `its former name ${item.formerName} is in the file twice`;
+      throw refused(item, { code: "INVALID_ARGUMENT", message, next: "Remove `former-name` from the file." });
+    }
+    names.add(item.formerName);
+  }
+}
+
+async function planFor(daemon: DaemonSession, item: Wanted, name: string): Promise<PlannedCreate> {
+  const request = { ...item.request, name };
+  const response = await daemon
+    .read((asked, options) => asked[item.kind].plan(request, options))
+    .catch((error: unknown) => {
+      const isOfItem = error instanceof UserError && error.code === "INVALID_ARGUMENT";
+      throw isOfItem ? refused(item, { code: error.code, message: error.message, next: error.place.next }) : error;
+    });
+  const plan = JSON.parse(response.plan) as Partial<PlannedCreate>;
+  if (plan.differences === undefined) throw tooOld("`apply`");
+  return plan as PlannedCreate;
+}
+
+function changeOf(item: Wanted, plan: PlannedCreate): Change {
+  const { change } = plan;
+  const differences: ShownDifference[] = [...(plan.differences ?? []), ...(change?.further ?? [])].filter(
+    // A VM without this setting has a lease.
+    ({ setting, is, wanted }) => !(setting === "failover" && is === null && wanted === "lease"),
+  );
+  const fixed = differences.find(({ changeable }) => !changeable);
+  if (change === undefined && fixed !== undefined) throw tooOld(`a change of ${fixed.setting} of ${titleIn(item)}`);
+  if (change?.refusal && lasts(item, change.refusal.code)) throw refused(item, change.refusal);
+  if (change !== undefined && differsInStart(item, change))
+    differences.push({ setting: "start", is: !item.start, wanted: item.start });
+  const action = differences.length === 0 ? "none" : "change";
+  const unknown = item.start === undefined ? [] : [`this daemon is too old to compare \`start\` of ${titleIn(item)}`];
+  return { ...item, action, differences, nextStart: change?.nextStart ?? [], notes: change?.notes ?? unknown };
+}
+
+/** A paused VM was started, and stays paused. */
+function differsInStart({ start }: Wanted, change: PlannedChange): boolean {
+  return start !== undefined && start !== change.start && !(start && change.isPaused);
+}
+
+function renaming(item: Wanted, plan: PlannedCreate): Change {
+  const { formerName, name } = item;
+  if (plan.change === undefined) throw tooOld("`former-name`");
+  if (plan.change.start !== false) {
+    const next = `Stop it first: \`blixard vm stop ${formerName} --wait\`.`;
+    throw refused(item, {
+      code: "WRONG_STATE",
+      message: `only a stopped VM can be renamed, and ${formerName} is not`,
+      next,
+    });
+  }
+  const change = changeOf(item, plan);
+  const renamed = { setting: "name", is: formerName, wanted: name } as const;
+  return { ...change, action: "change", differences: [renamed, ...change.differences] };
+}
+
+function refused(item: Wanted, { code, message, next }: NonNullable<PlannedChange["refusal"]>): UserError {
+  return new UserError(code, titled(titleIn(item), message), { next: `Nothing was changed. ${next ?? ""}`.trim() });
+}
+
+/** Returns the change with what the daemon has answered. */
+export async function makeChange(daemon: DaemonSession, change: Change): Promise<Change> {
+  const { kind, name, action, request, differences, formerName, start } = change;
+  if (action === "create") {
+    await daemon.write((asked, id, options) =>
+      kind === "vm"
+        ? asked.vm.create({ ...request, request: id, ...newVmDefaults }, options)
+        : asked.service.start({ ...request, request: id }, options),
+    );
+    return change;
+  }
+  const differs = (setting: string): boolean => differences.some((difference) => difference.setting === setting);
+  if (differs("name"))
+    await daemon.write((asked, id, options) =>
+      asked.vm.rename({ request: id, name: formerName, newName: name }, options),
+    );
+  const fields = setFieldsOf(change);
+  const set = fields && (await sendSettings(daemon, { ...fields, name }));
+  if (differs("start"))
+    await daemon.write((asked, id, options) => asked.vm[start ? "start" : "stop"]({ request: id, name }, options));
+  return set === null ? change : { ...change, nextStart: waitingIn(set), diskWaitsFor: set.diskWaitsFor };
+}
+
+/** Returns the fields for `vm set` that differ, or null. Where older daemons can make the change, it has their form. */
+function setFieldsOf({ kind, request, differences }: Change): Init<VmSetRequest> | null {
+  const changed = differences.filter(({ setting }) => isSettingName(setting));
+  const settings = changed.map(({ setting }) => setting as SettingName);
+  if (settings.length === 0) return null;
+  if (changed.some(({ changeable }) => !changeable))
+    return { settings, values: request, isService: kind === "service" };
+  const wantedOf = (name: SettingName) => changed.find(({ setting }) => setting === name)?.wanted as number | undefined;
+  return {
+    // The daemon knows the defaults that depend on the image.
+    ...ownFieldsOf(settings, { ...request, memoryMib: wantedOf("memory") }),
+    ...(settings.includes("disk") ? { diskMib: wantedOf("disk"), disk: rootDisk } : {}),
+  };
+}

@@ -1,0 +1,76 @@
+/** Writes VMs and services in the form that `apply` reads. */
+
+import { Document, isScalar, type YAMLMap } from "yaml";
+
+import type { VmSpec } from "../machine/model/records.ts";
+import type { VmView } from "../transport/messages.generated.ts";
+import { type SettingName, settingNames, settingValue } from "../machine/model/vm-settings.ts";
+import { comesFromFile, type Words, wordsOf } from "../forms/setting-forms.ts";
+import { settingsIn } from "../client/vms/viewed-settings.ts";
+
+export interface ExportedCluster {
+  readonly vms: Readonly<Record<string, Words>>;
+  readonly services: Readonly<Record<string, Words>>;
+}
+
+type Complete = (spec: VmSpec) => VmSpec;
+
+/** `complete` adds settings that the file must name although a VM has them by default. */
+export function exportCluster(
+  vms: readonly VmView[],
+  services: readonly VmView[],
+  complete?: Complete,
+): ExportedCluster {
+  const all = (views: readonly VmView[], read: (view: VmView) => Words): Readonly<Record<string, Words>> =>
+    Object.fromEntries(views.map((view) => [view.name, read(view)]));
+  return { vms: all(vms, (view) => vmWords(view, complete)), services: all(services, serviceWords) };
+}
+
+/**
+ * Returns what a file lacks to create each VM again, by the names of the VMs that lack something. `isWhole`: the file
+ * is that of `export --all`, which names the settings for the first boot.
+ */
+export function omissionsOf(vms: readonly VmView[], isWhole = false): ReadonlyMap<string, readonly string[]> {
+  const omissions = vms.map((view): [string, readonly string[]] => {
+    const { wanted, hidden } = settingsIn(view);
+    const has = (name: SettingName): boolean => hidden.includes(name) || settingValue(name, wanted) !== null;
+    const system = wanted.boot === undefined ? [] : ["the system on its disk"];
+    return [view.name, [...settingNames.filter((name) => !isWhole && comesFromFile(name) && has(name)), ...system]];
+  });
+  return new Map(omissions.filter(([, omitted]) => omitted.length > 0));
+}
+
+/** A comment above a VM names what the file omits. `comment` begins the file. */
+export function clusterYaml(
+  cluster: { readonly vms: object },
+  omissions: ReadonlyMap<string, readonly string[]>,
+  comment = "",
+): string {
+  const document = new Document(cluster, { aliasDuplicateObjects: false });
+  if (comment !== "") document.commentBefore = ` ${comment}`;
+  for (const { key } of (document.get("vms") as YAMLMap).items) {
+    const omitted = isScalar(key) ? omissions.get(String(key.value)) : undefined;
+    if (isScalar(key) && omitted !== undefined)
+      key.commentBefore = ` Not in this file: ${omitted.join(", ")}. The existing VM keeps that; a new one lacks it.`;
+  }
+  return document.toString({ lineWidth: 0 }).trimEnd();
+}
+
+/** Values that a file need not name. */
+const defaults: Words = { driver: "qemu", image: "default", network: ["user"] };
+
+function vmWords(view: VmView, complete?: Complete): Words {
+  const { start = view.desired === "stopped" ? false : null } = settingsIn(view);
+  return { ...wordsBut(defaults, view, complete), ...(start === null ? {} : { start }) };
+}
+
+function serviceWords(view: VmView): Words {
+  const words = wordsBut({ ...defaults, driver: "process", cpus: 0 }, view);
+  return { ...words, restart: words["restart"] ?? "never" };
+}
+
+function wordsBut(omitted: Words, view: VmView, complete: Complete = (spec) => spec): Words {
+  const wanted = complete(settingsIn(view).wanted);
+  const words = settingNames.flatMap((name) => Object.entries(wordsOf(name, settingValue(name, wanted))));
+  return Object.fromEntries(words.filter(([flag, word]) => JSON.stringify(word) !== JSON.stringify(omitted[flag])));
+}

@@ -1,0 +1,45 @@
+/** Archives of VMs as answers. */
+
+import type { Answer } from "../terminal/answer.ts";
+import { formatBytes } from "../../client/values/size.ts";
+import type { VmBackup } from "../../backup/vm-backup.ts";
+
+/** A VM that could not be archived. */
+export interface FailedBackup {
+  readonly vm: string;
+  readonly code: string;
+  readonly message: string;
+}
+
+export function keyFileNote(keyId: string): string {
+  return `encrypted with the key ${keyId}; nothing can be restored without the key file, so keep a copy of it elsewhere`;
+}
+
+function keyNotes(backup: VmBackup | undefined): readonly string[] {
+  return backup?.keyId === undefined ? [] : [keyFileNote(backup.keyId)];
+}
+
+export function vmBackedUp(backup: VmBackup): Answer {
+  return { json: backup, notes: [...notesOf(backup), ...keyNotes(backup)], text: () => lineOf(backup) };
+}
+
+/** The answer of `vm backup --all`. */
+export function allBackedUp(backups: readonly VmBackup[], failed: readonly FailedBackup[]): Answer {
+  const failures = failed.map(({ vm, message }) => `VM ${vm} was not backed up: ${message}`);
+  return {
+    json: { backups, failed },
+    notes: [...backups.flatMap(notesOf), ...keyNotes(backups[0]), ...failures],
+    text: () => (backups.length === 0 ? null : backups.map(lineOf).join("\n")),
+  };
+}
+
+function notesOf({ vm, warning }: VmBackup): readonly string[] {
+  return warning === "" ? [] : [`VM ${vm}: ${warning}`];
+}
+
+function lineOf({ vm, file, diskBytes, bytes, frozen, base }: VmBackup): string {
+  const disk = diskBytes === 0 ? "no disk" : `disk of ${formatBytes(diskBytes)}`;
+  const state = frozen ? ", file systems frozen" : "";
+  const built = base === null ? "" : `, needs ${base}`;
+  return `${file}: VM ${vm}, ${disk}, ${formatBytes(bytes)} written${state}${built}`;
+}

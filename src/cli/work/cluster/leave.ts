@@ -1,0 +1,22 @@
+/** `cluster leave`: removes the daemon that receives the request, by its id. */
+
+import { UserError } from "../../../base/errors.ts";
+import type { Answer } from "../../terminal/answer.ts";
+import type { DaemonSession } from "../../../client/session/daemon-session.ts";
+import { removed } from "../../views/membership-view.ts";
+import { prepareExit } from "../../../client/cluster/shard-exit.ts";
+
+export async function leaveCluster(daemon: DaemonSession): Promise<Answer> {
+  const { nodeId, name, clusterId } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
+  if (clusterId === "") {
+    throw new UserError("NOT_INITIALIZED", `node ${name} is in no cluster`, {
+      node: nodeId,
+      next: "There is nothing to leave.",
+    });
+  }
+  const withinMs = await prepareExit(daemon, [nodeId]);
+  return removed(
+    name,
+    await daemon.once((asked, options) => asked.cluster.removeMember({ node: nodeId }, options), withinMs),
+  );
+}

@@ -1,0 +1,51 @@
+/** `cluster transfer --group` and `cluster prefer --group`. */
+
+import { Flags } from "@oclif/core";
+import { UserError } from "../../../base/errors.ts";
+import type { ClusterStatusResponse } from "../../../transport/messages.generated.ts";
+import { parseName } from "../../../client/values/name.ts";
+import type { DaemonSession } from "../../../client/session/daemon-session.ts";
+import type { Answer } from "../../terminal/answer.ts";
+import { nameIn } from "../../../client/cluster/shard-health.ts";
+
+export const groupFlag = Flags.custom<string>({ parse: async (text) => parseName(text, "group") })({
+  description: "The group, such as shard-1.",
+  helpValue: "GROUP",
+  default: "meta",
+});
+
+export async function transferShard(daemon: DaemonSession, group: string, node: string): Promise<Answer> {
+  const cluster = await statusWith(daemon, group);
+  const { leaderId } = await daemon.once((asked, options) =>
+    asked.cluster.transferLeadership({ node, group }, options),
+  );
+  const name = (id: string): string => nameIn(cluster.group?.members ?? [], id);
+  const preferredId = cluster.sharding?.shards.find((shard) => shard.group === group)?.preferredId ?? "";
+  const lasts = preferredId === "" || preferredId === leaderId;
+  const instead = `blixard cluster prefer ${name(leaderId) || "NODE"} --group ${group}`;
+  return {
+    json: { leaderId: leaderId || null, group, preferredId: preferredId || null },
+    text: () => `the leader of ${group} is ${name(leaderId) || "not known yet"}`,
+    notes: lasts ? [] : [`${name(preferredId)} is preferred, and soon leads again; \`${instead}\` changes that`],
+  };
+}
+
+/** An empty `node` removes the choice. */
+export async function preferInShard(daemon: DaemonSession, group: string, node: string): Promise<Answer> {
+  const cluster = await statusWith(daemon, group);
+  const { nodeId } = await daemon.once((asked, options) => asked.cluster.preferLeader({ node, group }, options));
+  const name = nameIn(cluster.group?.members ?? [], nodeId);
+  return {
+    json: { nodeId: nodeId || null, group },
+    text: () =>
+      nodeId === "" ? `the cluster chooses the leader of ${group}` : `${name} is preferred as leader of ${group}`,
+  };
+}
+
+/** A daemon that knows no shards would take the request for one about `meta`. */
+async function statusWith(daemon: DaemonSession, group: string): Promise<ClusterStatusResponse> {
+  const cluster = await daemon.read((asked, options) => asked.cluster.clusterStatus({}, options));
+  const groups = ["meta", ...(cluster.sharding?.shards ?? []).map((shard) => shard.group)];
+  if (groups.includes(group)) return cluster;
+  throw new UserError("NOT_FOUND", `there is no group ${group}`, { next: `Give one of ${groups.join(", ")}.` });
+}

@@ -1,0 +1,68 @@
+/**
+ * Fetches names from a daemon for completion. There is one short attempt, so that the shell does not wait for a daemon
+ * that does not answer.
+ */
+
+import { connectCommand } from "../../../transport/admin-socket.ts";
+import { type Connection, connectClient } from "../../../transport/client.ts";
+import type { NameKind } from "../../../forms/completes.ts";
+import { onlyLocalDaemon } from "../../../transport/local-daemons.ts";
+import { defaultAddress } from "../../session/command.ts";
+import { listContexts, readContext } from "../../../client/logins/context.ts";
+
+const patienceMs = 1_000;
+const keyLimit = 200;
+const local = { read: { consistent: false } };
+/** The first page of VMs, services or tasks. */
+const firstPage = { ...local, after: "" };
+
+/** What the command line and the environment say about the daemon. Null: nothing. */
+export interface Choice {
+  readonly address: string | null;
+  readonly context: string | null;
+}
+
+/** Names that begin with `prefix`; empty if the daemon does not answer in time. */
+export async function namesFrom(choice: Choice, kind: NameKind, prefix: string): Promise<readonly string[]> {
+  if (kind === "context") return listContexts();
+  let daemon: Connection | null = null;
+  try {
+    daemon = await connect(choice);
+    return await ask(daemon, kind, prefix);
+  } catch {
+    return [];
+  } finally {
+    daemon?.close();
+  }
+}
+
+/** Chooses the daemon as commands do. */
+async function connect({ address, context: name }: Choice): Promise<Connection> {
+  if (name === null) return connectCommand(address ?? onlyLocalDaemon() ?? defaultAddress, { timeoutMs: patienceMs });
+  const { security, addresses } = await readContext(name);
+  const [first, ...others] = address === null ? addresses : ([address] as const);
+  return connectClient(first, { timeoutMs: patienceMs, security, others });
+}
+
+async function ask(daemon: Connection, kind: Exclude<NameKind, "context">, prefix: string): Promise<readonly string[]> {
+  switch (kind) {
+    case "vm":
+      return (await daemon.vm.list(firstPage)).vms.map(({ name }) => name);
+    case "service":
+      return (await daemon.service.list(firstPage)).vms.map(({ name }) => name.split("/").at(-1) ?? "");
+    case "task":
+      return (await daemon.task.list(firstPage)).vms.map(({ name }) => name.split("/").at(-1) ?? "");
+    case "image":
+      return (await daemon.image.list(local)).images.map(({ name }) => name);
+    case "network":
+      return (await daemon.cluster.listNetworks(local)).networks.map(({ name }) => name);
+    case "schedule":
+      return (await daemon.cluster.listBackups({ ...local, prefix: "/" })).schedules.map(({ name }) => name);
+    case "node":
+      return ((await daemon.cluster.clusterStatus(local)).group?.members ?? []).map(({ name }) => name);
+    case "key":
+      return (await daemon.kv.list({ ...local, prefix: prefix === "" ? "/" : prefix, limit: keyLimit })).items.map(
+        ({ key }) => key,
+      );
+  }
+}

@@ -1,0 +1,96 @@
+/** At boot, the disk and the address of a node can come after its daemon. */
+
+import { once } from "node:events";
+import { createServer } from "node:net";
+import { UserError } from "../../../base/errors.ts";
+import { holdsNode, isUnmounted, notesOfMissingNode } from "../../../system/node-note.ts";
+import { parseAddress } from "../../../transport/address.ts";
+import { type Clock, realClock } from "../../../client/session/clock.ts";
+import { notify } from "../../terminal/output.ts";
+import { isService, reportStatus } from "../../terminal/service-manager.ts";
+
+interface NodePlace {
+  readonly dataDir: string;
+  readonly listen: string;
+}
+
+interface Missing {
+  readonly what: string;
+  readonly next: string;
+}
+
+/**
+ * A service that is starting holds up the boot, and so perhaps the program that would bring the address. After this
+ * time the daemon fails with a status after which systemd starts it again, and then it waits again.
+ */
+const longestWaitMs = 60_000;
+const pauseMs = 250;
+
+/** Resolves when the daemon can start, and says what it waits for. Throws `TIMEOUT` if that does not come. */
+export async function awaitMachine(place: NodePlace, clock: Clock = realClock, say = report): Promise<void> {
+  const endMs = clock.now() + longestWaitMs;
+  let reported = "";
+  for (let missing = await findMissing(place); missing !== null; missing = await findMissing(place)) {
+    if (clock.now() >= endMs) throw stillMissing(missing);
+    if (missing.what !== reported) say(missing);
+    reported = missing.what;
+    await clock.sleep(pauseMs);
+  }
+}
+
+/** Throws the error of a start that failed. If the address has gone in the meantime, systemd must try again. */
+export async function rethrowStartFailure(place: NodePlace, error: unknown): Promise<never> {
+  const isRefusal = error instanceof UserError && error.code === "INVALID_ARGUMENT";
+  const missing = isRefusal ? await missingAddress(place) : null;
+  throw missing === null ? error : stillMissing(missing);
+}
+
+function stillMissing({ what, next }: Missing): UserError {
+  return new UserError("TIMEOUT", `the daemon cannot start without ${what}`, { next });
+}
+
+function report({ what, next }: Missing): void {
+  notify(`waiting for ${what}. ${next}`);
+  reportStatus(`waiting for ${what}`);
+}
+
+async function findMissing(place: NodePlace): Promise<Missing | null> {
+  return missingData(place) ?? (await missingAddress(place));
+}
+
+function missingData({ dataDir }: NodePlace): Missing | null {
+  const [note] = notesOfMissingNode(dataDir);
+  if (note === undefined) return null;
+  const why = isUnmounted(dataDir, note) ? `${note.mountPoint} is not mounted` : "the directory is empty";
+  return {
+    what: `the data of its node in ${dataDir}: ${why}`,
+    next: `Mount its disk. If the node is lost, and a new one is to start there, remove the note ${note.path}.`,
+  };
+}
+
+/** An IPv6 address is also unavailable while the kernel checks it for duplicates. */
+const lateReasons: Readonly<Record<string, string>> = {
+  EADDRNOTAVAIL: "this machine does not have it",
+  ENODEV: "its interface does not exist",
+  ENOTFOUND: "the name is unknown",
+  EAI_AGAIN: "no name server answers",
+};
+
+/** Only a service waits: elsewhere, the user reads the error. A new node opens no port, and so needs no address. */
+async function missingAddress({ dataDir, listen }: NodePlace): Promise<Missing | null> {
+  if (!isService() || !holdsNode(dataDir)) return null;
+  const { host } = parseAddress(listen, 0);
+  const server = createServer();
+  try {
+    await once(server.listen({ host, port: 0 }), "listening");
+    await once(server.close(), "close");
+    return null;
+  } catch (error) {
+    const why = lateReasons[(error as NodeJS.ErrnoException).code ?? ""];
+    if (why === undefined) return null; // the daemon reports it
+    return {
+      what: `the address ${host}: ${why}`,
+      next: "Bring its interface up. If the machine has another address now, see `blixard cluster readdress --help`.",
+    };
+  }
+}

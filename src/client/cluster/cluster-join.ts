@@ -1,0 +1,44 @@
+/** Lets a running daemon join a cluster. A former member first starts again as a new node. */
+
+import type { JoinClusterRequest, JoinClusterResponse } from "../../transport/messages.generated.ts";
+import type { Init } from "../../transport/wire.ts";
+import { type DaemonSession, defaultWaitMs } from "../session/daemon-session.ts";
+import { userErrorOf } from "../../cli/session/failure.ts";
+import { listVolumes } from "../vms/workload-list.ts";
+
+export async function joinCluster(
+  daemon: DaemonSession,
+  request: Init<JoinClusterRequest>,
+): Promise<JoinClusterResponse> {
+  const join = () => daemon.once((asked, options) => asked.cluster.joinCluster(request, options), defaultWaitMs);
+  const first = await join();
+  if (!first.restarts) return first;
+  await daemon.wait(
+    async (asked, options) => {
+      const status = await asked.cluster.nodeStatus({ evenIfRetired: true }, options).catch(whileRestarting);
+      if (status !== null && status.nodeId !== first.nodeId) return { done: true, value: null };
+      return { done: false, state: "the former node shuts down its VMs" };
+    },
+    "the daemon to start as a new node",
+    "See the log of the daemon, and repeat the command.",
+  );
+  return join();
+}
+
+function whileRestarting(thrown: unknown): null {
+  if (["UNREACHABLE", "OUTCOME_UNKNOWN", "TIMEOUT"].includes(userErrorOf(thrown)?.code ?? "")) return null;
+  throw thrown;
+}
+
+/** Returns notes about the disks that a node has brought. */
+export async function broughtNotes(daemon: DaemonSession, nodeId: string): Promise<readonly string[]> {
+  const own = (await listVolumes(daemon, true)).volumes.filter((volume) => volume.nodeId === nodeId);
+  const namesOf = (isUnknown: boolean): string =>
+    own.flatMap(({ vm, state }) => ((state === "unknown") === isUnknown ? [vm] : [])).join(", ");
+  const known = namesOf(false);
+  const unknown = namesOf(true);
+  return [
+    ...(known === "" ? [] : [`it has disks of ${known}; \`blixard vm status NAME\` says what a VM waits for`]),
+    ...(unknown === "" ? [] : [`it has disks without a VM: ${unknown}; see \`blixard volume import --help\``]),
+  ];
+}

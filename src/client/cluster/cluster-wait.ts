@@ -1,0 +1,222 @@
+/** `cluster wait`: waits until the cluster is formed, has a leader, or all members have caught up (row M10). */
+
+import { commitIndices } from "../../base/stop-refusal.ts";
+import { machineSilenceMs } from "../../base/time-limits.ts";
+import type { CallOptions, Connection } from "../../transport/client.ts";
+import type {
+  GroupStatus,
+  DamagedDisks,
+  MissingCopies,
+  NotifyTargetView,
+  Sharding,
+} from "../../transport/messages.generated.ts";
+import type { Answer } from "../../cli/terminal/answer.ts";
+import { leaderText } from "../../cli/views/cluster-view.ts";
+import type { DaemonSession } from "../session/daemon-session.ts";
+import { bestReport, reportsOf } from "./member-contact.ts";
+import { quickSurveyMs, type ReachedNode, surveyNodes, type SurveyOptions } from "./node-survey.ts";
+import {
+  isShard,
+  nameIn,
+  type PeerState,
+  type ShardHealth,
+  shardHealth,
+  shardSentence,
+  unplannedShards,
+} from "./shard-health.ts";
+import type { CheckResult } from "../session/poll.ts";
+
+export interface WaitGoals {
+  /** Minimum number of members that vote, or would if the cluster wanted more voters. Null: not required. */
+  readonly formed: number | null;
+  readonly leader: boolean;
+  readonly caughtUp: boolean;
+}
+
+export interface ClusterSurvey {
+  readonly nodes: readonly ReachedNode[];
+  /** How many members should vote. 0: all. */
+  readonly wantedVoters: number;
+  readonly sharding?: Sharding | null;
+  /** Only in a survey `withCopies`. */
+  readonly missingCopies?: MissingCopies | null;
+  readonly damagedDisks?: DamagedDisks | null;
+  readonly failingTargets?: readonly NotifyTargetView[];
+}
+
+export async function surveyCluster(
+  asked: Connection,
+  options: CallOptions,
+  { withCopies = false, ...how }: SurveyOptions & { readonly withCopies?: boolean } = {},
+): Promise<ClusterSurvey> {
+  const nodes = await surveyNodes(asked, options, how);
+  // A daemon without a cluster would refuse the call.
+  if (nodes.every(({ status }) => !status?.clusterId)) return { nodes, wantedVoters: 0 };
+  const status = await asked.cluster.clusterStatus({ withCopies }, options);
+  const { wantedVoters, sharding, missingCopies, damagedDisks, failingTargets } = status;
+  return { nodes, wantedVoters, sharding, missingCopies, damagedDisks, failingTargets };
+}
+
+/** Resolves when every goal is reached in every group. Rejects with the last known state. */
+export async function waitForCluster(daemon: DaemonSession, goals: WaitGoals): Promise<Answer> {
+  // The members must apply what was committed at the first check, because under load new entries always follow.
+  let targets: ReadonlyMap<string, number> | undefined;
+  // A member that hangs must not delay the first checks, and a slow one must get its time in the later ones.
+  let mostMs = quickSurveyMs;
+  return daemon.wait(async (asked, options) => {
+    const survey = await surveyCluster(asked, options, { mostMs });
+    const nodes = mostMs < machineSilenceMs ? survey.nodes.map(withoutVerdict) : survey.nodes;
+    if (nodes.some(({ isLate }) => isLate)) mostMs *= 2;
+    targets ??= commitIndices(nodes);
+    return checkGoals({ ...survey, nodes }, goals, targets);
+  }, goalText(goals));
+}
+
+/** A member that has missed a quick survey may only be busy. */
+function withoutVerdict(node: ReachedNode): ReachedNode {
+  return node.isLate === true ? { ...node, failure: "it has not answered yet" } : node;
+}
+
+/** Returns whether the goals are reached. The number of voters concerns only `meta`. */
+export function checkGoals(
+  { nodes, wantedVoters, sharding }: ClusterSurvey,
+  goals: WaitGoals,
+  targets: ReadonlyMap<string, number>,
+): CheckResult<Answer> {
+  const groups = (nodes.find(({ status }) => status !== null)?.status?.groups ?? [])
+    .filter((own) => !isShard(own))
+    // The first member may be the only one without a leader.
+    .map((own) => (own.leaderId === "" ? (bestReport(reportsOf(nodes, own)) ?? own) : own));
+  if (groups.length === 0) return { done: false, state: "the daemon is in no cluster" };
+  const peers = groups.flatMap((group) =>
+    nodes.map((node) => peerState(node, group, wantedVoters, goals.caughtUp ? targets.get(group.group) : 0)),
+  );
+  const missing = groups.flatMap((group) => missingOf(group, wantedVoters, peers, goals));
+  const shards = (sharding?.shards ?? []).map((shard) =>
+    shardHealth(shard, nodes, goals.caughtUp ? targets.get(shard.group) : 0),
+  );
+  missing.push(...shards.flatMap((shard) => missingOfShard(shard, nodes, goals)));
+  if (goals.formed !== null)
+    missing.push(...unplannedShards(sharding).map((name) => `group ${name} is not founded yet`));
+  if (goals.caughtUp) missing.push(...copiesBehind(nodes));
+  if (missing.length > 0) return { done: false, state: missing.join("; ") };
+  return { done: true, value: formedAnswer(groups, peers, shards, nodes) };
+}
+
+/**
+ * Returns the state of a member in a group, according to the daemon that received the request. The member must have
+ * applied `target`.
+ */
+export function peerState(node: ReachedNode, group: GroupStatus, wantedVoters: number, target = 0): PeerState {
+  const { name, address, status, failure } = node;
+  const place = { name: name || node.id, address, group: group.group };
+  if (status === null) return { ...place, state: "failed", appliedIndex: null, lastError: failure };
+  const own = status.groups.find((other) => other.group === group.group);
+  if (own === undefined)
+    return { ...place, state: "forming", appliedIndex: null, lastError: "it is not in the group yet" };
+  const known = { ...place, appliedIndex: own.appliedIndex };
+  const isSpare = node.memberRole === "learner" && hasEnoughVoters(group, wantedVoters);
+  if (node.memberRole !== "voter" && node.memberRole !== "standby" && !isSpare)
+    return { ...known, state: "forming", lastError: `it is a ${node.memberRole}` };
+  if (voterIds(own) !== voterIds(group)) return { ...known, state: "forming", lastError: "it knows other voters" };
+  if (own.appliedIndex < target) {
+    return { ...known, state: "forming", lastError: `it has applied ${own.appliedIndex} of ${target}` };
+  }
+  return { ...known, state: "formed", lastError: null };
+}
+
+/** Each owner is asked, because it is the first to know that a copy is behind. */
+function copiesBehind(nodes: readonly ReachedNode[]): readonly string[] {
+  const [first, ...others] = nodes
+    .flatMap(({ id, status }) => status?.secondCopies.filter(({ ownerId }) => ownerId === id) ?? [])
+    .filter(({ inSync, lacks }) => !inSync || lacks);
+  if (first === undefined) return [];
+  const why = first.inSync ? `cannot take over: its worker ${first.lacks}` : "is not in sync";
+  return [`the second copy of VM ${first.vm} ${why}${others.length > 0 ? `, and ${others.length} more` : ""}`];
+}
+
+const countOf = ({ members }: GroupStatus, wanted: string): number =>
+  members.filter(({ role }) => role === wanted).length;
+
+/** Returns true if the learners stay learners until a voter fails. */
+function hasEnoughVoters(group: GroupStatus, wantedVoters: number): boolean {
+  return wantedVoters > 0 && countOf(group, "voter") >= wantedVoters;
+}
+
+function missingOf(
+  group: GroupStatus,
+  wantedVoters: number,
+  peers: readonly PeerState[],
+  goals: WaitGoals,
+): readonly string[] {
+  const spare = hasEnoughVoters(group, wantedVoters) ? countOf(group, "learner") : 0;
+  const count = countOf(group, "voter") + spare;
+  const missing: string[] = [];
+  if (goals.leader && group.leaderId === "") missing.push(`group ${group.group} has no leader`);
+  if (goals.formed !== null && count < goals.formed)
+    missing.push(`group ${group.group} has ${count} of ${goals.formed} ${spare === 0 ? "voters" : "members"}`);
+  if (goals.formed === null && !goals.caughtUp) return missing;
+  const notFormed = peers.filter((peer) => peer.group === group.group && peer.state !== "formed");
+  return [
+    ...missing,
+    ...notFormed.map(({ name, address, state, lastError }) => `${name} at ${address} ${state}: ${lastError}`),
+  ];
+}
+
+function missingOfShard(known: ShardHealth, nodes: readonly ReachedNode[], goals: WaitGoals): readonly string[] {
+  const lacksLeader = goals.leader && known.leaderId === "";
+  if (known.shard.state !== "open" || lacksLeader) return [shardSentence(known, nodes)];
+  if (goals.formed === null && !goals.caughtUp) return [];
+  return known.peers
+    .filter(({ state }) => state !== "formed")
+    .map(({ name, group, state, lastError }) => `${name} ${state} in group ${group}: ${lastError}`);
+}
+
+function voterIds({ members }: GroupStatus): string {
+  const ids = members.filter(({ role }) => role === "voter").map(({ id }) => id);
+  return ids.sort().join(" ");
+}
+
+function formedAnswer(
+  groups: readonly GroupStatus[],
+  peers: readonly PeerState[],
+  shards: readonly ShardHealth[],
+  nodes: readonly ReachedNode[],
+): Answer {
+  const formedOf = (group: string, all: readonly PeerState[]): number =>
+    all.filter((peer) => peer.group === group && peer.state === "formed").length;
+  const ofShards = shards.map(({ shard: { group }, leaderId, status }) => {
+    return { group, leaderId, term: status?.term ?? 0, configurationIndex: status?.configurationIndex ?? 0 };
+  });
+  return {
+    json: {
+      groups: [...groups, ...ofShards].map(({ group, leaderId, term, configurationIndex }) => ({
+        group,
+        leaderId: leaderId || null,
+        term,
+        configurationIndex,
+      })),
+      peers: [...peers, ...shards.flatMap((shard) => shard.peers)],
+    },
+    text: () =>
+      [
+        ...groups.map(
+          (group) =>
+            `group ${group.group}: ${formedOf(group.group, peers)} of ${group.members.length} members formed, leader ${leaderText(group)}`,
+        ),
+        ...shards.map(
+          ({ shard: { group }, peers: own, leaderId }) =>
+            `group ${group}: ${formedOf(group, own)} of ${own.length} members formed, leader ${nameIn(nodes, leaderId) || "none"}`,
+        ),
+      ].join("\n"),
+  };
+}
+
+function goalText({ formed, leader, caughtUp }: WaitGoals): string {
+  const goals = [
+    formed !== null && `${formed} voters to be formed`,
+    leader && "a leader",
+    caughtUp && "all members to catch up",
+  ];
+  return goals.filter(Boolean).join(" and ");
+}

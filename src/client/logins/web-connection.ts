@@ -1,0 +1,28 @@
+/** Connections of the web process to its daemon. */
+
+import { type Connection, connectClient } from "../../transport/client.ts";
+import { DaemonSession } from "../session/daemon-session.ts";
+
+export interface WebSocketPlace {
+  /** Of the daemon, for messages. */
+  readonly address: string;
+  readonly socket: string;
+}
+
+/** Longer than a hash in the queue, or the requests to a provider of OpenID Connect. */
+const loginMs = 30_000;
+
+/** It can only ask the daemon to verify logins. */
+export function connectForLogins({ address, socket }: WebSocketPlace): Connection {
+  return connectClient(address, { timeoutMs: loginMs, socket, web: { secret: null } });
+}
+
+/** The daemon takes each call for one of the user who has `secret`. */
+export function sessionOfLogin({ address, socket }: WebSocketPlace, secret: string): DaemonSession {
+  return new DaemonSession({
+    address,
+    timeoutMs: null,
+    notify: () => {},
+    connect: (_address, { timeoutMs }) => connectClient(address, { timeoutMs, socket, web: { secret } }),
+  });
+}

@@ -1,0 +1,61 @@
+/** The warnings of `cluster health`. The overview of the web page shows the same ones. */
+
+import { backupProblems } from "../../backup/backup-search.ts";
+import { backupWarnings } from "../../cli/views/schedule-view.ts";
+import type { DaemonSession } from "../session/daemon-session.ts";
+import { diskWarnings } from "../disks/disk-warnings.ts";
+import { imageWarnings } from "../../cli/views/image-view.ts";
+import { maintenanceWarnings } from "../../cli/views/maintenance-view.ts";
+import { failureWarnings } from "../../cli/views/notify-view.ts";
+import { keyWarnings } from "../../cli/views/tree-size-view.ts";
+import { webProblems } from "../../cli/views/web-view.ts";
+import { expiryWarnings, type OwnCertificate, signingWarnings } from "../logins/certificate-expiry.ts";
+import type { ClusterSurvey } from "../cluster/cluster-wait.ts";
+import { importedImages } from "../disks/imported-images.ts";
+import { lastRound } from "../workers/maintenance-round.ts";
+import { redundancyWarnings } from "../cluster/redundancy-warnings.ts";
+import { regionWarnings } from "../cluster/region-warnings.ts";
+import { presentShutdown, shutdownWarnings } from "../cluster/cluster-shutdown.ts";
+
+export type WarningTopic =
+  | "certificates"
+  | "redundancy"
+  | "disks"
+  | "keys"
+  | "regions"
+  | "notifications"
+  | "backups"
+  | "console"
+  | "images"
+  | "maintenance";
+
+export interface HealthWarning {
+  readonly topic: WarningTopic;
+  readonly text: string;
+}
+
+/** `survey` must be one `withCopies`. */
+export async function healthWarnings(
+  daemon: DaemonSession,
+  survey: ClusterSurvey,
+  own: OwnCertificate | null,
+): Promise<readonly HealthWarning[]> {
+  const { nodes } = survey;
+  const leader = nodes.find(({ status }) => status?.groups[0]?.role === "leader")?.status;
+  const texts: Readonly<Record<WarningTopic, readonly string[]>> = {
+    certificates: [...signingWarnings(nodes), ...expiryWarnings(nodes, own, Date.now())],
+    redundancy: redundancyWarnings(survey),
+    disks: diskWarnings(nodes),
+    keys: keyWarnings(survey),
+    regions: regionWarnings(leader?.groups[0]),
+    notifications: failureWarnings(survey.failingTargets ?? []),
+    console: webProblems(nodes.flatMap(({ status }) => status?.web ?? [])),
+    backups: backupWarnings(await daemon.read(backupProblems)),
+    images: imageWarnings(await daemon.read(importedImages), nodes.length),
+    maintenance: [
+      ...shutdownWarnings(await daemon.read(presentShutdown)),
+      ...maintenanceWarnings(await daemon.read(lastRound)),
+    ],
+  };
+  return Object.entries(texts).flatMap(([topic, all]) => all.map((text) => ({ topic: topic as WarningTopic, text })));
+}

@@ -1,0 +1,227 @@
+/**
+ * The connection of a command to a daemon. Each request has a time limit, and each write has one request id for all of
+ * its attempts.
+ */
+
+import { randomUUID } from "node:crypto";
+import { UserError } from "../../base/errors.ts";
+import { connectCommand } from "../../transport/admin-socket.ts";
+import { type CallOptions, type Connection, NoAnswer, type StreamOptions } from "../../transport/client.ts";
+import type { RequestId } from "../../transport/messages.generated.ts";
+import { appliedIndex } from "./any-call.ts";
+import { type Clock, realClock } from "./clock.ts";
+import { formatDuration } from "../values/duration.ts";
+import { namesIn, type NodeNames } from "./node-names.ts";
+import { type PollOptions, type CheckResult, pollUntil } from "./poll.ts";
+import { type RequestKind, withRetries } from "./retry.ts";
+import { type Notify, WaitReport } from "./wait-report.ts";
+
+/** Default time limits of a request and of a wait for a state. */
+export const defaultRequestMs = 10_000;
+export const defaultWaitMs = 60_000;
+/** The time limit of a request in a program for which no user waits. It covers an election on busy machines. */
+export const unattendedRequestMs = 60_000;
+
+export interface SessionOptions {
+  readonly address: string;
+  /** The time limit of the whole command from `--timeout`; null: each request has its default limit. */
+  readonly timeoutMs: number | null;
+  /** The default limit of each request. */
+  readonly requestMs?: number;
+  /** The user has not given this limit, so it does not end a wait that makes progress. */
+  readonly isDefaultLimit?: boolean;
+  /** Shows the user the reason for a wait. */
+  readonly notify: Notify;
+  readonly clock?: Clock;
+  readonly connect?: typeof connectCommand;
+}
+
+export interface WriteOptions {
+  /** An id from the user. Another run of the program with it repeats the same request. */
+  readonly client?: string;
+  /** How long the request may take without `--timeout`. */
+  readonly defaultMs?: number;
+  /** The keys that the request writes. Their shards have other indexes than `meta`. */
+  readonly keys?: readonly string[];
+}
+
+export interface LimitOptions {
+  /** Advice for the case that the time is over. */
+  readonly next?: string;
+  /** Further time for a daemon that ends the stream by itself when the time is over. */
+  readonly graceMs?: number;
+}
+
+const moreTime = "Give more time with --timeout.";
+/** A timer may fire this much too early. */
+const timerErrorMs = 5;
+const namesMs = 2_000;
+
+export class DaemonSession {
+  readonly address: string;
+  readonly #connection: Connection;
+  readonly #timeoutMs: number | null;
+  readonly #defaultRequestMs: number;
+  readonly #isDefaultLimit: boolean;
+  readonly #clock: Clock;
+  #startMs: number;
+  readonly #notify: Notify;
+  /** Until a node has answered, another one can take its place. Later requests may depend on it, as an upload does. */
+  #mayMove = true;
+
+  constructor(options: SessionOptions) {
+    const { address, timeoutMs, notify, clock = realClock, connect = connectCommand } = options;
+    this.#isDefaultLimit = options.isDefaultLimit === true;
+    this.#defaultRequestMs = options.requestMs ?? defaultRequestMs;
+    this.address = address;
+    this.#timeoutMs = timeoutMs;
+    this.#clock = clock;
+    this.#startMs = clock.now();
+    this.#notify = notify;
+    this.#connection = connect(address, { timeoutMs: timeoutMs ?? this.#defaultRequestMs });
+  }
+
+  /** For calls that need neither retries nor a request id from this class. */
+  get connection(): Connection {
+    return this.#connection;
+  }
+
+  /** Sends a request that changes nothing, as often as needed. */
+  async read<T>(
+    ask: (daemon: Connection, options: CallOptions) => Promise<T>,
+    defaultMs = this.#defaultRequestMs,
+  ): Promise<T> {
+    return this.#send("read", ask, this.#requestMs(defaultMs));
+  }
+
+  /**
+   * Sends a change with the same request id in every attempt, so that it is applied once. Repeated attempts contain the
+   * index that was applied before the first one. If the cluster has deleted the session since then, it refuses the
+   * attempt instead of applying the change again.
+   */
+  async write<T>(
+    ask: (daemon: Connection, request: RequestId, options: CallOptions) => Promise<T>,
+    { client = randomUUID(), defaultMs = this.#defaultRequestMs, keys = [] }: WriteOptions = {},
+  ): Promise<T> {
+    const request: RequestId = { client, sequence: 1, acknowledged: 1, opened: null };
+    const endMs = this.#clock.now() + this.#requestMs(defaultMs);
+    const halfMs = (endMs - this.#clock.now()) / 2;
+    const opened = await appliedIndex((work) => work(this.#connection), keys, halfMs, this.#mayMove);
+    let attempts = 0;
+    return this.#send(
+      "write",
+      (daemon, options) => ask(daemon, attempts++ === 0 ? request : { ...request, opened }, options),
+      endMs - this.#clock.now(),
+    );
+  }
+
+  /** Sends a change without a request id. It is sent again only if the first attempt certainly had no effect. */
+  async once<T>(
+    ask: (daemon: Connection, options: CallOptions) => Promise<T>,
+    defaultMs = this.#defaultRequestMs,
+  ): Promise<T> {
+    this.#mayMove = false;
+    return this.#send("once", ask, this.#requestMs(defaultMs));
+  }
+
+  /** Polls until a state is reached. */
+  wait<T>(
+    check: (daemon: Connection, options: CallOptions) => Promise<CheckResult<T>>,
+    goal: string,
+    next?: PollOptions["next"],
+  ): Promise<T> {
+    this.#mayMove = false;
+    const report = new WaitReport(this.#notify, this.#clock);
+    const options = {
+      goal,
+      timeoutMs: Math.max(1, this.#leftMs(defaultWaitMs)),
+      clock: this.#clock,
+      onState: (state: string) => report.show(state),
+      isRenewed: this.#isDefaultLimit,
+      isExtended: this.#isDefaultLimit || this.#timeoutMs === null,
+    };
+    const checkOnce = async (timeoutMs: number): Promise<CheckResult<T>> => {
+      const seen = await check(this.#connection, { timeoutMs: Math.min(timeoutMs, this.#defaultRequestMs) });
+      // Later requests of the command need time, too.
+      if (this.#isDefaultLimit && !seen.done && (seen.showsProgress || seen.extraMs)) this.#startMs = this.#clock.now();
+      return seen;
+    };
+    return pollUntil(checkOnce, { ...options, ...(next === undefined ? {} : { next }) }).finally(() => report.end());
+  }
+
+  /** Reads a stream to its end, or until `--timeout` is over. Without that flag it has no time limit. */
+  async *stream<T>(
+    open: (daemon: Connection, options: StreamOptions) => AsyncIterable<T>,
+    { next = moreTime, graceMs = 0 }: LimitOptions = {},
+  ): AsyncIterable<T> {
+    this.#mayMove = false;
+    if (this.#timeoutMs === null) return yield* open(this.#connection, {});
+    try {
+      yield* open(this.#connection, { timeoutMs: Math.ceil(this.#requestMs(0) + graceMs) });
+    } catch (error) {
+      if (error instanceof NoAnswer) throw error;
+      // The end of one stream of a command may break another one, so each error at that time has the same cause.
+      if (!(error instanceof UserError) || this.#leftMs(0) + graceMs > timerErrorMs) throw error;
+      throw new UserError("TIMEOUT", `${this.#tooLong()}, and was ended (daemon at ${this.address})`, { next });
+    }
+  }
+
+  /** For long work on this machine: aborts with a `TIMEOUT` error when `--timeout` is over. */
+  timeLimit(): AbortSignal {
+    const controller = new AbortController();
+    const late = new UserError("TIMEOUT", `${this.#tooLong()}, and was ended while it read its files`, {
+      next: moreTime,
+    });
+    if (this.#timeoutMs !== null) setTimeout(() => controller.abort(late), this.#leftMs(0)).unref();
+    return controller.signal;
+  }
+
+  /** Returns the names of the members; none if the daemon does not answer at once. */
+  async nodeNames(): Promise<NodeNames> {
+    const timeoutMs = Math.ceil(Math.min(namesMs, this.#leftMs(namesMs)));
+    if (timeoutMs <= 0) return new Map();
+    return this.#connection.cluster.nodeStatus({}, { timeoutMs }).then(namesIn, () => new Map());
+  }
+
+  close(): void {
+    this.#connection.close();
+  }
+
+  /** Returns the remaining time: the rest of `--timeout`, which may be 0, or `defaultMs` without that flag. */
+  #leftMs(defaultMs: number): number {
+    return this.#timeoutMs === null ? defaultMs : this.#timeoutMs - (this.#clock.now() - this.#startMs);
+  }
+
+  /**
+   * Does the same as `leftMs`, but throws if no time is left, because a request without time would have an unknown
+   * outcome.
+   */
+  #requestMs(defaultMs: number): number {
+    const leftMs = this.#leftMs(defaultMs);
+    if (leftMs > 0) return leftMs;
+    const message = `${this.#tooLong()}; its next request was not sent to the daemon at ${this.address}`;
+    throw new UserError("TIMEOUT", message, { next: moreTime });
+  }
+
+  #tooLong(): string {
+    return `the command took longer than the ${formatDuration(this.#timeoutMs ?? 0)} of --timeout`;
+  }
+
+  async #send<T>(
+    kind: RequestKind,
+    ask: (daemon: Connection, options: CallOptions) => Promise<T>,
+    timeoutMs: number,
+  ): Promise<T> {
+    const attempt = (leftMs: number): Promise<T> =>
+      ask(this.#connection, { timeoutMs: Math.ceil(leftMs), mayMove: this.#mayMove });
+    const report = new WaitReport(this.#notify, this.#clock);
+    const answer = await withRetries(attempt, {
+      kind,
+      timeoutMs: Math.max(1, timeoutMs),
+      clock: this.#clock,
+      onWait: (error: UserError) => report.show(`waiting: ${error.message}`),
+    }).finally(() => report.end());
+    this.#mayMove = false;
+    return answer;
+  }
+}

@@ -1,0 +1,44 @@
+/** Daemons identify nodes by their ids, and people know them by their names. */
+
+import type { NodeStatusResponse } from "../../transport/messages.generated.ts";
+import type { Answer } from "../../cli/terminal/answer.ts";
+
+/** The names of nodes by their ids. */
+export type NodeNames = ReadonlyMap<string, string>;
+
+const uuid = "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}";
+/** An id in a path, or in parentheses, is meant as an id. */
+const nodeIds = new RegExp(`(?<![\\w/(-])${uuid}(?![\\w/-])`, "g");
+/** Daemons write `n1 (ID)`. People need the id only if the member with this name is another node. */
+const namesWithIds = new RegExp(`(?<![\\w-])([a-z0-9-]+) \\((${uuid})\\)`, "g");
+
+export function namesIn({ nodeId, name, groups }: NodeStatusResponse): NodeNames {
+  const nodes = [...groups.flatMap(({ members }) => members), { id: nodeId, name }];
+  return new Map(nodes.filter((node) => node.name !== "").map((node) => [node.id, node.name]));
+}
+
+export function mayNameNodes(text: string): boolean {
+  return text.search(nodeIds) >= 0 || text.search(namesWithIds) >= 0;
+}
+
+/** Replaces the ids of known nodes. */
+export function withNodeNames(text: string, names: NodeNames): string {
+  return text
+    .replaceAll(namesWithIds, (both, name: string, id: string) => (names.get(id) === name ? name : both))
+    .replaceAll(nodeIds, (id) => names.get(id) ?? id);
+}
+
+/** Returns the answer with names in its notes, and in its text if it `namesNodes`. Calls `ask` only if necessary. */
+export async function namedAnswer(answer: Answer, ask: () => Promise<NodeNames>): Promise<Answer> {
+  const { notes = [], namesNodes = false } = answer;
+  if (!namesNodes && !notes.some(mayNameNodes)) return answer;
+  const names = await ask();
+  return {
+    ...answer,
+    notes: notes.map((note) => withNodeNames(note, names)),
+    text: (paint) => {
+      const text = answer.text(paint);
+      return namesNodes && text !== null ? withNodeNames(text, names) : text;
+    },
+  };
+}

@@ -1,0 +1,44 @@
+/** `snapshot create`, `restore` and `delete`: follows the work of the worker. */
+
+import { UserError } from "../../base/errors.ts";
+import type { SnapshotProgress } from "../../transport/messages.generated.ts";
+import type { DaemonSession } from "../session/daemon-session.ts";
+import { Progress, shareDone } from "../../cli/terminal/progress.ts";
+import { rollbackNotes } from "../../cli/views/snapshot-view.ts";
+
+export interface SnapshotChange {
+  readonly name: string;
+  readonly snapshot: string;
+  readonly action: "create" | "restore" | "delete";
+}
+
+/** Returns what a rollback would do to deleted and newer disks. The rollback itself reports an unknown snapshot. */
+export async function effectsOfRollback(
+  daemon: DaemonSession,
+  name: string,
+  label: string,
+): Promise<readonly string[]> {
+  const { snapshots } = await daemon.read((asked, options) => asked.vm.listSnapshots({ name }, options));
+  const found = snapshots.find(({ snapshot, nodeName }) => [snapshot, `${snapshot}@${nodeName}`].includes(label));
+  return found === undefined ? [] : rollbackNotes(found);
+}
+
+/** Resolves to the last message. */
+export async function changeSnapshot(
+  daemon: DaemonSession,
+  change: SnapshotChange,
+  progress = new Progress(),
+): Promise<SnapshotProgress> {
+  const next = `An incomplete copy is not kept. See \`blixard snapshot list ${change.name}\`, and give more time with --timeout.`;
+  try {
+    for await (const seen of daemon.stream((asked, options) => asked.vm.changeSnapshot(change, options), { next })) {
+      if (seen.done) return seen;
+      if (seen.total > 0) progress.show(`copying the disk of VM ${change.name}`, shareDone(seen.bytes, seen.total));
+    }
+  } finally {
+    progress.end();
+  }
+  throw new UserError("OUTCOME_UNKNOWN", "the daemon ended the stream before the snapshot was complete", {
+    next: `See \`blixard snapshot list ${change.name}\`.`,
+  });
+}

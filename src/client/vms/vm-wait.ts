@@ -1,0 +1,245 @@
+/** Waits until a VM has reached the wanted state (`--wait`). */
+
+import { UserError } from "../../base/errors.ts";
+import type { SecondCopyView } from "../../node/services/disks/second-copy-view.ts";
+import type { ShownEvent } from "../../machine/state/events.ts";
+import type { CallOptions, Connection } from "../../transport/client.ts";
+import type { RequestId, VmResponse, VmView } from "../../transport/messages.generated.ts";
+import type { DaemonSession } from "../session/daemon-session.ts";
+import { userErrorOf } from "../../cli/session/failure.ts";
+import type { CheckResult } from "../session/poll.ts";
+import { kindOf, shortName, titleOf } from "../../base/workload-name.ts";
+import { exitText } from "../../cli/views/vm-view.ts";
+import { stopWaitMs } from "./stop-time.ts";
+
+export type VmGoal = "running" | "paused" | "stopped" | "gone";
+export const vmGoals = ["running", "paused", "stopped", "gone"] as const satisfies readonly VmGoal[];
+
+/**
+ * Default time to wait until a VM runs: its worker fetches the image, and its guest boots. It is longer than the boot
+ * deadline, so that the command reports the result of the boot.
+ */
+export function startWaitMs(bootDeadlineMs = 0): number {
+  return Math.max(300_000, bootDeadlineMs + 60_000);
+}
+
+/**
+ * Requests a change of the workload `name`, which includes its kind. With a goal, it waits until the workload has
+ * reached it.
+ */
+export async function changeVm(
+  daemon: DaemonSession,
+  name: string,
+  goal: VmGoal | null,
+  ask: (asked: Connection, request: RequestId, options: CallOptions) => Promise<VmResponse>,
+  waitingDaemon = (): DaemonSession => daemon,
+): Promise<VmResponse> {
+  const changed = await daemon.write(ask);
+  return goal === null ? changed : waitForVm(waitingDaemon(), name, goal, changed);
+}
+
+/** Resolves to the last state of the VM. `change` is the answer to the request; earlier reports are ignored. */
+export function waitForVm(daemon: DaemonSession, name: string, goal: VmGoal, change: VmResponse): Promise<VmResponse> {
+  return watchVm(daemon, name, goal, (seen) => checkGoal(seen, goal, change, name));
+}
+
+/** Waits until a new VM runs, and the second copy of its volume, if it has one, is in sync and has the image. */
+export function waitForNewVm(daemon: DaemonSession, name: string, created: VmResponse): Promise<VmResponse> {
+  return watchVm(daemon, name, "running", (seen) => {
+    const result = checkGoal(seen, "running", created, name);
+    const { secondCopy } = JSON.parse(seen.vm?.details || "{}") as { secondCopy?: SecondCopyView };
+    if (!result.done || secondCopy === undefined) return result;
+    const { worker, state, lacks, awaitsImage = false } = secondCopy;
+    if (awaitsImage) return { done: false, state: `${titleOf(name)} runs, but worker ${worker} ${lacks}` };
+    if (state === "in-sync") return result;
+    return {
+      done: false,
+      state: `${titleOf(name)} runs, but ${seen.vm?.doing || "its second copy is not in sync yet"}`,
+    };
+  });
+}
+
+/**
+ * Waits until a VM has reached the state. Throws if the VM has ended and will not start again.
+ */
+export function awaitVm(daemon: DaemonSession, name: string, goal: VmGoal): Promise<VmResponse> {
+  return watchVm(daemon, name, goal, ({ vm, ...rest }) => {
+    if (vm === null) return { done: false, state: "nothing is known of it" };
+    const isOver = vm.observed === "stopped" || vm.observed === "failed";
+    if (vm.observed === goal || (goal === "stopped" && isOver)) return { done: true, value: { vm, ...rest } };
+    if (isOver && goal !== "gone" && vm.desired === goal) throw ended(vm, name);
+    return { done: false, state: stateOf(vm, name) };
+  });
+}
+
+/**
+ * Waits until a VM has moved with its memory. Throws if it stays on its worker. `change` is the answer to the request
+ * for the move.
+ */
+export function awaitMoved(daemon: DaemonSession, name: string, change: VmResponse): Promise<VmResponse> {
+  const from = change.vm?.ownerId;
+  const moves = (change.vm?.movingTo ?? "") !== "";
+  return watchVm(daemon, name, "running", (seen) => {
+    const { vm } = seen;
+    if (vm === null) return { done: false, state: "nothing is known of it" };
+    if (vm.observed === "failed" || vm.observed === "stopped") throw ended(vm, name);
+    if (vm.movingTo !== "" || vm.observed !== "running") return moving(vm, name);
+    if (moves && vm.ownerId === from) {
+      throw new UserError(
+        "DRIVER_FAILED",
+        `${titleOf(name)} stays on its worker: ${vm.failure || "its move was cancelled"}`,
+        {
+          node: vm.ownerId,
+          next: "Try again, or move it without --live: then it is stopped and started again.",
+        },
+      );
+    }
+    return { done: true, value: seen };
+  });
+}
+
+/**
+ * Waits until a workload has its new worker, and runs there if it ran before. Throws if it stays. `change` is the
+ * answer to the request for the move.
+ */
+export async function awaitColdMove(daemon: DaemonSession, name: string, change: VmResponse): Promise<VmResponse> {
+  // A daemon of an earlier release does not say that a VM moves. Such a VM stops only in order to start again.
+  const isUnderWay = change.vm?.desired === "running" || change.vm?.observed === "stopping";
+  if (!isMoving(change) && !isUnderWay) return change;
+  const moved = isMoving(change)
+    ? await watchVm(daemon, name, "moved", (now) =>
+        now.vm !== null && isMoving(now) ? moving(now.vm, name) : { done: true, value: now },
+      )
+    : null;
+  const starts = moved === null || moved.vm?.desired === "running";
+  const seen = starts ? await awaitVm(daemon, name, "running") : moved;
+  await requireMoved(daemon, name, change, seen, starts ? "still runs on" : "is still on");
+  return seen;
+}
+
+/**
+ * Throws if a move has failed and the VM runs on its former worker.
+ * `change` is the answer to the request for the move.
+ */
+async function requireMoved(
+  daemon: DaemonSession,
+  name: string,
+  change: VmResponse,
+  { vm }: VmResponse,
+  stays: string,
+): Promise<void> {
+  const { vm: before, index } = change;
+  if (vm === null || vm.ownerId !== before?.ownerId || before.desired !== "stopped") return;
+  const why = vm.failure || (await failureSince(daemon, name, index)) || "its move was cancelled";
+  throw new UserError("DRIVER_FAILED", `${titleOf(name)} ${stays} ${vm.ownerName || vm.ownerId}: ${why}`, {
+    node: vm.ownerId,
+    next: "Correct the cause, then move it again.",
+  });
+}
+
+/**
+ * Finds why a move after entry `since` has failed. The record of the VM says it only until the VM starts again, but its
+ * events keep it. In them, the end of the guest stands before it.
+ */
+async function failureSince(daemon: DaemonSession, name: string, since: number): Promise<string> {
+  if (kindOf(name) !== "vm") return "";
+  const { history } = await daemon.read((asked, options) => asked.vm.inspect({ name }, options));
+  const events = JSON.parse(history) as readonly Pick<ShownEvent, "index" | "text">[];
+  const failures = events.filter(({ index }) => index > since).map(({ text }) => /it was to move .*/s.exec(text)?.[0]);
+  return failures.findLast((text) => text !== undefined) ?? "";
+}
+
+function watchVm(
+  daemon: DaemonSession,
+  name: string,
+  goal: VmGoal | "moved",
+  check: (seen: VmResponse) => CheckResult<VmResponse>,
+): Promise<VmResponse> {
+  return daemon.wait(
+    async (asked, options) => {
+      try {
+        const seen = await getWorkload(asked, name, options);
+        const result = check(seen);
+        // A restart is `pending` while its former guest shuts down.
+        const mayShutDown = seen.vm?.observed === "stopping" || seen.vm?.observed === "pending";
+        return result.done || seen.vm === null || !mayShutDown ? result : { ...result, extraMs: stopWaitMs(seen.vm) };
+      } catch (thrown) {
+        if (goal === "gone" && userErrorOf(thrown)?.code === "NOT_FOUND")
+          return { done: true, value: { index: 0, vm: null, freshness: null, dataNote: "" } };
+        throw thrown;
+      }
+    },
+    `${titleOf(name)} to be ${goal}`,
+    `See why with ${commandOf(name, "status")} and ${commandOf(name, "logs")}; the cluster continues to try.`,
+  );
+}
+
+function getWorkload(asked: Connection, name: string, options: CallOptions): Promise<VmResponse> {
+  const request = { name: shortName(name), read: { consistent: true } };
+  return asked[kindOf(name)].get(request, options);
+}
+
+/** Returns the command line that applies `verb` to the workload. */
+function commandOf(name: string, verb: string): string {
+  return `\`blixard ${kindOf(name)} ${verb} ${shortName(name)}\``;
+}
+
+/** Evaluates one check. Throws if the goal cannot be reached any more. */
+export function checkGoal(seen: VmResponse, goal: VmGoal, change: VmResponse, name: string): CheckResult<VmResponse> {
+  const { vm } = seen;
+  if (vm === null) return { done: false, state: "nothing is known of it" };
+  if (goal !== "gone" && vm.uuid !== (change.vm?.uuid ?? vm.uuid)) throw replaced(name);
+  if (vm.observed === goal && vm.desired === goal) return { done: true, value: seen };
+  // A VM whose disk is damaged moves to its second copy before it starts.
+  if (goal === "running" && isMoving(seen)) return moving(vm, name);
+  const reported = vm.changedIndex > (change.vm?.changedIndex ?? change.index);
+  const over = vm.observed === "failed" || ((goal === "running" || goal === "paused") && vm.observed === "stopped");
+  if (goal === "stopped" && reported && vm.observed === "failed" && vm.desired === "stopped")
+    return { done: true, value: seen };
+  if ((goal === "running" || goal === "paused") && reported && over) throw ended(vm, name);
+  if (goal !== "gone" && vm.desired !== goal) throw supersededError(vm, goal, name);
+  return { done: false, state: stateOf(vm, name) };
+}
+
+function isMoving({ vm }: VmResponse): boolean {
+  return (JSON.parse(vm?.details || "{}") as { moving?: true }).moving === true;
+}
+
+/** Large disks and guests take hours. The worker gives up a move that does not advance. */
+function moving(vm: VmView, name: string): CheckResult<never> {
+  return { done: false, state: stateOf(vm, name), showsProgress: vm.doing !== "" };
+}
+
+function stateOf(vm: VmView, name: string): string {
+  const doing = vm.doing === "" ? "" : `: ${vm.doing}`;
+  return `${titleOf(name)} is ${vm.observed} on ${vm.ownerName || vm.ownerId}, wanted ${vm.desired}${doing}`;
+}
+
+function ended(vm: VmView, name: string): UserError {
+  const why = vm.failure || exitText(vm.exit) || "no reason was reported";
+  return new UserError(
+    "DRIVER_FAILED",
+    `${titleOf(name)} ${vm.observed === "failed" ? "failed" : "ended"} on ${vm.ownerName || vm.ownerId}: ${why}`,
+    {
+      node: vm.ownerId,
+      next: `Correct the cause, then start it again with ${commandOf(name, "start")}. ${commandOf(name, "logs")} prints its whole console.`,
+    },
+  );
+}
+
+function supersededError(vm: VmView, goal: VmGoal, name: string): UserError {
+  return new UserError(
+    "CONFLICT",
+    `another command requested ${titleOf(name)} to be ${vm.desired} while this one waited for it to be ${goal}`,
+    {
+      next: `See ${commandOf(name, "status")}.`,
+    },
+  );
+}
+
+function replaced(name: string): UserError {
+  return new UserError(
+    "CONFLICT",
+    `${titleOf(name)} was deleted and another of that name was created while this command waited`,
+  );
+}

@@ -1,0 +1,236 @@
+/** Flags of scheduled backups: times, rules for keeping, and targets. */
+
+import { createReadStream, existsSync } from "node:fs";
+import { resolve } from "node:path";
+import { buffer } from "node:stream/consumers";
+import { Args, Flags } from "@oclif/core";
+import { dayMs, minuteMs, type TimeZone } from "../schedule/time-zone.ts";
+import { UserError } from "../base/errors.ts";
+import { scheduleLimits } from "../base/schedule-limits.ts";
+import type { KeepRule, S3Access } from "../machine/model/schedule-record.ts";
+import { BackupKey } from "../system/backup-key.ts";
+import { completes } from "./completes.ts";
+import { parseName } from "../client/values/name.ts";
+import { parseMebibytes } from "../client/values/size.ts";
+
+function refuse(text: string, what: string, next: string): UserError {
+  return new UserError("INVALID_ARGUMENT", `${JSON.stringify(text.slice(0, 80))} is not ${what}`, { next });
+}
+
+/** Parses `02:00`, `2am` or `02:00, 2:30 pm` into minutes since midnight. */
+export function parseDayTimes(text: string): readonly number[] {
+  return text.split(",").map((typed) => {
+    const time = typed.trim().toLowerCase();
+    const [, hour, minute = 0, half] =
+      /^([01]?\d|2[0-3]):([0-5]\d)$/.exec(time) ?? /^(0?[1-9]|1[0-2])(?::([0-5]\d))? ?([ap])m$/.exec(time) ?? [];
+    if (hour === undefined)
+      throw refuse(typed, "a time of the day", "Give 00:00 to 23:59, or a time such as 2am; several with commas.");
+    const hours = half === undefined ? Number(hour) : (Number(hour) % 12) + (half === "p" ? 12 : 0);
+    return hours * 60 + Number(minute);
+  });
+}
+
+export function formatDayTimes(minutes: readonly number[]): string {
+  return minutes.map((minute) => new Date(minute * minuteMs).toISOString().slice(11, 16)).join(",");
+}
+
+const periods = { "": "latest", d: "days", w: "weeks", m: "months", y: "years" } as const;
+
+/** Parses `3,7d,4w,12m,2y`, or `all`. */
+export function parseKeep(text: string): KeepRule {
+  const rule: Record<string, number> = {};
+  const plain = text.trim().toLowerCase();
+  for (const part of plain === "all" ? [] : plain.split(/\s*,\s*/)) {
+    const [, count, unit = ""] = /^([1-9]\d{0,2}) ?([dwmy]?)$/.exec(part) ?? [];
+    const period = periods[unit as keyof typeof periods];
+    if (count === undefined || period in rule)
+      throw refuse(text, "a rule for keeping backups", "Give `all`, or counts from 1 to 999 such as 3,7d,4w,12m,2y.");
+    rule[period] = Number(count);
+  }
+  return rule;
+}
+
+export function formatKeep(rule: KeepRule): string {
+  const parts = Object.entries(periods).flatMap(([unit, period]) => (rule[period] ? [`${rule[period]}${unit}`] : []));
+  return parts.join(",") || "all";
+}
+
+export interface BackupTime {
+  readonly text: string;
+  /** The last moment of the day, minute or second that the text names. */
+  readonly lastMs: (zone: TimeZone, nowMs: number) => number;
+}
+
+export function parseBackupTime(text: string): BackupTime {
+  if (text === "latest") return { text, lastMs: () => Infinity };
+  if (text === "yesterday") return { text, lastMs: (zone, nowMs) => zone.momentOf(zone.dayOf(nowMs) * dayMs) - 1 };
+  const [, day, minute, second, utc] = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d)?(Z)?)?$/.exec(text) ?? [];
+  const start = `${day}T${minute ?? "00:00"}${second ?? ":00"}`;
+  const startMs = Date.parse(`${start}Z`);
+  if (Number.isNaN(startMs) || !new Date(startMs).toISOString().startsWith(start))
+    throw refuse(text, "a time", "Give latest, yesterday, 2026-03-02, 2026-03-02T07:30, or that with Z for UTC.");
+  const lastMs = startMs + (second !== undefined ? 1_000 : minute !== undefined ? minuteMs : dayMs) - 1;
+  return { text, lastMs: (zone) => (utc === undefined ? zone.momentOf(lastMs) : lastMs) };
+}
+
+/** `2026-03-02T07:30:00` by the clocks of the zone, as `--at` takes it. */
+export function formatBackupTime(timeMs: number, zone: TimeZone): string {
+  return new Date(zone.localMs(timeMs)).toISOString().slice(0, 19);
+}
+
+export function ownZone(): string {
+  const { timeZone } = new Intl.DateTimeFormat().resolvedOptions() as { readonly timeZone?: string };
+  return timeZone === undefined || timeZone === "Etc/Unknown" ? "UTC" : timeZone;
+}
+
+/** The text is not repeated in errors, because a URL may contain a key. */
+export function parseTarget(text: string): string {
+  const plain = text.replace(/(?<=.)\/+$/, "").replace(/^S3:/, "s3:");
+  if (/^s3:\/\/[a-z0-9][a-z0-9.-]+(?:\/[\w.-]+)*$/.test(plain)) return plain;
+  if (/^[~$]/.test(text))
+    throw new UserError("INVALID_ARGUMENT", `the target begins with ${text[0]}, which the shell has not expanded`, {
+      next: "Give the absolute path.",
+    });
+  const isUrl = /^\w+:\/\//.test(text);
+  if (!isUrl && (/^(?:[^/]*:|\\\\)/.test(text) || (text.startsWith("//") && !existsSync(text))))
+    throw new UserError("INVALID_ARGUMENT", "the target is neither a directory nor a place in S3, but names a server", {
+      next: "Mount the share on every worker, and give the path of its mount point.",
+    });
+  if (text !== "" && !isUrl) return resolve(plain);
+  throw new UserError("INVALID_ARGUMENT", "the target is neither a directory nor a place in S3", {
+    next: "Give a path, or s3://BUCKET/PREFIX of letters, digits, '.', '_' and '-'.",
+  });
+}
+
+function parseEndpoint(text: string): string {
+  const url = URL.canParse(text) ? new URL(text) : null;
+  if (url !== null && /^https?:$/.test(url.protocol) && url.href === `${url.origin}/`) return url.origin;
+  throw new UserError("INVALID_ARGUMENT", "the endpoint is not a URL without user, path and query", {
+    next: "Give one such as https://s3.example.org.",
+  });
+}
+
+/** Parses `50`, `50MiB` or `1GiB/s` into MiB per second. */
+export function parseBandwidth(text: string): number {
+  return parseMebibytes(text.replace(/\/s$/, ""), { least: 1, most: scheduleLimits.mostBandwidthMib });
+}
+
+/** A device such as /dev/urandom has no end, and would give another key each time. */
+const keyFileLimitBytes = 16 * 1024 * 1024;
+
+async function readKeyFile(path: string): Promise<BackupKey> {
+  const content = await buffer(createReadStream(path, { end: keyFileLimitBytes })).catch(
+    ({ code }: { code?: string }) => {
+      // The user may have typed the key in place of a path.
+      const what = /blixard-key-/i.test(path)
+        ? "--key-file takes the path of a file, not the key"
+        : `the key file ${path} cannot be read (${code})`;
+      throw new UserError("INVALID_ARGUMENT", what, {
+        next: "Name a file with a recovery key, or with at least 32 random bytes.",
+      });
+    },
+  );
+  if (content.length <= keyFileLimitBytes) return BackupKey.ofFile(content, path);
+  throw new UserError("INVALID_ARGUMENT", `the key file ${path} has more than 16 MiB`, {
+    next: "Make one with `head -c 32 /dev/urandom > NEW-FILE`.",
+  });
+}
+
+export const keyFileFlag = Flags.custom<BackupKey>({ helpValue: "FILE", parse: readKeyFile });
+
+/** For commands that write one file. */
+export const encryptFlags = {
+  "key-file": keyFileFlag({
+    description: "Encrypt with this key: a file with at least 32 random bytes, or with a recovery key.",
+  }),
+};
+
+export const decryptFlags = {
+  "key-file": keyFileFlag({
+    description: "Key of an encrypted backup: the file with which it was written, or one with its recovery key.",
+  }),
+};
+
+export const keepFlag = Flags.custom<KeepRule>({ helpValue: "RULE", parse: async (text) => parseKeep(text) });
+
+export const targetFlag = Flags.custom<string>({ helpValue: "TARGET", parse: async (text) => parseTarget(text) });
+
+export const s3Flags = {
+  endpoint: Flags.custom<string>({ parse: async (text) => parseEndpoint(text) })({
+    description: "Server of a target in S3. The credentials are in BLIXARD_S3_ACCESS_KEY and BLIXARD_S3_SECRET_KEY.",
+    helpValue: "URL",
+  }),
+  region: Flags.string({ description: "Region of a target in S3. [default: us-east-1]", helpValue: "NAME" }),
+};
+
+/** Flags that name a target without its schedule. */
+export const fromFlags = {
+  from: targetFlag({
+    description: "Read the backups in this target of a schedule: a directory, or s3://BUCKET/PREFIX.",
+  }),
+  ...s3Flags,
+};
+
+export const atFlag = Flags.custom<BackupTime>({ parse: async (text) => parseBackupTime(text) })({
+  description: "Take the newest scheduled backup up to this time: latest, yesterday, 2026-03-02, 2026-03-02T07:30.",
+  helpValue: "TIME",
+});
+
+export const sourceFlag = Flags.custom<string>({
+  async parse(text) {
+    if (/^[\da-f]{8}(?:-[\da-f-]+)?$/.test(text)) return text;
+    throw refuse(text, "the source of a backup", "Give the uuid of a VM, or a value that an error has named.");
+  },
+})({
+  description: "Chooses among the backups of several VMs or clusters. The error that asks for it lists the values.",
+  helpValue: "ID",
+});
+
+const parseSchedule = async (text: string): Promise<string> => parseName(text, "schedule");
+
+export const scheduleArgument = completes(
+  "schedule",
+  Args.custom<string>({ parse: parseSchedule })({ required: true, description: "Name of the schedule." }),
+);
+
+export const scheduleFlag = completes(
+  "schedule",
+  Flags.custom<string>({ parse: parseSchedule })({
+    description: "Use only the backups of this schedule.",
+    helpValue: "NAME",
+    exclusive: ["from"],
+  }),
+);
+
+export interface TargetFlags {
+  readonly endpoint?: string | undefined;
+  readonly region?: string | undefined;
+}
+
+/** Returns how to reach a target in S3; undefined for a directory. There is no default for endpoint and key. */
+export function accessOf(
+  target: string,
+  { endpoint, region }: TargetFlags,
+  key = keyInEnvironment(),
+): S3Access | undefined {
+  if (!target.startsWith("s3:")) {
+    if ((endpoint ?? region) === undefined) return undefined;
+    throw new UserError("INVALID_ARGUMENT", "--endpoint and --region are for a target in S3", {
+      next: "Name one as s3://BUCKET/PREFIX, or leave them out.",
+    });
+  }
+  if (endpoint !== undefined && key !== null) return { endpoint, region: region ?? "us-east-1", ...key };
+  throw new UserError(
+    "INVALID_ARGUMENT",
+    `${target} needs ${endpoint === undefined ? "an endpoint" : "an S3 access key"}`,
+    {
+      next: "Give --endpoint URL, and set BLIXARD_S3_ACCESS_KEY and BLIXARD_S3_SECRET_KEY.",
+    },
+  );
+}
+
+/** Arguments would be visible to all users of the machine. */
+export function keyInEnvironment(): Pick<S3Access, "accessKey" | "secretKey"> | null {
+  const { BLIXARD_S3_ACCESS_KEY: accessKey, BLIXARD_S3_SECRET_KEY: secretKey } = process.env;
+  return accessKey && secretKey ? { accessKey, secretKey } : null;
+}

@@ -1,0 +1,58 @@
+/** Arguments and flags of the commands about projects. */
+
+import { Args, Flags } from "@oclif/core";
+import type { ProjectResource } from "../transport/messages.generated.ts";
+import type { Init } from "../transport/wire.ts";
+import { parseName, parseWholeNumber } from "../client/values/name.ts";
+import { sizeText, withoutEmpty, type Words } from "./setting-forms.ts";
+import { parseMebibytes } from "../client/values/size.ts";
+
+const none = "none";
+const most = 2 ** 40;
+type Limit = number | typeof none;
+
+export const projectArgument = Args.custom<string>({ parse: async (text) => parseName(text, "project") })({
+  required: true,
+  description: "Name of the project.",
+});
+
+/** For commands that do not take all settings of VMs. */
+export const projectFlag = Flags.custom<string>({ parse: async (text) => parseName(text, "project") })({
+  description: "Project against whose limits it counts.",
+  helpValue: "NAME",
+});
+
+const count = Flags.custom<Limit>({
+  helpValue: `N|${none}`,
+  parse: async (text) => (text === none ? none : parseWholeNumber(text, "a limit", 0, most)),
+});
+const size = Flags.custom<Limit>({
+  helpValue: `SIZE|${none}`,
+  parse: async (text) => (text === none ? none : parseMebibytes(text, { least: 0, most })),
+});
+
+export const limitFlags = {
+  cpus: count({ description: "Limit of the virtual CPUs." }),
+  memory: size({ description: "Limit of the memory." }),
+  disk: size({ description: "Limit of the disks. One with a second copy counts twice." }),
+  vms: count({ description: "Limit of the number of VMs, services and unfinished tasks." }),
+};
+
+export function limitsOf(flags: Record<keyof typeof limitFlags, Limit | undefined>): Init<ProjectResource>[] {
+  const { cpus, memory: memoryMib, disk: diskMib, vms } = flags;
+  return Object.entries({ cpus, memoryMib, diskMib, vms }).flatMap(([resource, limit]) =>
+    limit === undefined ? [] : [limit === none ? { resource } : { resource, isLimited: true, limit }],
+  );
+}
+
+/** Returns the flags that give a project these limits. */
+export function limitWords(limits: readonly Init<ProjectResource>[]): Words {
+  const limitOf = (name: string) => limits.find(({ resource, isLimited }) => resource === name && isLimited)?.limit;
+  const sizeOf = (name: string) => (limitOf(name) === undefined ? undefined : sizeText(limitOf(name) as number));
+  return withoutEmpty({
+    cpus: limitOf("cpus"),
+    memory: sizeOf("memoryMib"),
+    disk: sizeOf("diskMib"),
+    vms: limitOf("vms"),
+  });
+}

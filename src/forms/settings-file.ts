@@ -1,0 +1,142 @@
+/**
+ * Reads YAML files whose settings have the names of flags, and whose values are read as those of the flags. Each
+ * mistake is refused with its line.
+ */
+
+import { Parser, type Interfaces } from "@oclif/core";
+import { dirname, resolve } from "node:path";
+import { isMap, isScalar, isSeq, LineCounter, parseDocument, type Node, type Pair, type YAMLMap } from "yaml";
+
+import { type ErrorCode, UserError } from "../base/errors.ts";
+import { homeDirectory } from "../system/user-account.ts";
+import { readTextFileSync } from "../system/text-file.ts";
+import { nearest } from "../client/values/nearest.ts";
+import { expandAliases } from "./yaml-aliases.ts";
+
+type Flags = Interfaces.FlagInput;
+
+export interface SettingsFileOptions {
+  /** Code of the errors. */
+  readonly code: ErrorCode;
+  /** Advice for mistakes that have no better one. */
+  readonly next: string;
+  /** Flags that name files. Their paths are relative to the directory of the YAML file. */
+  readonly fileFlags: ReadonlySet<string>;
+}
+
+/** A name in the file, with its value. */
+export type Entry = readonly [name: string, value: unknown, node: Node];
+
+const yes = new Set(["true", "yes", "on"]);
+const no = new Set(["false", "no", "off"]);
+
+/** Advice for errors of the parser whose message does not help. */
+const advice: readonly (readonly [RegExp, string])[] = [
+  [/at node end|cannot start with|Alias cannot/, "Put the value in quotes."],
+  [/^Nested mappings/, "Begin settings of the same level in the same column, each in a line of its own."],
+  [/^Implicit keys/, "Write each setting in a line of its own, with a blank after the colon."],
+  [/multiple documents/, "Remove the line `---` between the documents."],
+];
+
+export class SettingsFile {
+  readonly #path: string;
+  readonly #options: SettingsFileOptions;
+  readonly #lines = new LineCounter();
+
+  constructor(path: string, options: SettingsFileOptions) {
+    this.#path = path;
+    this.#options = options;
+  }
+
+  /** Reads the file. Returns null if it contains nothing but comments. */
+  read(): Node | null {
+    const text = readTextFileSync(this.#path);
+    const document = parseDocument(text, { lineCounter: this.#lines, prettyErrors: false, uniqueKeys: false });
+    const [error] = document.errors;
+    if (error === undefined)
+      return expandAliases(document.contents, (node, message, next) => this.wrong(this.lineOf(node), message, next));
+    const { line, col } = this.#lines.linePos(error.pos[0]);
+    const hasTab = text.split("\n")[line - 1]?.slice(0, col).includes("\t") === true;
+    const message = (error.message.split(";")[0] ?? "").replace(/\.$/, "");
+    const [, next] = advice.find(([pattern]) => pattern.test(message)) ?? [];
+    throw this.wrong(line, message, hasTab ? "YAML is indented with blanks, not with tabs." : next);
+  }
+
+  /** Returns the names in a map with their values. Nothing counts as an empty map. `form`: what `what` must have. */
+  entries(node: unknown, what: string, form = "names, each with its settings below it"): readonly Entry[] {
+    if (node === null || (isScalar(node) && node.value === null)) return [];
+    if (!isMap(node)) throw this.wrong(this.lineOf(node), `${what} must have ${form}`);
+    const names = new Set<string>();
+    return (node as YAMLMap<Node>).items.map(({ key, value }: Pair<Node, unknown>) => {
+      const name = this.text(key);
+      if (names.has(name)) throw this.wrong(this.lineOf(key), `${name} is there twice in ${what}`);
+      names.add(name);
+      return [name, value, key];
+    });
+  }
+
+  /** Returns a setting as words of a command line, after its flag has accepted the value. */
+  async words([setting, value, node]: Entry, definition: Flags[string]): Promise<readonly string[]> {
+    const words = this.#unchecked(setting, value, definition);
+    const { dependsOn: _, exclusive: __, relationships: ___, ...alone } = definition;
+    await this.parse(words, { [setting]: alone } as Flags, node);
+    return words;
+  }
+
+  /** Parses words of a command line. An error names the line of `node`. */
+  async parse(words: readonly string[], definitions: Flags, node: Node): Promise<Readonly<Record<string, unknown>>> {
+    try {
+      return (await Parser.parse([...words], { flags: definitions, args: {}, strict: true })).flags;
+    } catch (error) {
+      if (!(error instanceof Error)) throw error;
+      const next = error instanceof UserError ? error.place.next : undefined;
+      throw this.wrong(this.lineOf(node), error.message.replace(/^Parsing --\S+ \n\t/, "").split("\n")[0] ?? "", next);
+    }
+  }
+
+  #unchecked(setting: string, value: unknown, definition: Flags[string]): readonly string[] {
+    const { type, multiple, allowNo } = definition as { type: string; multiple?: boolean; allowNo?: boolean };
+    if (type === "boolean") {
+      const text = isScalar(value) ? this.text(value).toLowerCase() : "";
+      if (yes.has(text)) return [`--${setting}`];
+      if (no.has(text)) return allowNo === true ? [`--no-${setting}`] : [];
+      throw this.wrong(this.lineOf(value), `${setting} must be yes or no`);
+    }
+    if (isSeq(value) && multiple !== true) throw this.wrong(this.lineOf(value), `${setting} has one value, not a list`);
+    const values = isSeq(value) ? value.items : [value];
+    return values.map((item) => `--${setting}=${this.#place(setting, this.text(item))}`);
+  }
+
+  #place(setting: string, path: string): string {
+    return this.#options.fileFlags.has(setting) ? this.resolve(path) : path;
+  }
+
+  /** Returns the absolute form of a path in the file. */
+  resolve(path: string): string {
+    if (!path.startsWith("~/")) return resolve(dirname(this.#path), path);
+    return resolve(homeDirectory(`${path} in ${this.#path}`, "write the whole path") + path.slice(1));
+  }
+
+  /** Returns a value as it was typed: `010`, `1e3` and `yes` are no numbers and no truth values here. */
+  text(node: unknown): string {
+    if (isScalar(node) && node.value !== null)
+      return node.type === "PLAIN" && node.source !== undefined ? node.source : String(node.value);
+    throw this.wrong(this.lineOf(node), "a value is missing, or is not a text or number");
+  }
+
+  lineOf(node: unknown): number {
+    const { range } = (node ?? {}) as { readonly range?: readonly number[] | null };
+    return this.#lines.linePos(range?.[0] ?? 0).line;
+  }
+
+  /** Returns the error for a name that is not in `known`. */
+  unknown(node: Node, what: string, name: string, known: readonly string[]): UserError {
+    const similar = nearest(name.toLowerCase(), known);
+    const next = similar === null ? `There are: ${[...known].sort().join(", ")}.` : `Did you mean ${similar}?`;
+    return this.wrong(this.lineOf(node), `${name} is no ${what}`, next);
+  }
+
+  wrong(line: number, message: string, next = this.#options.next): UserError {
+    return new UserError(this.#options.code, `${this.#path}, line ${line}: ${message}`, { next });
+  }
+}

@@ -1,0 +1,119 @@
+/** `vm set`: from the flags that a user gives to a request that changes only these settings. */
+
+import { Parser } from "@oclif/core";
+
+import { UserError } from "../base/errors.ts";
+import type { VmCreateRequest, VmSetRequest, VmSetResponse } from "../transport/messages.generated.ts";
+import type { Init } from "../transport/wire.ts";
+import { type SettingName, settingValue } from "../machine/model/vm-settings.ts";
+import { changeableSettings } from "./change-flags.ts";
+import type { TextSource } from "./cloud-init-flags.ts";
+import { settingFlags, type SettingFlags, settingsOf } from "./setting-flags.ts";
+import { flagsOf, settingText, type Words, wordsOf } from "./setting-forms.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
+import type { Answer } from "../cli/terminal/answer.ts";
+import { vmSet } from "../cli/views/vm-settings-view.ts";
+import { settingsIn, type ViewedSettings } from "../client/vms/viewed-settings.ts";
+
+type Requests = Pick<DaemonSession, "read" | "write">;
+
+export interface VmChange {
+  /** The flags that were given, with their parsed values. */
+  readonly given: Partial<SettingFlags>;
+  /** Names of flags or settings that go back to their defaults. */
+  readonly unset: readonly string[];
+  /** Fields of the request that are no settings of `vm create`. */
+  readonly fields: Pick<Init<VmSetRequest>, "diskMib" | "disk" | "eject">;
+  /** Default: the flags name files. */
+  readonly texts?: TextSource;
+}
+
+/** The settings that have fields of their own in the request, which daemons of level 4 know. */
+const withOwnFields: readonly SettingName[] = ["cpus", "memory", "label", "restart"];
+
+export async function setVm(daemon: Requests, name: string, change: VmChange): Promise<Answer> {
+  const { given, unset, fields } = change;
+  const isGiven = (flag: string): boolean => given[flag as keyof SettingFlags] !== undefined;
+  const settings = changeableSettings.filter((setting) =>
+    [setting, ...flagsOf(setting)].some((flag) => isGiven(flag) || unset.includes(flag)),
+  );
+  if (settings.length === 0 && fields.diskMib === undefined && fields.eject !== true)
+    throw new UserError("INVALID_ARGUMENT", "nothing to change was given", {
+      next: "Give a setting, such as --cpus, --memory, --disk or --publish; `blixard vm set --help` lists all.",
+    });
+  const dropped = droppedFlags(change);
+  const kept = settings.flatMap(flagsOf).filter((flag) => !isGiven(flag) && !dropped.includes(flag));
+  const others = settings.filter((setting) => !withOwnFields.includes(setting));
+  const present = others.length + kept.length === 0 ? null : await settingsOfVm(daemon, name);
+  if (others.length > 0 && present?.start === undefined) throw tooOld(`a change of ${others.join(", ")}`);
+  const words = settings.map((setting) => wordsOf(setting, present && settingValue(setting, present.wanted)));
+  const flags = { ...(await flagsFor(Object.assign({}, ...words) as Words, kept)), ...given };
+  if (flags.restart === "never" && !isGiven("restart") && flagsOf("restart").some(isGiven))
+    throw new UserError("INVALID_ARGUMENT", `VM ${name} has no restart policy`, { next: "Add --restart." });
+  const values = settingsOf(flags, change.texts);
+  const set = await sendSettings(daemon, {
+    name,
+    ...fields,
+    ...(others.length === 0 ? ownFieldsOf(settings, values) : { settings, values }),
+  });
+  return vmSet(name, set, others.length === 0 ? [] : textsOf(others, await settingsOfVm(daemon, name)));
+}
+
+/** Returns the flags whose present values do not stay, because they are unset or others replace them. */
+export function droppedFlags({ given, unset }: VmChange): readonly string[] {
+  const twice = unset.find((flag) => given[flag as keyof SettingFlags] !== undefined);
+  if (twice !== undefined)
+    throw new UserError("INVALID_ARGUMENT", `--${twice} and --unset ${twice} contradict each other`, {
+      next: "Leave one of them out.",
+    });
+  if (given.strategy === "manual")
+    throw new UserError("INVALID_ARGUMENT", "the strategy manual is for new VMs only", {
+      next: "Move the VM with `blixard vm migrate NAME --to NODE`.",
+    });
+  const hasStrategy = (given.strategy ?? given.spread ?? given.prefer) !== undefined;
+  return [
+    ...unset,
+    ...changeableSettings.filter((setting) => unset.includes(setting)).flatMap(flagsOf),
+    ...(given.restart === undefined ? [] : flagsOf("restart")),
+    ...(hasStrategy ? ["strategy", "spread", "prefer"] : []),
+  ];
+}
+
+/** Returns the flags of `vm create` with these of the words, and otherwise with their defaults. */
+async function flagsFor(words: Words, kept: readonly string[]): Promise<SettingFlags> {
+  const argv = kept.flatMap((flag) => [words[flag] ?? []].flat().map((word) => `--${flag}=${word}`));
+  return (await Parser.parse(argv, { flags: settingFlags })).flags;
+}
+
+async function settingsOfVm(daemon: Requests, name: string): Promise<ViewedSettings> {
+  const { vm } = await daemon.read((asked, options) => asked.vm.get({ name, read: { consistent: true } }, options));
+  if (vm === null) throw new UserError("NOT_FOUND", `there is no VM ${name}`, { next: "See `blixard vm list`." });
+  return settingsIn(vm);
+}
+
+function textsOf(settings: readonly SettingName[], { wanted, hidden }: ViewedSettings): readonly [string, string][] {
+  return settings.map((name) => [name, settingText(name, hidden.includes(name) || settingValue(name, wanted))]);
+}
+
+/** Returns the fields of a request for those of the settings that have their own. */
+export function ownFieldsOf(settings: readonly SettingName[], values: Init<VmCreateRequest>): Init<VmSetRequest> {
+  const { cpus, memoryMib, labels = [], restart, restartLimit, restartBackoffMs } = values;
+  return {
+    ...(settings.includes("cpus") ? { cpus } : {}),
+    ...(settings.includes("memory") ? { memoryMib } : {}),
+    ...(settings.includes("label") ? { labels, clearLabels: labels.length === 0 } : {}),
+    ...(settings.includes("restart") ? { restart: restart || "never", restartLimit, restartBackoffMs } : {}),
+  };
+}
+
+/** Throws if the daemon has ignored settings, because it does not know the field. */
+export async function sendSettings(daemon: Requests, fields: Init<VmSetRequest>): Promise<VmSetResponse> {
+  const set = await daemon.write((asked, request, options) => asked.vm.set({ ...fields, request }, options));
+  const { settings = [] } = fields;
+  if (set.settings.length < settings.length) throw tooOld(`a change of ${settings.join(", ")}`);
+  return set;
+}
+
+export function tooOld(what: string): UserError {
+  return new UserError("NOT_IMPLEMENTED", `this daemon is too old for ${what}`, { next: "Upgrade it first." });
+}
