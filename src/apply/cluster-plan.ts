@@ -5,7 +5,7 @@
 
 import { UserError } from "../base/errors.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { type ShownChange, titled, titleOfItem } from "../cli/views/apply-view.ts";
+import { type ShownChange, titled, titleOfItem } from "./planned-change.ts";
 import { type Change, changesFor, makeChange, type Wanted } from "./workload-changes.ts";
 import type { WantedItem } from "./cluster-file.ts";
 import { installerWarnings } from "../client/vms/installer-disks.ts";

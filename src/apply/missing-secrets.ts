@@ -1,7 +1,7 @@
 /** A secret whose variable or file is absent stays as the cluster has it. If the cluster lacks it, `apply` refuses. */
 
 import type { UserError } from "../base/errors.ts";
-import { titleOfItem } from "../cli/views/apply-view.ts";
+import { titleOfItem } from "./planned-change.ts";
 import type { WantedItem } from "./cluster-file.ts";
 import { refusal } from "./resource.ts";
 
@@ -21,7 +21,7 @@ export function missingSecret(item: WantedItem, name: string): UserError {
   );
 }
 
-/** Says so, because a reference may be mistyped. */
+/** Warns that the stored secret was kept; the reference may be a typo. */
 export function keptNote(item: WantedItem): readonly string[] {
   const names = absentSecrets(item);
   const references = names.map((name) => item.secrets.get(name)?.reference).join(", ");

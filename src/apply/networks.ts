@@ -2,7 +2,7 @@
 
 import { type NetworkFlags, networkFlags, networkSettingsOf, networkWords } from "../forms/network-flags.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { wordText } from "../cli/views/apply-view.ts";
+import { wordText } from "./planned-change.ts";
 import type { WantedItem } from "./cluster-file.ts";
 import type { NetworkView } from "../transport/messages.generated.ts";
 import { byNames, changeOf, refusal, type ResourceChange, type ResourceKind } from "./resource.ts";

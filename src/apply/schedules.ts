@@ -5,14 +5,14 @@
 
 import { Flags } from "@oclif/core";
 import { requireScheduleLevel } from "../backup/schedule-level.ts";
-import { recoveryKeyNotes } from "../cli/views/schedule-view.ts";
+import { recoveryKeyNotes } from "../client/backups/schedule-notes.ts";
 import { UserError } from "../base/errors.ts";
 import { hidden } from "../base/hidden-secret.ts";
 import { parseTarget } from "../forms/backup-flags.ts";
 import { type ScheduleFlags, scheduleFlags, scheduleRequestOf, scheduleWords } from "../forms/schedule-flags.ts";
 import type { Words } from "../forms/setting-forms.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import type { ShownDifference } from "../cli/views/apply-view.ts";
+import type { ShownDifference } from "./planned-change.ts";
 import type { WantedItem } from "./cluster-file.ts";
 import { secretWords, wordOf } from "./secret-reference.ts";
 import { zoneProblem } from "../schedule/time-zone.ts";

@@ -8,9 +8,8 @@ import { isSettingName, type SettingName } from "../machine/model/vm-settings.ts
 import { rootDisk } from "../machine/model/volume-layout.ts";
 import { titleIn } from "../base/workload-name.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { type ShownChange, type ShownDifference, titled } from "../cli/views/apply-view.ts";
-import { waitingIn } from "../cli/views/vm-settings-view.ts";
-import { ownFieldsOf, sendSettings, tooOld } from "../forms/vm-change.ts";
+import { type ShownChange, type ShownDifference, titled } from "./planned-change.ts";
+import { ownFieldsOf, sendSettings, tooOld, waitingIn } from "../client/vms/vm-set.ts";
 import { hidden, secretsIn } from "../base/hidden-secret.ts";
 import { newVmDefaults } from "../client/vms/new-vm-defaults.ts";
 

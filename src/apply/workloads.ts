@@ -2,7 +2,7 @@
 
 import { cloudInitOf, type CloudInitFlags } from "../forms/cloud-init-flags.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { titleOfItem } from "../cli/views/apply-view.ts";
+import { titleOfItem } from "./planned-change.ts";
 import { settingsIn } from "../client/vms/viewed-settings.ts";
 import type { Wanted } from "./workload-changes.ts";
 import type { WantedItem } from "./cluster-file.ts";

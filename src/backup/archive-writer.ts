@@ -17,9 +17,9 @@ import {
   sha256Of,
   writeEntry,
 } from "./archive-format.ts";
-import type { Progress } from "../cli/terminal/progress.ts";
 import type { Draft, FileStore } from "./file-store.ts";
 import { VmArchive } from "./vm-archive.ts";
+import type { ProgressReport } from "../client/session/progress.ts";
 
 const deflate = promisify(deflateRaw);
 
@@ -104,7 +104,7 @@ export class ArchiveWriter {
    * Verifies the archive as it is stored, and gives it its final name. `withBases`: it also reads what this one needs
    * of its bases, as a schedule must before it deletes older archives.
    */
-  async finish(progress: Progress, withBases = false): Promise<void> {
+  async finish(progress: ProgressReport, withBases = false): Promise<void> {
     const sha256 = sha256Of(this.#headLine, this.#table).toString("hex");
     const end = Buffer.from(`\n${JSON.stringify({ table: this.#table.length, sha256 })}\n`);
     await this.#append(Buffer.concat([this.#table, end]));

@@ -20,7 +20,7 @@ export interface Candidate extends FileName {
 }
 
 /** The cluster in which the command runs. */
-export interface Home {
+export interface ClusterIdentity {
   readonly clusterId: string;
   readonly epoch: number;
   readonly scheduleIds: ReadonlySet<string>;
@@ -34,7 +34,7 @@ export interface Choice<File> {
   readonly note?: string;
 }
 
-export function tagNamed({ names }: Home, vm: string): string | undefined {
+export function tagNamed({ names }: ClusterIdentity, vm: string): string | undefined {
   return [...names].find(([, name]) => name === vm)?.[0];
 }
 
@@ -49,26 +49,26 @@ export function newestFirst<File extends FileName>(files: readonly File[]): read
 export function chooseVmBackup<File extends Candidate>(
   files: readonly File[],
   vm: string,
-  home: Home,
+  cluster: ClusterIdentity,
   isTargetNamed: boolean,
 ): Choice<File> {
-  const tag = tagNamed(home, vm);
+  const tag = tagNamed(cluster, vm);
   const sorted = newestFirst(files);
   const present = sorted.find((file) => file.tag === tag);
   const readable = sorted.filter((file) => file.tag !== tag && file.origin !== null);
-  const own = readable.find((file) => writerOf(file, home) === "home");
+  const own = readable.find((file) => writerOf(file, cluster) === "cluster");
   if (present !== undefined) {
     if (own !== undefined && (present.vm !== vm || own.takenMs > present.takenMs)) throw ambiguous(vm, [present, own]);
     return { file: present, ...(present.vm !== vm && { note: `VM ${vm} had the name ${present.vm} then` }) };
   }
-  const unknown = readable.filter((file) => writerOf(file, home) === "unknown");
+  const unknown = readable.filter((file) => writerOf(file, cluster) === "unknown");
   if (own !== undefined) {
     const rivals = sorted.filter(
-      (file) => file.takenMs > own.takenMs && file.tag !== own.tag && writerOf(file, home) === "unknown",
+      (file) => file.takenMs > own.takenMs && file.tag !== own.tag && writerOf(file, cluster) === "unknown",
     );
     if (rivals.length > 0) throw ambiguous(vm, [...rivals, own]);
     if (tag === undefined) return { file: own };
-    if (home.names.has(own.tag)) throw notOwn(vm, `is called ${home.names.get(own.tag)} today`, [own]);
+    if (cluster.names.has(own.tag)) throw notOwn(vm, `is called ${cluster.names.get(own.tag)} today`, [own]);
     return { file: own, note: `it is of a deleted VM that had the name ${vm}, not of the present one` };
   }
   const others = isTargetNamed ? readable : tag === undefined ? unknown : [];
@@ -79,12 +79,12 @@ export function chooseVmBackup<File extends Candidate>(
 }
 
 /** A cluster that was restored from this one has a higher epoch, and is another cluster. */
-function writerOf({ tag, origin }: Candidate, home: Home): "home" | "other" | "unknown" {
+function writerOf({ tag, origin }: Candidate, cluster: ClusterIdentity): "cluster" | "other" | "unknown" {
   if (origin === null) return "unknown";
   const { clusterId, scheduleId = "", epoch } = origin;
-  if (clusterId !== undefined && clusterId !== home.clusterId) return "other";
-  if (clusterId === undefined && !home.scheduleIds.has(scheduleId) && !home.names.has(tag)) return "unknown";
-  return epoch > home.epoch ? "other" : "home";
+  if (clusterId !== undefined && clusterId !== cluster.clusterId) return "other";
+  if (clusterId === undefined && !cluster.scheduleIds.has(scheduleId) && !cluster.names.has(tag)) return "unknown";
+  return epoch > cluster.epoch ? "other" : "cluster";
 }
 
 /** Files have the same writer if they share a VM, a schedule or a cluster, also through other files. */

@@ -8,10 +8,8 @@ import { stat } from "node:fs/promises";
 import { UserError } from "../base/errors.ts";
 import type { BackupHead, BackupRow } from "../node/services/backups/backup-head.ts";
 import type { BackupChunk } from "../transport/messages.generated.ts";
-import type { Answer } from "../cli/terminal/answer.ts";
 import type { BackupKey } from "../system/backup-key.ts";
 import { fileTooLarge, readBoundedFile, smallFileMib } from "../system/bounded-file.ts";
-import { keyFileNote } from "../cli/views/archive-view.ts";
 import { refuseEncrypted, withKey } from "./encrypted-store.ts";
 import { directoryStore, type Draft, type FileStore, firstLine } from "./file-store.ts";
 
@@ -30,18 +28,22 @@ export interface Backup {
   readonly shards: readonly (readonly Row[])[];
 }
 
+export interface WrittenBackup {
+  readonly head: BackupHead;
+  readonly rows: number;
+  readonly bytes: number;
+}
+
 /** Writes a file that only its owner can read. An existing file is replaced only if `replace` is set. */
 export async function writeBackup(
   path: string,
   chunks: AsyncIterable<BackupChunk>,
   replace: boolean,
   key?: BackupKey,
-): Promise<Answer> {
+): Promise<WrittenBackup> {
   const file = await withKey(directoryStore(), key).create(path, replace);
-  const { head, rows, bytes } = await writeBackupFile(file, chunks, {}, async () => {});
-  if (key === undefined) return backedUp(path, head, rows, bytes);
-  const answer = backedUp(path, head, rows, file.bytes);
-  return { ...answer, notes: [...(answer.notes ?? []), keyFileNote(key.id)] };
+  const written = await writeBackupFile(file, chunks, {}, async () => {});
+  return key === undefined ? written : { ...written, bytes: file.bytes };
 }
 
 /** `more` is added to the head. */
@@ -50,7 +52,7 @@ export async function writeBackupFile(
   chunks: AsyncIterable<BackupChunk>,
   more: object,
   verify: (path: string) => Promise<void>,
-): Promise<{ readonly head: BackupHead; readonly rows: number; readonly bytes: number }> {
+): Promise<WrittenBackup> {
   try {
     const hash = createHash("sha256");
     let bytes = 0;
@@ -82,17 +84,6 @@ export async function writeBackupFile(
   } finally {
     await file.close();
   }
-}
-
-function backedUp(path: string, head: BackupHead, rows: number, bytes: number): Answer {
-  const { clusterId, epoch, level = 1, group, index, term, shards } = head;
-  const more = shards === undefined ? "" : ` and of ${shards.length === 1 ? "1 shard" : `${shards.length} shards`}`;
-  const listed = shards?.map(({ group: id, ...applied }, at) => ({ group: `shard-${at + 1}`, id, ...applied }));
-  return {
-    json: { file: path, clusterId, epoch, level, group, index, term, rows, bytes, ...(listed && { shards: listed }) },
-    notes: ["the backup contains no disks of VMs; write them with `blixard vm backup --all DIRECTORY`"],
-    text: () => `${path}: ${rows} rows of group ${group} at index ${index}${more}, level ${level}, ${bytes} bytes`,
-  };
 }
 
 /** Reads and verifies a whole backup. `UserError BACKUP_DAMAGED` says what is wrong. */

@@ -3,10 +3,10 @@
 import { randomInt } from "node:crypto";
 import { dirname } from "node:path";
 import { UserError } from "../base/errors.ts";
-import type { BackupTime } from "../forms/backup-flags.ts";
+import type { BackupTime } from "../client/backups/schedule-values.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { userErrorOf } from "../cli/session/failure.ts";
-import { notify } from "../cli/terminal/output.ts";
+import { userErrorOf } from "../client/session/user-error.ts";
+import { notify } from "./program-output.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
 import { TimeZone } from "../schedule/time-zone.ts";
 import type { BackupView } from "../transport/messages.generated.ts";
@@ -15,16 +15,17 @@ import {
   type Choice,
   chooseStateBackup,
   chooseVmBackup,
-  type Home,
+  type ClusterIdentity,
   newestFirst,
   type Origin,
   sourceOf,
   subjectText,
   tagNamed,
 } from "./backup-choice.ts";
-import { filesInTarget, type FoundBackup, listBackups, searchBackups, type SearchFlags } from "./backup-search.ts";
+import { filesInTarget, type FoundBackup, searchBackups, type SearchFlags } from "./backup-search.ts";
+import { listBackups } from "../client/backups/backup-list.ts";
 import { headOf, tagOf } from "./schedule-folder.ts";
-import { chosenLine, doubtLines } from "../cli/views/schedule-view.ts";
+import { chosenLine, doubtLines } from "./choice-notes.ts";
 
 export interface LookupFlags extends SearchFlags {
   readonly at?: BackupTime | undefined;
@@ -44,11 +45,11 @@ export async function lookUpVm(
   flags: LookupFlags,
 ): Promise<FoundBackup> {
   const { files, failures } = await searchBackups(() => daemon, flags, vm);
-  const { home, backups } = await homeOf(daemon);
+  const { cluster, backups } = await readClusterIdentity(daemon);
   let refusal: unknown;
-  for (const name of vm === undefined ? namesByChance(files, home) : [vm])
+  for (const name of vm === undefined ? namesByChance(files, cluster) : [vm])
     try {
-      return announced({ vm: name, ...(await chooseOfVm(files, name, home, flags)) }, backups);
+      return announced({ vm: name, ...(await chooseOfVm(files, name, cluster, flags)) }, backups);
     } catch (error) {
       refusal ??= error;
     }
@@ -68,10 +69,10 @@ export async function lookUpState(flags: LookupFlags & { readonly from: string }
 async function chooseOfVm(
   files: readonly FoundBackup[],
   vm: string,
-  home: Home,
+  cluster: ClusterIdentity,
   flags: LookupFlags,
 ): Promise<Choice<FoundBackup>> {
-  const present = tagNamed(home, vm);
+  const present = tagNamed(cluster, vm);
   const named = files.filter((file) => file.vm === vm || (file.vm !== "" && file.tag === present));
   const early = newestFirst(upTo(named, flags));
   const wanted = flags.source === undefined ? undefined : tagOf(flags.source);
@@ -80,11 +81,11 @@ async function chooseOfVm(
   if (wanted !== undefined) return { file };
   // One file of each VM in each folder shows who has written them.
   const newest = new Map(early.toReversed().map((one) => [`${dirname(one.file)} ${one.tag}`, one]));
-  return chooseVmBackup(await withOrigins([...newest.values()]), vm, home, flags.from !== undefined);
+  return chooseVmBackup(await withOrigins([...newest.values()]), vm, cluster, flags.from !== undefined);
 }
 
 /** The VMs that exist come first, because the backups of deleted ones stay in the target. */
-function namesByChance(files: readonly FoundBackup[], { names }: Home): readonly string[] {
+function namesByChance(files: readonly FoundBackup[], { names }: ClusterIdentity): readonly string[] {
   const saved = files.filter(({ vm }) => vm !== "");
   const groups = [saved.flatMap(({ tag }) => names.get(tag) ?? []), saved.map(({ vm }) => vm)];
   return groups.flatMap((group) => {
@@ -110,7 +111,7 @@ async function withOrigins(files: readonly FoundBackup[]): Promise<readonly (Fou
   return read;
 }
 
-/** The error of a file is reported if it is the chosen one, when that is read. */
+/** Ignores unreadable headers; the restore reports them. */
 async function originOf({ store, file }: FoundBackup): Promise<Origin | null> {
   const head = await headOf(store, file).catch(() => null);
   if (head?.blixard === undefined) return null;
@@ -118,9 +119,9 @@ async function originOf({ store, file }: FoundBackup): Promise<Origin | null> {
   return { clusterId: head.clusterId ?? head.schedule?.clusterId, scheduleId, epoch: Number(epoch) };
 }
 
-async function homeOf(
+async function readClusterIdentity(
   daemon: DaemonSession,
-): Promise<{ readonly home: Home; readonly backups: readonly BackupView[] }> {
+): Promise<{ readonly cluster: ClusterIdentity; readonly backups: readonly BackupView[] }> {
   const { clusterId, epoch } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
   const { vms } = await listWorkloads(daemon, "vm", true);
   // With --from, the daemon may be of a release without schedules.
@@ -129,7 +130,7 @@ async function homeOf(
     return { schedules: [], backups: [] };
   });
   const names = new Map(vms.map(({ uuid, name }) => [tagOf(uuid), name]));
-  return { home: { clusterId, epoch, names, scheduleIds: new Set(schedules.map(({ id }) => id)) }, backups };
+  return { cluster: { clusterId, epoch, names, scheduleIds: new Set(schedules.map(({ id }) => id)) }, backups };
 }
 
 function announced({ vm, file, note }: Chosen, backups: readonly BackupView[] = []): FoundBackup {

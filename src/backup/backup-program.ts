@@ -1,7 +1,7 @@
 /** The program that writes one backup for a daemon (`node/worker/backup-process.ts`). Its argument is the address. */
 
 import { DaemonSession, unattendedRequestMs } from "../client/session/daemon-session.ts";
-import { notify, writeLine } from "../cli/terminal/output.ts";
+import { notify, sendJson } from "./program-output.ts";
 import { runJobOfDaemon } from "./scheduled-backup.ts";
 
 const daemon = new DaemonSession({
@@ -10,5 +10,5 @@ const daemon = new DaemonSession({
   requestMs: unattendedRequestMs,
   notify,
 });
-await writeLine(JSON.stringify(await runJobOfDaemon(daemon)));
+await sendJson(await runJobOfDaemon(daemon));
 process.exit(0);

@@ -6,16 +6,17 @@
 import { basename } from "node:path";
 import { UserError } from "../base/errors.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import type { Progress } from "../cli/terminal/progress.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
 import type { KeepRule } from "../machine/model/schedule-record.ts";
 import { expiredBeforeNewest, unneededFiles } from "../schedule/retention.ts";
 import { TimeZone } from "../schedule/time-zone.ts";
 import type { BackupKey } from "../system/backup-key.ts";
-import { listBackups, noSchedule, storeOf } from "./backup-search.ts";
+import { noSchedule, storeOf } from "./backup-search.ts";
+import { listBackups } from "../client/backups/backup-list.ts";
 import { isMissing, type Removal } from "./file-store.ts";
 import { parseFileName, tagOf } from "./schedule-folder.ts";
 import { type FoundFile, retentionNotes, type ScheduleFolder, SubjectFiles } from "./subject-files.ts";
+import type { ProgressReport } from "../client/session/progress.ts";
 
 export interface PruneOptions {
   readonly schedule: string;
@@ -55,7 +56,11 @@ interface SubjectPlan {
   readonly isGone: boolean;
 }
 
-export async function planPrune(daemon: DaemonSession, options: PruneOptions, progress: Progress): Promise<PrunePlan> {
+export async function planPrune(
+  daemon: DaemonSession,
+  options: PruneOptions,
+  progress: ProgressReport,
+): Promise<PrunePlan> {
   const { folder, clusterId, keep, zone, lastGood } = await openFolder(daemon, options, progress);
   const entries = await folder.store.list(folder.path).catch((error: unknown) => {
     if (!isMissing(error)) throw error;
@@ -92,7 +97,7 @@ export async function planPrune(daemon: DaemonSession, options: PruneOptions, pr
   };
 }
 
-async function openFolder(daemon: DaemonSession, { schedule: name, key }: PruneOptions, progress: Progress) {
+async function openFolder(daemon: DaemonSession, { schedule: name, key }: PruneOptions, progress: ProgressReport) {
   const { schedules, backups } = await listBackups(daemon, { read: { consistent: true }, prefix: `${name}/` });
   const schedule = schedules.find((one) => one.name === name);
   if (schedule === undefined) throw noSchedule(name);
@@ -123,7 +128,7 @@ function planNotes(plans: readonly SubjectPlan[], { deleted }: PruneOptions): re
 async function carryOut(
   plans: readonly SubjectPlan[],
   planned: readonly string[],
-  progress: Progress,
+  progress: ProgressReport,
 ): Promise<Pruning> {
   const pruned: PrunedFile[] = [];
   const notes = [...planned];

@@ -3,22 +3,17 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../base/errors.ts";
 import type { BackupKey } from "../system/backup-key.ts";
-import type { CallOptions, Connection } from "../transport/client.ts";
-import type {
-  BackupView,
-  ListBackupsRequest,
-  ListBackupsResponse,
-  ScheduleView,
-} from "../transport/messages.generated.ts";
-import type { Init } from "../transport/wire.ts";
-import { accessOf, keyInEnvironment, ownZone, type TargetFlags } from "../forms/backup-flags.ts";
+import type { ScheduleView } from "../transport/messages.generated.ts";
+import { accessOf, keyInEnvironment, type TargetFlags } from "./target-access.ts";
+import { ownZone } from "../client/backups/schedule-values.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { systemErrorOf, userErrorOf } from "../cli/session/failure.ts";
-import { notify } from "../cli/terminal/output.ts";
+import { systemErrorOf, userErrorOf } from "../client/session/user-error.ts";
+import { notify } from "./program-output.ts";
 import { encryptedStore, withKey } from "./encrypted-store.ts";
 import { type FileStore, isMissing } from "./file-store.ts";
 import { type FileName, parseFileName, storeFor } from "./schedule-folder.ts";
 import { storedKey } from "./schedule-target.ts";
+import { listBackups } from "../client/backups/backup-list.ts";
 
 export interface FoundBackup extends FileName {
   readonly file: string;
@@ -26,29 +21,6 @@ export interface FoundBackup extends FileName {
   readonly store: FileStore;
   /** The zone in which its time is shown and asked for. */
   readonly zone: string;
-}
-
-/** Fetches all pages as one answer. */
-export async function listBackups(
-  daemon: DaemonSession,
-  request: Init<ListBackupsRequest>,
-): Promise<ListBackupsResponse> {
-  const ask = (after: string): Promise<ListBackupsResponse> =>
-    daemon.read((asked, options) => asked.cluster.listBackups({ ...request, after }, options));
-  const first = await ask("");
-  const backups: BackupView[] = [...first.backups];
-  for (let page = first; page.truncated; backups.push(...page.backups)) page = await ask(backups.at(-1)?.key ?? "");
-  return { ...first, backups, truncated: false };
-}
-
-/** Returns the first backups with a problem. A daemon of a former release, or without a cluster, has none. */
-export async function backupProblems(asked: Connection, options: CallOptions): Promise<readonly BackupView[]> {
-  try {
-    return (await asked.cluster.listBackups({ onlyProblems: true }, options)).backups;
-  } catch (error) {
-    if (["NOT_IMPLEMENTED", "NOT_INITIALIZED"].includes(userErrorOf(error)?.code ?? "")) return [];
-    throw error;
-  }
 }
 
 export interface SearchFlags extends TargetFlags {

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { UserError } from "../base/errors.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { userErrorOf } from "../cli/session/failure.ts";
+import { userErrorOf } from "../client/session/user-error.ts";
 import type { FoundBackup } from "./backup-search.ts";
 import { VmArchive } from "./vm-archive.ts";
 import { restoreVm } from "./vm-restore.ts";

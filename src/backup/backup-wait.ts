@@ -4,14 +4,14 @@ import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../base/errors.ts";
 import type { BackupView, ListBackupsResponse } from "../transport/messages.generated.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { Progress } from "../cli/terminal/progress.ts";
-import { listBackups, noSchedule } from "./backup-search.ts";
+import { noSchedule } from "./backup-search.ts";
+import { listBackups } from "../client/backups/backup-list.ts";
 
 const pauseMs = 300;
 
 /** Waits neither for a worker that does not answer, nor for further attempts after a failure. */
 export async function waitForRun(daemon: DaemonSession, name: string, vm?: string): Promise<ListBackupsResponse> {
-  const progress = new Progress();
+  const progress = daemon.newProgress();
   const isOpen = ({ state, isBlocked }: BackupView): boolean =>
     state === "running" || (state === "waiting" && !isBlocked);
   let state = "no answer has come";

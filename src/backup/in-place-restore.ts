@@ -2,7 +2,7 @@
 
 import { UserError } from "../base/errors.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { Progress, shareDone } from "../cli/terminal/progress.ts";
+import { shareDone } from "../client/session/progress.ts";
 import { withSentVolume } from "../client/disks/volume-sending.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
 import { disksOf, nvramMib, type Volume } from "../machine/model/volume-layout.ts";
@@ -31,7 +31,7 @@ export async function restoreInPlace(
   archive: VmArchive,
   name: string,
   confirm: () => Promise<void>,
-  progress = new Progress(),
+  progress = daemon.newProgress(),
 ): Promise<ReplacedDisks> {
   const { spec, uuid: savedUuid } = archive.head;
   const savedBytes = archive.fileOf("disk")?.bytes ?? 0;

@@ -5,8 +5,8 @@ import { S3mini, type UploadPart } from "s3mini";
 import { UserError } from "../base/errors.ts";
 import type { S3Access } from "../machine/model/schedule-record.ts";
 import { realClock } from "../client/session/clock.ts";
-import { userErrorOf } from "../cli/session/failure.ts";
-import { notify } from "../cli/terminal/output.ts";
+import { userErrorOf } from "../client/session/user-error.ts";
+import { notify } from "./program-output.ts";
 import {
   ArchivedFileError,
   type Draft,

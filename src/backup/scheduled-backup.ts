@@ -16,8 +16,7 @@ import { continuesChain, isWeeklyDue, readsWholeChain } from "../schedule/weekly
 import { exitStatus, UserError, withAdvice } from "../base/errors.ts";
 import type { BackupFile } from "../machine/model/schedule-record.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { systemErrorOf, userErrorOf } from "../cli/session/failure.ts";
-import { Progress } from "../cli/terminal/progress.ts";
+import { systemErrorOf, userErrorOf } from "../client/session/user-error.ts";
 import { writeBackupFile } from "./backup-file.ts";
 import { type FileStore, isFull } from "./file-store.ts";
 import { type Meter, meteredStore } from "./metered-store.ts";
@@ -28,6 +27,8 @@ import { prepareFolder } from "./share-check.ts";
 import { defectIn, retentionNotes, SubjectFiles } from "./subject-files.ts";
 import { VmArchive } from "./vm-archive.ts";
 import { writeArchive } from "./vm-backup.ts";
+import { notify } from "./program-output.ts";
+import { ProgressLines, type ProgressReport } from "../client/session/progress.ts";
 
 /** An election must not waste a backup that has taken hours. */
 const confirmMs = 60_000;
@@ -41,7 +42,7 @@ export async function runJobOfDaemon(daemon: DaemonSession): Promise<BackupOutco
   const startMs = performance.now();
   const meter = { diskReadBytes: 0, targetReadBytes: 0 };
   try {
-    const outcome = await runJob(daemon, job, new Progress(), meter).catch((error: unknown) => ({
+    const outcome = await runJob(daemon, job, new ProgressLines(notify), meter).catch((error: unknown) => ({
       failure: withAdvice(systemErrorOf(error) ?? error),
     }));
     return reportable({ ...outcome, effort: { durationMs: Math.ceil(performance.now() - startMs), ...meter } }, job);
@@ -54,7 +55,7 @@ export async function runJobOfDaemon(daemon: DaemonSession): Promise<BackupOutco
 export async function runJob(
   daemon: DaemonSession,
   job: BackupJob,
-  progress: Progress,
+  progress: ProgressReport,
   meter: Meter = { diskReadBytes: 0, targetReadBytes: 0 },
 ): Promise<BackupOutcome> {
   const { s3, bandwidthMib, test } = job.settings;
@@ -108,7 +109,7 @@ interface TurnParts {
   readonly daemon: DaemonSession;
   readonly job: BackupJob;
   readonly clusterId: string;
-  readonly progress: Progress;
+  readonly progress: ProgressReport;
   readonly store: FileStore;
   readonly meter: Meter;
   readonly confirm: () => Promise<void>;

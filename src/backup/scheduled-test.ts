@@ -3,10 +3,10 @@
 import { createHash } from "node:crypto";
 import { UserError } from "../base/errors.ts";
 import { DaemonSession } from "../client/session/daemon-session.ts";
-import { notify } from "../cli/terminal/output.ts";
-import type { Progress } from "../cli/terminal/progress.ts";
+import { notify } from "./program-output.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
 import { deleteCopy, testBackup, type TestedFile } from "./backup-test.ts";
+import type { ProgressReport } from "../client/session/progress.ts";
 
 const aliveEveryMs = 10_000;
 
@@ -30,7 +30,7 @@ export async function testInTurn(
   daemon: DaemonSession,
   key: string,
   file: TestedFile,
-  progress: Progress,
+  progress: ProgressReport,
 ): Promise<void> {
   let session: DaemonSession | undefined;
   let alive: NodeJS.Timeout | undefined;

@@ -1,11 +1,11 @@
 /** The files that one schedule has written of one subject: a VM, or the state of the cluster. */
 
-import type { Progress } from "../cli/terminal/progress.ts";
 import type { KnownFile } from "../schedule/retention.ts";
 import { readBackup } from "./backup-file.ts";
 import { ArchivedFileError, type FileStore, type FolderEntry, type Removal } from "./file-store.ts";
 import { headOf, parseFileName, tagOf } from "./schedule-folder.ts";
 import { archiveEnding, ignoreDamage, VmArchive } from "./vm-archive.ts";
+import type { ProgressReport } from "../client/session/progress.ts";
 
 export interface FoundFile extends KnownFile {
   readonly bytes: number;
@@ -27,7 +27,7 @@ export interface ScheduleFolder {
   readonly path: string;
   /** As the heads of its files have it. */
   readonly scheduleId: string;
-  readonly progress: Progress;
+  readonly progress: ProgressReport;
 }
 
 export class SubjectFiles {

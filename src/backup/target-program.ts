@@ -6,15 +6,15 @@
 import { createInterface } from "node:readline";
 import { exitStatus, UserError } from "../base/errors.ts";
 import { DaemonSession, unattendedRequestMs } from "../client/session/daemon-session.ts";
-import { systemErrorOf, userErrorOf } from "../cli/session/failure.ts";
-import { notify, writeLine } from "../cli/terminal/output.ts";
-import { Progress } from "../cli/terminal/progress.ts";
+import { systemErrorOf, userErrorOf } from "../client/session/user-error.ts";
+import { notify, sendJson } from "./program-output.ts";
 import type { TargetLine, TargetTask } from "../schedule/target-task.ts";
 import { listTarget, restoreFromTarget } from "./target-reading.ts";
+import { ProgressLines } from "../client/session/progress.ts";
 
-const send = (line: TargetLine): Promise<void> => writeLine(JSON.stringify(line));
+const send: (line: TargetLine) => Promise<void> = sendJson;
 
-class SentProgress extends Progress {
+class SentProgress extends ProgressLines {
   #sent = "";
 
   override show(step: string, state: string): void {
@@ -38,7 +38,7 @@ async function carryOut({ restore, ...target }: TargetTask): Promise<TargetLine>
       requestMs: unattendedRequestMs,
       notify,
     }),
-    progress: new SentProgress(),
+    progress: new SentProgress(notify),
     async permit(spec) {
       await send({ kind: "asks", spec });
       if ((await lines.next()).done === true) throw new UserError("FAILED", "the daemon has not allowed the restore");

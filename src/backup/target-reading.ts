@@ -2,16 +2,16 @@
 
 import { UserError, withAdvice } from "../base/errors.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import type { Progress } from "../cli/terminal/progress.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { RestoreOrder, TargetFile, TargetOfSchedule } from "../schedule/target-task.ts";
-import { copyAnswer } from "../cli/views/copy-view.ts";
 import { isMissing } from "./file-store.ts";
 import { restoreInPlace } from "./in-place-restore.ts";
 import { parseFileName } from "./schedule-folder.ts";
 import { openTarget } from "./schedule-target.ts";
 import { VmArchive } from "./vm-archive.ts";
 import { restoreVm } from "./vm-restore.ts";
+import { copyNotes } from "./copy-notes.ts";
+import type { ProgressReport } from "../client/session/progress.ts";
 
 const folderOf = ({ schedule, settings }: TargetOfSchedule): string => `${settings.to}/${schedule}`;
 
@@ -31,7 +31,7 @@ export async function listTarget(target: TargetOfSchedule): Promise<readonly Tar
 
 export interface RestoreParts {
   readonly daemon: DaemonSession;
-  readonly progress: Progress;
+  readonly progress: ProgressReport;
   /** Is called before the first change, and throws if the user may not restore this VM. */
   readonly permit: (spec: VmSpec) => Promise<void>;
 }
@@ -53,7 +53,7 @@ export async function restoreFromTarget(
     if (order.inPlace) return await replaceDisks(archive, order, parts);
     await parts.permit(archive.head.spec);
     const copied = await restoreVm(parts.daemon, archive, { name, node: "", start }, parts.progress);
-    return copyAnswer(copied, "restored").notes ?? [];
+    return copyNotes(copied);
   } finally {
     await archive.close();
   }

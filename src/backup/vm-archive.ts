@@ -5,8 +5,8 @@ import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { inflateRaw } from "node:zlib";
 import { UserError } from "../base/errors.ts";
-import { userErrorOf } from "../cli/session/failure.ts";
-import { type Progress, shareDone } from "../cli/terminal/progress.ts";
+import { userErrorOf } from "../client/session/user-error.ts";
+import { shareDone, type ProgressReport } from "../client/session/progress.ts";
 import type { Chain } from "../schedule/weekly-work.ts";
 import type { BackupKey } from "../system/backup-key.ts";
 import {
@@ -98,7 +98,7 @@ export class VmArchive {
   }
 
   /** Reads and verifies all pieces that are in this file itself; `withBases`: also those that it needs of others. */
-  async verify(withBases: boolean, progress: Progress): Promise<void> {
+  async verify(withBases: boolean, progress: ProgressReport): Promise<void> {
     for (const file of this.head.files)
       for (let place = 0; place < piecesOf(file); place += 1) {
         progress.show(`verifying the ${file.part}`, shareDone(place * pieceBytes, file.bytes));

@@ -3,9 +3,8 @@
 import { stat } from "node:fs/promises";
 import { UserError } from "../base/errors.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { userErrorOf } from "../cli/session/failure.ts";
+import { userErrorOf } from "../client/session/user-error.ts";
 import type { VmListResponse } from "../transport/messages.generated.ts";
-import type { FailedBackup } from "../cli/views/archive-view.ts";
 import { type BackupOptions, backUpVm, type VmBackup } from "./vm-backup.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
 
@@ -35,4 +34,11 @@ export async function backUpAll(
 /** Returns the VMs that nobody has deleted. The list also has those that their worker still has to delete. */
 async function presentVms(daemon: DaemonSession): Promise<VmListResponse["vms"]> {
   return (await listWorkloads(daemon, "vm", true)).vms.filter(({ desired }) => desired !== "deleted");
+}
+
+/** A VM that could not be archived. */
+export interface FailedBackup {
+  readonly vm: string;
+  readonly code: string;
+  readonly message: string;
 }

@@ -10,7 +10,7 @@ import type { VmSpec } from "../machine/model/records.ts";
 import type { BackupKey } from "../system/backup-key.ts";
 import type { HeldDisk } from "../transport/messages.generated.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { Progress, shareDone } from "../cli/terminal/progress.ts";
+import { shareDone, type ProgressReport } from "../client/session/progress.ts";
 import { type ArchivedFile, type ArchiveHead, hashBytes, pieceBytes, piecesOf, sha256Of } from "./archive-format.ts";
 import { ArchiveWriter } from "./archive-writer.ts";
 import { sectionsOf } from "./disk-sections.ts";
@@ -78,7 +78,7 @@ const manualSeries = "_manual";
 export async function backUpVm(
   daemon: DaemonSession,
   options: BackupOptions,
-  progress = new Progress(),
+  progress = daemon.newProgress(),
 ): Promise<VmBackup> {
   const { vm, path, replace = false, key } = options;
   const isDirectory = await stat(path).then(
@@ -110,7 +110,7 @@ async function uuidOf(daemon: DaemonSession, name: string): Promise<string> {
 export async function writeArchive(
   daemon: DaemonSession,
   source: Source,
-  progress: Progress,
+  progress: ProgressReport,
   destinationOf: (held: HeldDisk, takenMs: number) => Destination,
 ): Promise<VmBackup> {
   const { vm, base, series } = source;
@@ -138,9 +138,9 @@ class VmReader {
   readonly #held: HeldDisk;
   readonly #base: VmArchive | null;
   readonly #meter: Meter | undefined;
-  readonly #progress: Progress;
+  readonly #progress: ProgressReport;
 
-  constructor(daemon: DaemonSession, held: HeldDisk, { base, meter }: Source, progress: Progress) {
+  constructor(daemon: DaemonSession, held: HeldDisk, { base, meter }: Source, progress: ProgressReport) {
     this.#daemon = daemon;
     this.#held = held;
     this.#base = base;

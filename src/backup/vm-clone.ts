@@ -4,12 +4,12 @@ import { UserError } from "../base/errors.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { HeldDisk } from "../transport/messages.generated.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { Progress, shareDone } from "../cli/terminal/progress.ts";
+import { shareDone, type ProgressReport } from "../client/session/progress.ts";
 import { hashBytes, pieceBytes } from "./archive-format.ts";
 import { createVmWithVolume, placeRefusal, type SendPiece } from "../client/disks/volume-sending.ts";
 import { withoutOrigin } from "../machine/model/guest-identity.ts";
 import { copyOf } from "./copy-settings.ts";
-import type { CopiedVm } from "../cli/views/copy-view.ts";
+import type { CopiedVm } from "./copy-notes.ts";
 
 const sectionPieces = 64;
 const copyingStep = "copying the disk";
@@ -32,7 +32,11 @@ export interface Clone extends CopiedVm {
   readonly warning: string;
 }
 
-export async function cloneVm(daemon: DaemonSession, options: CloneOptions, progress = new Progress()): Promise<Clone> {
+export async function cloneVm(
+  daemon: DaemonSession,
+  options: CloneOptions,
+  progress = daemon.newProgress(),
+): Promise<Clone> {
   const { vm, name, from, snapshot = "", node, publish, runsUserData, start } = options;
   const source = { name: vm, node: from, snapshot };
   for await (const held of daemon.stream((asked, options) => asked.vm.holdDisk(source, options))) {
@@ -70,7 +74,7 @@ async function copyDisk(
   daemon: DaemonSession,
   { id, nodeId, bytes }: HeldDisk,
   send: SendPiece,
-  progress: Progress,
+  progress: ProgressReport,
 ): Promise<void> {
   const pieces = Math.ceil(bytes / pieceBytes);
   for (let first = 0; first < pieces; first += sectionPieces) {

@@ -4,12 +4,12 @@ import type { VmSpec } from "../machine/model/records.ts";
 import { needsSeed } from "../machine/model/guest-identity.ts";
 import type { ImageManifest } from "../machine/model/image-record.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { Progress, shareDone } from "../cli/terminal/progress.ts";
+import { shareDone, type ProgressReport } from "../client/session/progress.ts";
 import { type ArchiveHead, pieceBytes, piecesOf, sha256Of } from "./archive-format.ts";
 import { createVmWithVolume, placeRefusal } from "../client/disks/volume-sending.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
 import { copyOf, type Wishes, withIdentity } from "./copy-settings.ts";
-import type { CopiedVm } from "../cli/views/copy-view.ts";
+import type { CopiedVm } from "./copy-notes.ts";
 import type { FileStore } from "./file-store.ts";
 import { checkMs, uploadFile } from "../client/disks/image-import.ts";
 import { VmArchive } from "./vm-archive.ts";
@@ -56,7 +56,7 @@ export async function restoreVm(
   daemon: DaemonSession,
   archive: VmArchive,
   options: RestoreOptions,
-  progress = new Progress(),
+  progress = daemon.newProgress(),
 ): Promise<CopiedVm> {
   const { head } = archive;
   const { name, node, publish, address, adapt = (spec) => spec } = options;
@@ -113,7 +113,7 @@ async function provideImage(
   daemon: DaemonSession,
   archive: VmArchive,
   { name, digest, manifest }: ArchivedImage,
-  progress: Progress,
+  progress: ProgressReport,
 ): Promise<Pick<VmSpec, "image" | "imageDigest">> {
   const { images } = await daemon.read((asked, options) => asked.image.list({ read: { consistent: true } }, options));
   // Release 0.2.0 gave different ISO images one digest, so their manifests decide.

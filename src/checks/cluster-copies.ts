@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { userErrorOf } from "../cli/session/failure.ts";
+import { userErrorOf } from "../client/session/user-error.ts";
 import { UserError } from "../base/errors.ts";
 import { storedBytes } from "../trace/removal.ts";
 import { TraceCopy } from "../trace/trace-copy.ts";

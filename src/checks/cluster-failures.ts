@@ -1,7 +1,7 @@
 /** Finds out which of the members that do not send their traces count as failed. */
 
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { userErrorOf } from "../cli/session/failure.ts";
+import { userErrorOf } from "../client/session/user-error.ts";
 import type { MemberCopy } from "../verify/follow/trace-source.ts";
 
 /** The leader has no opinion on a member that is no worker. It has failed after the default failover time. */

@@ -2,7 +2,7 @@
 
 import { setTimeout } from "node:timers/promises";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { userErrorOf } from "../cli/session/failure.ts";
+import { userErrorOf } from "../client/session/user-error.ts";
 import { notify } from "../cli/terminal/output.ts";
 import type { ViolatingLine } from "../machine/model/violation-record.ts";
 import type { Checkpoint } from "../verify/checkpoint.ts";

@@ -1,7 +1,7 @@
 /** Runs `model`: progress, report and exit status. */
 
 import { formatDuration } from "../client/values/duration.ts";
-import { detailOf, userErrorOf } from "../cli/session/failure.ts";
+import { detailOf, userErrorOf } from "../client/session/user-error.ts";
 import { notify, writeLine } from "../cli/terminal/output.ts";
 import { exitStatus } from "../base/errors.ts";
 import { modelError, modelJson, modelText } from "../verify/model/model-report.ts";

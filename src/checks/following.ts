@@ -4,7 +4,7 @@ import { once as nextEvent } from "node:events";
 import { join } from "node:path";
 import { formatDuration } from "../client/values/duration.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { detailOf } from "../cli/session/failure.ts";
+import { detailOf } from "../client/session/user-error.ts";
 import { notify, writeLine } from "../cli/terminal/output.ts";
 import { CheckMetrics } from "../cli/work/traces/check-metrics.ts";
 import { UserError, exitStatus } from "../base/errors.ts";

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { notify, writeLine } from "../cli/terminal/output.ts";
 import { printable } from "../client/values/printable.ts";
-import { detailOf } from "../cli/session/failure.ts";
+import { detailOf } from "../client/session/user-error.ts";
 import { UserError, exitStatus } from "../base/errors.ts";
 import { checkObjects, type ObjectVerdict } from "../verify/objects/object-check.ts";
 import { readObjectHistory } from "../verify/objects/object-history.ts";

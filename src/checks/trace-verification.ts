@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { resolve } from "node:path";
-import { detailOf, userErrorOf } from "../cli/session/failure.ts";
+import { detailOf, userErrorOf } from "../client/session/user-error.ts";
 import { formatDuration } from "../client/values/duration.ts";
 import { notify, writeLine } from "../cli/terminal/output.ts";
 import { printable } from "../client/values/printable.ts";

@@ -4,7 +4,7 @@ import { Flags } from "@oclif/core";
 import type { HealthProbe } from "../machine/model/records.ts";
 import type { VmCreateRequest } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";
-import { durationFlag } from "../cli/flags/arguments.ts";
+import { durationFlag } from "./value-flags.ts";
 import { healthMessage, parseHealthProbe } from "./health-check.ts";
 import { parseWholeNumber } from "../client/values/name.ts";
 

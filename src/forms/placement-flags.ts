@@ -3,7 +3,7 @@
 import { Flags } from "@oclif/core";
 import { UserError } from "../base/errors.ts";
 import type { PlacementPolicy } from "../machine/model/records.ts";
-import { labelFlag } from "../cli/flags/arguments.ts";
+import { labelFlag } from "./value-flags.ts";
 
 const strategies = ["most-available", "bin-pack", "round-robin", "spread", "locality", "manual"] as const;
 

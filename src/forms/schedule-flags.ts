@@ -3,19 +3,9 @@
 import { Flags, type Interfaces } from "@oclif/core";
 import { scheduleLimits } from "../base/schedule-limits.ts";
 import type { ScheduleView } from "../transport/messages.generated.ts";
-import {
-  accessOf,
-  formatDayTimes,
-  formatKeep,
-  keepFlag,
-  keyFileFlag,
-  keyInEnvironment,
-  ownZone,
-  parseBandwidth,
-  parseDayTimes,
-  s3Flags,
-  targetFlag,
-} from "./backup-flags.ts";
+import { keepFlag, keyFileFlag, parseBandwidth, s3Flags, targetFlag } from "./backup-flags.ts";
+import { accessOf, keyInEnvironment } from "../backup/target-access.ts";
+import { formatDayTimes, formatKeep, ownZone, parseDayTimes } from "../client/backups/schedule-values.ts";
 import { parseName } from "../client/values/name.ts";
 
 export const scheduleFlags = {

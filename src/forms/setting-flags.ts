@@ -7,7 +7,7 @@ import type { NewDisk } from "../machine/model/vm-disks.ts";
 import type { VmCreateRequest } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";
 import { type FieldOf, type PlainName, type PlainSetting, plainSettings } from "../machine/model/vm-settings.ts";
-import { durationFlag } from "../cli/flags/arguments.ts";
+import { durationFlag } from "./value-flags.ts";
 import { cloudInitFlags, cloudInitOf, type TextSource } from "./cloud-init-flags.ts";
 import { completes } from "./completes.ts";
 import { type ImageReference, parseImage } from "../client/values/image-reference.ts";

@@ -3,19 +3,15 @@
 import { Parser } from "@oclif/core";
 
 import { UserError } from "../base/errors.ts";
-import type { VmCreateRequest, VmSetRequest, VmSetResponse } from "../transport/messages.generated.ts";
+import type { VmSetRequest } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";
 import { type SettingName, settingValue } from "../machine/model/vm-settings.ts";
 import { changeableSettings } from "./change-flags.ts";
 import type { TextSource } from "./cloud-init-flags.ts";
 import { settingFlags, type SettingFlags, settingsOf } from "./setting-flags.ts";
 import { flagsOf, settingText, type Words, wordsOf } from "./setting-forms.ts";
-import type { DaemonSession } from "../client/session/daemon-session.ts";
-import type { Answer } from "../cli/terminal/answer.ts";
-import { vmSet } from "../cli/views/vm-settings-view.ts";
 import { settingsIn, type ViewedSettings } from "../client/vms/viewed-settings.ts";
-
-type Requests = Pick<DaemonSession, "read" | "write">;
+import { ownFieldsOf, sendSettings, tooOld, type Requests } from "../client/vms/vm-set.ts";
 
 export interface VmChange {
   /** The flags that were given, with their parsed values. */
@@ -31,7 +27,8 @@ export interface VmChange {
 /** The settings that have fields of their own in the request, which daemons of level 4 know. */
 const withOwnFields: readonly SettingName[] = ["cpus", "memory", "label", "restart"];
 
-export async function setVm(daemon: Requests, name: string, change: VmChange): Promise<Answer> {
+/** Returns the answer, and the new values of the settings that it has no fields for, as texts by their names. */
+export async function setVm(daemon: Requests, name: string, change: VmChange) {
   const { given, unset, fields } = change;
   const isGiven = (flag: string): boolean => given[flag as keyof SettingFlags] !== undefined;
   const settings = changeableSettings.filter((setting) =>
@@ -56,7 +53,7 @@ export async function setVm(daemon: Requests, name: string, change: VmChange): P
     ...fields,
     ...(others.length === 0 ? ownFieldsOf(settings, values) : { settings, values }),
   });
-  return vmSet(name, set, others.length === 0 ? [] : textsOf(others, await settingsOfVm(daemon, name)));
+  return { set, texts: others.length === 0 ? [] : textsOf(others, await settingsOfVm(daemon, name)) };
 }
 
 /** Returns the flags whose present values do not stay, because they are unset or others replace them. */
@@ -93,27 +90,4 @@ async function settingsOfVm(daemon: Requests, name: string): Promise<ViewedSetti
 
 function textsOf(settings: readonly SettingName[], { wanted, hidden }: ViewedSettings): readonly [string, string][] {
   return settings.map((name) => [name, settingText(name, hidden.includes(name) || settingValue(name, wanted))]);
-}
-
-/** Returns the fields of a request for those of the settings that have their own. */
-export function ownFieldsOf(settings: readonly SettingName[], values: Init<VmCreateRequest>): Init<VmSetRequest> {
-  const { cpus, memoryMib, labels = [], restart, restartLimit, restartBackoffMs } = values;
-  return {
-    ...(settings.includes("cpus") ? { cpus } : {}),
-    ...(settings.includes("memory") ? { memoryMib } : {}),
-    ...(settings.includes("label") ? { labels, clearLabels: labels.length === 0 } : {}),
-    ...(settings.includes("restart") ? { restart: restart || "never", restartLimit, restartBackoffMs } : {}),
-  };
-}
-
-/** Throws if the daemon has ignored settings, because it does not know the field. */
-export async function sendSettings(daemon: Requests, fields: Init<VmSetRequest>): Promise<VmSetResponse> {
-  const set = await daemon.write((asked, request, options) => asked.vm.set({ ...fields, request }, options));
-  const { settings = [] } = fields;
-  if (set.settings.length < settings.length) throw tooOld(`a change of ${settings.join(", ")}`);
-  return set;
-}
-
-export function tooOld(what: string): UserError {
-  return new UserError("NOT_IMPLEMENTED", `this daemon is too old for ${what}`, { next: "Upgrade it first." });
 }

@@ -7,7 +7,7 @@ import { basename } from "node:path";
 
 import { UserError } from "../base/errors.ts";
 import { readTextFileSync } from "../system/text-file.ts";
-import { Progress, shareDone } from "../cli/terminal/progress.ts";
+import { shareDone, type ProgressReport, noProgress } from "../client/session/progress.ts";
 
 type Algorithm = "sha256" | "sha512";
 
@@ -54,7 +54,7 @@ export interface ChecksumFlags {
 export async function checkSums(
   files: readonly string[],
   { sha256, checksums, list, signal }: ChecksumFlags,
-  progress = new Progress(),
+  progress = noProgress,
 ): Promise<void> {
   if (sha256 !== undefined) {
     const [file, ...others] = files;
@@ -83,7 +83,7 @@ export function checksumFor(name: string, list: string, source: string): Checksu
 export async function compareChecksum(
   file: string,
   { algorithm, digest }: Checksum,
-  progress: Progress,
+  progress: ProgressReport,
   signal?: AbortSignal,
   title = file,
 ): Promise<void> {
@@ -97,7 +97,7 @@ export async function compareChecksum(
 export async function digestOf(
   file: string,
   algorithm: Algorithm,
-  progress: Progress,
+  progress: ProgressReport,
   signal: AbortSignal | undefined,
   title: string,
 ): Promise<string> {

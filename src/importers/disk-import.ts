@@ -7,8 +7,7 @@ import { UserError } from "../base/errors.ts";
 import { isUrl } from "../client/values/image-reference.ts";
 import { fileNameIn, isPublicUrl, parseUrl, shownUrl } from "../client/values/url.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { userErrorOf } from "../cli/session/failure.ts";
-import { Progress } from "../cli/terminal/progress.ts";
+import { userErrorOf } from "../client/session/user-error.ts";
 import { importImage, type ImportOptions } from "../client/disks/image-import.ts";
 import { readTextFileSync } from "../system/text-file.ts";
 import type { ImageResponse } from "../transport/messages.generated.ts";
@@ -17,6 +16,7 @@ import { type Checksum, checksumFor, checksumOf, checksumsIn, compareChecksum, d
 import { withRawDisk } from "./disk-image.ts";
 import { claimDownloadDirectory } from "./download-directory.ts";
 import { downloadFile, downloadText } from "./download.ts";
+import type { ProgressReport } from "../client/session/progress.ts";
 
 export type ImageSettings = Omit<ImportOptions, "files" | "boot">;
 
@@ -30,7 +30,7 @@ export interface ImageSource {
 
 /** The defaults are those of a command. */
 export interface ImportWork {
-  readonly progress?: Progress;
+  readonly progress?: ProgressReport;
   readonly signal?: AbortSignal;
   /** For the download. It is deleted after a success. Default: one in the user's cache. */
   readonly directory?: string;
@@ -82,7 +82,7 @@ async function downloadAndImport(
   settings: ImageSettings,
   work: ImportWork,
 ): Promise<ImageResponse> {
-  const { signal = daemon.timeLimit(), progress = new Progress(), guard } = work;
+  const { signal = daemon.timeLimit(), progress = daemon.newProgress(), guard } = work;
   const url = parseUrl(source.url);
   const checksum = await publishedChecksum(url, source, (list) => downloadText(list, signal, guard));
   const directory = work.directory ?? claimDownloadDirectory(url);

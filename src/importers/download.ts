@@ -9,8 +9,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../base/errors.ts";
 import { formatBytes } from "../client/values/size.ts";
 import { fileNameIn, shownUrl } from "../client/values/url.ts";
-import { systemErrorOf, userErrorOf } from "../cli/session/failure.ts";
-import { type Progress, progressBar } from "../cli/terminal/progress.ts";
+import { systemErrorOf, userErrorOf } from "../client/session/user-error.ts";
+import { progressBar, type ProgressReport } from "../client/session/progress.ts";
 import type { AddressGuard } from "./address-guard.ts";
 import type { RequestOptions, Response } from "./http-request.ts";
 
@@ -20,7 +20,7 @@ export interface Download {
   readonly path: string;
   /** The published checksum, which identifies the content. */
   readonly digest: string | undefined;
-  readonly progress: Progress;
+  readonly progress: ProgressReport;
   readonly signal: AbortSignal;
   readonly guard?: AddressGuard | undefined;
 }

@@ -9,7 +9,7 @@ import { holesOfFile } from "../system/holes.ts";
 import { decodeText } from "../system/text-file.ts";
 import type { VmResponse } from "../transport/messages.generated.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { Progress, shareDone } from "../cli/terminal/progress.ts";
+import { shareDone } from "../client/session/progress.ts";
 import { pieceBytes, sha256Of } from "../backup/archive-format.ts";
 import { examineFile, machine, withRawData } from "./disk-image.ts";
 import { type FoundDisk, matchSize, needsConversion } from "./disk-match.ts";
@@ -255,7 +255,7 @@ export async function sendForeign(
   { spec }: Mapped,
   disks: readonly ReadyDisk[],
   { node, start }: { readonly node: string; readonly start: boolean },
-  progress = new Progress(),
+  progress = daemon.newProgress(),
 ): Promise<VmResponse> {
   const allocated = await Promise.all(
     disks.map(async ({ path }) => (path === null ? 0 : (await stat(path)).blocks * 512)),

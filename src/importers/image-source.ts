@@ -69,7 +69,7 @@ export async function importSource(
   const signal = daemon.timeLimit();
   const list =
     checksums !== undefined && isUrl(checksums) ? await downloadText(parseUrl(checksums), signal) : undefined;
-  await checkSums(files, { sha256, checksums, list, signal });
+  await checkSums(files, { sha256, checksums, list, signal }, daemon.newProgress());
   const [kernel = "", initrd, disk] = files;
   if (initrd === undefined) return importDisk(daemon, kernel, settings, { notify });
   for (const warning of await checkImageFiles(files)) notify(warning);

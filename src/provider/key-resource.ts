@@ -1,7 +1,7 @@
 /** `blixard_key`. */
 
 import { parseKey } from "../client/values/name.ts";
-import { userErrorOf } from "../cli/session/failure.ts";
+import { userErrorOf } from "../client/session/user-error.ts";
 import { computed, requiredText } from "./attributes.ts";
 import { consistent } from "./operation.ts";
 import { existsAlready, nullIfAbsent, type Resource } from "./resource.ts";

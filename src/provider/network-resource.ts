@@ -1,7 +1,7 @@
 /** `blixard_network`. */
 
 import { type NetworkFlags, networkFlags, networkSettingsOf, networkWords } from "../forms/network-flags.ts";
-import { userErrorOf } from "../cli/session/failure.ts";
+import { userErrorOf } from "../client/session/user-error.ts";
 import { attributesOf, flagsIn, refreshed, valuesOf } from "./attributes.ts";
 import { consistent } from "./operation.ts";
 import { existsAlready, nameAttribute, nullIfAbsent, type Resource } from "./resource.ts";

@@ -1,7 +1,7 @@
 /** `blixard_project`. */
 
 import { limitFlags, limitsOf, limitWords } from "../forms/project-flags.ts";
-import { userErrorOf } from "../cli/session/failure.ts";
+import { userErrorOf } from "../client/session/user-error.ts";
 import { attributesOf, flagsIn, refreshed, valuesOf } from "./attributes.ts";
 import { consistent } from "./operation.ts";
 import { existsAlready, nameAttribute, nullIfAbsent, type Resource } from "./resource.ts";

@@ -2,7 +2,7 @@
 
 import { UserError } from "../base/errors.ts";
 import { parseName } from "../client/values/name.ts";
-import { userErrorOf } from "../cli/session/failure.ts";
+import { userErrorOf } from "../client/session/user-error.ts";
 import { type Attribute, meansSame, requiredText } from "./attributes.ts";
 import type { Operation } from "./operation.ts";
 import { isKnown, unknownValue, type Value, type Values } from "./values.ts";

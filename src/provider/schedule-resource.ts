@@ -5,7 +5,7 @@
 
 import { requireScheduleLevel } from "../backup/schedule-level.ts";
 import { UserError } from "../base/errors.ts";
-import { keyInEnvironment } from "../forms/backup-flags.ts";
+import { keyInEnvironment } from "../backup/target-access.ts";
 import { type ScheduleFlags, scheduleFlags, scheduleRequestOf, scheduleWords } from "../forms/schedule-flags.ts";
 import { BackupKey } from "../system/backup-key.ts";
 import type { S3Key, ScheduleView } from "../transport/messages.generated.ts";

@@ -1,7 +1,7 @@
 /** Finds the VM of a state, and compares it with values. */
 
 import { UserError } from "../base/errors.ts";
-import { tooOld } from "../forms/vm-change.ts";
+import { tooOld } from "../client/vms/vm-set.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
 import type { SettingName } from "../machine/model/vm-settings.ts";
 import type { PlannedChange, PlannedCreate } from "../node/services/vms/vm-plan.ts";

@@ -3,10 +3,10 @@
 import { randomUUID } from "node:crypto";
 
 import { exitStatus, UserError } from "../base/errors.ts";
-import { userErrorOf } from "../cli/session/failure.ts";
+import { userErrorOf } from "../client/session/user-error.ts";
 import { settingsIn } from "../client/vms/viewed-settings.ts";
 import { requireSettingLevels } from "../client/cluster/cluster-level.ts";
-import { sendSettings } from "../forms/vm-change.ts";
+import { sendSettings } from "../client/vms/vm-set.ts";
 import { startWaitMs, waitForNewVm, waitForVm } from "../client/vms/vm-wait.ts";
 import { catalogueRowOf, catalogueVms, plannedVm } from "../importers/catalogue-vm.ts";
 import { importUrl } from "../importers/disk-import.ts";
@@ -28,7 +28,8 @@ import {
 import { compare, findVm, requireVm, vmNamed } from "./vm-lookup.ts";
 import { reviewRemoval, reviewVm } from "./vm-review.ts";
 import { newVmDefaults } from "../client/vms/new-vm-defaults.ts";
-import { stopWaitMs, stopWarnings } from "../client/vms/stop-time.ts";
+import { stopWaitMs } from "../client/vms/stop-time.ts";
+import { stopWarnings } from "../cli/work/vms/stop-grace.ts";
 
 export const vmResource: Resource = {
   description: "A VM. Its attributes are the flags of `blixard vm create`.",

@@ -11,3 +11,8 @@ export function isJournal({ JOURNAL_STREAM: stream }: NodeJS.ProcessEnv = proces
   const { dev, ino } = fstatSync(descriptor, { bigint: true });
   return stream === `${dev}:${ino}`;
 }
+
+/** Prints the text of an error on stderr. In the journal of systemd, each of its lines has the priority of an error. */
+export function printError(text: string): void {
+  process.stderr.write(`${isJournal() ? text.replaceAll(/^/gm, "<3>") : text}\n`);
+}

@@ -5,7 +5,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { UserError } from "../../base/errors.ts";
 import { type DemoProcesses, isAlive, kill, killAllIn } from "./processes.ts";
-import { userErrorOf } from "../session/failure.ts";
+import { userErrorOf } from "../../client/session/user-error.ts";
 
 /** A restarted daemon needs the same port again, so the ports are below the range from which Linux assigns ports. */
 const firstPort = 20_000;

@@ -10,7 +10,7 @@ import type { Answer } from "../terminal/answer.ts";
 import { DemoCluster, type DemoNode, assertResult, eventually } from "./cluster.ts";
 import { DemoProcesses, isAlive } from "./processes.ts";
 import { DemoReport } from "./report.ts";
-import { userErrorOf } from "../session/failure.ts";
+import { userErrorOf } from "../../client/session/user-error.ts";
 import { hasCopyServer, loseMachine, type VmStatus } from "./lost-machine.ts";
 
 export interface DemoOptions {

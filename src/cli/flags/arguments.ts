@@ -7,8 +7,6 @@ import { parseImageName } from "../../client/values/image-reference.ts";
 import { parseKey, parseName, parseWholeNumber } from "../../client/values/name.ts";
 import { memoryBounds, parseMebibytes } from "../../client/values/size.ts";
 
-export const durationFlag = Flags.custom<number>({ helpValue: "DURATION", parse: async (text) => parseDuration(text) });
-
 const nameOf = (what: string) => async (text: string) => parseName(text, what);
 
 export const vmArgument = completes(
@@ -49,14 +47,6 @@ export const keyArgument = completes(
 const plainNodeFlag = Flags.custom<string>({ helpValue: "NODE", parse: nameOf("node") });
 export const nodeFlag = ((options: never) =>
   completes("node", plainNodeFlag(options))) as unknown as typeof plainNodeFlag;
-
-/** Labels such as `zone=a`; the flag can be repeated. The daemon checks their form. */
-export const labelFlag = Flags.custom<string>({
-  helpValue: "KEY=VALUE",
-  multiple: true,
-  multipleNonGreedy: true,
-  default: [] as never,
-});
 
 export const indexFlag = Flags.custom<number>({
   helpValue: "INDEX",

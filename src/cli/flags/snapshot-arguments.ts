@@ -2,8 +2,7 @@
 
 import { Args } from "@oclif/core";
 import { vmArgument } from "./arguments.ts";
-import { parseName } from "../../client/values/name.ts";
-import { splitSnapshotName } from "../../base/snapshot-name.ts";
+import { parseName, parseExistingSnapshot } from "../../client/values/name.ts";
 
 export const snapshotArguments = {
   vm: vmArgument,
@@ -12,14 +11,6 @@ export const snapshotArguments = {
     description: "Name of the snapshot.",
   }),
 };
-
-/** Parses NAME or NAME@WORKER. */
-export function parseExistingSnapshot(text: string): string {
-  const { name, worker } = splitSnapshotName(text);
-  parseName(name, "snapshot");
-  if (worker !== undefined) parseName(worker, "worker");
-  return text;
-}
 
 export const existingSnapshotArguments = {
   vm: vmArgument,

@@ -4,9 +4,9 @@ import { Args, Flags } from "@oclif/core";
 import type { Role } from "../../machine/model/role.ts";
 import { parseDuration } from "../../client/values/duration.ts";
 import { parseName } from "../../client/values/name.ts";
+import { ttlSecondsOf, defaultTtlMs } from "../../client/logins/token-lifetime.ts";
 
 const roles: readonly Role[] = ["viewer", "operator", "admin"];
-const defaultTtlMs = 3_600_000;
 const longestTtlMs = 24 * defaultTtlMs;
 
 export const userArgument = Args.custom<string>({ parse: async (text) => parseName(text, "user") })({
@@ -44,8 +44,4 @@ export const tokenFlags = {
 /** Returns 0 for the default of the daemon. */
 export function tokenSecondsOf({ ttl, api }: { readonly ttl?: string | undefined; readonly api: boolean }): number {
   return ttl === undefined ? 0 : ttlSecondsOf({ ttl: parseDuration(ttl, api ? longestApiTtlMs : longestTtlMs) });
-}
-
-export function ttlSecondsOf({ ttl = defaultTtlMs }: { readonly ttl?: number | undefined }): number {
-  return Math.max(1, Math.round(ttl / 1000));
 }

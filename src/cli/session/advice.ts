@@ -1,4 +1,4 @@
-/** Advice for refusals of the state machine, which knows no commands. */
+/** The advice of the command line, where the state machine and the client know no commands and no flags. */
 
 const advice: readonly (readonly [RegExp, string])[] = [
   [/\bno worker is registered\b/, "Run `blixard worker register` on each machine that should run VMs."],
@@ -11,3 +11,5 @@ const advice: readonly (readonly [RegExp, string])[] = [
 export function adviceFor(message: string): string | undefined {
   return advice.find(([pattern]) => pattern.test(message))?.[1];
 }
+
+export const failedLiveMoveAdvice = "Try again, or move it without --live: then it is stopped and started again.";

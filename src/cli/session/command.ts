@@ -2,14 +2,14 @@
 
 import { Command, Flags, type Interfaces } from "@oclif/core";
 import type { Answer } from "../terminal/answer.ts";
-import { DaemonSession } from "../../client/session/daemon-session.ts";
+import type { DaemonSession } from "../../client/session/daemon-session.ts";
 import { explainClock } from "../../client/logins/clock-difference.ts";
 import { type Context, readContext } from "../../client/logins/context.ts";
 import { nameNodesIn } from "./failure.ts";
-import { namedAnswer } from "../../client/session/node-names.ts";
+import { namedAnswer } from "./named-answer.ts";
 import type { Notify } from "../../client/session/wait-report.ts";
 import { completes } from "../../forms/completes.ts";
-import { durationFlag } from "../flags/arguments.ts";
+import { durationFlag } from "../../forms/value-flags.ts";
 import { parseName } from "../../client/values/name.ts";
 import { sizeNote } from "../../client/values/size.ts";
 import { notify, print } from "../terminal/output.ts";
@@ -17,6 +17,7 @@ import { UserError } from "../../base/errors.ts";
 import { defaultAddress, formatAddress, parseAddress } from "../../transport/address.ts";
 import { connectClient } from "../../transport/client.ts";
 import { onlyLocalDaemon } from "../../transport/local-daemons.ts";
+import { commandSession } from "./command-session.ts";
 
 export { defaultAddress };
 
@@ -128,7 +129,7 @@ export abstract class DaemonCommand extends Command {
     if (this.#context === null) return this.connect(address);
     const { security, addresses: others } = this.#context;
     const connect: typeof connectClient = (to, options) => connectClient(to, { ...options, security, others });
-    return new DaemonSession({ address, timeoutMs: null, notify: () => {}, connect });
+    return commandSession({ address, timeoutMs: null, notify: () => {}, connect });
   }
 
   /** The name of the context with which the command connects; null without one. */
@@ -155,12 +156,12 @@ export abstract class DaemonCommand extends Command {
     notify: Notify = (line, isTransient) => this.notify(line, isTransient),
     isDefaultLimit = false,
   ): DaemonSession {
-    if (this.#context === null) return new DaemonSession({ address: addr, timeoutMs, isDefaultLimit, notify });
+    if (this.#context === null) return commandSession({ address: addr, timeoutMs, isDefaultLimit, notify });
     const { addresses, security } = this.#context;
     this.#addresses = this.#isAddressGiven ? [addr] : addresses;
     const [address, ...others] = this.#addresses;
     const connect: typeof connectClient = (to, options) => connectClient(to, { ...options, security, others });
-    return new DaemonSession({ address, timeoutMs, isDefaultLimit, notify, connect });
+    return commandSession({ address, timeoutMs, isDefaultLimit, notify, connect });
   }
 
   /**

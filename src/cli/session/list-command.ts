@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Answer } from "../terminal/answer.ts";
 import { refresh } from "../terminal/screen.ts";
 import { type CommonFlags, DaemonCommand } from "./command.ts";
-import { userErrorOf } from "./failure.ts";
+import { userErrorOf } from "../../client/session/user-error.ts";
 
 const watchEveryMs = 2_000;
 

@@ -2,7 +2,6 @@
 
 import { exitStatus } from "../../base/errors.ts";
 import type { Answer } from "./answer.ts";
-import { isJournal } from "../../system/journal.ts";
 import { paintFor } from "./paint.ts";
 import { printable, shortened } from "../../client/values/printable.ts";
 
@@ -27,11 +26,6 @@ export function notify(line: string, isTransient = false): void {
   const text = isTransient ? shortened(line, (process.stderr.columns || Infinity) - 1) : `${printable(line)}\n`;
   process.stderr.write(hasTransientLine ? eraseLine + text : text);
   hasTransientLine = isTransient && line !== "";
-}
-
-/** Prints the text of an error on stderr. In the journal of systemd, each of its lines has the priority of an error. */
-export function printError(text: string): void {
-  process.stderr.write(`${isJournal() ? text.replaceAll(/^/gm, "<3>") : text}\n`);
 }
 
 /** Resolves when the line has been written. */

@@ -4,7 +4,7 @@
  */
 
 import { printable, shortened } from "../../client/values/printable.ts";
-import { formatBytes } from "../../client/values/size.ts";
+import { ProgressLines } from "../../client/session/progress.ts";
 
 interface ErrorStream {
   readonly isTTY?: boolean;
@@ -12,61 +12,45 @@ interface ErrorStream {
   write(text: string): unknown;
 }
 
-const terminalPauseMs = 100;
-const firstFilePauseMs = 2_000;
-const longestFilePauseMs = 30_000;
+const pauseMs = 100;
 
-export class Progress {
-  readonly #stream: ErrorStream;
+export class Progress extends ProgressLines {
+  readonly #terminal: ErrorStream | null;
   readonly #now: () => number;
   #printedAtMs = 0;
-  #filePauseMs = firstFilePauseMs;
-  #step = "";
-  #open = false;
+  /** The step in the line that is overwritten; null if no line is open. */
+  #step: string | null = null;
 
   constructor(stream: ErrorStream = process.stderr, now: () => number = () => performance.now()) {
-    this.#stream = stream;
+    super((line) => stream.write(`${printable(line)}\n`), now);
+    this.#terminal = stream.isTTY === true ? stream : null;
     this.#now = now;
   }
 
-  /** Shows the progress of a step. Short steps appear only at a terminal. */
-  show(step: string, state: string): void {
-    const terminal = this.#stream.isTTY === true;
-    const isNew = step !== this.#step;
-    if (isNew) this.#begin(step);
-    const pauseMs = terminal ? terminalPauseMs : this.#filePauseMs;
-    if (!(isNew && terminal) && this.#now() - this.#printedAtMs < pauseMs) return;
-    this.#filePauseMs = Math.min(longestFilePauseMs, 2 * this.#filePauseMs);
-    this.#print(step, state, terminal);
+  override show(step: string, state: string): void {
+    if (this.#terminal === null) return super.show(step, state);
+    if (step !== this.#step || this.#now() - this.#printedAtMs >= pauseMs) this.#overwrite(this.#terminal, step, state);
   }
 
-  /** Shows the end of a step, also of a short one. */
-  done(step: string, state: string): void {
-    if (step !== this.#step) this.#begin(step);
-    this.#print(step, state, this.#stream.isTTY === true);
+  override done(step: string, state: string): void {
+    if (this.#terminal === null) return super.done(step, state);
+    this.#overwrite(this.#terminal, step, state);
     this.end();
-  }
-
-  #begin(step: string): void {
-    this.end();
-    this.#step = step;
-    this.#filePauseMs = firstFilePauseMs;
-    this.#printedAtMs = this.#now();
-  }
-
-  #print(step: string, state: string, terminal: boolean): void {
-    this.#printedAtMs = this.#now();
-    const line = terminal ? fitted(step, state, this.#stream.columns || Infinity) : printable(`${step}: ${state}`);
-    // Carriage return, and erase to the end of the line (ECMA-48: EL).
-    this.#stream.write(terminal ? `\r${line}\u001b[K` : `${line}\n`);
-    this.#open = terminal;
   }
 
   /** Ends the line, so that further output begins a new one. */
-  end(): void {
-    if (this.#open) this.#stream.write("\n");
-    this.#open = false;
-    this.#step = "";
+  override end(): void {
+    super.end();
+    if (this.#step !== null) this.#terminal?.write("\n");
+    this.#step = null;
+  }
+
+  #overwrite(terminal: ErrorStream, step: string, state: string): void {
+    if (step !== this.#step) this.end();
+    this.#step = step;
+    this.#printedAtMs = this.#now();
+    // Carriage return, and erase to the end of the line (ECMA-48: EL).
+    terminal.write(`\r${fitted(step, state, terminal.columns || Infinity)}\u001b[K`);
   }
 }
 
@@ -76,17 +60,4 @@ const leastStepWidth = 24;
 function fitted(step: string, state: string, columns: number): string {
   const room = Math.max(leastStepWidth, columns - 1 - `: ${state}`.length);
   return shortened(`${shortened(step, room)}: ${state}`, columns - 1);
-}
-
-const barWidth = 20;
-
-/** `[########------------] 40 % of 12.3 MiB`. */
-export function progressBar(bytes: number, total: number): string {
-  const filled = Math.min(barWidth, Math.floor((bytes / Math.max(1, total)) * barWidth));
-  return `[${"#".repeat(filled).padEnd(barWidth, "-")}] ${shareDone(bytes, total)}`;
-}
-
-/** `40 % of 12.3 MiB`. */
-export function shareDone(bytes: number, total: number): string {
-  return `${Math.floor((bytes / Math.max(1, total)) * 100)} % of ${formatBytes(total)}`;
 }

@@ -1,32 +1,11 @@
 /** The answer of `apply`: what differs from the file, and what waits for the next start. */
 
 import { isSettingName } from "../../machine/model/vm-settings.ts";
-import { titleIn } from "../../base/workload-name.ts";
 import { settingText } from "../../forms/setting-forms.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { printable } from "../../client/values/printable.ts";
-import type { ItemKind } from "../../apply/cluster-file.ts";
 import { nextStartNotes } from "./vm-settings-view.ts";
-
-export interface ShownDifference {
-  readonly setting: string;
-  readonly is: unknown;
-  readonly wanted: unknown;
-  /** See `Difference`. */
-  readonly changeable?: boolean;
-}
-
-export interface ShownChange {
-  readonly kind: ItemKind;
-  readonly name: string;
-  /** `none`: it is as the file says. */
-  readonly action: "create" | "change" | "none";
-  readonly differences: readonly ShownDifference[];
-  /** The settings that wait for the next start after the change. */
-  readonly nextStart: readonly string[];
-  readonly diskWaitsFor?: string;
-  readonly notes: readonly string[];
-}
+import { type ShownChange, type ShownDifference, titleOfItem, wordText } from "../../apply/planned-change.ts";
 
 const signs = { create: "+", change: "~", none: "=" } as const;
 
@@ -59,19 +38,6 @@ export function changesMade(changes: readonly ShownChange[], done: boolean): Ans
         .join("\n");
     },
   };
-}
-
-export function titleOfItem({ kind, name }: Pick<ShownChange, "kind" | "name">): string {
-  return kind === "vm" ? titleIn({ kind, name }) : `${kind} ${name}`;
-}
-
-export function titled(title: string, message: string): string {
-  return message.startsWith(title) ? message : `${title}: ${message}`;
-}
-
-/** Returns the value of a setting in a file for people. */
-export function wordText(word: unknown): string {
-  return word === null ? "none" : word === true ? "yes" : Array.isArray(word) ? word.join(" ") : String(word);
 }
 
 function differenceText({ kind }: ShownChange, { setting, is, wanted }: ShownDifference): string {

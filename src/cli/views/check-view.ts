@@ -5,6 +5,7 @@ import type { Acknowledgement, NodeStatusResponse, TraceCheck } from "../../tran
 import { formatDuration } from "../../client/values/duration.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { printable } from "../../client/values/printable.ts";
+import { isUnderWay, skippedText } from "../../client/traces/check-progress.ts";
 
 export interface MemberCheck extends TraceCheck {
   /** Name of the member that checks. */
@@ -32,18 +33,6 @@ function progressText(check: TraceCheck): string {
   if (lines > 0) return `${lines} lines checked, ${behind}`;
   if (behindMs >= noticeableMs) return `no line checked yet, ${behind}`;
   return isUnderWay(check) ? "no new lines since the last checkpoint" : "no line checked yet";
-}
-
-/** Returns whether the check has accepted lines, and neither waits nor works on a backlog of unknown age. */
-export function isUnderWay({ lines, nodes, detail }: TraceCheck): boolean {
-  const hasVerdict = lines > 0 || nodes.some(({ seq }) => seq > 0);
-  return hasVerdict && !detail.includes("waiting for") && !detail.includes(catchingUpDetail);
-}
-
-/** Returns `""` if no line was skipped. */
-export function skippedText({ skipped }: TraceCheck): string {
-  const count = skipped.reduce((sum, range) => sum + range.count, 0);
-  return count === 0 ? "" : `${count} ${count === 1 ? "line" : "lines"} skipped after an acknowledged violation`;
 }
 
 export function memberCheckText(check: MemberCheck): string {

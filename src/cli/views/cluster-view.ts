@@ -6,10 +6,11 @@ import { formatDuration } from "../../client/values/duration.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { type Choice, chosenRows, type Listing, renderListing, withoutColumn } from "./listing.ts";
 import { type Cell, renderFields } from "./table.ts";
-import { isShard } from "../../client/cluster/shard-health.ts";
+import { isShard, nameIn, type PeerState } from "../../client/cluster/shard-health.ts";
 import type { ShardSurvey } from "../../client/cluster/shard-survey.ts";
 import { groupRows, groupsOfMember, groupTable, shardNotes } from "./shard-view.ts";
 import type { Paint } from "../terminal/paint.ts";
+import type { FormedCluster } from "../../client/cluster/cluster-wait.ts";
 
 export function clusterStatus(survey: ShardSurvey): Answer {
   const { clusterId, epoch, level, group, freshness, sharding } = survey.cluster;
@@ -183,4 +184,34 @@ function memberJson({
   region,
 }: MemberStatus): Record<string, unknown> {
   return { id, name, address, role: role || "unknown", preferred, matchIndex, heardMs, ...(region ? { region } : {}) };
+}
+
+export function formedAnswer({ groups, peers, shards, nodes }: FormedCluster): Answer {
+  const formedOf = (group: string, all: readonly PeerState[]): number =>
+    all.filter((peer) => peer.group === group && peer.state === "formed").length;
+  const ofShards = shards.map(({ shard: { group }, leaderId, status }) => {
+    return { group, leaderId, term: status?.term ?? 0, configurationIndex: status?.configurationIndex ?? 0 };
+  });
+  return {
+    json: {
+      groups: [...groups, ...ofShards].map(({ group, leaderId, term, configurationIndex }) => ({
+        group,
+        leaderId: leaderId || null,
+        term,
+        configurationIndex,
+      })),
+      peers: [...peers, ...shards.flatMap((shard) => shard.peers)],
+    },
+    text: () =>
+      [
+        ...groups.map(
+          (group) =>
+            `group ${group.group}: ${formedOf(group.group, peers)} of ${group.members.length} members formed, leader ${leaderText(group)}`,
+        ),
+        ...shards.map(
+          ({ shard: { group }, peers: own, leaderId }) =>
+            `group ${group}: ${formedOf(group, own)} of ${own.length} members formed, leader ${nameIn(nodes, leaderId) || "none"}`,
+        ),
+      ].join("\n"),
+  };
 }

@@ -8,6 +8,7 @@ import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
 import { formatBytes } from "../../client/values/size.ts";
 import { renderFields } from "./table.ts";
+import { imageWarnings } from "../../client/disks/imported-images.ts";
 
 const shortDigits = 12;
 
@@ -45,17 +46,6 @@ export function imageList({ images, freshness }: ImageListResponse, choice: Choi
     ],
     text: (paint) => renderListing(imageListing, shown, choice, paint),
   };
-}
-
-/** Warns of images in use that would be lost with one machine, unless there are no other `machines`. */
-export function imageWarnings(images: readonly ImageView[], machines: number): readonly string[] {
-  return images.flatMap(({ name, builtIn, vms, holderNames: [holder, ...others] }) => {
-    if (builtIn || vms.length === 0 || others.length > 0) return [];
-    const image = `image ${name}, which ${vms.length === 1 ? `VM ${vms[0]} uses` : `${vms.length} VMs use`}`;
-    if (holder === undefined) return [`no node holds ${image}; import it again under this name`];
-    const next = `copy it with \`blixard image pull ${name} --node NODE\``;
-    return machines > 1 ? [`only ${holder} holds ${image}; ${next}`] : [];
-  });
 }
 
 /** Returns all details of one image in the list. */

@@ -7,6 +7,7 @@ import { printable } from "../../client/values/printable.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { renderMoves } from "./move-plan-view.ts";
 import { type Column, renderFields, renderTable } from "./table.ts";
+import { leftDrained } from "../../client/workers/maintenance-round.ts";
 
 export function renderPlan({ turns, moves, problems }: MaintenancePlan, paint: Paint): string {
   const unprotected = turns.flatMap(({ name, unprotected: vms, unprotectedCount }) => {
@@ -54,27 +55,4 @@ export function statusAnswer(status: MaintenanceStatus): Answer {
         ? "there has been no round of maintenance"
         : `${renderFields(fields, paint)}\n\n${renderTable(columns, machines, paint)}`,
   };
-}
-
-/** Names the machines that a round has left drained, with the way out. */
-export function leftDrained({ state, machines }: MaintenanceStatus): readonly string[] {
-  const drained = state === "running" ? [] : machines.filter(({ isDrained }) => isDrained);
-  return drained.map(
-    ({ name }) => `${name} stays drained; when it is well, run \`blixard worker undrain ${name} --return\``,
-  );
-}
-
-/** Returns where a running round is, such as `n2 (2 of 3), step drain`. */
-export function progressText({ machines }: MaintenanceStatus): string {
-  const at = machines.findIndex(({ step }) => step !== "done");
-  const { name = "", step = "" } = machines[at] ?? {};
-  return `${name} (${at + 1} of ${machines.length}), ${step === "pending" ? "next" : `step ${step}`}`;
-}
-
-/** Returns the warnings for `cluster health`. */
-export function maintenanceWarnings(status: MaintenanceStatus | null): readonly string[] {
-  if (status === null) return [];
-  if (status.state === "running") return [`a round of maintenance is in progress: ${progressText(status)}`];
-  const why = status.reason === "" ? "" : ` (${status.reason})`;
-  return leftDrained(status).map((text) => `the last round of maintenance has ${status.state}${why}: ${text}`);
 }

@@ -15,11 +15,9 @@ import type {
 } from "../../transport/messages.generated.ts";
 import { counted } from "../../base/counted.ts";
 import { UserError } from "../../base/errors.ts";
-import { isLoopback } from "../../base/loopback-address.ts";
-import { parseAddress } from "../../transport/address.ts";
-import { invitationIn } from "../../transport/invitation.ts";
 import { clockNotes } from "../../client/logins/clock-difference.ts";
 import type { Answer } from "../terminal/answer.ts";
+import { joinAdvice } from "../../client/cluster/cluster-join.ts";
 
 export function initialized({ clusterId, nodeId }: InitializeResponse): Answer {
   return {
@@ -31,12 +29,6 @@ export function initialized({ clusterId, nodeId }: InitializeResponse): Answer {
 }
 
 /** Prints only the token on stdout, so that scripts can read it. */
-/** `isComplete`: the token has the name and the addresses, so `blixard join` needs nothing else. */
-export function joinAdvice({ token, addresses }: CreateTokenResponse): { warning: string; isComplete: boolean } {
-  const isLocal = addresses.length > 0 && addresses.every((address) => isLoopback(parseAddress(address).host));
-  const local = `the cluster listens only on loopback (${addresses.join(", ")}), so no other machine can join; \`blixard cluster readdress --help\` says how to change that`;
-  return { warning: isLocal ? local : "", isComplete: invitationIn(token) !== null };
-}
 
 export function tokenCreated(name: string, made: CreateTokenResponse): Answer {
   const { token, expiresAtMs } = made;

@@ -5,6 +5,7 @@ import type { NetworkFinding, NetworkStatusResponse, NetworkWorker } from "../..
 import type { Answer } from "../terminal/answer.ts";
 import { printable } from "../../client/values/printable.ts";
 import { type Column, renderTable } from "./table.ts";
+import { isNote } from "../../client/networks/network-text.ts";
 
 const shownLimit = 20;
 
@@ -15,9 +16,6 @@ const columns: readonly Column<NetworkWorker>[] = [
   { heading: "VMS", cell: ({ vms }) => vms, right: true },
   { heading: "PID", cell: ({ pid }) => pid || null, right: true },
 ];
-
-/** The network works in spite of these findings. */
-export const isNote = ({ kind }: NetworkFinding): boolean => kind === "absent" || kind === "reduced-mtu";
 
 export function networkStatusAnswer(
   name: string,

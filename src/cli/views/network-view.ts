@@ -4,33 +4,7 @@ import type { ListNetworksResponse, NetworkResponse, NetworkView } from "../../t
 import type { Answer } from "../terminal/answer.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
-
-function networkJson({ name, number, settings, vms, addresses, absent }: NetworkView) {
-  const { range = "", internal = false, encrypted = false, poolFirst: first, poolLast: last } = settings ?? {};
-  const { project, bridge, vlan, gateway, dns = [] } = settings ?? {};
-  return {
-    name,
-    number,
-    range,
-    internal,
-    encrypted,
-    project: project || null,
-    bridge: bridge || null,
-    vlan: vlan || null,
-    pool: first ? { first, last } : null,
-    gateway: gateway || null,
-    dns,
-    vms,
-    addresses,
-    absentWorkers: absent.map(({ name, reason }) => ({ name, reason })),
-  };
-}
-
-export function networkKind(view: NetworkView): string {
-  const { bridge, vlan, internal, encrypted } = networkJson(view);
-  if (bridge !== null) return `pool on ${bridge}${vlan === null ? "" : `, VLAN ${vlan}`}`;
-  return `${internal ? "internal" : "private"}${encrypted ? ", encrypted" : ""}`;
-}
+import { networkKind } from "../../client/networks/network-text.ts";
 
 /** The columns of `network list`. */
 export const networkListing: Listing<NetworkView> = {
@@ -69,5 +43,26 @@ export function networkChanged(name: string, what: string, { index, network }: N
     json: { name, ...(network && networkJson(network)), index },
     text: () => `network ${name} ${what}${network === null ? "" : `: ${networkJson(network).range}`}`,
     notes: network === null ? [] : absenceNotes(network),
+  };
+}
+
+function networkJson({ name, number, settings, vms, addresses, absent }: NetworkView) {
+  const { range = "", internal = false, encrypted = false, poolFirst: first, poolLast: last } = settings ?? {};
+  const { project, bridge, vlan, gateway, dns = [] } = settings ?? {};
+  return {
+    name,
+    number,
+    range,
+    internal,
+    encrypted,
+    project: project || null,
+    bridge: bridge || null,
+    vlan: vlan || null,
+    pool: first ? { first, last } : null,
+    gateway: gateway || null,
+    dns,
+    vms,
+    addresses,
+    absentWorkers: absent.map(({ name, reason }) => ({ name, reason })),
   };
 }

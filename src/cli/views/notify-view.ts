@@ -6,6 +6,7 @@ import type { Answer } from "../terminal/answer.ts";
 import { printable } from "../../client/values/printable.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
+import { failureWarnings } from "../../client/monitoring/notify-warnings.ts";
 
 export const targetListing: Listing<NotifyTargetView> = {
   what: "target",
@@ -20,12 +21,6 @@ export const targetListing: Listing<NotifyTargetView> = {
   usual: () => ["name", "kind", "to", "every", "unsent", "state"],
   filters: ["name", "kind", "state"],
 };
-
-export function failureWarnings(targets: readonly NotifyTargetView[]): readonly string[] {
-  return targets.flatMap(({ name, failure }) =>
-    failure === "" ? [] : [`notifications do not reach ${name}: ${failure}; try \`blixard notify test ${name}\``],
-  );
-}
 
 export function targetList(response: ListNotifyTargetsResponse, choice: Choice): Answer {
   const { freshness, incidents, incidentCount } = response;

@@ -1,6 +1,5 @@
 /** Schedules and their backups as answers. */
 
-import { basename, dirname } from "node:path";
 import { TimeZone } from "../../schedule/time-zone.ts";
 import type {
   BackupView,
@@ -8,7 +7,7 @@ import type {
   ScheduleResponse,
   ScheduleView,
 } from "../../transport/messages.generated.ts";
-import { formatBackupTime, formatDayTimes, formatKeep } from "../../forms/backup-flags.ts";
+import { formatDayTimes, formatKeep, timeIn } from "../../client/backups/schedule-values.ts";
 import { formatDuration } from "../../client/values/duration.ts";
 import { formatBytes } from "../../client/values/size.ts";
 import type { Answer } from "../terminal/answer.ts";
@@ -17,18 +16,9 @@ import { keyFileNote } from "./archive-view.ts";
 import type { PrunedFile, Pruning } from "../../backup/backup-prune.ts";
 import type { FoundBackup } from "../../backup/backup-search.ts";
 import type { TestedBackup } from "../../backup/backup-test.ts";
-import { tagOf } from "../../backup/schedule-folder.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { type Cell, renderTable } from "./table.ts";
-
-const mostWarnings = 10;
-const zones = new Map<string, TimeZone>();
-
-function timeIn(zone: string, timeMs: number): string {
-  const known = zones.get(zone) ?? new TimeZone(zone);
-  zones.set(zone, known);
-  return formatBackupTime(timeMs, known);
-}
+import { recoveryKeyWarning, problemLine } from "../../client/backups/schedule-notes.ts";
 
 function scheduleJson({ name, all, vms, cluster, minutes, zone, to, local, keep, ...rest }: ScheduleView) {
   return {
@@ -67,15 +57,6 @@ function backupJson({ schedule, vm, state, runMs, worker, problem, why, file, ta
     testedMs: rest.testedMs || null,
   };
 }
-
-/** Shows a key that the cluster has just made. */
-export function recoveryKeyNotes(name: string, recoveryKey: string): readonly string[] {
-  if (recoveryKey === "") return [];
-  return [`the recovery key of schedule ${name} is ${recoveryKey}`, recoveryKeyWarning];
-}
-
-const recoveryKeyWarning =
-  "the recovery key is shown only this once, and nothing can be restored without it if the cluster is lost; keep it outside the cluster and the target";
 
 /** `isKeyChosen`: the user has given a key file. */
 function encryptionNotes(
@@ -207,18 +188,6 @@ function stateCell({ state, worker, problem }: BackupView): Cell {
   return problem !== "" ? { text: problem, tone: "bad" } : state === "done" ? { text: "good", tone: "good" } : state;
 }
 
-function problemLine({ schedule, vm, problem, why }: BackupView): readonly string[] {
-  const what = `the backup of ${vm === "" ? "the state of the cluster" : `VM ${vm}`} by schedule ${schedule}`;
-  return problem === "" ? [] : [`${what} ${problem === "failed" ? "has failed" : "is missing"}: ${why}`];
-}
-
-/** The lines of `cluster health`. */
-export function backupWarnings(backups: readonly BackupView[]): readonly string[] {
-  const lines = backups.flatMap(problemLine);
-  if (lines.length <= mostWarnings) return lines;
-  return [...lines.slice(0, mostWarnings), "further backups have failed or are missing; see `blixard backup list`"];
-}
-
 export function fileList(found: readonly FoundBackup[]): Answer {
   const files = found.toSorted((one, other) => one.vm.localeCompare(other.vm) || one.takenMs - other.takenMs);
   return {
@@ -254,24 +223,6 @@ export function pruned({ files, notes }: Pruning, isDone: boolean): Answer {
         ? "there is nothing to delete"
         : `${renderTable(columns, files, paint)}\n${count} with ${formatBytes(bytes)} ${isDone ? "deleted" : "would be deleted"}`,
   };
-}
-
-/** Says which backup a time has chosen. */
-export function chosenLine({ file, zone, takenMs }: FoundBackup): string {
-  return `taking the backup of ${timeIn(zone, takenMs)} in ${zone}: ${file}`;
-}
-
-/** Warns of a file that is newer than the last good backup of its schedule, which has reported a problem since. */
-export function doubtLines(
-  { file, tag, takenMs, zone }: FoundBackup,
-  backups: readonly BackupView[],
-): readonly string[] {
-  const backup = backups.find(({ schedule, uuid }) => schedule === basename(dirname(file)) && tagOf(uuid) === tag);
-  if (backup === undefined || backup.problem === "" || takenMs <= backup.takenMs) return [];
-  return [
-    `schedule ${backup.schedule} has not recorded this file as good: ${backup.why}`,
-    ...(backup.file === "" ? [] : [`to take the last good backup, give --at ${timeIn(zone, backup.takenMs)}`]),
-  ];
 }
 
 export function backupTested(tested: TestedBackup): Answer {

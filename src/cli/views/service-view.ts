@@ -10,7 +10,8 @@ import type { Tone } from "../terminal/paint.ts";
 import { shortened } from "../../client/values/printable.ts";
 import { formatMebibytes } from "../../client/values/size.ts";
 import { type Cell, renderFields } from "./table.ts";
-import { detailsIn, exitText, healthCell, restartText, stateAfter, vmJson } from "./vm-view.ts";
+import { healthCell, restartText, stateAfter, vmJson } from "./vm-view.ts";
+import { detailsIn, exitText } from "../../client/vms/vm-details.ts";
 
 /** Details of a service or a task that the daemon sends as JSON. */
 interface Details {

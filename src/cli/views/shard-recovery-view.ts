@@ -4,13 +4,7 @@ import type { RecoverShardResponse, ShardSurvivor } from "../../transport/messag
 import type { Answer } from "../terminal/answer.ts";
 import type { Paint } from "../terminal/paint.ts";
 import { renderTable } from "./table.ts";
-
-export interface OpenedShard {
-  /** The id of its new Raft group. */
-  readonly id: string;
-  readonly founder: string;
-  readonly voters: readonly string[];
-}
+import type { OpenedShard } from "../../client/cluster/shard-recovery.ts";
 
 /** Describes what is left of a shard, and the consequences of its recovery. */
 export function survivorsText(group: string, { survivors }: RecoverShardResponse, paint: Paint): string {

@@ -1,12 +1,20 @@
 /** The groups of a cluster with shards as answers. */
 
-import type { GroupStatus, Sharding, TreeSize } from "../../transport/messages.generated.ts";
+import type { GroupStatus, Sharding } from "../../transport/messages.generated.ts";
 import { formatBytes } from "../../client/values/size.ts";
 import type { Answer } from "../terminal/answer.ts";
 import type { Paint } from "../terminal/paint.ts";
-import { busyAdvice, type Health, holdersOf, nameIn, shardAdvice, unplannedShards } from "../../client/cluster/shard-health.ts";
+import {
+  type Health,
+  holdersOf,
+  nameIn,
+  shardAdvice,
+  unplannedShards,
+  isBusy,
+} from "../../client/cluster/shard-health.ts";
 import type { ShardSurvey } from "../../client/cluster/shard-survey.ts";
 import { type Cell, renderTable } from "./table.ts";
+import type { ReachedNode } from "../../client/cluster/node-survey.ts";
 
 /** A group for programs. Unknown values are null. */
 export interface GroupRow {
@@ -131,9 +139,9 @@ export function groupsOfMember(sharding: Sharding, id: string): readonly string[
   return ["meta", ...sharding.shards.filter((shard) => holdersOf(shard).includes(id)).map(({ group }) => group)];
 }
 
-/** Returns the size of the keys in each shard that has some of its own. Null: none of its members answers. */
-export function shardTrees({ shards }: Pick<ShardSurvey, "shards">): readonly (readonly [string, TreeSize | null])[] {
-  return shards.flatMap(({ shard, status }) =>
-    shard.state === "founding" ? [] : [[shard.group, status?.tree ?? null]],
-  );
+/** Returns what to do about busy members; null if there is none. */
+export function busyAdvice(nodes: readonly ReachedNode[]): string | null {
+  const names = nodes.filter(({ id }) => isBusy(nodes, id)).map(({ id }) => nameIn(nodes, id));
+  if (names.length === 0) return null;
+  return `${names.join(" and ")} did not answer in time, but other members are in contact; give more time with --timeout`;
 }

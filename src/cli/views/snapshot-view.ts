@@ -1,9 +1,10 @@
 /** Snapshots of VMs as answers. */
 
-import type { SnapshotListResponse, SnapshotView, UnreachableWorker } from "../../transport/messages.generated.ts";
+import type { SnapshotListResponse, SnapshotView } from "../../transport/messages.generated.ts";
 import { formatBytes } from "../../client/values/size.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
+import { unreachableNote } from "../../client/snapshots/snapshot-notes.ts";
 
 /** The columns of `snapshot list`. */
 export const snapshotListing: Listing<SnapshotView> = {
@@ -30,22 +31,4 @@ export function snapshotList(response: SnapshotListResponse, choice: Choice = {}
     notes: shown.length === 0 && unreachable.length === 0 ? [none] : unreachable.map(unreachableNote),
     text: (paint) => renderListing(snapshotListing, shown, choice, paint),
   };
-}
-
-/** Says what a rollback to this snapshot does to the disks that were deleted or added since. */
-export function rollbackNotes({ deletedDisks, restoredNames, newerDisks }: SnapshotView): readonly string[] {
-  return [
-    ...deletedDisks.map((disk, index) => {
-      const name = restoredNames[index] ?? disk;
-      return `disk ${disk} was deleted after the snapshot, and comes back${name === disk ? "" : ` as ${name}`}`;
-    }),
-    ...newerDisks.map((disk) => `disk ${disk} is newer than the snapshot, and keeps its content`),
-  ];
-}
-
-/** Says that the list lacks the snapshots of a worker. */
-export function unreachableNote({ nodeName, snapshots }: UnreachableWorker): string {
-  return snapshots.length === 0
-    ? `the list may be incomplete: worker ${nodeName} does not answer`
-    : `the list is incomplete: worker ${nodeName} does not answer, and stores ${snapshots.join(", ")}`;
 }

@@ -1,7 +1,6 @@
 /** Tasks as answers: the state, the attempt, the exit, and the last output. */
 
 import { UserError } from "../../base/errors.ts";
-import type { Program, RestartPolicy } from "../../machine/model/records.ts";
 import type { VmListResponse, VmResponse, VmView } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { formatDuration } from "../../client/values/duration.ts";
@@ -12,25 +11,11 @@ import { printable, shortened } from "../../client/values/printable.ts";
 import { programFields, programText, roomFields, serviceJson } from "./service-view.ts";
 import { formatMebibytes } from "../../client/values/size.ts";
 import { type Cell, renderFields } from "./table.ts";
-import { detailsIn, exitText, waitingCell } from "./vm-view.ts";
-
-interface Details {
-  readonly state: string;
-  readonly run: Program;
-  readonly timeoutMs: number;
-  readonly restart?: RestartPolicy;
-  readonly attempts?: number;
-  readonly output?: string;
-}
+import { waitingCell } from "./vm-view.ts";
+import { exitText } from "../../client/vms/vm-details.ts";
+import { whereText, detailsOf, attemptText, allowed } from "../../client/vms/task-wait.ts";
 
 const programWidth = 60;
-
-/** Final states of a task. */
-const ends: readonly string[] = ["completed", "failed", "timed-out", "cancelled"];
-
-export function isEnded(task: VmView): boolean {
-  return ends.includes(detailsOf(task).state);
-}
 
 /** The columns of `task list`. */
 export const taskListing: Listing<VmView> = {
@@ -84,13 +69,6 @@ export function taskChanged(name: string, done: string, { vm, index }: VmRespons
   };
 }
 
-/** Returns a text such as `running on n2, attempt 1 of 3`. */
-export function whereText(task: VmView): string {
-  const on = task.ownerName || task.ownerId;
-  const why = task.failure === "" ? "" : `, ${task.failure}`;
-  return `${detailsOf(task).state}${on === "" ? "" : ` on ${on}`}, attempt ${attemptText(task)}${why}`;
-}
-
 /** Throws if the task has ended otherwise than completed. */
 export function expectCompleted(task: VmView): void {
   const { state } = detailsOf(task);
@@ -116,15 +94,6 @@ function taskJson(task: VmView): Record<string, unknown> {
     retryBackoffMs: restart?.backoffMs ?? null,
     output: detailsOf(task).output ?? null,
   };
-}
-
-function allowed(restart: RestartPolicy | undefined): number {
-  return restart === undefined || restart.when === "never" ? 1 : restart.limit + 1;
-}
-
-function attemptText(task: VmView): string {
-  const { restart, attempts = 0 } = detailsOf(task);
-  return `${attempts + 1} of ${allowed(restart)}`;
 }
 
 function fieldsOf(task: VmView): readonly (readonly [string, Cell])[] {
@@ -180,8 +149,4 @@ function stateCell(task: VmView): Cell {
     cancelled: "quiet",
   };
   return { text: state, tone: tones[state] ?? "warning" };
-}
-
-function detailsOf(task: VmView): Details {
-  return { state: "unknown", run: { argv: [] }, timeoutMs: 0, ...detailsIn<Details>(task) };
 }

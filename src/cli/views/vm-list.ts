@@ -9,16 +9,8 @@ import { formatMebibytes } from "../../client/values/size.ts";
 import { type Paint, plain } from "../terminal/paint.ts";
 import { printable } from "../../client/values/printable.ts";
 import type { Cell } from "./table.ts";
-import {
-  addressesCell,
-  detailsIn,
-  exitText,
-  healthCell,
-  observedCell,
-  stateOf,
-  vmJson,
-  waitingCell,
-} from "./vm-view.ts";
+import { addressesCell, healthCell, observedCell, stateOf, vmJson, waitingCell } from "./vm-view.ts";
+import { detailsIn, exitText } from "../../client/vms/vm-details.ts";
 
 const usual = ["name", "state", "owner", "cpus", "memory", "image"];
 /** The columns that are left out, in this order, while the table is too wide. */

@@ -4,6 +4,7 @@ import type { VmSetResponse } from "../../transport/messages.generated.ts";
 import { formatMebibytes } from "../../client/values/size.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { printable } from "../../client/values/printable.ts";
+import { waitingIn } from "../../client/vms/vm-set.ts";
 
 /** `others`: the settings that were changed besides those of the response, each with its value for people. */
 export function vmSet(name: string, set: VmSetResponse, others: readonly (readonly [string, string])[]): Answer {
@@ -36,12 +37,6 @@ export function vmSet(name: string, set: VmSetResponse, others: readonly (readon
       ].join("\n");
     },
   };
-}
-
-/** Returns the settings that wait for the next start. Older daemons name only CPUs, memory and disk. */
-export function waitingIn({ nextStart, cpusWait, memoryWaits, diskWaitsFor }: VmSetResponse): readonly string[] {
-  const sizes = [cpusWait ? "cpus" : "", memoryWaits ? "memory" : "", diskWaitsFor === "" ? "" : "disk"];
-  return [...new Set([...sizes, ...nextStart])].filter((setting) => setting !== "");
 }
 
 export function nextStartNotes(title: string, waiting: readonly string[], diskWaitsFor = ""): readonly string[] {

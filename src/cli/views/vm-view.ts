@@ -28,9 +28,8 @@ import { differingSettings, type SettingName, settingNames, settingValue } from 
 import { settingText } from "../../forms/setting-forms.ts";
 import { settingsIn, type ViewedSettings } from "../../client/vms/viewed-settings.ts";
 import { counted } from "../../base/counted.ts";
-import { hostOf } from "../../base/ip-address.ts";
-import { portNic } from "../../machine/model/nic.ts";
 import { killText } from "../../base/stop-timeout.ts";
+import { exitText, parsed } from "../../client/vms/vm-details.ts";
 
 /** Details of a VM that the daemon sends as JSON. */
 interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts" | "killed" | "startsWithCluster"> {
@@ -153,22 +152,6 @@ export function vmChanged(name: string, done: string, { vm, index }: VmResponse)
   };
 }
 
-/** Says what a new VM has got in networks, and from where its ports can be reached. */
-export function networkNotes({ vm }: VmResponse): readonly string[] {
-  if (vm === null) return [];
-  const { present } = settingsIn(vm);
-  const addresses = (present.nics ?? []).flatMap(({ network, addresses = [] }) =>
-    network === undefined ? [] : addresses.map((address) => `its address in network ${network} is ${hostOf(address)}`),
-  );
-  const ports = (portNic(present) === undefined ? [] : (present.publish ?? [])).map((port) => {
-    const everywhere = formatPublishedPort({ ...port, address: "0.0.0.0" });
-    if (port.address === "0.0.0.0") return `port ${port.port} answers on every node`;
-    if (!port.address.startsWith("127.")) return `port ${port.port} answers on the node that has ${port.address}`;
-    return `port ${port.port} answers on ${port.address} of every node; other machines need --publish ${everywhere}`;
-  });
-  return [...addresses, ...ports];
-}
-
 /** Returns a VM for programs. Unknown values are null, and texts that contain JSON are parsed. */
 export function vmJson(vm: VmView): Record<string, unknown> {
   const { name, uuid, driver, cpus, memoryMib, diskMib, image, ownerId, ownerName, desired, observed } = vm;
@@ -196,14 +179,6 @@ export function vmJson(vm: VmView): Record<string, unknown> {
     exit: parsed<VmExit>(exit),
     placement: parsed<Placement>(placement),
   };
-}
-
-/** Describes how a VM ended. */
-export function exitText(exit: string): string | null {
-  const ended = parsed<VmExit>(exit);
-  if (ended === null) return null;
-  const { how, code, signal } = ended;
-  return [how, code !== null && `code ${code}`, signal !== null && `signal ${signal}`].filter(Boolean).join(", ");
 }
 
 function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
@@ -402,19 +377,6 @@ export function addressesCell({ details }: VmView): string | null {
 export function waitingCell({ details }: VmView): Cell {
   const { waiting } = parsed<VmDetails>(details) ?? {};
   return waiting === undefined ? null : { text: waiting, tone: "warning" };
-}
-
-/** Returns the details that the daemon sends as JSON. */
-export function detailsIn<Details>({ details }: VmView): Details | null {
-  return parsed<Details>(details);
-}
-
-function parsed<T>(json: string): T | null {
-  try {
-    return json === "" ? null : (JSON.parse(json) as T);
-  } catch {
-    return null;
-  }
 }
 
 function diskText({ name, diskMib, isDetached }: NonNullable<VmSpec["disks"]>[number]): string {

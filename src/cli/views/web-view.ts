@@ -5,6 +5,7 @@ import type { WebServer, WebStatus } from "../../transport/messages.generated.ts
 import { formatDuration } from "../../client/values/duration.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { type Column, renderTable } from "./table.ts";
+import { webProblems } from "../../client/logins/web-change.ts";
 
 const columns: readonly Column<WebServer>[] = [
   { heading: "NODE", cell: ({ name }) => name },
@@ -53,13 +54,4 @@ export function webWarnings({ servers }: Pick<WebStatus, "servers">): readonly s
     ({ name, restriction }) => `${name} serves the web console only on loopback: ${restriction}`,
   );
   return [...texts, ...webProblems(servers)];
-}
-
-export function webProblems(servers: readonly WebServer[]): readonly string[] {
-  return servers.flatMap(({ name, state, problem }) => {
-    if (state === "failed") return `${name} does not serve the web console: ${problem}`;
-    return state === "serving" && problem !== ""
-      ? `${name} keeps its former certificate for the web console: ${problem}`
-      : [];
-  });
 }

@@ -15,6 +15,7 @@ import { type Choice, chosenRows, type Listing, renderListing } from "./listing.
 import { renderRoomTaken } from "./reservation-view.ts";
 import { formatMebibytes } from "../../client/values/size.ts";
 import { renderFields } from "./table.ts";
+import { stayingSnapshots } from "../../client/snapshots/snapshot-notes.ts";
 
 /** The columns of `worker list`. */
 export const workerListing: Listing<WorkerView> = {
@@ -135,15 +136,6 @@ function drainFields({ admin, drain }: WorkerView): readonly (readonly [string, 
     ...(away === 0 ? [] : [["moved away", `${away}, of which ${returning} are returning`] as const]),
     ...notReturned.map(({ reason }) => ["not returned", reason] as const),
   ];
-}
-
-/** Returns a sentence for each snapshot that a drain leaves behind. */
-export function stayingSnapshots({ name, admin, drain, leftSnapshots }: WorkerView): readonly string[] {
-  // The other drains move no snapshots.
-  if ((drain?.by ?? "operator") !== "operator") return [];
-  return leftSnapshots
-    .filter(({ obstacle }) => admin !== "active" && obstacle !== "")
-    .map(({ vm, snapshot, obstacle }) => `snapshot ${snapshot} of VM ${vm} stays on ${name}: ${obstacle}`);
 }
 
 function healthText({ health, silentMs }: WorkerView): string {

@@ -1,10 +1,17 @@
 /** Lets a running daemon join a cluster. A former member first starts again as a new node. */
 
-import type { JoinClusterRequest, JoinClusterResponse } from "../../transport/messages.generated.ts";
+import type {
+  JoinClusterRequest,
+  JoinClusterResponse,
+  CreateTokenResponse,
+} from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { type DaemonSession, defaultWaitMs } from "../session/daemon-session.ts";
-import { userErrorOf } from "../../cli/session/failure.ts";
+import { userErrorOf } from "../session/user-error.ts";
 import { listVolumes } from "../vms/workload-list.ts";
+import { isLoopback } from "../../base/loopback-address.ts";
+import { parseAddress } from "../../transport/address.ts";
+import { invitationIn } from "../../transport/invitation.ts";
 
 export async function joinCluster(
   daemon: DaemonSession,
@@ -41,4 +48,11 @@ export async function broughtNotes(daemon: DaemonSession, nodeId: string): Promi
     ...(known === "" ? [] : [`it has disks of ${known}; \`blixard vm status NAME\` says what a VM waits for`]),
     ...(unknown === "" ? [] : [`it has disks without a VM: ${unknown}; see \`blixard volume import --help\``]),
   ];
+}
+
+/** `isComplete`: the token has the name and the addresses, so `blixard join` needs nothing else. */
+export function joinAdvice({ token, addresses }: CreateTokenResponse): { warning: string; isComplete: boolean } {
+  const isLocal = addresses.length > 0 && addresses.every((address) => isLoopback(parseAddress(address).host));
+  const local = `the cluster listens only on loopback (${addresses.join(", ")}), so no other machine can join; \`blixard cluster readdress --help\` says how to change that`;
+  return { warning: isLocal ? local : "", isComplete: invitationIn(token) !== null };
 }

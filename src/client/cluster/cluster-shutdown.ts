@@ -5,23 +5,17 @@ import { UserError } from "../../base/errors.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { ShutdownStatus } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
-import { userErrorOf } from "../../cli/session/failure.ts";
-import type { Answer } from "../../cli/terminal/answer.ts";
+import { nullIfUnavailable } from "../session/user-error.ts";
 
 /** The default wait without the time of the guests. It covers the expiry of the lease of a dead machine. */
 export const shutdownWaitMs = 300_000;
 
 /** Returns null if the daemon knows no shutdown. */
-export async function presentShutdown(asked: Connection, options: CallOptions): Promise<ShutdownStatus | null> {
-  try {
-    return await asked.cluster.getShutdown({}, options);
-  } catch (error) {
-    if (["NOT_IMPLEMENTED", "NOT_INITIALIZED"].includes(userErrorOf(error)?.code ?? "")) return null;
-    throw error;
-  }
+export function presentShutdown(asked: Connection, options: CallOptions): Promise<ShutdownStatus | null> {
+  return nullIfUnavailable(asked.cluster.getShutdown({}, options));
 }
 
-function shutdownText({ phase, waits, count }: ShutdownStatus): string {
+export function shutdownText({ phase, waits, count }: ShutdownStatus): string {
   if (phase === "stopping") return `the cluster shuts down, and waits for ${waits}`;
   if (phase === "starting") return `the cluster starts up, and waits for ${waits}`;
   if (phase !== "stopped") return "the cluster is not shut down";
@@ -32,15 +26,6 @@ function shutdownText({ phase, waits, count }: ShutdownStatus): string {
 export function shutdownWarnings(status: ShutdownStatus | null): readonly string[] {
   if (status === null) return [];
   return status.phase === "running" ? status.warnings : [shutdownText(status), ...status.warnings];
-}
-
-export function shutdownAnswer(status: ShutdownStatus, text = shutdownText(status)): Answer {
-  const { phase, waits, count, warnings } = status;
-  return {
-    json: { phase, waits, count, warnings },
-    text: () => text,
-    notes: warnings.map((warning) => `warning: ${warning}`),
-  };
 }
 
 /** Resolves when the cluster has reached `goal`. Throws if another command turns it round. */

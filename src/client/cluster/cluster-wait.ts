@@ -10,14 +10,11 @@ import type {
   NotifyTargetView,
   Sharding,
 } from "../../transport/messages.generated.ts";
-import type { Answer } from "../../cli/terminal/answer.ts";
-import { leaderText } from "../../cli/views/cluster-view.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { bestReport, reportsOf } from "./member-contact.ts";
 import { quickSurveyMs, type ReachedNode, surveyNodes, type SurveyOptions } from "./node-survey.ts";
 import {
   isShard,
-  nameIn,
   type PeerState,
   type ShardHealth,
   shardHealth,
@@ -44,6 +41,14 @@ export interface ClusterSurvey {
   readonly failingTargets?: readonly NotifyTargetView[];
 }
 
+/** The state in which all goals were reached. */
+export interface FormedCluster {
+  readonly groups: readonly GroupStatus[];
+  readonly peers: readonly PeerState[];
+  readonly shards: readonly ShardHealth[];
+  readonly nodes: readonly ReachedNode[];
+}
+
 export async function surveyCluster(
   asked: Connection,
   options: CallOptions,
@@ -58,7 +63,7 @@ export async function surveyCluster(
 }
 
 /** Resolves when every goal is reached in every group. Rejects with the last known state. */
-export async function waitForCluster(daemon: DaemonSession, goals: WaitGoals): Promise<Answer> {
+export async function waitForCluster(daemon: DaemonSession, goals: WaitGoals): Promise<FormedCluster> {
   // The members must apply what was committed at the first check, because under load new entries always follow.
   let targets: ReadonlyMap<string, number> | undefined;
   // A member that hangs must not delay the first checks, and a slow one must get its time in the later ones.
@@ -82,7 +87,7 @@ export function checkGoals(
   { nodes, wantedVoters, sharding }: ClusterSurvey,
   goals: WaitGoals,
   targets: ReadonlyMap<string, number>,
-): CheckResult<Answer> {
+): CheckResult<FormedCluster> {
   const groups = (nodes.find(({ status }) => status !== null)?.status?.groups ?? [])
     .filter((own) => !isShard(own))
     // The first member may be the only one without a leader.
@@ -100,7 +105,7 @@ export function checkGoals(
     missing.push(...unplannedShards(sharding).map((name) => `group ${name} is not founded yet`));
   if (goals.caughtUp) missing.push(...copiesBehind(nodes));
   if (missing.length > 0) return { done: false, state: missing.join("; ") };
-  return { done: true, value: formedAnswer(groups, peers, shards, nodes) };
+  return { done: true, value: { groups, peers, shards, nodes } };
 }
 
 /**
@@ -175,41 +180,6 @@ function missingOfShard(known: ShardHealth, nodes: readonly ReachedNode[], goals
 function voterIds({ members }: GroupStatus): string {
   const ids = members.filter(({ role }) => role === "voter").map(({ id }) => id);
   return ids.sort().join(" ");
-}
-
-function formedAnswer(
-  groups: readonly GroupStatus[],
-  peers: readonly PeerState[],
-  shards: readonly ShardHealth[],
-  nodes: readonly ReachedNode[],
-): Answer {
-  const formedOf = (group: string, all: readonly PeerState[]): number =>
-    all.filter((peer) => peer.group === group && peer.state === "formed").length;
-  const ofShards = shards.map(({ shard: { group }, leaderId, status }) => {
-    return { group, leaderId, term: status?.term ?? 0, configurationIndex: status?.configurationIndex ?? 0 };
-  });
-  return {
-    json: {
-      groups: [...groups, ...ofShards].map(({ group, leaderId, term, configurationIndex }) => ({
-        group,
-        leaderId: leaderId || null,
-        term,
-        configurationIndex,
-      })),
-      peers: [...peers, ...shards.flatMap((shard) => shard.peers)],
-    },
-    text: () =>
-      [
-        ...groups.map(
-          (group) =>
-            `group ${group.group}: ${formedOf(group.group, peers)} of ${group.members.length} members formed, leader ${leaderText(group)}`,
-        ),
-        ...shards.map(
-          ({ shard: { group }, peers: own, leaderId }) =>
-            `group ${group}: ${formedOf(group, own)} of ${own.length} members formed, leader ${nameIn(nodes, leaderId) || "none"}`,
-        ),
-      ].join("\n"),
-  };
 }
 
 function goalText({ formed, leader, caughtUp }: WaitGoals): string {

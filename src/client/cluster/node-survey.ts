@@ -7,7 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../base/errors.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { GroupStatus, NodeStatusResponse } from "../../transport/messages.generated.ts";
-import { userErrorOf } from "../../cli/session/failure.ts";
+import { userErrorOf } from "../session/user-error.ts";
 
 export interface ReachedNode {
   readonly id: string;

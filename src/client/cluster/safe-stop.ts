@@ -9,7 +9,7 @@ import { commitIndices, stopRefusal } from "../../base/stop-refusal.ts";
 import { UserError } from "../../base/errors.ts";
 import { realClock } from "../session/clock.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
-import { userErrorOf } from "../../cli/session/failure.ts";
+import { userErrorOf } from "../session/user-error.ts";
 import { surveyNodes } from "./node-survey.ts";
 import { isShard } from "./shard-health.ts";
 

@@ -3,22 +3,21 @@
 import { UserError } from "../../base/errors.ts";
 import { realClock } from "../session/clock.ts";
 import { type DaemonSession, defaultWaitMs } from "../session/daemon-session.ts";
-import { notify } from "../../cli/terminal/output.ts";
 import { type ReachedNode, surveyNodes } from "./node-survey.ts";
 import { holdersOf, nameIn, type ShardHealth, shardAdvice, shardHealth } from "./shard-health.ts";
 
 /** The nodes that take their places copy the keys. */
 const replacedWithinMs = 600_000;
 /** On a busy machine a member may miss one survey. */
-const patienceMs = 3_000;
+const retryForMs = 3_000;
 const pauseMs = 200;
 
 /**
- * Returns how long the removal of these nodes, by name or id, may take without `--timeout`. Throws before anything has
+ * Returns how long the removal of these nodes, by name or id, may take by default. Throws before anything has
  * changed if one of their shards could not replace them.
  */
 export async function prepareExit(daemon: DaemonSession, leaving: readonly string[]): Promise<number> {
-  for (const endMs = realClock.now() + patienceMs; ; await realClock.sleep(pauseMs)) {
+  for (const endMs = realClock.now() + retryForMs; ; await realClock.sleep(pauseMs)) {
     const { sharding, group } = await daemon.read((asked, options) => asked.cluster.clusterStatus({}, options));
     const members = (group?.members ?? []).filter(({ id, name }) => leaving.includes(id) || leaving.includes(name));
     const ids = members.map(({ id }) => id);
@@ -29,7 +28,7 @@ export async function prepareExit(daemon: DaemonSession, leaving: readonly strin
     if (refusal !== undefined && realClock.now() >= endMs) throw refusal;
     if (refusal !== undefined) continue;
     const names = members.map(({ name }) => name).join(", ");
-    notify(`first, other members take the place of ${names} in ${held.map((shard) => shard.group).join(", ")}`);
+    daemon.notify(`first, other members take the place of ${names} in ${held.map((shard) => shard.group).join(", ")}`);
     return replacedWithinMs;
   }
 }

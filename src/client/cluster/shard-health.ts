@@ -79,13 +79,6 @@ export function healthBy({ voters, answering, following, busy }: VoterCount, isW
   return isWell ? "healthy" : "degraded";
 }
 
-/** Returns what to do about busy members; null if there is none. */
-export function busyAdvice(nodes: readonly ReachedNode[]): string | null {
-  const names = nodes.filter(({ id }) => isBusy(nodes, id)).map(({ id }) => nameIn(nodes, id));
-  if (names.length === 0) return null;
-  return `${names.join(" and ")} did not answer in time, but other members are in contact; give more time with --timeout`;
-}
-
 /** Its members must have applied `target`. */
 export function shardHealth(shard: ShardStatus, nodes: readonly ReachedNode[], target = 0): ShardHealth {
   const holders = nodes.filter(({ id }) => holdersOf(shard).includes(id));

@@ -2,7 +2,6 @@
 
 import type { RecoverShardResponse } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
-import type { OpenedShard } from "../../cli/views/shard-recovery-view.ts";
 
 export interface LostShard {
   readonly group: string;
@@ -31,4 +30,11 @@ export function waitForShard(daemon: DaemonSession, group: string, founderId: st
     `${group} to open`,
     "The recovery goes on; see `blixard cluster status`. If its founder is lost, too, run this command again.",
   );
+}
+
+export interface OpenedShard {
+  /** The id of its new Raft group. */
+  readonly id: string;
+  readonly founder: string;
+  readonly voters: readonly string[];
 }

@@ -3,7 +3,7 @@
 import { titleIn } from "../../base/workload-name.ts";
 import type { ViewDetails } from "../../node/services/vms/typed-view.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
-import { detailsIn } from "../../cli/views/vm-view.ts";
+import { detailsIn } from "../vms/vm-details.ts";
 import { listWorkloads } from "../vms/workload-list.ts";
 
 async function listGuests(daemon: DaemonSession) {

@@ -9,7 +9,7 @@ import { UserError } from "../../base/errors.ts";
 import type { DiskBoot, ImageBlob, ImageManifest, ImageOrigin } from "../../machine/model/image-record.ts";
 import type { ImageResponse } from "../../transport/messages.generated.ts";
 import { type DaemonSession, defaultRequestMs } from "../session/daemon-session.ts";
-import { Progress, shareDone } from "../../cli/terminal/progress.ts";
+import { shareDone, type ProgressReport } from "../session/progress.ts";
 import { formatBytes } from "../values/size.ts";
 
 export interface ImportOptions {
@@ -41,7 +41,7 @@ export const checkMs = (bytes: number): number => defaultRequestMs + Math.ceil(b
 export async function importImage(
   daemon: DaemonSession,
   options: ImportOptions,
-  progress = new Progress(),
+  progress = daemon.newProgress(),
 ): Promise<ImageResponse> {
   const { name, files, cmdline, memoryMib, ready, boot, original, origin, newVersion = false } = options;
   const blobs: Partial<Record<ImagePart, ImageBlob>> = {};
@@ -59,7 +59,7 @@ export async function importImage(
   );
 }
 
-async function send(daemon: DaemonSession, what: string, path: string, progress: Progress): Promise<ImageBlob> {
+async function send(daemon: DaemonSession, what: string, path: string, progress: ProgressReport): Promise<ImageBlob> {
   const file = await open(path, "r");
   try {
     const { size: bytes } = await file.stat();

@@ -3,14 +3,14 @@
 import { UserError } from "../../base/errors.ts";
 import type { ImageProgress } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
-import { Progress, shareDone } from "../../cli/terminal/progress.ts";
+import { shareDone } from "../session/progress.ts";
 
 /** Resolves to the last message when the image is complete and verified. */
 export async function pullImage(
   daemon: DaemonSession,
   name: string,
   node: string,
-  progress = new Progress(),
+  progress = daemon.newProgress(),
 ): Promise<ImageProgress> {
   for await (const progressed of daemon.stream((asked, options) => asked.image.pull({ name, node }, options))) {
     if (progressed.done) {

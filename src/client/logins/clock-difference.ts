@@ -4,7 +4,7 @@ import { UserError } from "../../base/errors.ts";
 import { connectClient } from "../../transport/client.ts";
 import { invalidByClock } from "../../transport/tls/identify.ts";
 import { formatDuration } from "../values/duration.ts";
-import { userErrorOf } from "../../cli/session/failure.ts";
+import { userErrorOf } from "../session/user-error.ts";
 import type { TlsSecurity } from "../../transport/security.ts";
 
 /** Certificates tolerate an hour, and a slow connection makes the difference appear larger. */

@@ -8,7 +8,7 @@ import { foreignCluster, foreignError, securityByPin } from "../../transport/tls
 import { createUserKeys } from "../../transport/tls/user-security.ts";
 import { clockNotes } from "./clock-difference.ts";
 import { contextsDirectory, writeContext } from "./context.ts";
-import { userErrorOf } from "../../cli/session/failure.ts";
+import { userErrorOf } from "../session/user-error.ts";
 import type { TlsKeys } from "../../transport/security.ts";
 
 /** Result of a login. */

@@ -1,6 +1,6 @@
 /** Changes the settings of the web console, and waits until the voters follow them. */
 
-import type { SetWebRequest, WebStatus } from "../../transport/messages.generated.ts";
+import type { SetWebRequest, WebStatus, WebServer } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { type DaemonSession, defaultWaitMs } from "../session/daemon-session.ts";
 
@@ -18,4 +18,13 @@ export function settledWeb(daemon: DaemonSession): Promise<WebStatus> {
     const names = value.servers.flatMap(({ name, state }) => (state === "starting" ? [name] : []));
     return names.length === 0 ? { done: true, value } : { done: false, state: `waiting for ${names.join(", ")}` };
   }, "the voters to serve the web console");
+}
+
+export function webProblems(servers: readonly WebServer[]): readonly string[] {
+  return servers.flatMap(({ name, state, problem }) => {
+    if (state === "failed") return `${name} does not serve the web console: ${problem}`;
+    return state === "serving" && problem !== ""
+      ? `${name} keeps its former certificate for the web console: ${problem}`
+      : [];
+  });
 }

@@ -3,7 +3,7 @@
 import { type Connection, connectClient } from "../../transport/client.ts";
 import { DaemonSession } from "../session/daemon-session.ts";
 
-export interface WebSocketPlace {
+export interface DaemonEndpoint {
   /** Of the daemon, for messages. */
   readonly address: string;
   readonly socket: string;
@@ -13,12 +13,12 @@ export interface WebSocketPlace {
 const loginMs = 30_000;
 
 /** It can only ask the daemon to verify logins. */
-export function connectForLogins({ address, socket }: WebSocketPlace): Connection {
+export function connectForLogins({ address, socket }: DaemonEndpoint): Connection {
   return connectClient(address, { timeoutMs: loginMs, socket, web: { secret: null } });
 }
 
 /** The daemon takes each call for one of the user who has `secret`. */
-export function sessionOfLogin({ address, socket }: WebSocketPlace, secret: string): DaemonSession {
+export function sessionOfLogin({ address, socket }: DaemonEndpoint, secret: string): DaemonSession {
   return new DaemonSession({
     address,
     timeoutMs: null,

@@ -1,18 +1,16 @@
 /** The warnings of `cluster health`. The overview of the web page shows the same ones. */
 
-import { backupProblems } from "../../backup/backup-search.ts";
-import { backupWarnings } from "../../cli/views/schedule-view.ts";
+import { backupProblems } from "../backups/backup-list.ts";
+import { backupWarnings } from "../backups/schedule-notes.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { diskWarnings } from "../disks/disk-warnings.ts";
-import { imageWarnings } from "../../cli/views/image-view.ts";
-import { maintenanceWarnings } from "../../cli/views/maintenance-view.ts";
-import { failureWarnings } from "../../cli/views/notify-view.ts";
-import { keyWarnings } from "../../cli/views/tree-size-view.ts";
-import { webProblems } from "../../cli/views/web-view.ts";
+import { failureWarnings } from "./notify-warnings.ts";
+import { keyWarnings } from "../kv/size-warnings.ts";
+import { webProblems } from "../logins/web-change.ts";
 import { expiryWarnings, type OwnCertificate, signingWarnings } from "../logins/certificate-expiry.ts";
 import type { ClusterSurvey } from "../cluster/cluster-wait.ts";
-import { importedImages } from "../disks/imported-images.ts";
-import { lastRound } from "../workers/maintenance-round.ts";
+import { importedImages, imageWarnings } from "../disks/imported-images.ts";
+import { lastRound, maintenanceWarnings } from "../workers/maintenance-round.ts";
 import { redundancyWarnings } from "../cluster/redundancy-warnings.ts";
 import { regionWarnings } from "../cluster/region-warnings.ts";
 import { presentShutdown, shutdownWarnings } from "../cluster/cluster-shutdown.ts";

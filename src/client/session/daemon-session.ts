@@ -1,5 +1,5 @@
 /**
- * The connection of a command to a daemon. Each request has a time limit, and each write has one request id for all of
+ * The connection of a front end to a daemon. Each request has a time limit, and each write has one request id for all of
  * its attempts.
  */
 
@@ -12,9 +12,10 @@ import { appliedIndex } from "./any-call.ts";
 import { type Clock, realClock } from "./clock.ts";
 import { formatDuration } from "../values/duration.ts";
 import { namesIn, type NodeNames } from "./node-names.ts";
-import { type PollOptions, type CheckResult, pollUntil } from "./poll.ts";
+import { type CheckResult, pollUntil } from "./poll.ts";
 import { type RequestKind, withRetries } from "./retry.ts";
 import { type Notify, WaitReport } from "./wait-report.ts";
+import { noProgress, type ProgressReport } from "./progress.ts";
 
 /** Default time limits of a request and of a wait for a state. */
 export const defaultRequestMs = 10_000;
@@ -22,9 +23,22 @@ export const defaultWaitMs = 60_000;
 /** The time limit of a request in a program for which no user waits. It covers an election on busy machines. */
 export const unattendedRequestMs = 60_000;
 
+/** How a front end words and shows what happens in its sessions. */
+export interface FrontEnd {
+  /** What a session serves, such as "the command". */
+  readonly work: string;
+  /** The name by which its users set the time limit; null if they cannot. */
+  readonly limitName: string | null;
+  /** Whether `notify` can replace its last line. */
+  readonly hasTransientLines?: boolean;
+  readonly newProgress?: () => ProgressReport;
+}
+
+const unattended: FrontEnd = { work: "the work", limitName: null };
+
 export interface SessionOptions {
   readonly address: string;
-  /** The time limit of the whole command from `--timeout`; null: each request has its default limit. */
+  /** The time limit of the whole session; null: each request has its default limit. */
   readonly timeoutMs: number | null;
   /** The default limit of each request. */
   readonly requestMs?: number;
@@ -32,6 +46,7 @@ export interface SessionOptions {
   readonly isDefaultLimit?: boolean;
   /** Shows the user the reason for a wait. */
   readonly notify: Notify;
+  readonly frontEnd?: FrontEnd;
   readonly clock?: Clock;
   readonly connect?: typeof connectCommand;
 }
@@ -39,7 +54,7 @@ export interface SessionOptions {
 export interface WriteOptions {
   /** An id from the user. Another run of the program with it repeats the same request. */
   readonly client?: string;
-  /** How long the request may take without `--timeout`. */
+  /** How long the request may take in a session without a time limit. */
   readonly defaultMs?: number;
   /** The keys that the request writes. Their shards have other indexes than `meta`. */
   readonly keys?: readonly string[];
@@ -52,20 +67,22 @@ export interface LimitOptions {
   readonly graceMs?: number;
 }
 
-const moreTime = "Give more time with --timeout.";
 /** A timer may fire this much too early. */
 const timerErrorMs = 5;
+const statusCommand = "`blixard cluster status`";
 const namesMs = 2_000;
 
 export class DaemonSession {
   readonly address: string;
+  /** Shows the user a diagnostic line. */
+  readonly notify: Notify;
+  readonly #frontEnd: FrontEnd;
   readonly #connection: Connection;
   readonly #timeoutMs: number | null;
   readonly #defaultRequestMs: number;
   readonly #isDefaultLimit: boolean;
   readonly #clock: Clock;
   #startMs: number;
-  readonly #notify: Notify;
   /** Until a node has answered, another one can take its place. Later requests may depend on it, as an upload does. */
   #mayMove = true;
 
@@ -77,13 +94,24 @@ export class DaemonSession {
     this.#timeoutMs = timeoutMs;
     this.#clock = clock;
     this.#startMs = clock.now();
-    this.#notify = notify;
+    this.notify = notify;
+    this.#frontEnd = options.frontEnd ?? unattended;
     this.#connection = connect(address, { timeoutMs: timeoutMs ?? this.#defaultRequestMs });
   }
 
   /** For calls that need neither retries nor a request id from this class. */
   get connection(): Connection {
     return this.#connection;
+  }
+
+  newProgress(): ProgressReport {
+    return this.#frontEnd.newProgress?.() ?? noProgress;
+  }
+
+  /** Returns advice about the time limit, or `otherwise` for users who cannot set it. */
+  limitAdvice(advice: (limitName: string) => string, otherwise = ""): string {
+    const { limitName } = this.#frontEnd;
+    return limitName === null ? otherwise : advice(limitName);
   }
 
   /** Sends a request that changes nothing, as often as needed. */
@@ -128,12 +156,13 @@ export class DaemonSession {
   wait<T>(
     check: (daemon: Connection, options: CallOptions) => Promise<CheckResult<T>>,
     goal: string,
-    next?: PollOptions["next"],
+    next = this.limitAdvice((name) => `Give more time with ${name}, or see ${statusCommand}.`, `See ${statusCommand}.`),
   ): Promise<T> {
     this.#mayMove = false;
-    const report = new WaitReport(this.#notify, this.#clock);
+    const report = this.#newReport();
     const options = {
       goal,
+      next,
       timeoutMs: Math.max(1, this.#leftMs(defaultWaitMs)),
       clock: this.#clock,
       onState: (state: string) => report.show(state),
@@ -146,13 +175,13 @@ export class DaemonSession {
       if (this.#isDefaultLimit && !seen.done && (seen.showsProgress || seen.extraMs)) this.#startMs = this.#clock.now();
       return seen;
     };
-    return pollUntil(checkOnce, { ...options, ...(next === undefined ? {} : { next }) }).finally(() => report.end());
+    return pollUntil(checkOnce, options).finally(() => report.end());
   }
 
-  /** Reads a stream to its end, or until `--timeout` is over. Without that flag it has no time limit. */
+  /** Reads a stream to its end, or until the time limit of the session is over, if it has one. */
   async *stream<T>(
     open: (daemon: Connection, options: StreamOptions) => AsyncIterable<T>,
-    { next = moreTime, graceMs = 0 }: LimitOptions = {},
+    { next = this.#moreTime(), graceMs = 0 }: LimitOptions = {},
   ): AsyncIterable<T> {
     this.#mayMove = false;
     if (this.#timeoutMs === null) return yield* open(this.#connection, {});
@@ -166,11 +195,11 @@ export class DaemonSession {
     }
   }
 
-  /** For long work on this machine: aborts with a `TIMEOUT` error when `--timeout` is over. */
+  /** For long work on this machine: aborts with a `TIMEOUT` error when the time limit is over. */
   timeLimit(): AbortSignal {
     const controller = new AbortController();
     const late = new UserError("TIMEOUT", `${this.#tooLong()}, and was ended while it read its files`, {
-      next: moreTime,
+      next: this.#moreTime(),
     });
     if (this.#timeoutMs !== null) setTimeout(() => controller.abort(late), this.#leftMs(0)).unref();
     return controller.signal;
@@ -187,7 +216,7 @@ export class DaemonSession {
     this.#connection.close();
   }
 
-  /** Returns the remaining time: the rest of `--timeout`, which may be 0, or `defaultMs` without that flag. */
+  /** Returns the remaining time: the rest of the time limit, which may be 0, or `defaultMs` without one. */
   #leftMs(defaultMs: number): number {
     return this.#timeoutMs === null ? defaultMs : this.#timeoutMs - (this.#clock.now() - this.#startMs);
   }
@@ -200,11 +229,20 @@ export class DaemonSession {
     const leftMs = this.#leftMs(defaultMs);
     if (leftMs > 0) return leftMs;
     const message = `${this.#tooLong()}; its next request was not sent to the daemon at ${this.address}`;
-    throw new UserError("TIMEOUT", message, { next: moreTime });
+    throw new UserError("TIMEOUT", message, { next: this.#moreTime() });
   }
 
   #tooLong(): string {
-    return `the command took longer than the ${formatDuration(this.#timeoutMs ?? 0)} of --timeout`;
+    const { work, limitName } = this.#frontEnd;
+    return `${work} took longer than the ${formatDuration(this.#timeoutMs ?? 0)} of ${limitName ?? "its time limit"}`;
+  }
+
+  #moreTime(): string {
+    return this.limitAdvice((name) => `Give more time with ${name}.`, "Try again.");
+  }
+
+  #newReport(): WaitReport {
+    return new WaitReport(this.notify, this.#clock, this.#frontEnd.hasTransientLines === true);
   }
 
   async #send<T>(
@@ -214,7 +252,7 @@ export class DaemonSession {
   ): Promise<T> {
     const attempt = (leftMs: number): Promise<T> =>
       ask(this.#connection, { timeoutMs: Math.ceil(leftMs), mayMove: this.#mayMove });
-    const report = new WaitReport(this.#notify, this.#clock);
+    const report = this.#newReport();
     const answer = await withRetries(attempt, {
       kind,
       timeoutMs: Math.max(1, timeoutMs),

@@ -1,7 +1,6 @@
 /** Daemons identify nodes by their ids, and people know them by their names. */
 
 import type { NodeStatusResponse } from "../../transport/messages.generated.ts";
-import type { Answer } from "../../cli/terminal/answer.ts";
 
 /** The names of nodes by their ids. */
 export type NodeNames = ReadonlyMap<string, string>;
@@ -26,19 +25,4 @@ export function withNodeNames(text: string, names: NodeNames): string {
   return text
     .replaceAll(namesWithIds, (both, name: string, id: string) => (names.get(id) === name ? name : both))
     .replaceAll(nodeIds, (id) => names.get(id) ?? id);
-}
-
-/** Returns the answer with names in its notes, and in its text if it `namesNodes`. Calls `ask` only if necessary. */
-export async function namedAnswer(answer: Answer, ask: () => Promise<NodeNames>): Promise<Answer> {
-  const { notes = [], namesNodes = false } = answer;
-  if (!namesNodes && !notes.some(mayNameNodes)) return answer;
-  const names = await ask();
-  return {
-    ...answer,
-    notes: notes.map((note) => withNodeNames(note, names)),
-    text: (paint) => {
-      const text = answer.text(paint);
-      return namesNodes && text !== null ? withNodeNames(text, names) : text;
-    },
-  };
 }

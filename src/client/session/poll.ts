@@ -3,7 +3,7 @@
 import { UserError } from "../../base/errors.ts";
 import type { Clock } from "./clock.ts";
 import { formatDuration } from "../values/duration.ts";
-import { userErrorOf } from "../../cli/session/failure.ts";
+import { userErrorOf } from "./user-error.ts";
 
 /** The result of one check: the final value, or the present state as text for the user. */
 export type CheckResult<T> =
@@ -29,7 +29,7 @@ export interface PollOptions {
   /** Called for each new state. */
   readonly onState: (state: string) => void;
   /** Advice for the case that the time limit passes. */
-  readonly next?: string;
+  readonly next: string;
 }
 
 const firstPauseMs = 50;
@@ -68,9 +68,7 @@ export async function pollUntil<T>(
     const leftMs = endMs + extraMs - clock.now();
     if (leftMs <= 0) {
       const message = `waited ${formatDuration(timeoutMs + extraMs)} for ${goal}; the last known state: ${state}`;
-      throw new UserError("TIMEOUT", message, {
-        next: next ?? "Give more time with --timeout, or see `blixard cluster status`.",
-      });
+      throw new UserError("TIMEOUT", message, { next });
     }
     // Leave time for a last check at the end.
     await clock.sleep(Math.min(pauseMs, leftMs));

@@ -7,7 +7,7 @@ import { type ErrorCode, UserError } from "../../base/errors.ts";
 import { responseReserveMs } from "../../base/time-limits.ts";
 import type { Clock } from "./clock.ts";
 import { formatDuration } from "../values/duration.ts";
-import { userErrorOf } from "../../cli/session/failure.ts";
+import { userErrorOf } from "./user-error.ts";
 
 /**
  * `read`: changes nothing. `write`: has a request id, so it is applied once, however often it is sent. `once`: has no

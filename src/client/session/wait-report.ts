@@ -9,23 +9,23 @@ export type Notify = (line: string, isTransient?: boolean) => void;
 const figures = /(?<![\w.-])\d+(?:\.\d+)?(?: (?:[KMGT]i)?B| m?s| min| h)?\b/g;
 const repeatMs = 30_000;
 
-/** At a terminal, one line shows the present state. Elsewhere, each state gets a line, and new figures rarely do. */
+/** One transient line shows the present state. Without those, each state gets a line, and new figures rarely do. */
 export class WaitReport {
   readonly #notify: Notify;
   readonly #clock: Clock;
-  readonly #isTerminal: boolean;
+  readonly #hasTransientLines: boolean;
   /** The last line for each state without its figures. */
   readonly #printed = new Map<string, { readonly line: string; readonly atMs: number }>();
   #isOpen = false;
 
-  constructor(notify: Notify, clock: Clock, isTerminal = process.stderr.isTTY === true) {
+  constructor(notify: Notify, clock: Clock, hasTransientLines: boolean) {
     this.#notify = notify;
     this.#clock = clock;
-    this.#isTerminal = isTerminal;
+    this.#hasTransientLines = hasTransientLines;
   }
 
   show(line: string): void {
-    if (this.#isTerminal) {
+    if (this.#hasTransientLines) {
       this.#isOpen = true;
       return this.#notify(line, true);
     }

@@ -3,8 +3,8 @@
 import { UserError } from "../../base/errors.ts";
 import type { SnapshotProgress } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
-import { Progress, shareDone } from "../../cli/terminal/progress.ts";
-import { rollbackNotes } from "../../cli/views/snapshot-view.ts";
+import { shareDone } from "../session/progress.ts";
+import { rollbackNotes } from "./snapshot-notes.ts";
 
 export interface SnapshotChange {
   readonly name: string;
@@ -27,9 +27,10 @@ export async function effectsOfRollback(
 export async function changeSnapshot(
   daemon: DaemonSession,
   change: SnapshotChange,
-  progress = new Progress(),
+  progress = daemon.newProgress(),
 ): Promise<SnapshotProgress> {
-  const next = `An incomplete copy is not kept. See \`blixard snapshot list ${change.name}\`, and give more time with --timeout.`;
+  const moreTime = daemon.limitAdvice((limit) => `, and give more time with ${limit}`);
+  const next = `An incomplete copy is not kept. See \`blixard snapshot list ${change.name}\`${moreTime}.`;
   try {
     for await (const seen of daemon.stream((asked, options) => asked.vm.changeSnapshot(change, options), { next })) {
       if (seen.done) return seen;

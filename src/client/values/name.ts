@@ -1,6 +1,7 @@
 /** Checks names on the command line. The daemon checks them again. */
 
 import { UserError } from "../../base/errors.ts";
+import { splitSnapshotName } from "../../base/snapshot-name.ts";
 
 const form = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 
@@ -57,4 +58,12 @@ export function parseUuid(text: string, what: string): string {
   throw new UserError("INVALID_ARGUMENT", `${what} ${JSON.stringify(text.slice(0, 80))} is not a UUID`, {
     next: "Make one with `uuidgen`.",
   });
+}
+
+/** Parses NAME or NAME@WORKER. */
+export function parseExistingSnapshot(text: string): string {
+  const { name, worker } = splitSnapshotName(text);
+  parseName(name, "snapshot");
+  if (worker !== undefined) parseName(worker, "worker");
+  return text;
 }

@@ -1,4 +1,4 @@
-/** Waits until a VM has reached the wanted state (`--wait`). */
+/** Waits until a VM has reached the wanted state. */
 
 import { UserError } from "../../base/errors.ts";
 import type { SecondCopyView } from "../../node/services/disks/second-copy-view.ts";
@@ -6,10 +6,10 @@ import type { ShownEvent } from "../../machine/state/events.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { RequestId, VmResponse, VmView } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
-import { userErrorOf } from "../../cli/session/failure.ts";
+import { userErrorOf } from "../session/user-error.ts";
 import type { CheckResult } from "../session/poll.ts";
 import { kindOf, shortName, titleOf } from "../../base/workload-name.ts";
-import { exitText } from "../../cli/views/vm-view.ts";
+import { exitText } from "./vm-details.ts";
 import { stopWaitMs } from "./stop-time.ts";
 
 export type VmGoal = "running" | "paused" | "stopped" | "gone";
@@ -74,9 +74,9 @@ export function awaitVm(daemon: DaemonSession, name: string, goal: VmGoal): Prom
 
 /**
  * Waits until a VM has moved with its memory. Throws if it stays on its worker. `change` is the answer to the request
- * for the move.
+ * for the move, and `next` the advice for that case.
  */
-export function awaitMoved(daemon: DaemonSession, name: string, change: VmResponse): Promise<VmResponse> {
+export function awaitMoved(daemon: DaemonSession, name: string, change: VmResponse, next: string): Promise<VmResponse> {
   const from = change.vm?.ownerId;
   const moves = (change.vm?.movingTo ?? "") !== "";
   return watchVm(daemon, name, "running", (seen) => {
@@ -88,10 +88,7 @@ export function awaitMoved(daemon: DaemonSession, name: string, change: VmRespon
       throw new UserError(
         "DRIVER_FAILED",
         `${titleOf(name)} stays on its worker: ${vm.failure || "its move was cancelled"}`,
-        {
-          node: vm.ownerId,
-          next: "Try again, or move it without --live: then it is stopped and started again.",
-        },
+        { node: vm.ownerId, next },
       );
     }
     return { done: true, value: seen };

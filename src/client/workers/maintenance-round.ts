@@ -4,23 +4,12 @@ import { UserError } from "../../base/errors.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { MaintenanceStatus } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
-import { userErrorOf } from "../../cli/session/failure.ts";
-import { notify } from "../../cli/terminal/output.ts";
-import { leftDrained, progressText } from "../../cli/views/maintenance-view.ts";
+import { userErrorOf, nullIfUnavailable } from "../session/user-error.ts";
 
 /** Returns null if the daemon knows no rounds. */
-export async function lastRound(asked: Connection, options: CallOptions): Promise<MaintenanceStatus | null> {
-  try {
-    return await asked.cluster.getMaintenance({}, options);
-  } catch (error) {
-    if (["NOT_IMPLEMENTED", "NOT_INITIALIZED"].includes(userErrorOf(error)?.code ?? "")) return null;
-    throw error;
-  }
+export function lastRound(asked: Connection, options: CallOptions): Promise<MaintenanceStatus | null> {
+  return nullIfUnavailable(asked.cluster.getMaintenance({}, options));
 }
-
-const endingSignals = ["SIGTERM", "SIGHUP", "SIGINT"] as const;
-
-export const roundGoesOn = "the round goes on; see `blixard cluster maintain --status` on any member.";
 
 /** The round also restarts the daemon that this command asks. Errors keep their codes, which decide about a retry. */
 function rethrowWithRound(thrown: unknown): never {
@@ -32,22 +21,7 @@ function rethrowWithRound(thrown: unknown): never {
   });
 }
 
-/** Resolves when all machines are done. Throws if the round ends in another way. */
-export async function followRound(daemon: DaemonSession, round: number): Promise<MaintenanceStatus> {
-  // A shutdown of this machine sends SIGTERM, and the end of an SSH session SIGHUP. The second signal ends the process.
-  const interrupt = (signal: NodeJS.Signals): void => {
-    notify(`${signal} ends this command, but ${roundGoesOn}`);
-    process.kill(process.pid, signal);
-  };
-  for (const signal of endingSignals) process.once(signal, interrupt);
-  try {
-    return requireDone(await endOfRound(daemon, round), round);
-  } finally {
-    for (const signal of endingSignals) process.off(signal, interrupt);
-  }
-}
-
-function endOfRound(daemon: DaemonSession, round: number): Promise<MaintenanceStatus> {
+export function endOfRound(daemon: DaemonSession, round: number): Promise<MaintenanceStatus> {
   return daemon.wait<MaintenanceStatus>(
     async (asked, options) => {
       const status = await asked.cluster
@@ -61,16 +35,25 @@ function endOfRound(daemon: DaemonSession, round: number): Promise<MaintenanceSt
   );
 }
 
-function requireDone(ended: MaintenanceStatus, round: number): MaintenanceStatus {
-  if (ended.round !== round)
-    throw new UserError("CONFLICT", "the round of maintenance has ended, and another one has begun", {
-      next: "See `blixard events --kind cluster`.",
-    });
-  if (ended.state === "done") return ended;
-  const left = ended.machines.filter(({ step }) => step !== "done").map(({ name }) => name);
-  const again = `To continue, repeat the command with --only ${left.join(",")}.`;
-  const next = [...leftDrained(ended).map((text) => `${text}.`), again].join(" ");
-  if (ended.state === "failed")
-    throw new UserError("FAILED", `the round of maintenance has failed: ${ended.reason}`, { next });
-  throw new UserError("CONFLICT", `the round of maintenance was ${ended.state}`, { next });
+/** Names the machines that a round has left drained, with the way out. */
+export function leftDrained({ state, machines }: MaintenanceStatus): readonly string[] {
+  const drained = state === "running" ? [] : machines.filter(({ isDrained }) => isDrained);
+  return drained.map(
+    ({ name }) => `${name} stays drained; when it is well, run \`blixard worker undrain ${name} --return\``,
+  );
+}
+
+/** Returns where a running round is, such as `n2 (2 of 3), step drain`. */
+export function progressText({ machines }: MaintenanceStatus): string {
+  const at = machines.findIndex(({ step }) => step !== "done");
+  const { name = "", step = "" } = machines[at] ?? {};
+  return `${name} (${at + 1} of ${machines.length}), ${step === "pending" ? "next" : `step ${step}`}`;
+}
+
+/** Returns the warnings for `cluster health`. */
+export function maintenanceWarnings(status: MaintenanceStatus | null): readonly string[] {
+  if (status === null) return [];
+  if (status.state === "running") return [`a round of maintenance is in progress: ${progressText(status)}`];
+  const why = status.reason === "" ? "" : ` (${status.reason})`;
+  return leftDrained(status).map((text) => `the last round of maintenance has ${status.state}${why}: ${text}`);
 }

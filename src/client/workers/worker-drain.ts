@@ -1,74 +1,18 @@
-/** Waits until a worker is drained, and prints each VM that leaves it (`worker drain --monitor`). */
+/** Waits until a worker is drained, or until its VMs have returned. */
 
 import { hostname } from "node:os";
-import { UserError } from "../../base/errors.ts";
 import type { WorkerResponse } from "../../transport/messages.generated.ts";
 import { userName } from "../../system/user-account.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
-import { confirmByTyping, type ConfirmFlags, inCluster } from "../../cli/terminal/confirm.ts";
 import { listWorkloads } from "../vms/workload-list.ts";
 import { drainWaitMs, killWarnings } from "../vms/stop-time.ts";
 
 /** Time for a plan, for which the daemon asks workers about their guests. */
 export const planMs = 60_000;
 
-const assertionLimit = 160;
-/** A question or a note names so many bound VMs, and counts the others. */
-const mostNamed = 20;
-
-/** Parses the operator's statement that a machine is off. Throws `UserError INVALID_ARGUMENT`. */
-export function parseAssertion(text: string): string {
-  const said = text.trim();
-  if (said !== "" && said.length <= assertionLimit && !/\p{Cc}/u.test(said)) return said;
-  throw new UserError("INVALID_ARGUMENT", `an assertion must be a line of 1 to ${assertionLimit} characters`, {
-    next: 'Say how you know that the machine is off, for example --assert "powered off, checked by hand".',
-  });
-}
-
 /** Returns the statement with the name of its user. */
 export function assertedBy(said: string): string {
   return `${userName()}@${hostname()}: ${said}`.slice(0, 256);
-}
-
-/**
- * Asks for the name of the worker, unless a flag stands for it. Only the name releases bound VMs: no lease ends them,
- * so a script that always says yes must not.
- */
-export async function confirmOff(
-  daemon: DaemonSession,
-  node: string,
-  flags: ConfirmFlags & { readonly confirm: string | undefined },
-): Promise<{ readonly releasesBound?: true; readonly notes: readonly string[] }> {
-  if (flags.confirm !== undefined && flags.confirm !== node)
-    throw new UserError("INVALID_ARGUMENT", `--confirm names ${flags.confirm}, not ${node}`, {
-      next: "Nothing was changed. Give the same name twice.",
-    });
-  // Without a terminal the question is refused, and no daemon needs to be asked.
-  const bound = flags.yes || flags.confirm !== undefined || process.stdin.isTTY ? await boundVms(daemon, node) : "";
-  if (flags.confirm === undefined && flags.yes) {
-    const stay = `these VMs are bound to ${node} and stay: ${bound}. To let them leave, add --confirm ${node}`;
-    return { notes: bound === "" ? [] : [stay] };
-  }
-  const leave = bound === "" ? "" : ` These VMs are bound to it, and no lease ends them: ${bound}.`;
-  if (flags.confirm === undefined) await confirmByTyping(node, inCluster(flags, `${offMeaning(node)}${leave}`));
-  const released = `no longer held back by their bond: ${bound}. One with a disk waits for \`blixard vm start NAME --accept-data-loss\``;
-  return { releasesBound: true, notes: bound === "" ? [] : [released] };
-}
-
-/** Returns the bound VMs of the worker as text, each with its state. */
-async function boundVms(daemon: DaemonSession, node: string): Promise<string> {
-  const { vms } = await listWorkloads(daemon, "vm", true);
-  const bound = vms
-    .filter(({ ownerId, ownerName }) => ownerId === node || ownerName === node)
-    .filter(({ details }) => (JSON.parse(details || "{}") as { failover?: string }).failover === "never")
-    .map(({ name, desired }) => `${name} (wanted ${desired})`);
-  const more = bound.length - mostNamed;
-  return `${bound.slice(0, mostNamed).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
-}
-
-/** Explains the consequences of the statement that a machine is off. */
-function offMeaning(node: string): string {
-  return `The VMs of ${node} that have no disk are started elsewhere at once. If the machine still runs them, they run twice and can damage data that they share. Only your statement prevents this.`;
 }
 
 /** Waits for the drain that `begun` has answered. Resolves to the worker, and to warnings about killed guests. */

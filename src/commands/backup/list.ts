@@ -3,7 +3,8 @@ import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { fromFlags, scheduleFlag } from "../../forms/backup-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { backupList, fileList } from "../../cli/views/schedule-view.ts";
-import { findBackups, listBackups, noSchedule } from "../../backup/backup-search.ts";
+import { findBackups, noSchedule } from "../../backup/backup-search.ts";
+import { listBackups } from "../../client/backups/backup-list.ts";
 
 export default class BackupList extends DaemonCommand {
   static override summary = "List the schedules, and the last good backup of each VM.";

@@ -2,6 +2,7 @@ import { Args, Flags } from "@oclif/core";
 import { writeBackup } from "../../backup/backup-file.ts";
 import { encryptFlags } from "../../forms/backup-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
+import { backedUp } from "../../cli/views/archive-view.ts";
 
 export default class ClusterBackup extends DaemonCommand {
   static override summary = "Write the replicated state to a file.";
@@ -27,6 +28,6 @@ export default class ClusterBackup extends DaemonCommand {
     const chunks = this.daemon(flags).stream((daemon, options) =>
       daemon.cluster.backup({ read: { consistent: !flags.stale }, withKeys: key !== undefined }, options),
     );
-    await this.print(flags, await writeBackup(args.file, chunks, flags.replace, key));
+    await this.print(flags, backedUp(args.file, await writeBackup(args.file, chunks, flags.replace, key), key?.id));
   }
 }

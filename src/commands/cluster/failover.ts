@@ -1,6 +1,6 @@
 import { Flags } from "@oclif/core";
 import { UserError } from "../../base/errors.ts";
-import { durationFlag } from "../../cli/flags/arguments.ts";
+import { durationFlag } from "../../forms/value-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { failoverAnswer } from "../../cli/views/failover-view.ts";
 

@@ -1,6 +1,7 @@
 import { resolve } from "node:path";
 import { Args, Flags } from "@oclif/core";
-import { accessOf, atFlag, decryptFlags, fromFlags, sourceFlag } from "../../forms/backup-flags.ts";
+import { atFlag, decryptFlags, fromFlags, sourceFlag } from "../../forms/backup-flags.ts";
+import { accessOf } from "../../backup/target-access.ts";
 import { readBackup } from "../../backup/backup-file.ts";
 import { keyedDirectory } from "../../backup/encrypted-store.ts";
 import { LocalCommand, readAddress } from "../../cli/session/command.ts";

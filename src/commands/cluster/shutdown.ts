@@ -2,7 +2,8 @@ import { Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { defaultWaitMs } from "../../client/session/daemon-session.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
-import { followShutdown, shutdownAnswer, shutdownWaitMs } from "../../client/cluster/cluster-shutdown.ts";
+import { followShutdown, shutdownWaitMs } from "../../client/cluster/cluster-shutdown.ts";
+import { shutdownAnswer } from "../../cli/views/shutdown-view.ts";
 
 export default class ClusterShutdown extends DaemonCommand {
   static override summary = "Shut all guests down in order, so that the machines can be switched off.";

@@ -2,7 +2,8 @@ import { Flags } from "@oclif/core";
 import { counted } from "../../base/counted.ts";
 import { exitStatus } from "../../base/errors.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { followShutdown, shutdownAnswer, shutdownWaitMs } from "../../client/cluster/cluster-shutdown.ts";
+import { followShutdown, shutdownWaitMs } from "../../client/cluster/cluster-shutdown.ts";
+import { shutdownAnswer } from "../../cli/views/shutdown-view.ts";
 import { failedStarts, markedGuests } from "../../client/cluster/startup-result.ts";
 
 export default class ClusterStartup extends DaemonCommand {

@@ -3,7 +3,7 @@ import { DaemonCommand } from "../../cli/session/command.ts";
 import { surveyNodes } from "../../client/cluster/node-survey.ts";
 import { levelHeld, levelRaised, upgradeStatus, withCheckNote } from "../../cli/views/upgrade-view.ts";
 import type { Answer } from "../../cli/terminal/answer.ts";
-import { stopTimeoutAdvice } from "../../client/vms/stop-time.ts";
+import { stopTimeoutAdvice } from "../../cli/work/vms/stop-grace.ts";
 
 export default class ClusterUpgrade extends DaemonCommand {
   static override summary = "Show the version of each member, and which one to upgrade next.";

@@ -2,6 +2,7 @@ import { Flags } from "@oclif/core";
 import { waitForCluster } from "../../client/cluster/cluster-wait.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { parseWholeNumber } from "../../client/values/name.ts";
+import { formedAnswer } from "../../cli/views/cluster-view.ts";
 
 export default class ClusterWait extends DaemonCommand {
   static override summary = "Wait until the cluster has reached a state.";
@@ -28,6 +29,6 @@ export default class ClusterWait extends DaemonCommand {
   override async run(): Promise<void> {
     const { flags } = await this.parse(ClusterWait);
     const { formed = null, leader, "caught-up": caughtUp } = flags;
-    await this.print(flags, await waitForCluster(this.daemon(flags), { formed, leader, caughtUp }));
+    await this.print(flags, formedAnswer(await waitForCluster(this.daemon(flags), { formed, leader, caughtUp })));
   }
 }

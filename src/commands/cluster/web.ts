@@ -1,6 +1,6 @@
 import { Flags } from "@oclif/core";
 import { UserError, exitStatus } from "../../base/errors.ts";
-import { durationFlag } from "../../cli/flags/arguments.ts";
+import { durationFlag } from "../../forms/value-flags.ts";
 import { parseWholeNumber } from "../../client/values/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { webAnswer } from "../../cli/views/web-view.ts";

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { Flags } from "@oclif/core";
-import { durationFlag } from "../../cli/flags/arguments.ts";
+import { durationFlag } from "../../forms/value-flags.ts";
 import { LocalCommand } from "../../cli/session/command.ts";
 import { titleOf } from "../../base/workload-name.ts";
 

@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { Flags } from "@oclif/core";
-import { nodeFlag, programFlags, wordsBehind, durationFlag } from "../../cli/flags/arguments.ts";
+import { nodeFlag, programFlags, wordsBehind } from "../../cli/flags/arguments.ts";
+import { durationFlag } from "../../forms/value-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { parseName, parseUuid, parseWholeNumber } from "../../client/values/name.ts";
 import { placementFlags, placementOf } from "../../forms/placement-flags.ts";

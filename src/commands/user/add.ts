@@ -1,4 +1,5 @@
-import { roleFlag, ttlSecondsOf, ttlFlag, userArgument } from "../../cli/flags/user-flags.ts";
+import { roleFlag, ttlFlag, userArgument } from "../../cli/flags/user-flags.ts";
+import { ttlSecondsOf } from "../../client/logins/token-lifetime.ts";
 import { Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { defaultRequestMs } from "../../client/session/daemon-session.ts";

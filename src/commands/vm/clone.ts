@@ -1,8 +1,7 @@
 import { Args, Flags } from "@oclif/core";
 import { nodeFlag, vmArgument } from "../../cli/flags/arguments.ts";
-import { parseName } from "../../client/values/name.ts";
+import { parseName, parseExistingSnapshot } from "../../client/values/name.ts";
 import { restoreFlags } from "../../cli/flags/restore-flags.ts";
-import { parseExistingSnapshot } from "../../cli/flags/snapshot-arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { copyAnswer } from "../../cli/views/copy-view.ts";
 import { cloneVm } from "../../backup/vm-clone.ts";

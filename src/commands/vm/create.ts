@@ -1,7 +1,8 @@
 import { Flags, type Interfaces } from "@oclif/core";
 import { nodeFlag, vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { networkNotes, vmChanged } from "../../cli/views/vm-view.ts";
+import { vmChanged } from "../../cli/views/vm-view.ts";
+import { networkNotes } from "../../client/networks/network-text.ts";
 import { installerWarnings } from "../../client/vms/installer-disks.ts";
 import { startWaitMs, waitForNewVm } from "../../client/vms/vm-wait.ts";
 import { catalogueRowOf, prepareVm } from "../../importers/catalogue-vm.ts";
@@ -55,7 +56,7 @@ export default class VmCreate extends DaemonCommand {
     const shown = waits
       ? await waitForNewVm(this.waitingDaemon(flags, startWaitMs(flags["boot-deadline"])), args.name, created)
       : created;
-    await this.print(flags, { ...vmChanged(args.name, "created", shown), notes: networkNotes(shown) });
+    await this.print(flags, { ...vmChanged(args.name, "created", shown), notes: networkNotes(shown, "--publish") });
   }
 }
 

@@ -4,6 +4,7 @@ import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
 import { awaitColdMove, awaitMoved, startWaitMs } from "../../client/vms/vm-wait.ts";
 import { killWarnings } from "../../client/vms/stop-time.ts";
+import { failedLiveMoveAdvice } from "../../cli/session/advice.ts";
 
 export default class VmMigrate extends DaemonCommand {
   static override summary = "Migrate a VM to another worker, live or with a restart.";
@@ -32,7 +33,9 @@ export default class VmMigrate extends DaemonCommand {
       asked.vm.migrate({ request, name, to, live }, options),
     );
     if (live) {
-      const seen = wait ? await awaitMoved(this.waitingDaemon(flags, startWaitMs()), name, changed) : changed;
+      const seen = wait
+        ? await awaitMoved(this.waitingDaemon(flags, startWaitMs()), name, changed, failedLiveMoveAdvice)
+        : changed;
       return this.print(
         flags,
         vmChanged(name, wait ? "has moved with its memory" : "is to move with its memory", seen),

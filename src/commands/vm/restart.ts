@@ -2,7 +2,8 @@ import { stopFlags, vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
 import { startWaitMs, waitForVm } from "../../client/vms/vm-wait.ts";
-import { graceFor, graceNotes, killWarnings } from "../../client/vms/stop-time.ts";
+import { killWarnings } from "../../client/vms/stop-time.ts";
+import { graceFor, graceNotes } from "../../cli/work/vms/stop-grace.ts";
 
 export default class VmRestart extends DaemonCommand {
   static override summary = "Restart a VM.";

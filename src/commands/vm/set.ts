@@ -5,6 +5,7 @@ import { parseDiskSize, parseNewDisk } from "../../forms/new-disk.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { setVm } from "../../forms/vm-change.ts";
 import { UserError } from "../../base/errors.ts";
+import { vmSet } from "../../cli/views/vm-settings-view.ts";
 
 export default class VmSet extends DaemonCommand {
   static override summary = "Change settings of a VM.";
@@ -52,6 +53,7 @@ export default class VmSet extends DaemonCommand {
     };
     const unset = [...(flags.unset ?? []), ...(flags["no-labels"] ? ["label"] : [])];
     const change = { given, unset, fields: { diskMib, disk, eject } };
-    await this.print(flags, await setVm(this.daemon(flags), args.name, change));
+    const { set, texts } = await setVm(this.daemon(flags), args.name, change);
+    await this.print(flags, vmSet(args.name, set, texts));
   }
 }

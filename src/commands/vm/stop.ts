@@ -2,7 +2,7 @@ import { stopFlags, vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
 import { waitForVm } from "../../client/vms/vm-wait.ts";
-import { graceFor, graceNotes, stopWarnings } from "../../client/vms/stop-time.ts";
+import { graceFor, graceNotes, stopWarnings } from "../../cli/work/vms/stop-grace.ts";
 
 export default class VmStop extends DaemonCommand {
   static override summary = "Stop a VM: ask the guest to shut down, and end it by force after the grace period.";

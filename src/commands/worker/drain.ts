@@ -1,14 +1,9 @@
 import { Flags } from "@oclif/core";
 import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import {
-  assertedBy,
-  confirmOff,
-  monitorDrain,
-  parseAssertion,
-  planMs,
-  restartNotes,
-} from "../../client/workers/worker-drain.ts";
+import { assertedBy, monitorDrain, planMs, restartNotes } from "../../client/workers/worker-drain.ts";
+import { confirmOff } from "../../cli/work/workers/off-confirmation.ts";
+import { parseAssertion } from "../../forms/assertion.ts";
 import { drainPlan } from "../../cli/views/move-plan-view.ts";
 import { workerChanged } from "../../cli/views/worker-view.ts";
 

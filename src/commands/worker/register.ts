@@ -1,5 +1,6 @@
 import { Flags } from "@oclif/core";
-import { labelFlag, nodeFlag } from "../../cli/flags/arguments.ts";
+import { nodeFlag } from "../../cli/flags/arguments.ts";
+import { labelFlag } from "../../forms/value-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { defaultWaitMs } from "../../client/session/daemon-session.ts";
 import { parseWholeNumber } from "../../client/values/name.ts";

@@ -1,8 +1,6 @@
 /** Carries out the calls of the page. Neither a second click nor a repeated request acts twice. */
 
 import { parseUuid } from "../../client/values/name.ts";
-import { failureOf } from "../../cli/session/failure.ts";
-import { printError } from "../../cli/terminal/output.ts";
 import type { CallError, Outcome } from "../page-data.ts";
 import type { ClusterState } from "../views/cluster-state.ts";
 import { refusalText } from "../views/refusal-text.ts";
@@ -10,6 +8,9 @@ import type { Call, CallParts } from "./call.ts";
 import type { DaemonLink } from "./daemon-link.ts";
 import type { Fields } from "./fields.ts";
 import { Jobs } from "./jobs.ts";
+import { inputErrorOf } from "../../forms/usage-error.ts";
+import { reportBug } from "./repeater.ts";
+import { UserError } from "../../base/errors.ts";
 
 const unknownOutcomes = ["OUTCOME_UNKNOWN", "NO_QUORUM", "TIMEOUT"];
 const keptOutcomes = 1_000;
@@ -73,13 +74,18 @@ export class Actions {
 export function errorOf(thrown: unknown, hasRequestId: boolean): CallError {
   if (thrown instanceof Error && thrown.name === "AbortError")
     return { code: "UNREACHABLE", message: "the daemon does not answer any more", next: "", mayRepeat: false };
-  const { json, text } = failureOf(thrown, "blixard vm create");
-  const { code = "FAILED", message = text, next = null } = json?.error ?? {};
-  if (message.startsWith("this is a bug")) printError(text);
+  const error = inputErrorOf(thrown, "blixard vm create") ?? bugOf(thrown);
+  const { code, message, place } = error;
   return {
     code,
     message: refusalText(message),
-    next: next ?? "",
+    next: place.next ?? "",
     mayRepeat: hasRequestId && unknownOutcomes.includes(code),
   };
+}
+
+function bugOf(thrown: unknown): UserError {
+  reportBug(thrown);
+  const message = `this is a bug of blixard: ${thrown instanceof Error ? thrown.message : String(thrown)}`;
+  return new UserError("FAILED", message, { next: "Report it with the stack in the log of the web server." });
 }

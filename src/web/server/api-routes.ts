@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { UserError } from "../../base/errors.ts";
 import { functionOf, keysOf } from "../../client/session/any-call.ts";
 import type { DaemonSession } from "../../client/session/daemon-session.ts";
-import { detailOf, userErrorOf } from "../../cli/session/failure.ts";
+import { detailOf, userErrorOf } from "../../client/session/user-error.ts";
 import { readProto } from "../../client/session/proto-file.ts";
 import { nearest } from "../../client/values/nearest.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";

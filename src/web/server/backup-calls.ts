@@ -1,6 +1,6 @@
 /** The calls of the pages about backups. Workers read the targets: this process has neither shares nor keys. */
 
-import { listBackups } from "../../backup/backup-search.ts";
+import { listBackups } from "../../client/backups/backup-list.ts";
 import { requireScheduleLevel } from "../../backup/schedule-level.ts";
 import { UserError } from "../../base/errors.ts";
 import { scheduleFlags, scheduleRequestOf } from "../../forms/schedule-flags.ts";

@@ -1,10 +1,11 @@
 /** The table of the calls that the page may make. The daemon checks the role of the user for each one. */
 
-import { parseName } from "../../client/values/name.ts";
+import { parseName, parseExistingSnapshot } from "../../client/values/name.ts";
 import { parseNewDisk } from "../../forms/new-disk.ts";
 import { changeSnapshot } from "../../client/snapshots/snapshot-change.ts";
-import { joinAdvice } from "../../cli/views/membership-view.ts";
-import { assertedBy, parseAssertion } from "../../client/workers/worker-drain.ts";
+import { joinAdvice } from "../../client/cluster/cluster-join.ts";
+import { assertedBy } from "../../client/workers/worker-drain.ts";
+import { parseAssertion } from "../../forms/assertion.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { VmNameRequest, VmResponse } from "../../transport/messages.generated.ts";
 import type { Kind } from "../page-data.ts";
@@ -16,7 +17,6 @@ import { clusterCalls } from "./cluster-calls.ts";
 import { imageCalls } from "./image-calls.ts";
 import { jobCalls } from "./job-calls.ts";
 import { vmCalls } from "./vm-calls.ts";
-import { parseExistingSnapshot } from "../../cli/flags/snapshot-arguments.ts";
 
 export type { Call, CallParts };
 

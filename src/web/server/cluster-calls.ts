@@ -3,7 +3,7 @@
 import { parseName } from "../../client/values/name.ts";
 import { networkFlags, networkSettingsOf } from "../../forms/network-flags.ts";
 import { limitFlags, limitsOf } from "../../forms/project-flags.ts";
-import { ttlSecondsOf } from "../../cli/flags/user-flags.ts";
+import { ttlSecondsOf } from "../../client/logins/token-lifetime.ts";
 import { planMs } from "../../client/workers/worker-drain.ts";
 import type { UserTokenResponse } from "../../transport/messages.generated.ts";
 import type { Invitation } from "../cluster-data.ts";

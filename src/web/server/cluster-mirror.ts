@@ -1,6 +1,6 @@
 /** Keeps what the pages show. It follows the events, and polls the rest once for all tabs. */
 
-import { userErrorOf } from "../../cli/session/failure.ts";
+import { userErrorOf } from "../../client/session/user-error.ts";
 import { holdersOf } from "../../client/cluster/shard-health.ts";
 import type { ClusterEvent, NodeStatusResponse, ShardStatus, WorkerView } from "../../transport/messages.generated.ts";
 import { type ClusterState, membersOf, votes } from "../views/cluster-state.ts";

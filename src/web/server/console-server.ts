@@ -10,7 +10,7 @@ import { PageFiles } from "./page-files.ts";
 import { Visitors } from "./visitors.ts";
 
 /** `request-body.ts` limits the time of bodies, because an upload may take hours. */
-const patience = { handshakeTimeout: 10_000, headersTimeout: 10_000, requestTimeout: 0, keepAliveTimeout: 5_000 };
+const timeouts = { handshakeTimeout: 10_000, headersTimeout: 10_000, requestTimeout: 0, keepAliveTimeout: 5_000 };
 const mostConnections = { all: 4_096, ofAddress: 256 };
 
 export class ConsoleServer {
@@ -31,7 +31,7 @@ export class ConsoleServer {
           : visitors.admit(exchange, cookieOf(exchange.request, "login"), may, "Load the page again, and log in."),
     });
     const { key, cert } = orders;
-    this.server = createServer({ ...patience, key, cert, connectionsCheckingInterval: 1_000 }, (request, response) => {
+    this.server = createServer({ ...timeouts, key, cert, connectionsCheckingInterval: 1_000 }, (request, response) => {
       // Otherwise nginx holds back the lines of streams.
       response.setHeader("x-accel-buffering", "no").setHeader("cross-origin-opener-policy", "same-origin");
       answer(request, response);

@@ -2,7 +2,7 @@
 
 import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
 import { type ErrorCode, UserError } from "../../base/errors.ts";
-import { userErrorOf } from "../../cli/session/failure.ts";
+import { userErrorOf } from "../../client/session/user-error.ts";
 import { errorOf } from "./actions.ts";
 import { reportBug } from "./repeater.ts";
 import { bodyOf } from "./request-body.ts";

@@ -4,7 +4,7 @@ import { UserError } from "../../base/errors.ts";
 import { parseDigest } from "../../forms/digest.ts";
 import { parseName } from "../../client/values/name.ts";
 import { parseUrl } from "../../client/values/url.ts";
-import { userErrorOf } from "../../cli/session/failure.ts";
+import { userErrorOf } from "../../client/session/user-error.ts";
 import { type CatalogueRow, catalogueRow, readCatalogue } from "../../importers/image-catalogue.ts";
 import { importedImages } from "../../client/disks/imported-images.ts";
 import { type AddressGuard, addressGuard, addressRefusal } from "../../importers/address-guard.ts";

@@ -2,13 +2,13 @@
 
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../base/errors.ts";
-import { Progress } from "../../cli/terminal/progress.ts";
 import type { CallError, JobData, Link } from "../page-data.ts";
 import { asSentence } from "../sentence.ts";
+import type { ProgressReport } from "../../client/session/progress.ts";
 
 export interface JobParts {
   readonly id: string;
-  readonly progress: Progress;
+  readonly progress: ProgressReport;
   /** Aborted when the user cancels the job. */
   readonly signal: AbortSignal;
 }
@@ -30,24 +30,25 @@ const mostRunning = 4;
 const mostKept = 20;
 
 /** Keeps the last step for the page, in place of printing it. */
-class Job extends Progress {
+class Job implements ProgressReport {
   readonly cancelled = new AbortController();
   data: JobData;
 
   constructor({ title, mayCancel = false }: JobOrder) {
-    super();
     this.data = { id: randomUUID(), title, state: "running", text: "It begins.", notes: [], mayCancel };
   }
 
-  override show(step: string, state: string): void {
+  show(step: string, state: string): void {
     const [, percent] = /(\d+) %/.exec(state) ?? [];
     const text = asSentence(`${step}: ${state.replace(/^\[[#-]+\] /, "")}`);
     this.data = { ...this.data, text, percent: percent === undefined ? undefined : Number(percent) };
   }
 
-  override done(step: string, state: string): void {
+  done(step: string, state: string): void {
     this.show(step, state);
   }
+
+  end(): void {}
 }
 
 export class Jobs {

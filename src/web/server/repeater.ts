@@ -1,7 +1,7 @@
 /** Work that is repeated while the server runs. */
 
-import { userErrorOf } from "../../cli/session/failure.ts";
-import { notify } from "../../cli/terminal/output.ts";
+import { userErrorOf } from "../../client/session/user-error.ts";
+import { printError } from "../../system/journal.ts";
 
 export class Repeater {
   #isWoken = false;
@@ -34,7 +34,7 @@ export class Repeater {
 /** Errors of the cluster are shown on the page. All others are printed. */
 export function reportBug(error: unknown): void {
   const isExpected = userErrorOf(error) !== null || (error instanceof Error && error.name === "AbortError");
-  if (!isExpected) notify(`this is a bug of blixard: ${error instanceof Error ? error.stack : String(error)}`);
+  if (!isExpected) printError(`this is a bug of blixard: ${error instanceof Error ? error.stack : String(error)}`);
 }
 
 /** Calls `work` for all items, for some of them at a time. */

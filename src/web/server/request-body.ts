@@ -4,8 +4,8 @@ import type { IncomingMessage } from "node:http";
 import { UserError } from "../../base/errors.ts";
 
 /** A client has this much time. It earns more by sending, so only a stalled or trickling request runs out of it. */
-const firstPatienceMs = 10_000;
-const mostPatienceMs = 60_000;
+const firstTimeoutMs = 10_000;
+const longestTimeoutMs = 60_000;
 const leastBytesPerMs = 8;
 /** So much is read beyond the limit. Otherwise a client that is still sending would get a reset, not the refusal. */
 const surplusBytes = 1024 * 1024;
@@ -21,26 +21,26 @@ async function* chunksOf(request: IncomingMessage, mostBytes: number, isTooLarge
   // Not `for await`, which would destroy the connection before the refusal is sent.
   const chunks = request[Symbol.asyncIterator]() as AsyncIterator<Buffer>;
   let bytes = 0;
-  let patienceMs = firstPatienceMs;
+  let timeoutMs = firstTimeoutMs;
   while (bytes <= mostBytes + surplusBytes) {
     const beganMs = performance.now();
-    const next = await within(chunks.next(), patienceMs);
+    const next = await within(chunks.next(), timeoutMs);
     if (next.done === true) break;
     const earnedMs = next.value.length / leastBytesPerMs;
-    patienceMs = Math.min(mostPatienceMs, patienceMs - (performance.now() - beganMs) + earnedMs);
+    timeoutMs = Math.min(longestTimeoutMs, timeoutMs - (performance.now() - beganMs) + earnedMs);
     bytes += next.value.length;
     if (bytes <= mostBytes && !isTooLarge) yield next.value;
   }
   if (bytes > mostBytes) throw tooLarge(mostBytes);
 }
 
-function within<T>(promise: Promise<T>, patienceMs: number): Promise<T> {
+function within<T>(promise: Promise<T>, timeoutMs: number): Promise<T> {
   return new Promise((resolve, reject) => {
     const late = (): void =>
       reject(
         new UserError("SLOW_READER", "the request came too slowly", { next: "Check the network, and try again." }),
       );
-    const timer = setTimeout(late, Math.max(0, patienceMs));
+    const timer = setTimeout(late, Math.max(0, timeoutMs));
     promise.then(resolve, reject).finally(() => clearTimeout(timer));
   });
 }

@@ -4,7 +4,7 @@ import { appendFile, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { UserError } from "../../base/errors.ts";
 import { formatBytes } from "../../client/values/size.ts";
-import { shareDone } from "../../cli/terminal/progress.ts";
+import { shareDone } from "../../client/session/progress.ts";
 import { scratchParent, withScratch } from "../../importers/scratch-directory.ts";
 import type { JobParts, Jobs } from "./jobs.ts";
 

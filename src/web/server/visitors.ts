@@ -1,8 +1,8 @@
 /** The users of the HTTPS console. Each login has its own connection and mirror, so none sees more than it may. */
 
 import { UserError } from "../../base/errors.ts";
-import { userErrorOf } from "../../cli/session/failure.ts";
-import { type WebSocketPlace, connectForLogins, sessionOfLogin } from "../../client/logins/web-connection.ts";
+import { userErrorOf } from "../../client/session/user-error.ts";
+import { type DaemonEndpoint, connectForLogins, sessionOfLogin } from "../../client/logins/web-connection.ts";
 import type { Role } from "../../machine/model/role.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { CallerStatus } from "../../transport/messages.generated.ts";
@@ -28,13 +28,13 @@ const settings = { isReadOnly: false, context: null, commandFlags: [] };
 export class Visitors {
   /** For the calls that verify logins. */
   readonly daemon: Connection;
-  readonly #place: WebSocketPlace;
+  readonly #endpoint: DaemonEndpoint;
   /** By secret. */
   readonly #visits = new Map<string, Visit>();
 
-  constructor(place: WebSocketPlace) {
-    this.#place = place;
-    this.daemon = connectForLogins(place);
+  constructor(endpoint: DaemonEndpoint) {
+    this.#endpoint = endpoint;
+    this.daemon = connectForLogins(endpoint);
     new Repeater().start(
       () => inParallel([...this.#visits], 8, ([secret, visit]) => this.#check(secret, visit)),
       () => checkEveryMs,
@@ -71,7 +71,7 @@ export class Visitors {
     const known = this.#visits.get(secret);
     if (known?.role === role) return known;
     if (known !== undefined) this.#end(secret, known);
-    const connect = (member: string | null) => (member === null ? sessionOfLogin(this.#place, secret) : null);
+    const connect = (member: string | null) => (member === null ? sessionOfLogin(this.#endpoint, secret) : null);
     const visitor = DaemonLink.open(connect).then((link) => new Visitor(link, settings));
     const visit = { role, visitor, open: new Set<Exchange>(), usedMs: performance.now() };
     visitor.catch(() => this.#visits.get(secret) === visit && this.#visits.delete(secret));

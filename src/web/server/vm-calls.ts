@@ -1,6 +1,5 @@
 /** The calls of the dialogs that create, change, move and clone a VM. */
 
-import { copyAnswer } from "../../cli/views/copy-view.ts";
 import { cloneVm } from "../../backup/vm-clone.ts";
 import { UserError } from "../../base/errors.ts";
 import { parseName } from "../../client/values/name.ts";
@@ -21,6 +20,7 @@ import type { Call, CallParts } from "./call.ts";
 import { catalogueOrProblem } from "./image-calls.ts";
 import { requireRole } from "./required-role.ts";
 import { changeOf, createRequest, requestLike } from "./vm-forms.ts";
+import { copyNotes } from "../../backup/copy-notes.ts";
 
 const mostWorkers = 50;
 
@@ -135,7 +135,7 @@ async function clone({ fields, session, workloads, jobs }: CallParts): Promise<o
     work: async ({ progress }) => {
       const copy = await cloneVm(session, options, progress);
       if (copy.created.vm !== null) workloads.vm.set(copy.created.vm);
-      const notes = [copy.warning, ...(copyAnswer(copy, "created").notes ?? [])].filter(Boolean);
+      const notes = [copy.warning, ...copyNotes(copy)].filter(Boolean);
       const link = { label: `Open ${name}`, href: hrefOf("vm", name) };
       return { text: `${name} is created.`, notes: notes.map((note) => asSentence(note)), link };
     },

@@ -1,6 +1,6 @@
 /** Keeps the lists of VMs, services and tasks. It reads them once, and then what events name and what is in sight. */
 
-import { userErrorOf } from "../../cli/session/failure.ts";
+import { userErrorOf } from "../../client/session/user-error.ts";
 import { listWorkloads } from "../../client/vms/workload-list.ts";
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
 import { fullName, kindOf, shortName } from "../../base/workload-name.ts";
@@ -10,7 +10,7 @@ import { hostOfMember, kinds } from "../views/cluster-state.ts";
 import { Workloads } from "../views/workloads.ts";
 import type { DaemonLink } from "./daemon-link.ts";
 import { inParallel, Repeater } from "./repeater.ts";
-import { unreachableNote } from "../../cli/views/snapshot-view.ts";
+import { unreachableNote } from "../../client/snapshots/snapshot-notes.ts";
 import { type ListedSnapshots, noSnapshots } from "../views/workload-page.ts";
 
 const pollMs = 2_000;

@@ -1,6 +1,6 @@
 /** The content of the pages about backups. */
 
-import { formatDayTimes } from "../../forms/backup-flags.ts";
+import { formatDayTimes } from "../../client/backups/schedule-values.ts";
 import { scheduleWords } from "../../forms/schedule-flags.ts";
 import { formatBytes } from "../../client/values/size.ts";
 import type {

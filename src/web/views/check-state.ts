@@ -1,6 +1,6 @@
 /** What the checks of the traces have found. */
 
-import { isUnderWay, skippedText } from "../../cli/views/check-view.ts";
+import { isUnderWay, skippedText } from "../../client/traces/check-progress.ts";
 import type { TraceCheck } from "../../transport/messages.generated.ts";
 import type { Frame } from "../page-data.ts";
 import { asSentence, counted } from "../sentence.ts";

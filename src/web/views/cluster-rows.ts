@@ -1,8 +1,7 @@
 /** The content of the pages about networks, projects and users. */
 
 import { formatMebibytes } from "../../client/values/size.ts";
-import { isNote } from "../../cli/views/network-status-view.ts";
-import { networkKind } from "../../cli/views/network-view.ts";
+import { networkKind, isNote } from "../../client/networks/network-text.ts";
 import type { NetworkStatusResponse, NetworkView, ProjectView, UserInfo } from "../../transport/messages.generated.ts";
 import type { Finding, NetworkRow, ProjectRow, ResourceUse, UserRow } from "../cluster-data.ts";
 import { asSentence, counted, digits, listed } from "../sentence.ts";

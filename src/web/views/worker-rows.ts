@@ -6,7 +6,7 @@ import type { State, WorkerRow } from "../page-data.ts";
 import { digits, hrefOf, listed } from "../sentence.ts";
 import { type ClusterState, kinds, membersOf, votes } from "./cluster-state.ts";
 import type { Load } from "./workloads.ts";
-import { stayingSnapshots } from "../../cli/views/worker-view.ts";
+import { stayingSnapshots } from "../../client/snapshots/snapshot-notes.ts";
 
 /** Smaller VMs share one block. */
 const mostBlocks = 24;
@@ -61,7 +61,7 @@ function stateOf(worker: WorkerView, isSilent: boolean): State {
       ? { word: "drained", tone: "", reason }
       : { word: "draining", tone: "wait", reason };
   if (health === "healthy") return { word: health, tone: "good", reason };
-  return { word: "unknown", tone: "wait", reason: "no leader says how it is" };
+  return { word: "unknown", tone: "wait", reason: "the cluster has no leader" };
 }
 
 function roleOf(state: ClusterState, node: string): string {

@@ -5,7 +5,7 @@ import { formatMebibytes } from "../../client/values/size.ts";
 import { settingsIn } from "../../client/vms/viewed-settings.ts";
 import type { Placement, VmSpec } from "../../machine/model/records.ts";
 import { damageText } from "../../client/disks/damage-text.ts";
-import { rollbackNotes } from "../../cli/views/snapshot-view.ts";
+import { rollbackNotes } from "../../client/snapshots/snapshot-notes.ts";
 import type { DiskDamage, ClusterEvent, SnapshotView, VmView } from "../../transport/messages.generated.ts";
 import { type SettingName, settingNames, settingValue } from "../../machine/model/vm-settings.ts";
 import { disksOf } from "../../machine/model/volume-layout.ts";

@@ -1,7 +1,7 @@
 /** The VMs, services or tasks of the cluster. What lists need of each is computed once, when it changes. */
 
 import { formatMebibytes } from "../../client/values/size.ts";
-import { detailsIn, exitText } from "../../cli/views/vm-view.ts";
+import { detailsIn, exitText } from "../../client/vms/vm-details.ts";
 import type { PublishedPort } from "../../machine/model/records.ts";
 import { userAddress } from "../../machine/model/nic.ts";
 import type { SettingDetails } from "../../node/services/vms/setting-details.ts";

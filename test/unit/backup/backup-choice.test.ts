@@ -2,7 +2,12 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { type Candidate, chooseStateBackup, chooseVmBackup, type Home } from "../../../src/backup/backup-choice.ts";
+import {
+  type Candidate,
+  chooseStateBackup,
+  chooseVmBackup,
+  type ClusterIdentity,
+} from "../../../src/backup/backup-choice.ts";
 import { UserError } from "../../../src/base/errors.ts";
 
 const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
@@ -24,7 +29,7 @@ function filesOf(lines: readonly string[]): readonly Candidate[] {
   });
 }
 
-function north(names: Readonly<Record<string, string>>): Home {
+function north(names: Readonly<Record<string, string>>): ClusterIdentity {
   return { clusterId: "north", epoch: 1, scheduleIds: new Set(["n"]), names: new Map(Object.entries(names)) };
 }
 

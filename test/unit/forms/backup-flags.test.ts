@@ -3,9 +3,18 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { TimeZone } from "../../../src/schedule/time-zone.ts";
-import * as flags from "../../../src/forms/backup-flags.ts";
+import { parseTarget } from "../../../src/forms/backup-flags.ts";
 import { newFileName, parseFileName } from "../../../src/backup/schedule-folder.ts";
 import { UserError } from "../../../src/base/errors.ts";
+import { accessOf } from "../../../src/backup/target-access.ts";
+import {
+  formatBackupTime,
+  formatDayTimes,
+  formatKeep,
+  parseBackupTime,
+  parseDayTimes,
+  parseKeep,
+} from "../../../src/client/backups/schedule-values.ts";
 
 const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const berlin = new TimeZone("Europe/Berlin");
@@ -20,11 +29,11 @@ test(`what is printed is parsed to the same value (seed ${seed})`, () => {
   const vms = fc.stringMatching(/^[a-z0-9-]{0,63}$/);
   const minutes = fc.array(fc.nat(1_439), { minLength: 1 });
   const property = fc.property(rules, minutes, seconds, vms, (rule, times, takenMs, vm) => {
-    expect(flags.parseKeep(flags.formatKeep(rule))).toEqual(rule);
-    expect(flags.parseDayTimes(flags.formatDayTimes(times))).toEqual(times);
+    expect(parseKeep(formatKeep(rule))).toEqual(rule);
+    expect(parseDayTimes(formatDayTimes(times))).toEqual(times);
     expect(parseFileName(newFileName({ vm, takenMs, tag: "0123abcd" }))).toEqual({ vm, takenMs, tag: "0123abcd" });
     const zone = new TimeZone("Asia/Kathmandu");
-    expect(flags.parseBackupTime(flags.formatBackupTime(takenMs, zone)).lastMs(zone, 0)).toBe(takenMs + 999);
+    expect(parseBackupTime(formatBackupTime(takenMs, zone)).lastMs(zone, 0)).toBe(takenMs + 999);
   });
   fc.assert(property, { seed });
 });
@@ -32,7 +41,7 @@ test(`what is printed is parsed to the same value (seed ${seed})`, () => {
 test(`any text is parsed or refused (seed ${seed})`, () => {
   const words = fc.constantFrom("2026-", "02-", "30", "1", "T", ":", ",", "d", "Z", "s3://", "/", " ", "00", "all");
   const property = fc.property(fc.oneof(fc.string(), fc.string({ unit: words })), (text) => {
-    for (const parse of [flags.parseKeep, flags.parseDayTimes, flags.parseBackupTime, flags.parseTarget, parseFileName])
+    for (const parse of [parseKeep, parseDayTimes, parseBackupTime, parseTarget, parseFileName])
       try {
         parse(text);
       } catch (error) {
@@ -48,13 +57,13 @@ test.each([
   ["2026-03-28T07:30", "2026-03-28T06:30:59.999Z"],
   ["2026-03-28T07:30Z", "2026-03-28T07:30:59.999Z"],
 ])("--at %s in Berlin, shortly after midnight of 30 March, ends at %s", (text, last) => {
-  expect(flags.parseBackupTime(text).lastMs(berlin, Date.parse("2026-03-29T22:10Z"))).toBe(Date.parse(last));
+  expect(parseBackupTime(text).lastMs(berlin, Date.parse("2026-03-29T22:10Z"))).toBe(Date.parse(last));
 });
 
 test("wrong values are refused", () => {
-  for (const text of ["", "0d", "7d,3d", "7h", "7d,"]) expect(() => flags.parseKeep(text)).toThrow("is not a rule");
-  for (const text of ["", "24:00", "2", "02:60"]) expect(() => flags.parseDayTimes(text)).toThrow("is not a time");
-  for (const text of ["2026-02-30", "monday"]) expect(() => flags.parseBackupTime(text)).toThrow("is not a time");
-  for (const text of ["", "nfs://a/b", "s3://key:secret@b"]) expect(() => flags.parseTarget(text)).toThrow("neither");
-  expect(() => flags.accessOf("s3://bucket", {})).toThrow("needs an endpoint");
+  for (const text of ["", "0d", "7d,3d", "7h", "7d,"]) expect(() => parseKeep(text)).toThrow("is not a rule");
+  for (const text of ["", "24:00", "2", "02:60"]) expect(() => parseDayTimes(text)).toThrow("is not a time");
+  for (const text of ["2026-02-30", "monday"]) expect(() => parseBackupTime(text)).toThrow("is not a time");
+  for (const text of ["", "nfs://a/b", "s3://key:secret@b"]) expect(() => parseTarget(text)).toThrow("neither");
+  expect(() => accessOf("s3://bucket", {})).toThrow("needs an endpoint");
 });

@@ -7,7 +7,6 @@ import { checksOf, type MemberCheck, memberCheckText } from "../../views/check-v
 import { leaderText } from "../../views/cluster-view.ts";
 import { type ClusterSurvey, peerState } from "../../../client/cluster/cluster-wait.ts";
 import {
-  busyAdvice,
   type Health,
   healthBy,
   isBusy,
@@ -19,6 +18,7 @@ import {
   shardHealth,
   shardSentence,
 } from "../../../client/cluster/shard-health.ts";
+import { busyAdvice } from "../../views/shard-view.ts";
 import { bestReport, contactProblem, reportsOf } from "../../../client/cluster/member-contact.ts";
 import type { ReachedNode } from "../../../client/cluster/node-survey.ts";
 import { type Cell, renderTable } from "../../views/table.ts";

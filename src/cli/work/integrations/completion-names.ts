@@ -10,7 +10,7 @@ import { onlyLocalDaemon } from "../../../transport/local-daemons.ts";
 import { defaultAddress } from "../../session/command.ts";
 import { listContexts, readContext } from "../../../client/logins/context.ts";
 
-const patienceMs = 1_000;
+const requestTimeoutMs = 1_000;
 const keyLimit = 200;
 const local = { read: { consistent: false } };
 /** The first page of VMs, services or tasks. */
@@ -38,10 +38,11 @@ export async function namesFrom(choice: Choice, kind: NameKind, prefix: string):
 
 /** Chooses the daemon as commands do. */
 async function connect({ address, context: name }: Choice): Promise<Connection> {
-  if (name === null) return connectCommand(address ?? onlyLocalDaemon() ?? defaultAddress, { timeoutMs: patienceMs });
+  if (name === null)
+    return connectCommand(address ?? onlyLocalDaemon() ?? defaultAddress, { timeoutMs: requestTimeoutMs });
   const { security, addresses } = await readContext(name);
   const [first, ...others] = address === null ? addresses : ([address] as const);
-  return connectClient(first, { timeoutMs: patienceMs, security, others });
+  return connectClient(first, { timeoutMs: requestTimeoutMs, security, others });
 }
 
 async function ask(daemon: Connection, kind: Exclude<NameKind, "context">, prefix: string): Promise<readonly string[]> {

@@ -14,6 +14,7 @@ import { broughtNotes, joinCluster } from "../../../client/cluster/cluster-join.
 import { nodeNameOf, ownHostTowards, reachableHost } from "./machine-choices.ts";
 import { type MachineDaemon, type WantedDaemon, ensureDaemon } from "./machine-daemon.ts";
 import { changeWeb, settledWeb } from "../../../client/logins/web-change.ts";
+import { commandSession } from "../../session/command-session.ts";
 
 export interface SetupOptions extends Pick<WantedDaemon, "name" | "listen" | "dataDir" | "needsQemu" | "check"> {
   readonly timeoutMs: number | undefined;
@@ -145,7 +146,7 @@ async function withDaemon(
   const { timeoutMs, notify } = options;
   const started: MachineDaemon = await ensureDaemon({ ...options, timeoutMs: timeoutMs ?? defaultWaitMs });
   for (const warning of started.warnings) notify(`warning: ${warning}`);
-  const daemon = new DaemonSession({ address: started.at, timeoutMs: timeoutMs ?? null, notify: () => {} });
+  const daemon = commandSession({ address: started.at, timeoutMs: timeoutMs ?? null, notify: () => {} });
   const status = () => daemon.read((asked, call) => asked.cluster.nodeStatus({ evenIfRetired: true }, call));
   try {
     const steps = await work(daemon, await status());

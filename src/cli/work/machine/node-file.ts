@@ -13,7 +13,7 @@ import type { SettingSource } from "../../../node/host/config.ts";
 import { syncDirectorySync } from "../../../system/own-directory.ts";
 import { readTextFileSync } from "../../../system/text-file.ts";
 import { formatAddress, parseAddress } from "../../../transport/address.ts";
-import { systemErrorOf } from "../../session/failure.ts";
+import { systemErrorOf } from "../../../client/session/user-error.ts";
 import { type Entry, SettingsFile } from "../../../forms/settings-file.ts";
 
 type Flags = Interfaces.FlagInput;

@@ -12,8 +12,9 @@ import { parseAddress } from "../../../transport/address.ts";
 import { connectCommand } from "../../../transport/admin-socket.ts";
 import type { NodeStatusResponse } from "../../../transport/messages.generated.ts";
 import type { Answer } from "../../terminal/answer.ts";
-import { userErrorOf } from "../../session/failure.ts";
+import { userErrorOf } from "../../../client/session/user-error.ts";
 import { DaemonSession, defaultRequestMs } from "../../../client/session/daemon-session.ts";
+import { commandSession } from "../../session/command-session.ts";
 
 export interface LaunchOptions {
   /** The program and its arguments, without `--daemon`. */
@@ -43,7 +44,7 @@ export async function launchDaemon(options: LaunchOptions): Promise<Answer> {
   const logStart = fstatSync(log).size;
   const child = start(options.command, log);
   closeSync(log);
-  const session = new DaemonSession({ address, timeoutMs, notify });
+  const session = commandSession({ address, timeoutMs, notify });
   try {
     const status = await untilAnswering(session, child, () => reasonIn(logPath, logStart));
     child.unref();

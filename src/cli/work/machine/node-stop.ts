@@ -6,7 +6,7 @@ import { parseAddress } from "../../../transport/address.ts";
 import type { Answer } from "../../terminal/answer.ts";
 import { realClock } from "../../../client/session/clock.ts";
 import type { DaemonSession } from "../../../client/session/daemon-session.ts";
-import { userErrorOf } from "../../session/failure.ts";
+import { userErrorOf } from "../../../client/session/user-error.ts";
 import { prepareStop } from "../../../client/cluster/safe-stop.ts";
 
 const ofAnyDaemon = { evenIfRetired: true };

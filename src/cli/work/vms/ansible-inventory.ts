@@ -5,7 +5,7 @@
 
 import type { VmView } from "../../../transport/messages.generated.ts";
 import { settingsIn } from "../../../client/vms/viewed-settings.ts";
-import { detailsIn } from "../../views/vm-view.ts";
+import { detailsIn } from "../../../client/vms/vm-details.ts";
 import { serverWaitMs, shellWords, type SshOption } from "../consoles/ssh-settings.ts";
 
 export interface Access {

@@ -2,7 +2,8 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { parseDayTimes, parseKeep, parseTarget } from "../../../../src/forms/backup-flags.ts";
+import { parseTarget } from "../../../../src/forms/backup-flags.ts";
+import { parseDayTimes, parseKeep } from "../../../../src/client/backups/schedule-values.ts";
 import { formatPublishedPort, parsePublishedPort } from "../../../../src/client/values/published-port.ts";
 import { diskBounds, parseMebibytes, sizeNote } from "../../../../src/client/values/size.ts";
 import { zoneProblem } from "../../../../src/schedule/time-zone.ts";

@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import { parseImage } from "../../../../src/client/values/image-reference.ts";
 import { settingFlags } from "../../../../src/forms/setting-flags.ts";
-import { Progress, shareDone } from "../../../../src/cli/terminal/progress.ts";
+import { Progress } from "../../../../src/cli/terminal/progress.ts";
+import { shareDone } from "../../../../src/client/session/progress.ts";
 
 function captured(isTTY: boolean): { progress: Progress; said: () => string; at: (ms: number) => void } {
   let text = "";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { imageWarnings } from "../../../../src/cli/views/image-view.ts";
+import { imageWarnings } from "../../../../src/client/disks/imported-images.ts";
 import type { ImageView } from "../../../../src/transport/messages.generated.ts";
 
 const warnings = (holderNames: readonly string[], vms: readonly string[], machines = 3) =>

@@ -4,11 +4,12 @@ import { mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { DaemonSession } from "../../../../src/client/session/daemon-session.ts";
+import type { DaemonSession } from "../../../../src/client/session/daemon-session.ts";
 import { importImage } from "../../../../src/client/disks/image-import.ts";
 import { Progress } from "../../../../src/cli/terminal/progress.ts";
 import type { CallOptions, Connection } from "../../../../src/transport/client.ts";
 import { FakeClock } from "../fake-clock.ts";
+import { commandSession } from "../../../../src/cli/session/command-session.ts";
 
 /** The time limit of each request in milliseconds, by its name. */
 let given: [name: string, timeoutMs: number | undefined][] = [];
@@ -47,7 +48,7 @@ const connection = {
 } as unknown as Connection;
 
 const session = (timeoutMs: number | null): DaemonSession =>
-  new DaemonSession({ address: "127.0.0.1:1", timeoutMs, notify: () => {}, clock, connect: () => connection });
+  commandSession({ address: "127.0.0.1:1", timeoutMs, notify: () => {}, clock, connect: () => connection });
 
 const put = (daemon: DaemonSession) =>
   daemon.write((asked, request, options) => asked.kv.put({ request, key: "/a", value: "1" }, options));

@@ -13,7 +13,13 @@ function poll(looks: readonly (CheckResult<string> | Error)[], timeoutMs = 1000)
     if (seen === undefined || seen instanceof Error) throw seen ?? new Error("no check");
     return seen;
   };
-  const result = pollUntil(check, { goal: "VM web to run", timeoutMs, clock, onState: (state) => states.push(state) });
+  const result = pollUntil(check, {
+    goal: "VM web to run",
+    next: "Wait.",
+    timeoutMs,
+    clock,
+    onState: (state) => states.push(state),
+  });
   return { result, clock, states };
 }
 
@@ -61,6 +67,13 @@ test.each([
   let left = 50;
   const check = async (): Promise<CheckResult<string>> =>
     --left === 0 ? { done: true, value: "moved" } : { done: false, state: `${left} MiB left`, showsProgress: true };
-  const options = { goal: "the move", timeoutMs: 1_000, clock: new FakeClock(), onState: () => undefined, isRenewed };
+  const options = {
+    goal: "the move",
+    next: "Wait.",
+    timeoutMs: 1_000,
+    clock: new FakeClock(),
+    onState: () => undefined,
+    isRenewed,
+  };
   expect(await pollUntil(check, options).catch((error: UserError) => error.code)).toBe(outcome);
 });

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { stopRefusal } from "../../../../../src/base/stop-refusal.ts";
 import { writeChanges, writeEvents } from "../../../../../src/cli/views/follow-view.ts";
 import { shardHealth } from "../../../../../src/client/cluster/shard-health.ts";
-import { keyWarnings } from "../../../../../src/cli/views/tree-size-view.ts";
+import { keyWarnings } from "../../../../../src/client/kv/size-warnings.ts";
 import { clusterHealth } from "../../../../../src/cli/work/cluster/cluster-health.ts";
 import { checkGoals, type ClusterSurvey } from "../../../../../src/client/cluster/cluster-wait.ts";
 import { redundancyWarnings } from "../../../../../src/client/cluster/redundancy-warnings.ts";

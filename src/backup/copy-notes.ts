@@ -1,0 +1,22 @@
+/** What a clone or a restored VM lacks of its original, and what it shares with it. */
+
+import type { VmResponse } from "../transport/messages.generated.ts";
+import type { Copy } from "./copy-settings.ts";
+import { originOf } from "../machine/model/guest-identity.ts";
+import { networkNotes } from "../client/networks/network-text.ts";
+
+export interface CopiedVm extends Copy {
+  readonly created: VmResponse;
+}
+
+/** `publishName` is the name of that setting in the front end. */
+export function copyNotes({ spec, leftOut, created }: CopiedVm, publishName?: string): readonly string[] {
+  const { name, cloudInit, folders = [] } = spec;
+  const keepsName = originOf(cloudInit) !== undefined && cloudInit?.hostname !== name;
+  return [
+    ...leftOut.map((one) => `left out ${one.text}`),
+    ...(leftOut.some(({ setting }) => setting === "network") ? networkNotes(created, publishName) : []),
+    ...(keepsName ? [`its guest keeps the host name ${cloudInit?.hostname} and its SSH host keys`] : []),
+    ...folders.map(({ path }) => `it can write to the folder ${path} of its worker, like the original`),
+  ];
+}

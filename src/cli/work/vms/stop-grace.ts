@@ -1,0 +1,76 @@
+/** How `--timeout` and `--grace` limit the shutdown of a guest, and what commands say about a kill. */
+
+import { defaultStopTimeoutMs, stopTimeoutLevel } from "../../../base/stop-timeout.ts";
+import type { ImageManifest } from "../../../machine/model/image-record.ts";
+import type { VmResponse, VmView } from "../../../transport/messages.generated.ts";
+import type { DaemonSession } from "../../../client/session/daemon-session.ts";
+import { exitText } from "../../../client/vms/vm-details.ts";
+import { clusterLevel } from "../../../client/cluster/cluster-level.ts";
+import { importedImages } from "../../../client/disks/imported-images.ts";
+import { listWorkloads } from "../../../client/vms/workload-list.ts";
+import { detailsOf, killWarnings } from "../../../client/vms/stop-time.ts";
+
+/** The part of `--timeout` that is left for the request, the kill and the reports, also on slow disks. */
+const reserve = { share: 0.25, leastMs: 5_000, mostMs: 30_000 };
+
+const mostNamed = 10;
+
+/**
+ * Returns the grace period with which a stop ends within `limitMs`; 0 if the stop timeout does so. It never gives a
+ * guest less than it would have without the setting.
+ */
+function graceWithin(limitMs: number, stopTimeoutMs = defaultStopTimeoutMs): number {
+  const reserveMs = Math.min(reserve.mostMs, Math.max(reserve.leastMs, limitMs * reserve.share));
+  const graceMs = Math.max(defaultStopTimeoutMs, Math.floor(limitMs - reserveMs));
+  return graceMs < stopTimeoutMs ? graceMs : 0;
+}
+
+interface StopFlags {
+  readonly force: boolean;
+  readonly grace: number | undefined;
+  readonly wait: boolean;
+  readonly timeout: number | undefined;
+}
+
+/** Returns the field `graceMs` of a request. The shutdown may take this `share` of `--timeout`. */
+export async function graceFor(daemon: DaemonSession, name: string, flags: StopFlags, share = 1): Promise<number> {
+  const { force, grace, wait, timeout } = flags;
+  if (grace !== undefined || force || !wait || timeout === undefined) return grace ?? 0;
+  const { vm } = await daemon.read((asked, options) => asked.vm.get({ name, read: { consistent: true } }, options));
+  return vm === null ? 0 : graceWithin(timeout * share, detailsOf(vm).stopTimeoutMs);
+}
+
+/** Does the same for a stop. Below level 7, only the end of the process tells of a kill. */
+export function stopWarnings(change: VmResponse, { vm }: VmResponse): readonly string[] {
+  const recorded = killWarnings([vm], change.index);
+  const isKilled = change.vm?.observed === "stopping" && exitText(vm?.exit ?? "")?.startsWith("host-kill") === true;
+  if (recorded.length > 0 || !isKilled) return recorded;
+  return [
+    `warning: VM ${vm?.name}: its guest was killed before it had shut down; --grace or the setting --stop-timeout gives it more time`,
+  ];
+}
+
+/** Explains a kill that the flags of the command have brought forward. */
+export function graceNotes(warnings: readonly string[], graceMs: number, { grace }: StopFlags): readonly string[] {
+  if (warnings.length === 0 || graceMs === 0) return warnings;
+  return [
+    ...warnings,
+    `${grace === undefined ? "--timeout" : "--grace"} has set this time instead of the stop timeout`,
+  ];
+}
+
+/** Returns the advice of `cluster upgrade` for operating systems that have only the default time to shut down. */
+export async function stopTimeoutAdvice(daemon: DaemonSession): Promise<readonly string[]> {
+  const images = await daemon.read(importedImages);
+  const booting = images.filter(({ manifest }) => (JSON.parse(manifest || "{}") as ImageManifest).boot !== undefined);
+  const isSystem = (vm: VmView): boolean =>
+    vm.driver === "qemu" && (detailsOf(vm).boot !== undefined || booting.some(({ name }) => name === vm.image));
+  const { vms } = await listWorkloads(daemon, "vm", false);
+  const names = vms.filter((vm) => isSystem(vm) && detailsOf(vm).stopTimeoutMs === undefined).map(({ name }) => name);
+  if (names.length === 0) return [];
+  const more = names.length > mostNamed ? ` and ${names.length - mostNamed} more` : "";
+  const when = (await clusterLevel(daemon)) < stopTimeoutLevel ? `From level ${stopTimeoutLevel} on, give` : "Give";
+  return [
+    `a stop kills these VMs after 10 s, which is too short for most operating systems: ${names.slice(0, mostNamed).join(", ")}${more}. ${when} each more time: \`blixard vm set ${names[0]} --stop-timeout 3m\``,
+  ];
+}

@@ -1,0 +1,83 @@
+/** Times and rules for keeping of scheduled backups, as users write them. */
+
+import { dayMs, minuteMs, TimeZone } from "../../schedule/time-zone.ts";
+import { UserError } from "../../base/errors.ts";
+import type { KeepRule } from "../../machine/model/schedule-record.ts";
+
+export function refuse(text: string, what: string, next: string): UserError {
+  return new UserError("INVALID_ARGUMENT", `${JSON.stringify(text.slice(0, 80))} is not ${what}`, { next });
+}
+
+/** Parses `02:00`, `2am` or `02:00, 2:30 pm` into minutes since midnight. */
+export function parseDayTimes(text: string): readonly number[] {
+  return text.split(",").map((typed) => {
+    const time = typed.trim().toLowerCase();
+    const [, hour, minute = 0, half] =
+      /^([01]?\d|2[0-3]):([0-5]\d)$/.exec(time) ?? /^(0?[1-9]|1[0-2])(?::([0-5]\d))? ?([ap])m$/.exec(time) ?? [];
+    if (hour === undefined)
+      throw refuse(typed, "a time of the day", "Give 00:00 to 23:59, or a time such as 2am; several with commas.");
+    const hours = half === undefined ? Number(hour) : (Number(hour) % 12) + (half === "p" ? 12 : 0);
+    return hours * 60 + Number(minute);
+  });
+}
+
+export function formatDayTimes(minutes: readonly number[]): string {
+  return minutes.map((minute) => new Date(minute * minuteMs).toISOString().slice(11, 16)).join(",");
+}
+
+const periods = { "": "latest", d: "days", w: "weeks", m: "months", y: "years" } as const;
+
+/** Parses `3,7d,4w,12m,2y`, or `all`. */
+export function parseKeep(text: string): KeepRule {
+  const rule: Record<string, number> = {};
+  const plain = text.trim().toLowerCase();
+  for (const part of plain === "all" ? [] : plain.split(/\s*,\s*/)) {
+    const [, count, unit = ""] = /^([1-9]\d{0,2}) ?([dwmy]?)$/.exec(part) ?? [];
+    const period = periods[unit as keyof typeof periods];
+    if (count === undefined || period in rule)
+      throw refuse(text, "a rule for keeping backups", "Give `all`, or counts from 1 to 999 such as 3,7d,4w,12m,2y.");
+    rule[period] = Number(count);
+  }
+  return rule;
+}
+
+export function formatKeep(rule: KeepRule): string {
+  const parts = Object.entries(periods).flatMap(([unit, period]) => (rule[period] ? [`${rule[period]}${unit}`] : []));
+  return parts.join(",") || "all";
+}
+
+export interface BackupTime {
+  readonly text: string;
+  /** The last moment of the day, minute or second that the text names. */
+  readonly lastMs: (zone: TimeZone, nowMs: number) => number;
+}
+
+export function parseBackupTime(text: string): BackupTime {
+  if (text === "latest") return { text, lastMs: () => Infinity };
+  if (text === "yesterday") return { text, lastMs: (zone, nowMs) => zone.momentOf(zone.dayOf(nowMs) * dayMs) - 1 };
+  const [, day, minute, second, utc] = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d)?(Z)?)?$/.exec(text) ?? [];
+  const start = `${day}T${minute ?? "00:00"}${second ?? ":00"}`;
+  const startMs = Date.parse(`${start}Z`);
+  if (Number.isNaN(startMs) || !new Date(startMs).toISOString().startsWith(start))
+    throw refuse(text, "a time", "Give latest, yesterday, 2026-03-02, 2026-03-02T07:30, or that with Z for UTC.");
+  const lastMs = startMs + (second !== undefined ? 1_000 : minute !== undefined ? minuteMs : dayMs) - 1;
+  return { text, lastMs: (zone) => (utc === undefined ? zone.momentOf(lastMs) : lastMs) };
+}
+
+/** `2026-03-02T07:30:00` by the clocks of the zone, as `--at` takes it. */
+export function formatBackupTime(timeMs: number, zone: TimeZone): string {
+  return new Date(zone.localMs(timeMs)).toISOString().slice(0, 19);
+}
+
+export function ownZone(): string {
+  const { timeZone } = new Intl.DateTimeFormat().resolvedOptions() as { readonly timeZone?: string };
+  return timeZone === undefined || timeZone === "Etc/Unknown" ? "UTC" : timeZone;
+}
+
+const zones = new Map<string, TimeZone>();
+
+export function timeIn(zone: string, timeMs: number): string {
+  const known = zones.get(zone) ?? new TimeZone(zone);
+  zones.set(zone, known);
+  return formatBackupTime(timeMs, known);
+}

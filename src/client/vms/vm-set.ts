@@ -1,0 +1,38 @@
+/** Sends a change of settings in a form that the daemon knows. */
+
+import { UserError } from "../../base/errors.ts";
+import type { VmCreateRequest, VmSetRequest, VmSetResponse } from "../../transport/messages.generated.ts";
+import type { Init } from "../../transport/wire.ts";
+import type { SettingName } from "../../machine/model/vm-settings.ts";
+import type { DaemonSession } from "../session/daemon-session.ts";
+
+export type Requests = Pick<DaemonSession, "read" | "write">;
+
+/** Returns the fields of a request for those of the settings that have their own. */
+export function ownFieldsOf(settings: readonly SettingName[], values: Init<VmCreateRequest>): Init<VmSetRequest> {
+  const { cpus, memoryMib, labels = [], restart, restartLimit, restartBackoffMs } = values;
+  return {
+    ...(settings.includes("cpus") ? { cpus } : {}),
+    ...(settings.includes("memory") ? { memoryMib } : {}),
+    ...(settings.includes("label") ? { labels, clearLabels: labels.length === 0 } : {}),
+    ...(settings.includes("restart") ? { restart: restart || "never", restartLimit, restartBackoffMs } : {}),
+  };
+}
+
+/** Throws if the daemon has ignored settings, because it does not know the field. */
+export async function sendSettings(daemon: Requests, fields: Init<VmSetRequest>): Promise<VmSetResponse> {
+  const set = await daemon.write((asked, request, options) => asked.vm.set({ ...fields, request }, options));
+  const { settings = [] } = fields;
+  if (set.settings.length < settings.length) throw tooOld(`a change of ${settings.join(", ")}`);
+  return set;
+}
+
+export function tooOld(what: string): UserError {
+  return new UserError("NOT_IMPLEMENTED", `this daemon is too old for ${what}`, { next: "Upgrade it first." });
+}
+
+/** Returns the settings that wait for the next start. Older daemons name only CPUs, memory and disk. */
+export function waitingIn({ nextStart, cpusWait, memoryWaits, diskWaitsFor }: VmSetResponse): readonly string[] {
+  const sizes = [cpusWait ? "cpus" : "", memoryWaits ? "memory" : "", diskWaitsFor === "" ? "" : "disk"];
+  return [...new Set([...sizes, ...nextStart])].filter((setting) => setting !== "");
+}
