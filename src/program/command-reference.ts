@@ -2,7 +2,8 @@
 
 import type { Command } from "@oclif/core";
 import { DaemonCommand, LocalCommand } from "../cli/session/command.ts";
-import { registry, topics } from "./registry.ts";
+import { registry } from "./registry.ts";
+import { topics } from "./root-help.ts";
 
 type Flags = Command.Class["flags"];
 type Flag = Flags[string];

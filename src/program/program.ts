@@ -14,8 +14,8 @@ import { exitOfService } from "../cli/terminal/service-manager.ts";
 import { UserError, exitStatus } from "../base/errors.ts";
 import { commandsWithFlagGroups, flagsForHelp } from "./flag-help.ts";
 import { intendedCommands } from "./intended-command.ts";
-import { registry, topics } from "./registry.ts";
-import { rootHelp } from "./root-help.ts";
+import { registry } from "./registry.ts";
+import { rootHelp, topics } from "./root-help.ts";
 
 /**
  * Runs the command in `argv`. `root` is the directory of package.json. Resolves to the exit status, and never rejects.

@@ -1,9 +1,10 @@
-/** Every command by its id. A command is loaded only when it runs, so the start is fast. */
+// Generated from the files in src/commands by `npm run commands`. Do not edit.
 
 import type { Command } from "@oclif/core";
 
 export type LoadCommand = () => Promise<{ readonly default: Command.Class }>;
 
+/** Every command by its id. A command is loaded only when it runs, so the start is fast. */
 export const registry: Readonly<Record<string, LoadCommand>> = {
   apply: () => import("../commands/apply.ts"),
   "backup:list": () => import("../commands/backup/list.ts"),
@@ -110,11 +111,11 @@ export const registry: Readonly<Record<string, LoadCommand>> = {
   "task:status": () => import("../commands/task/status.ts"),
   "task:submit": () => import("../commands/task/submit.ts"),
   "task:wait": () => import("../commands/task/wait.ts"),
+  top: () => import("../commands/top.ts"),
   "trace:check-export": () => import("../commands/trace/check-export.ts"),
   "trace:checkpoint": () => import("../commands/trace/checkpoint.ts"),
   "trace:export": () => import("../commands/trace/export.ts"),
   "trace:show": () => import("../commands/trace/show.ts"),
-  top: () => import("../commands/top.ts"),
   "user:add": () => import("../commands/user/add.ts"),
   "user:list": () => import("../commands/user/list.ts"),
   "user:remove": () => import("../commands/user/remove.ts"),
@@ -168,27 +169,3 @@ export const registry: Readonly<Record<string, LoadCommand>> = {
   "worker:top": () => import("../commands/worker/top.ts"),
   "worker:undrain": () => import("../commands/worker/undrain.ts"),
 };
-
-/** Topics in the help. */
-export const topics = [
-  { name: "backup", description: "Scheduled backups." },
-  { name: "cluster", description: "Create, monitor and change a cluster." },
-  { name: "context", description: "Clusters to which you have logged in." },
-  { name: "image", description: "Images from which VMs boot." },
-  { name: "kv", description: "The replicated key-value store." },
-  { name: "network", description: "Private networks for VMs." },
-  { name: "node", description: "Daemons, one on each machine." },
-  { name: "notify", description: "Notifications about failures, by webhook or mail." },
-  { name: "project", description: "Groups of VMs, services and tasks that share limits." },
-  { name: "provider", description: "The provider for OpenTofu and Terraform." },
-  { name: "raft", description: "The status of Raft groups." },
-  { name: "reservation", description: "Resources that VMs reserve on workers." },
-  { name: "service", description: "Programs that workers run and supervise." },
-  { name: "snapshot", description: "Snapshots of the disks of VMs." },
-  { name: "task", description: "Batch jobs that workers run to completion." },
-  { name: "trace", description: "Traces of the decisions of daemons." },
-  { name: "user", description: "People and programs that may use the cluster." },
-  { name: "vm", description: "Virtual machines." },
-  { name: "volume", description: "Additional disks of VMs, and the copies of all disks." },
-  { name: "worker", description: "Nodes that run VMs." },
-];

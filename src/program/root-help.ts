@@ -11,6 +11,30 @@ export const firstSteps = [
   ["blixard join TOKEN", "Run this on that machine."],
 ] as const;
 
+/** Topics in the help. */
+export const topics = [
+  { name: "backup", description: "Scheduled backups." },
+  { name: "cluster", description: "Create, monitor and change a cluster." },
+  { name: "context", description: "Clusters to which you have logged in." },
+  { name: "image", description: "Images from which VMs boot." },
+  { name: "kv", description: "The replicated key-value store." },
+  { name: "network", description: "Private networks for VMs." },
+  { name: "node", description: "Daemons, one on each machine." },
+  { name: "notify", description: "Notifications about failures, by webhook or mail." },
+  { name: "project", description: "Groups of VMs, services and tasks that share limits." },
+  { name: "provider", description: "The provider for OpenTofu and Terraform." },
+  { name: "raft", description: "The status of Raft groups." },
+  { name: "reservation", description: "Resources that VMs reserve on workers." },
+  { name: "service", description: "Programs that workers run and supervise." },
+  { name: "snapshot", description: "Snapshots of the disks of VMs." },
+  { name: "task", description: "Batch jobs that workers run to completion." },
+  { name: "trace", description: "Traces of the decisions of daemons." },
+  { name: "user", description: "People and programs that may use the cluster." },
+  { name: "vm", description: "Virtual machines." },
+  { name: "volume", description: "Additional disks of VMs, and the copies of all disks." },
+  { name: "worker", description: "Nodes that run VMs." },
+];
+
 /** Each topic, and each command without a topic, is in exactly one group. */
 export const helpGroups: Readonly<Record<string, readonly string[]>> = {
   "FOR USERS OF VMS": ["vm", "image", "volume", "snapshot", "network", "apply", "export", "inventory", "web", "top"],

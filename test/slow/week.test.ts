@@ -18,9 +18,9 @@ import { failures } from "./week/failures.ts";
 import { founding } from "./week/founding.ts";
 import { missingForShares } from "./week/guests.ts";
 import { Inspection } from "./week/inspection.ts";
-import { omittedCommands } from "./week/places.ts";
 import { Site } from "./week/site.ts";
 import { vmWork } from "./week/vm-work.ts";
+import { idsNotInWeek } from "../command-rows.ts";
 
 const reason =
   missingForQemu("qemu-nbd") ??
@@ -60,5 +60,5 @@ step("every command has succeeded", () => {
     Object.keys(registry)
       .filter((id) => !site.given.has(id))
       .sort(),
-  ).toEqual(Object.keys(omittedCommands).sort());
+  ).toEqual(idsNotInWeek.toSorted());
 });

@@ -13,6 +13,7 @@ import { outcomeHere } from "./command-here.ts";
 import { freeAddress } from "./free-port.ts";
 import { kernelOf } from "./kernel-file.ts";
 import { type Json, type Outcome, blixard, expectRefusal, succeeded } from "./program.ts";
+import { examples } from "../command-rows.ts";
 
 /** Returns the commands in an order in which each can succeed, with the expected properties of their JSON. */
 async function successes(
@@ -96,13 +97,8 @@ async function successes(
     ["image remove made", { changed: true }],
     ["vm create web --driver process --wait", { vm: { observed: "running" } }],
     ["worker status n1 --consistent", { vms: 1, reservations: [{ vm: "web", state: "confirmed" }] }],
-    ["vm plan next --driver process", { fits: true, strategy: "most-available" }],
-    ["vm list", { vms: [{ name: "web" }] }],
-    ["vm status web", { name: "web" }],
     ["vm logs web --tail 1", expect.anything()],
-    ["vm inspect web", { vm: { name: "web" } }],
-    ...(isNew ? ([["vm top web", { name: "web", range: "hour", missing: [] }]] as const) : []),
-    ...(isNew ? ([["worker top n1 --range week", { name: "n1", range: "week", missing: [] }]] as const) : []),
+    ...examples.filter((one) => isNew || !one.isNew).map(({ line, json }) => [line, json] as const),
     ["export", { vms: { web: { driver: "process", memory: "128MiB" } }, services: {} }],
     // Programs without `inventory` lack this flag, too.
     ...(without.includes("inventory")
@@ -110,7 +106,6 @@ async function successes(
       : ([
           ["export --all", { projects: {}, networks: {}, vms: { web: { driver: "process" } }, schedules: {} }],
         ] as const)),
-    ["inventory", { all: { hosts: [] } }],
     ["vm exec web -- echo said", { code: 0, stdout: "said\n", stderr: "" }],
     ...(isNew ? diskCommands(directory) : []),
     ["vm pause web --wait", { vm: { observed: "paused" } }],
@@ -288,7 +283,8 @@ const unknownToFormer = (directory: string): readonly (readonly [string, number,
     "remove daily",
   ].map((it) => [`backup ${it}`, 1, "NOT_IMPLEMENTED"] as const),
   ["user list", 1, "NOT_IMPLEMENTED"],
-  ...["user tokens", "vm top web", "worker top n1"].map((command) => [command, 1, "NOT_IMPLEMENTED"] as const),
+  ["user tokens", 1, "NOT_IMPLEMENTED"],
+  ...examples.filter(({ isNew }) => isNew).map(({ line }) => [line, 1, "NOT_IMPLEMENTED"] as const),
   ["snapshot list web", 1, "NOT_IMPLEMENTED"],
   ...snapshotChanges.map((command) => [command, 1, "NOT_IMPLEMENTED"] as const),
   [`vm backup web ${join(directory, "web.vmbackup")}`, 1, "NOT_IMPLEMENTED"],

@@ -1,7 +1,4 @@
-/**
- * The place of each setting and each command in the week. `test/unit/program/week-places.test.ts` fails if one has
- * neither a place nor a reason.
- */
+/** The place of each setting in the week. `test/unit/program/week-places.test.ts` fails if one has no row. */
 
 import type { SettingName } from "../../../src/machine/model/vm-settings.ts";
 
@@ -64,23 +61,3 @@ export function settingsOf(workload: Workload): readonly (readonly [SettingName,
     "reason" in place || place[workload] === undefined ? [] : [[name as SettingName, place[workload]] as const],
   );
 }
-
-/** Why the week does not give a command, by its id. All other commands must succeed in it. */
-export const omittedCommands: Readonly<Record<string, string>> = {
-  completion: "It prints a script, and asks no cluster.",
-  "provider:install": "It writes files, and asks no cluster. provider.test.ts runs OpenTofu.",
-  demo: "It founds a cluster of its own.",
-  init: "The week begins with the single steps. first-steps.test.ts and tutorial.test.ts begin with this command.",
-  join: "It belongs to `init`.",
-  "cluster:readdress": "first-steps.test.ts moves a cluster with a network and a second copy to another subnet.",
-  "cluster:shutdown": "power-failure.test.ts gives it to three machines, whose guest has a second copy.",
-  "cluster:startup": "It follows `cluster shutdown`, as in power-off.test.ts.",
-  "volume:import": "It follows a recovery that has lost a VM, as in keep-disks.test.ts.",
-  "vm:ssh": "No guest of the week has an SSH server. tutorial.test.ts uses it through a failover and a restore.",
-  ...Object.fromEntries(
-    ["add", "list", "remove", "test"].map((verb) => [`notify:${verb}`, "notifications.test.ts has the receivers."]),
-  ),
-  model: "It explores a specification, and asks no cluster.",
-  simulate: "It runs simulated clusters only.",
-  "node:unfence": "It undoes the first half of an upgrade. The week has one version, at the newest level.",
-};

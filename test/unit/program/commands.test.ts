@@ -1,139 +1,30 @@
-import { readdirSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "@oclif/core";
 import { describe, expect, test } from "vitest";
-import { registry, topics } from "../../../src/program/registry.ts";
+import { registry } from "../../../src/program/registry.ts";
+import { topics } from "../../../src/program/root-help.ts";
 import { handlersOf, startServer } from "../transport/loopback.ts";
 import { blixard, root } from "../cli/captured.ts";
+import { commandRows } from "../../command-rows.ts";
+import { registrySource } from "../../../src/program/registry-source.ts";
+import { findCommand } from "../../../src/program/program.ts";
 
-/** The commands that row O1 requires. */
-const promised = {
-  backup: ["list", "prune", "remove", "run", "schedule", "test"],
-  cluster: [
-    "backup",
-    "balance",
-    "failover",
-    "health",
-    "init",
-    "join",
-    "leave",
-    "maintain",
-    "members",
-    "prefer",
-    "promote",
-    "readdress",
-    "recover",
-    "remove",
-    "replace",
-    "restore",
-    "rotate-ca",
-    "secure",
-    "shards",
-    "shutdown",
-    "startup",
-    "status",
-    "token",
-    "transfer",
-    "upgrade",
-    "verify",
-    "voters",
-    "wait",
-    "web",
-  ],
-  context: ["list", "remove"],
-  image: ["import", "inspect", "list", "pull", "remove"],
-  kv: ["batch", "cas", "delete", "get", "limit", "ls", "put", "put-if-absent", "watch"],
-  network: ["create", "delete", "list", "status"],
-  node: ["config", "end-vms", "identity", "list", "reload", "start", "status", "stop", "unfence"],
-  notify: ["add", "list", "remove", "test"],
-  project: ["create", "set", "list", "delete"],
-  provider: ["install"],
-  raft: ["status"],
-  reservation: ["list"],
-  service: ["list", "logs", "migrate", "remove", "restart", "start", "status", "stop"],
-  snapshot: ["create", "delete", "list", "restore"],
-  task: ["cancel", "list", "logs", "remove", "status", "submit", "wait"],
-  trace: ["check-export", "checkpoint", "export", "show"],
-  user: ["add", "list", "remove", "revoke", "set", "token", "tokens"],
-  vm: [
-    "backup",
-    "clone",
-    "console",
-    "create",
-    "delete",
-    "exec",
-    "export",
-    "import",
-    "inspect",
-    "kill",
-    "list",
-    "logs",
-    "migrate",
-    "pause",
-    "plan",
-    "rename",
-    "resize",
-    "restart",
-    "restore",
-    "resume",
-    "set",
-    "ssh",
-    "start",
-    "status",
-    "stop",
-    "top",
-    "vnc",
-    "wait",
-  ],
-  volume: ["acknowledge", "attach", "create", "delete", "detach", "forget", "import", "list"],
-  worker: ["drain", "list", "register", "remove", "status", "top", "undrain"],
-};
-const promisedIds = [
-  ...Object.entries(promised).flatMap(([topic, verbs]) => verbs.map((verb) => `${topic}:${verb}`)),
-  "apply",
-  "completion",
-  "demo",
-  "events",
-  "export",
-  "init",
-  "inventory",
-  "join",
-  "login",
-  "model",
-  "simulate",
-  "top",
-  "verify",
-  "web",
-];
+const promisedIds = Object.keys(commandRows);
 
-test("the program has exactly the promised commands", () => {
-  expect(Object.keys(registry).sort()).toEqual([...promisedIds].sort());
-  expect(topics.map(({ name }) => name)).toEqual(Object.keys(promised));
+test("the program has exactly the commands of test/command-rows.ts, and a description of each topic", () => {
+  expect(Object.keys(registry).sort()).toEqual(promisedIds.toSorted());
+  const withTopic = promisedIds.filter((id) => id.includes(":"));
+  expect(topics.map(({ name }) => name)).toEqual([...new Set(withTopic.map((id) => id.split(":")[0]))].sort());
 });
 
-test("every file of a topic is a registered command", () => {
-  const files = Object.keys(promised).flatMap((topic) =>
-    readdirSync(join(root, "src/commands", topic)).map((file) => `${topic}:${file.replace(/\.ts$/, "")}`),
-  );
-  expect(
-    [
-      ...files,
-      "apply",
-      "completion",
-      "demo",
-      "events",
-      "export",
-      "init",
-      "inventory",
-      "join",
-      "login",
-      "model",
-      "simulate",
-      "top",
-      "verify",
-      "web",
-    ].sort(),
-  ).toEqual(Object.keys(registry).sort());
+test("the registry is what `npm run commands` writes, so every file in src/commands is a command", () => {
+  expect(readFileSync(join(root, "src/program/registry.ts"), "utf8")).toBe(registrySource(join(root, "src/commands")));
+});
+
+test("the example of a row gives the command of this row", () => {
+  for (const [id, { example }] of Object.entries(commandRows))
+    if (example !== undefined) expect(findCommand(example.line.split(" ")).id).toBe(id);
 });
 
 describe.each(promisedIds)("%s", (id) => {

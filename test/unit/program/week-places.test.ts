@@ -7,7 +7,8 @@ import { readFileSync, readdirSync } from "node:fs";
 import { expect, test } from "vitest";
 import { settingNames } from "../../../src/machine/model/vm-settings.ts";
 import { registry } from "../../../src/program/registry.ts";
-import { omittedCommands, settingPlaces } from "../../slow/week/places.ts";
+import { settingPlaces } from "../../slow/week/places.ts";
+import { commandRows, idsNotInWeek } from "../../command-rows.ts";
 
 const folder = new URL("../../slow/week/", import.meta.url);
 const source = readdirSync(folder)
@@ -24,8 +25,8 @@ test("each setting has a row in test/slow/week/places.ts", () => {
   expect(Object.entries(settingPlaces).filter(([, place]) => Object.values(place).join("") === "")).toEqual([]);
 });
 
-test("each command is given in test/slow/week, or has a reason in places.ts", () => {
+test("each command is given in test/slow/week, or has a reason in test/command-rows.ts", () => {
   const absent = Object.keys(registry).filter((id) => !isGiven(id));
-  expect(absent.sort()).toEqual(Object.keys(omittedCommands).sort());
-  expect(Object.values(omittedCommands)).not.toContain("");
+  expect(absent.sort()).toEqual(idsNotInWeek.toSorted());
+  expect(Object.values(commandRows).map(({ notInWeek }) => notInWeek)).not.toContain("");
 });

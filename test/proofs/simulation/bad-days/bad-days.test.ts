@@ -5,15 +5,15 @@ import { findCommand } from "../../../../src/program/program.ts";
 import { registry } from "../../../../src/program/registry.ts";
 import { Chance } from "../../../../src/sim/world/chance.ts";
 import { cells, playCell, titleOf } from "./bad-cell.ts";
-import { rows, withoutRow } from "./bad-commands.ts";
+import { rows } from "./bad-commands.ts";
+import { commandRows, played } from "../../../command-rows.ts";
 
 const seed = Number(process.env["BLIXARD_DAY_SEEDS"] ?? 1);
 
 test("every command has a row, or a reason why not", () => {
-  const played = Object.keys(rows).map((command) => findCommand(command.split(" ")).id);
-  const isExcused = (id: string): boolean => [id, id.split(":")[0]!].some((key) => key in withoutRow);
-  expect(Object.keys(registry).filter((id) => played.includes(id) === isExcused(id))).toEqual([]);
-  expect(played).not.toContain(null);
+  const withRow = new Set(Object.keys(rows).map((command) => findCommand(command.split(" ")).id));
+  const withoutReason = Object.keys(registry).filter((id) => (commandRows[id]?.badDay || played) === played);
+  expect(withRow).toEqual(new Set(withoutReason));
 });
 
 /** Cells in which a guard must act, with what the operator must see. */
