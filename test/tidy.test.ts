@@ -28,6 +28,9 @@ const vmDescription = ["guest-identity", "nic", "pc-settings", "snapshot-layout"
   (name) => `machine/model/${name}.ts`,
 );
 
+/** The client, and what stands on it beside the command line or below it. */
+const withoutCommandLine = ["client", "backup", "forms", "importers", "apply", "web"];
+
 /** The allowed dependencies of each folder: `uses` for any import, `types` for imports of types only. */
 const folderRules: Readonly<Record<string, { uses: readonly string[]; types: readonly string[] }>> = {
   base: { uses: [], types: [] },
@@ -69,19 +72,26 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
     ],
     types: [],
   },
-  cli: { uses: ["transport", "metrics", "schedule", "usage"], types: ["machine", "node"] },
-  client: { uses: ["cli", "transport"], types: [] },
-  backup: { uses: ["cli", "schedule", "transport"], types: ["machine", "node"] },
-  importers: { uses: ["cli", "backup"], types: ["machine", "transport"] },
-  apply: { uses: ["cli", "backup", "importers", "schedule"], types: ["machine", "transport"] },
-  checks: { uses: ["cli", "backup", "verify", "sim", "trace"], types: ["machine"] },
-  web: { uses: ["cli", "backup", "importers", "checks", "trace", "usage"], types: ["machine", "node", "transport"] },
+  client: { uses: ["transport", "schedule", "usage"], types: ["machine", "node"] },
+  backup: { uses: ["client", "schedule", "transport"], types: ["machine", "node"] },
+  forms: { uses: ["client", "backup", "schedule"], types: ["machine", "transport"] },
+  importers: { uses: ["client", "backup", "forms"], types: ["machine", "transport"] },
+  apply: { uses: ["client", "backup", "forms", "importers", "schedule"], types: ["machine", "node", "transport"] },
+  web: { uses: ["client", "backup", "forms", "importers", "trace", "usage"], types: ["machine", "node", "transport"] },
+  cli: {
+    uses: ["client", "backup", "forms", "importers", "apply", "transport", "metrics", "schedule", "usage"],
+    types: ["machine", "node"],
+  },
+  checks: { uses: ["cli", "client", "backup", "verify", "sim", "trace"], types: ["machine"] },
   commands: {
-    uses: ["cli", "apply", "backup", "importers", "checks", "web", "verify", "sim", "node", "trace", "transport"],
+    uses: [...withoutCommandLine, "cli", "checks", "verify", "sim", "node", "trace", "transport"],
     types: ["machine"],
   },
-  provider: { uses: ["cli", "client", "commands", "importers", "backup", "transport"], types: ["machine", "node"] },
-  program: { uses: ["cli", "commands", "provider"], types: [] },
+  provider: {
+    uses: ["cli", "client", "commands", "forms", "importers", "backup", "transport"],
+    types: ["machine", "node"],
+  },
+  program: { uses: ["cli", "client", "forms", "commands", "provider"], types: [] },
 };
 
 /**
@@ -136,6 +146,14 @@ function importsOf({ path, text }: { path: string; text: string }): readonly Imp
 }
 
 const imports = sources.flatMap(importsOf);
+
+/** Returns these files and all that they import, also through others and for types. */
+function reachedFrom(files: readonly string[]): ReadonlySet<string> {
+  const reached = new Set(files);
+  for (const path of reached) for (const { to } of imports.filter(({ from }) => from === path)) reached.add(to);
+  return reached;
+}
+
 const folderOf = (path: string): string => (path.includes("/") ? (path.split("/")[0] ?? "") : "");
 
 describe("folders", () => {
@@ -155,6 +173,8 @@ describe("folders", () => {
       if (here === there || there === "base") return false;
       if (here === "system" || here === "base") return true;
       if (there === "system" || vmDescription.includes(to)) return false;
+      // The client of the package is a front end, so it may use operations that stand on the rest of its folder.
+      if (from === "client/vm-operations.ts" && there === "backup") return false;
       const rule = folderRules[here];
       return !(rule?.uses.includes(there) || (typeOnly && rule?.types.includes(there)));
     });
@@ -199,8 +219,7 @@ describe("folders", () => {
   });
 
   test("every file of src is used by the program, not only by tests", () => {
-    const reached = new Set(sources.map(({ path }) => path).filter((path) => entryPoint.test(path)));
-    for (const path of reached) for (const { to } of imports.filter(({ from }) => from === path)) reached.add(to);
+    const reached = reachedFrom(sources.map(({ path }) => path).filter((path) => entryPoint.test(path)));
     expect(sources.map(({ path }) => path).filter((path) => !reached.has(path))).toEqual([]);
   });
 
@@ -239,6 +258,45 @@ describe("folders", () => {
       ({ from, to }) => folderOf(from) === "commands" && folderOf(to) === "node" && !mayReach(from, to),
     );
     expect(wrong.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
+  });
+});
+
+describe("front ends", () => {
+  const filesOf = (folder: string) => sources.filter(({ path }) => folderOf(path) === folder);
+
+  test.each(withoutCommandLine)(
+    "%s does not reach the command line, not even through others or for types",
+    (folder) => {
+      const reached = [...reachedFrom(filesOf(folder).map(({ path }) => path))];
+      expect(reached.filter((path) => ["cli", "commands", "program"].includes(folderOf(path)))).toEqual([]);
+    },
+  );
+
+  test("the client reaches no parser of flags, no terminal, and no stream of the process", () => {
+    const reached = reachedFrom(filesOf("client").map(({ path }) => path));
+    const wrong = sources.filter(
+      ({ path, text }) =>
+        reached.has(path) &&
+        withoutCommandLine.includes(folderOf(path)) &&
+        (/"(?:@oclif\/core|chalk|node:(?:readline|tty)[\w/]*)"/.test(text) ||
+          /\bprocess\.(?:std(?:in|out|err)|argv|exit)\b|\bconsole\.\w/.test(withoutComments(text))),
+    );
+    expect(wrong.map(({ path }) => path)).toEqual([]);
+  });
+
+  test("texts of the client name flags only as part of a whole command", () => {
+    const named = filesOf("client").flatMap(({ path, text }) => {
+      const texts = text.replace(/\/\*[\s\S]*?\*\/|^\s*\/\/.*$/gm, "").replace(/`blixard [^`]*`/g, "");
+      return (texts.match(/(?<![\w-])--[a-z][a-z-]*/g) ?? []).map((flag) => `${path}: ${flag}`);
+    });
+    // This is a setting of daemons, not of a front end.
+    expect(named).toEqual(["client/cluster/region-warnings.ts: --election-timeout"]);
+  });
+
+  test("client and cli/work have their files in folders by topic", () => {
+    const loose = sources.map(({ path }) => path).filter((path) => /^(?:client|cli\/work)\/[^/]+$/.test(path));
+    const ofPackage = ["client", "destination", "node-connections", "vm-operations"];
+    expect(loose).toEqual(ofPackage.map((name) => `client/${name}.ts`));
   });
 });
 

@@ -1,6 +1,9 @@
 /** The output of work on backups: diagnostics on stderr, and the answers of its programs to a daemon on stdout. */
 
 import { printable } from "../client/values/printable.ts";
+import { withAdvice } from "../base/errors.ts";
+import { withOwnAdvice, type Wording } from "../client/session/own-advice.ts";
+import { systemErrorOf, userErrorOf } from "../client/session/user-error.ts";
 
 export function notify(line: string): void {
   process.stderr.write(`${printable(line)}\n`);
@@ -10,4 +13,18 @@ export function notify(line: string): void {
 export function sendJson(value: unknown): Promise<void> {
   if (process.stdout.listenerCount("error") === 0) process.stdout.on("error", () => undefined);
   return new Promise((resolve) => process.stdout.write(`${JSON.stringify(value)}\n`, () => resolve()));
+}
+
+const wording: Wording = {
+  advice: {
+    UNREACHABLE: "Check the daemon of this worker with `blixard cluster health`.",
+    TIMEOUT: "The daemon of this worker is busy or hangs; see `blixard cluster health`.",
+  },
+  otherwise: "See `blixard backup list`.",
+};
+
+/** Returns an error with its advice, for work that a daemon has started: nobody could add a flag to that. */
+export function failureText(thrown: unknown): string {
+  const error = userErrorOf(thrown) ?? systemErrorOf(thrown);
+  return withAdvice(error === null ? thrown : withOwnAdvice(error, wording));
 }

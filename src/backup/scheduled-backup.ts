@@ -13,10 +13,10 @@ import { type BackupJob, type BackupOutcome, reportable } from "../schedule/job.
 import { expiredBeforeNewest, expiredFiles } from "../schedule/retention.ts";
 import { TimeZone } from "../schedule/time-zone.ts";
 import { continuesChain, isWeeklyDue, readsWholeChain } from "../schedule/weekly-work.ts";
-import { exitStatus, UserError, withAdvice } from "../base/errors.ts";
+import { exitStatus, UserError } from "../base/errors.ts";
 import type { BackupFile } from "../machine/model/schedule-record.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { systemErrorOf, userErrorOf } from "../client/session/user-error.ts";
+import { userErrorOf } from "../client/session/user-error.ts";
 import { writeBackupFile } from "./backup-file.ts";
 import { type FileStore, isFull } from "./file-store.ts";
 import { type Meter, meteredStore } from "./metered-store.ts";
@@ -27,7 +27,7 @@ import { prepareFolder } from "./share-check.ts";
 import { defectIn, retentionNotes, SubjectFiles } from "./subject-files.ts";
 import { VmArchive } from "./vm-archive.ts";
 import { writeArchive } from "./vm-backup.ts";
-import { notify } from "./program-output.ts";
+import { notify, failureText } from "./program-output.ts";
 import { ProgressLines, type ProgressReport } from "../client/session/progress.ts";
 
 /** An election must not waste a backup that has taken hours. */
@@ -43,7 +43,7 @@ export async function runJobOfDaemon(daemon: DaemonSession): Promise<BackupOutco
   const meter = { diskReadBytes: 0, targetReadBytes: 0 };
   try {
     const outcome = await runJob(daemon, job, new ProgressLines(notify), meter).catch((error: unknown) => ({
-      failure: withAdvice(systemErrorOf(error) ?? error),
+      failure: failureText(error),
     }));
     return reportable({ ...outcome, effort: { durationMs: Math.ceil(performance.now() - startMs), ...meter } }, job);
   } finally {
@@ -78,7 +78,7 @@ export async function runJob(
     const note = [outcome.note, ...notes].filter(Boolean).join("; ");
     return { ...outcome, ...(note !== "" && { note }) };
   } catch (error) {
-    const why = withAdvice(systemErrorOf(error) ?? error);
+    const why = failureText(error);
     return { ...outcome, failure: `the backup was written, but older ones were not deleted: ${why}` };
   }
 }

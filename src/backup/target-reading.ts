@@ -1,6 +1,6 @@
 /** Lists and restores the files of one schedule on a worker, for a user whose machine does not reach the target. */
 
-import { UserError, withAdvice } from "../base/errors.ts";
+import { UserError } from "../base/errors.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { RestoreOrder, TargetFile, TargetOfSchedule } from "../schedule/target-task.ts";
@@ -12,6 +12,8 @@ import { VmArchive } from "./vm-archive.ts";
 import { restoreVm } from "./vm-restore.ts";
 import { copyNotes } from "./copy-notes.ts";
 import type { ProgressReport } from "../client/session/progress.ts";
+import { ownText } from "../client/session/own-advice.ts";
+import { failureText } from "./program-output.ts";
 
 const folderOf = ({ schedule, settings }: TargetOfSchedule): string => `${settings.to}/${schedule}`;
 
@@ -53,7 +55,7 @@ export async function restoreFromTarget(
     if (order.inPlace) return await replaceDisks(archive, order, parts);
     await parts.permit(archive.head.spec);
     const copied = await restoreVm(parts.daemon, archive, { name, node: "", start }, parts.progress);
-    return copyNotes(copied);
+    return copyNotes(copied).map((note) => ownText(note));
   } finally {
     await archive.close();
   }
@@ -68,6 +70,6 @@ async function replaceDisks(archive: VmArchive, { name, start }: RestoreOrder, p
     .write((asked, request, options) => asked.vm.start({ request, name }, options))
     .then(
       () => all,
-      (error: unknown) => [...all, `it was not started: ${withAdvice(error)}`],
+      (error: unknown) => [...all, `it was not started: ${failureText(error)}`],
     );
 }

@@ -1,4 +1,4 @@
-/** `vm clone`: creates a VM with a copy of the disk of another one, as it is at one moment. */
+/** Creates a VM with a copy of the disk of another one, as it is at one moment. */
 
 import { UserError } from "../base/errors.ts";
 import type { VmSpec } from "../machine/model/records.ts";

@@ -5,19 +5,34 @@ import { UserError } from "../base/errors.ts";
 import {
   type AnyCall,
   type ServiceName,
-  allCalls,
   callWithRetries,
   functionOf,
   withDefaults,
+  callsByService,
+  requestFields,
 } from "./session/any-call.ts";
 import type { Connection } from "../transport/client.ts";
 import { type Session, type SessionOptions as AllSessionOptions, openSession } from "../transport/session.ts";
 import { type Destination, type DestinationOptions, connectInTurn, findDestination } from "./destination.ts";
-import { NodeConnections } from "./node-connections.ts";
+import { NodeConnections, roamingConnection } from "./node-connections.ts";
+import { DaemonSession } from "./session/daemon-session.ts";
+import { namesOfFields, withOwnAdvice } from "./session/own-advice.ts";
+import type { VmView } from "../transport/messages.generated.ts";
+import {
+  cloneFields,
+  cloneOperation,
+  type CloneRequest,
+  type CloneResult,
+  type OpenSession,
+  type OperationOptions,
+  waitOperation,
+  type WaitRequest,
+} from "./vm-operations.ts";
 
 export { type ErrorCode, UserError as BlixardError } from "../base/errors.ts";
 export type * as Messages from "../transport/messages.generated.ts";
 export type { Session, SwapCondition } from "../transport/session.ts";
+export type { CloneRequest, CloneResult, OperationOptions, WaitRequest };
 
 export interface ConnectOptions extends DestinationOptions {
   /** The time limit of each call, including its retries. Default: 10 s. */
@@ -52,7 +67,18 @@ type Service<Calls> = {
 
 type Services = { readonly [Name in ServiceName]: Service<Connection[Name]> };
 
+interface VmOperations {
+  /**
+   * Resolves to the VM when it is in a state, and to null for `gone`. Throws `DRIVER_FAILED` if the VM has ended
+   * instead. The default time limit is 5 minutes for `running`, and otherwise 1 minute.
+   */
+  wait(request: WaitRequest, options?: OperationOptions): Promise<VmView | null>;
+  /** Creates a VM with the settings of another one and a copy of its disks. It has no time limit by default. */
+  clone(request: CloneRequest, options?: OperationOptions): Promise<CloneResult>;
+}
+
 export interface Client extends Services {
+  readonly vm: Services["vm"] & VmOperations;
   /** Opens a stream for many reads and writes of keys at once. It moves to another node by itself. */
   session(options?: SessionOptions): Session;
   /** Ends the streams and sessions of this client, and closes its connection when the calls under way have ended. */
@@ -72,7 +98,7 @@ export async function connect(options: ConnectOptions = {}): Promise<Client> {
     await nodes.lend(({ cluster }) => cluster.nodeStatus({}));
   } catch (error) {
     nodes.close();
-    throw error;
+    rethrow(error);
   }
   // The context still works if it cannot be updated, for example on a read-only file system.
   await destination.context
@@ -89,18 +115,30 @@ function checkedTimeout(timeoutMs: number): number {
 function clientOf({ addresses, security }: Destination, nodes: NodeConnections, timeoutMs: number): Client {
   /** The streams and sessions that are open. */
   const open = new Set<{ close(): void }>();
-  const services: Record<string, Record<string, unknown>> = {};
-  for (const call of allCalls()) {
-    (services[call.service] ??= {})[call.name] = call.method.responseStream
-      ? (request: object = {}, options: StreamOptions = {}) => streamOf(nodes, open, call, request, options)
-      : async (request: object = {}, { timeoutMs: limitMs = timeoutMs, requestId }: CallOptions = {}) => {
-          if (requestId !== undefined && call.kind === "once") throw withoutRequestId(call);
-          const options = { timeoutMs: checkedTimeout(limitMs), requestId };
-          return callWithRetries(nodes.lend, call, withDefaults(call, request), options);
-        };
-  }
+  const services = callsByService((call) => {
+    if (call.method.responseStream)
+      return (request: object = {}, options: StreamOptions = {}) => streamOf(nodes, open, call, request, options);
+    return async (request: object = {}, { timeoutMs: limitMs = timeoutMs, requestId }: CallOptions = {}) => {
+      if (requestId !== undefined && call.kind === "once") throw withoutRequestId(call);
+      const options = { timeoutMs: checkedTimeout(limitMs), requestId };
+      return callWithRetries(nodes.lend, call, withDefaults(call, request), options).catch((error: unknown) =>
+        rethrow(error, requestFields(call.method)),
+      );
+    };
+  }) as unknown as Services;
+  const openDaemon: OpenSession = (options) => {
+    if (options.timeoutMs !== null) checkedTimeout(options.timeoutMs);
+    const connect = () => roamingConnection(nodes, () => {});
+    return new DaemonSession({ ...options, address: addresses.join(", "), requestMs: timeoutMs, connect });
+  };
   return {
-    ...(services as unknown as Services),
+    ...services,
+    vm: {
+      ...services.vm,
+      wait: (request, options = {}) => waitOperation(openDaemon, request, options).catch(rethrow),
+      clone: (request, options = {}) =>
+        cloneOperation(openDaemon, request, options).catch((error: unknown) => rethrow(error, cloneFields)),
+    },
     session(options = {}) {
       nodes.requireOpen();
       const session = openSession(addresses, { timeoutMs, ...options, security });
@@ -113,6 +151,19 @@ function clientOf({ addresses, security }: Destination, nodes: NodeConnections, 
       for (const each of open) each.close();
     },
   };
+}
+
+const optionNames: Readonly<Record<string, string>> = {
+  timeout: "`timeoutMs`",
+  addr: "`address`",
+  context: "`context`",
+};
+
+/** Throws the error with advice that names the options of the client and the `fields` of the request. */
+function rethrow(error: unknown, fields: readonly string[] = []): never {
+  if (!(error instanceof UserError)) throw error;
+  const nameOf = (flag: string) => optionNames[flag] ?? namesOfFields(fields)(flag);
+  throw withOwnAdvice(error, { nameOf, otherwise: "Change the request." });
 }
 
 function withoutRequestId({ service, name }: AnyCall): UserError {
@@ -139,7 +190,7 @@ async function* streamOf(
     yield* nodes.stream((connection) => functionOf<AsyncIterable<unknown>>(connection, call)(request, options));
   } catch (error) {
     given?.throwIfAborted();
-    if (!controller.signal.aborted) throw error;
+    if (!controller.signal.aborted) rethrow(error, requestFields(call.method));
   } finally {
     open.delete(stream);
     given?.removeEventListener("abort", stream.close);

@@ -2,6 +2,7 @@
 
 import { type ErrorCode, UserError } from "../base/errors.ts";
 import type { Connection } from "../transport/client.ts";
+import { callsByService, functionOf } from "./session/any-call.ts";
 
 /** After these errors, another node may do better: this one is down, silent, or cut off from the others. */
 const reasonsToLeave: ReadonlySet<ErrorCode> = new Set([
@@ -80,4 +81,16 @@ export class NodeConnections {
     shared.users -= 1;
     if (shared.users === 0 && shared !== this.#current) shared.connection.close();
   }
+}
+
+/** Returns a connection whose next call goes to another node whenever its node fails. A session repeats the calls. */
+export function roamingConnection(nodes: NodeConnections, close: () => void): Connection {
+  const services = callsByService(
+    (call) =>
+      (request: object, options: object = {}) =>
+        call.method.responseStream
+          ? nodes.stream((node) => functionOf<AsyncIterable<unknown>>(node, call)(request, options))
+          : nodes.lend((node) => functionOf<Promise<unknown>>(node, call)(request, { ...options, mayMove: true })),
+  );
+  return { ...services, close } as unknown as Connection;
 }

@@ -1,4 +1,4 @@
-/** Flags of scheduled backups: times, rules for keeping, and targets. */
+/** Flags of scheduled backups: targets, keys, and the choice of a backup. */
 
 import { createReadStream, existsSync } from "node:fs";
 import { resolve } from "node:path";

@@ -2,9 +2,8 @@
 
 import { UserError } from "../base/errors.ts";
 import { DaemonSession } from "../client/session/daemon-session.ts";
-import { connectInTurn, type Destination, findDestination } from "../client/destination.ts";
-import { NodeConnections } from "../client/node-connections.ts";
-import type { CallOptions, Connection } from "../transport/client.ts";
+import { connectInTurn, findDestination } from "../client/destination.ts";
+import { NodeConnections, roamingConnection } from "../client/node-connections.ts";
 import type { Attribute } from "./attributes.ts";
 import { isKnown, textIn, type Values } from "./values.ts";
 
@@ -41,7 +40,11 @@ export async function linkFor(config: Values): Promise<ClusterLink> {
       address: destination.addresses[0] ?? "",
       timeoutMs: timeoutMs ?? null,
       notify: () => {},
-      connect: (_, options) => roaming(destination, options.timeoutMs),
+      // The connection of a command stays with the first node that answers, but an apply can take minutes.
+      connect: (_, options) => {
+        const nodes = new NodeConnections((turn) => connectInTurn(destination, turn, options.timeoutMs));
+        return roamingConnection(nodes, () => nodes.close());
+      },
     });
   // This renews the certificate of a user who runs no commands.
   const daemon = link();
@@ -50,24 +53,4 @@ export async function linkFor(config: Values): Promise<ClusterLink> {
     .catch(() => undefined);
   daemon.close();
   return link;
-}
-
-type Calls = Readonly<Record<string, (request: unknown, options: CallOptions) => Promise<unknown>>>;
-
-/**
- * Returns a connection for unary calls that goes to the next node whenever its node fails. That of a command does so
- * only before the first answer, but an apply can take minutes. The session repeats the requests.
- */
-function roaming(destination: Destination, timeoutMs: number): Connection {
-  const nodes = new NodeConnections((turn) => connectInTurn(destination, turn, timeoutMs));
-  const callsOf = (service: keyof Connection): Calls =>
-    new Proxy<Calls>(
-      {},
-      {
-        get: (_, method: string) => (request: unknown, options?: CallOptions) =>
-          nodes.lend(async (node) => (node[service] as Calls)[method]?.(request, { ...options, mayMove: true })),
-      },
-    );
-  const services = (["cluster", "kv", "vm", "worker", "image"] as const).map((name) => [name, callsOf(name)]);
-  return { ...Object.fromEntries(services), close: () => nodes.close() };
 }

@@ -2,7 +2,6 @@
 
 import { present } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
-import { failureOf } from "../cli/session/failure.ts";
 import { type Attribute, AttributeError, flagsIn, withAttributeNames } from "./attributes.ts";
 import { type ClusterLink, linkFor, providerAttributes } from "./cluster-link.ts";
 import { dataSources } from "./data-sources.ts";
@@ -10,6 +9,7 @@ import { Operation } from "./operation.ts";
 import { type Described, planOf, type Resource, settled } from "./resource.ts";
 import { resources } from "./resources.ts";
 import { isKnown, pack, type Packed, unpack, type Values } from "./values.ts";
+import { providerErrorOf } from "./provider-error.ts";
 
 /** The fields of all requests. Each has only some of them. */
 export interface Request {
@@ -156,10 +156,10 @@ export class Provider {
       detail: withAttributeNames(detail, attributes),
     });
     const answer = await work(operation).catch((thrown: unknown) => {
-      const { message = "", next, code } = failureOf(thrown, "blixard").json?.error ?? {};
+      const { message, place, code } = providerErrorOf(thrown, attributes);
       if (!(thrown instanceof UserError)) process.stderr.write(`${(thrown as Error).stack}\n`);
       errors.push({
-        ...inWords({ summary: message, detail: `${next ?? ""} (code ${code})`.trim() }),
+        ...inWords({ summary: message, detail: `${place.next ?? ""} (code ${code})`.trim() }),
         severity: severities.error,
         attribute: thrown instanceof AttributeError ? pathOf(thrown.attribute) : null,
       });

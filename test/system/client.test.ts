@@ -4,6 +4,7 @@
  */
 
 import { execFile } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { type AddressInfo, type Socket, connect as dial, createServer } from "node:net";
@@ -73,7 +74,7 @@ afterAll(() => void vi.unstubAllEnvs());
 test("the programs of the manual print what the page shows", async () => {
   const programs = blocksIn(page, "ts");
   const outputs = blocksIn(page, "text");
-  expect(programs).toHaveLength(3);
+  expect(programs).toHaveLength(4);
   for (const [at, program] of programs.entries()) {
     // A busy machine may need longer than the default time of a call.
     const patient = program.replace('context: "prod"', "$&, timeoutMs: 120_000");
@@ -95,7 +96,11 @@ test("the types accept the programs of the manual, and refuse mistakes", async (
     // @ts-expect-error
     const name: number = vms[0].name;
     // @ts-expect-error
-    await client.session().put("/a", 1);`;
+    await client.session().put("/a", 1);
+    // @ts-expect-error
+    await client.vm.wait({ name: "web", for: "asleep" });
+    // @ts-expect-error
+    await client.vm.clone({ vm: "web" });`;
   const files = [mistakes, ...blocksIn(page, "ts")].map((text, at) => {
     writeFileSync(join(project, `typed-${at}.ts`), text);
     return `typed-${at}.ts`;
@@ -172,6 +177,88 @@ test("a list has the typed fields of its VMs", async () => {
   onTestFinished(async () => void (await client.vm.delete({ name: "typed" })));
   const { vms } = await client.vm.list({ read: { consistent: true } });
   expect(vms.find(({ name }) => name === "typed")?.settings?.labels).toEqual(["app=db"]);
+});
+
+const failure = (work: Promise<unknown>): Promise<Package.BlixardError> =>
+  work.then(
+    () => expect.fail("it has succeeded"),
+    (error: Package.BlixardError) => error,
+  );
+
+test("wait ends with each state, with the end of the VM, or with its time limit", async () => {
+  const { vm, close } = await connected({ context: "prod" });
+  const name = "waited";
+  await vm.create({ name, driver: "process" });
+  const lines: string[] = [];
+  const late = await failure(vm.wait({ name }, { timeoutMs: 3_000, onProgress: (line) => lines.push(line) }));
+  expect(late).toBeInstanceOf(blixard.BlixardError);
+  expect(late).toMatchObject({ code: "TIMEOUT", message: expect.stringContaining("for VM waited to be running") });
+  expect(lines).toContainEqual(expect.stringContaining("wanted stopped"));
+  const [running] = await Promise.all([vm.wait({ name }), vm.start({ name })]);
+  expect(running).toMatchObject({ name, observed: "running" });
+  await vm.pause({ name });
+  expect((await vm.wait({ name, for: "paused" }))?.observed).toBe("paused");
+  await vm.resume({ name });
+  process.kill((await vm.wait({ name }))!.pid, "SIGKILL");
+  expect((await vm.wait({ name, for: "stopped" }))?.observed).toBe("failed");
+  expect((await failure(vm.wait({ name }))).code).toBe("DRIVER_FAILED");
+  await vm.delete({ name });
+  expect(await vm.wait({ name, for: "gone" })).toBeNull();
+  expect((await failure(vm.wait({ name }))).code).toBe("NOT_FOUND");
+  expect((await failure(vm.wait({ name, for: "asleep" as never }))).code).toBe("INVALID_ARGUMENT");
+  expect((await failure(vm.wait({ name }, { timeoutMs: -1 }))).code).toBe("INVALID_ARGUMENT");
+  await vm.create({ name: "idle", driver: "process" });
+  expect((await failure(vm.wait({ name: "idle" }, { onProgress: close }))).message).toBe("the client is closed");
+});
+
+test("clone copies the disk to the same worker and to another one, and says what it leaves out", async () => {
+  const { vm } = await connected({ context: "prod" });
+  const [here, there] = [cluster.any, cluster.live.find((node) => node !== cluster.any)!];
+  await there.json(["worker", "register"]);
+  await here.json([
+    "vm",
+    "create",
+    "base",
+    "--driver",
+    "process",
+    "--disk",
+    "4",
+    "--protect",
+    "--node",
+    here.name,
+    "--wait",
+  ]);
+  await here.json(["vm", "stop", "base", "--wait"]);
+  const diskOf = ({ dataDir }: typeof here, uuid: string): string => join(dataDir, "vms", uuid, "disk.raw");
+  const content = randomBytes(4 * 2 ** 20);
+  writeFileSync(diskOf(here, (await vm.get({ name: "base" })).vm!.uuid), content, { flag: "r+" });
+  for (const worker of [here, there]) {
+    const clone = await vm.clone({ vm: "base", name: `on-${worker.name}`, node: worker.name });
+    expect(clone).toMatchObject({ vm: { ownerId: worker.id, desired: "stopped" }, leftOut: ["protect"] });
+    expect(clone.notes).toEqual([expect.stringMatching(/^left out .*a clone is another machine/)]);
+    await vm.start({ name: clone.vm.name });
+    await vm.wait({ name: clone.vm.name });
+    expect(
+      readFileSync(diskOf(worker, clone.vm.uuid))
+        .subarray(2 ** 20)
+        .equals(content.subarray(2 ** 20)),
+    ).toBe(true);
+  }
+  const viewer = await connected({ context: "watch" });
+  const codeOf = async (work: Promise<unknown>) => (await failure(work)).code;
+  expect(await codeOf(viewer.vm.clone({ vm: "base", name: "third" }))).toBe("FORBIDDEN");
+  expect(await codeOf(vm.clone({ vm: "base", name: `on-${here.name}` }))).toBe("ALREADY_EXISTS");
+  expect(await codeOf(vm.clone({ vm: "absent", name: "third" }))).toBe("NOT_FOUND");
+  expect(await codeOf(vm.clone({ vm: "base", name: "third", snapshot: "absent" }))).toBe("NOT_FOUND");
+  expect(await codeOf(vm.clone({ vm: "base", name: "No Name" }))).toBe("INVALID_ARGUMENT");
+  expect(await codeOf(vm.clone({ vm: "base", name: "third", snapshot: "a", from: "n1" }))).toBe("INVALID_ARGUMENT");
+});
+
+test("advice names options of the client, and neither flags nor `blixard init`", async () => {
+  const { place } = await failure(blixard.connect({ address: await freeAddress() }));
+  expect(place.next).toBe(
+    "Start it with `systemctl start blixard` or `blixard node start`, or name another with `address`.",
+  );
 });
 
 test("a refusal has its code", async () => {

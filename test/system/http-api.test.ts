@@ -168,11 +168,33 @@ test("a token that is revoked, expires or loses its user is refused at every nod
   await command(`user revoke revoked ${revoked.id}`);
   await command("user remove removed");
   await command("user add removed --role viewer");
-  for (const stream of streams) await eventually(() => stream.isOver, 60_000, "the stream ends");
+  for (const stream of streams) {
+    await eventually(() => stream.isOver, 60_000, "the stream ends");
+    expect(stream.lines.at(-1).error).toMatchObject({
+      code: "UNAUTHENTICATED",
+      next: expect.stringContaining("token"),
+    });
+  }
   await site.cluster.converged();
   await eventually(() => Date.now() >= Date.parse(expired.expiresAt), 60_000, "the token expires");
   for (const { token } of [revoked, removed, expired])
     for (const node of site.nodes) expect((await ask(token, "vm/list", { node })).outcome).toBe("401 UNAUTHENTICATED");
+});
+
+test("a stream ends with UNAUTHENTICATED when its token expires, or the role of its user changes", async () => {
+  const lowered = await tokenOf("lowered", "operator");
+  const first = await follow(lowered.token, "cluster/events?follow=true");
+  await command("user set lowered --role viewer");
+  const second = await follow((await tokenOf("brief", "viewer", "--ttl", "8s")).token, "cluster/events?follow=true");
+  for (const stream of [first, second]) {
+    await eventually(() => stream.isOver, 60_000, "the stream ends");
+    expect(stream.lines.at(-1).error).toMatchObject({ code: "UNAUTHENTICATED" });
+  }
+});
+
+test("advice names the fields of the request, and no flags", async () => {
+  const { json } = await ask(admin, "cluster/create-network", { body: { name: "lan", settings: { vlan: 7 } } });
+  expect(json.error.message).toBe("`vlan` is only for a pool on a bridge; add `bridge`, or leave it out");
 });
 
 test("no file of a node has a token, and no list has its hash", async () => {

@@ -12,4 +12,4 @@ export function adviceFor(message: string): string | undefined {
   return advice.find(([pattern]) => pattern.test(message))?.[1];
 }
 
-export const failedLiveMoveAdvice = "Try again, or move it without --live: then it is stopped and started again.";
+export const failedMigrationAdvice = "Try again, or move it without --live: then it is stopped and started again.";

@@ -19,7 +19,7 @@ export interface Failure {
 export function failureOf(thrown: unknown, command: string): Failure {
   const exit = requestedExit(thrown);
   if (exit !== null) return { exit, text: "", json: null };
-  const error = inputErrorOf(thrown, command);
+  const error = inputErrorOf(thrown, `See \`${command} --help\`.`);
   if (error === null) return bug(thrown);
   const text = withNodeNames(renderError(error), namesOfErrors.get(thrown as Error) ?? new Map());
   return { exit: error.exit, text, json: { error: detailOf(error) } };

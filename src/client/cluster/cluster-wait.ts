@@ -1,4 +1,4 @@
-/** `cluster wait`: waits until the cluster is formed, has a leader, or all members have caught up (row M10). */
+/** Waits until the cluster is formed, has a leader, or all members have caught up (row M10). */
 
 import { commitIndices } from "../../base/stop-refusal.ts";
 import { machineSilenceMs } from "../../base/time-limits.ts";

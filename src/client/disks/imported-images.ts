@@ -1,4 +1,4 @@
-/** Reads the catalogue of images for a command that must also work without a cluster. */
+/** Reads the imported images, also without a cluster, and warns about those with too few copies. */
 
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { ImageView } from "../../transport/messages.generated.ts";

@@ -45,10 +45,21 @@ export function allCalls(): readonly AnyCall[] {
   );
 }
 
+/** Returns an object like a `Connection`, with the result of `make` for each call. */
+export function callsByService(make: (call: AnyCall) => unknown): Readonly<Record<string, object>> {
+  const made: Record<string, Record<string, unknown>> = {};
+  for (const call of allCalls()) (made[call.service] ??= {})[call.name] = make(call);
+  return made;
+}
+
+/** Returns the names of the fields of a request. A decoded message has all of them. */
+export function requestFields(method: AnyMethod): readonly string[] {
+  return Object.keys(method.requestDeserialize(Buffer.alloc(0)) as object);
+}
+
 function kindOf(method: AnyMethod): RequestKind {
   if (isRepeatable(method)) return "read";
-  // A decoded message has all its fields.
-  return "request" in (method.requestDeserialize(Buffer.alloc(0)) as object) ? "write" : "once";
+  return requestFields(method).includes("request") ? "write" : "once";
 }
 
 /** Lists of VMs omit their typed fields for former clients, unless the request asks for them. */

@@ -1,4 +1,4 @@
-/** The clock of commands. Tests pass one that does not wait. */
+/** The clock of sessions. Tests pass one that does not wait. */
 
 export interface Clock {
   /** Monotonic time in milliseconds. */

@@ -1,6 +1,6 @@
 /**
- * The connection of a front end to a daemon. Each request has a time limit, and each write has one request id for all of
- * its attempts.
+ * The connection of a front end to a daemon. Each request has a time limit, and each write has one request id for all
+ * of its attempts.
  */
 
 import { randomUUID } from "node:crypto";

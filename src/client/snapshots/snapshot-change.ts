@@ -1,4 +1,4 @@
-/** `snapshot create`, `restore` and `delete`: follows the work of the worker. */
+/** Creates, restores or deletes a snapshot, and follows the work of the worker. */
 
 import { UserError } from "../../base/errors.ts";
 import type { SnapshotProgress } from "../../transport/messages.generated.ts";

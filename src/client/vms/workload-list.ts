@@ -1,4 +1,4 @@
-/** `vm list`, `service list`, `task list`, `volume list`: fetch all pages. */
+/** Fetches all pages of the lists of VMs, services, tasks and disks. */
 
 import type { VmListResponse, VolumeListResponse } from "../../transport/messages.generated.ts";
 import type { WorkloadKind } from "../../base/workload-name.ts";

@@ -1,4 +1,4 @@
-/** Reads and follows a round of maintenance. The cluster carries it out, so it continues without the command. */
+/** Reads and awaits a round of maintenance. The cluster carries it out, so it continues without the command. */
 
 import { UserError } from "../../base/errors.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";

@@ -4,7 +4,7 @@ import { DaemonCommand } from "../../cli/session/command.ts";
 import { balanceAnswer } from "../../cli/views/move-plan-view.ts";
 import { awaitMoved } from "../../client/vms/vm-wait.ts";
 import { planMs } from "../../client/workers/worker-drain.ts";
-import { failedLiveMoveAdvice } from "../../cli/session/advice.ts";
+import { failedMigrationAdvice } from "../../cli/session/advice.ts";
 
 /** A live migration also sends the disk, and ends by itself if it makes no progress. */
 const movesMs = 86_400_000;
@@ -35,7 +35,7 @@ export default class ClusterBalance extends DaemonCommand {
       const begun = await daemon.write((asked, request, options) =>
         asked.vm.migrate({ request, name, to, live: true }, options),
       );
-      await awaitMoved(this.waitingDaemon(flags, movesMs), name, begun, failedLiveMoveAdvice);
+      await awaitMoved(this.waitingDaemon(flags, movesMs), name, begun, failedMigrationAdvice);
     }
     await this.print(flags, balanceAnswer(plan, !flags["dry-run"]));
   }

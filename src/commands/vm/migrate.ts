@@ -4,7 +4,7 @@ import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
 import { awaitColdMove, awaitMoved, startWaitMs } from "../../client/vms/vm-wait.ts";
 import { killWarnings } from "../../client/vms/stop-time.ts";
-import { failedLiveMoveAdvice } from "../../cli/session/advice.ts";
+import { failedMigrationAdvice } from "../../cli/session/advice.ts";
 
 export default class VmMigrate extends DaemonCommand {
   static override summary = "Migrate a VM to another worker, live or with a restart.";
@@ -34,7 +34,7 @@ export default class VmMigrate extends DaemonCommand {
     );
     if (live) {
       const seen = wait
-        ? await awaitMoved(this.waitingDaemon(flags, startWaitMs()), name, changed, failedLiveMoveAdvice)
+        ? await awaitMoved(this.waitingDaemon(flags, startWaitMs()), name, changed, failedMigrationAdvice)
         : changed;
       return this.print(
         flags,

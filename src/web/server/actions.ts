@@ -3,7 +3,7 @@
 import { parseUuid } from "../../client/values/name.ts";
 import type { CallError, Outcome } from "../page-data.ts";
 import type { ClusterState } from "../views/cluster-state.ts";
-import { refusalText } from "../views/refusal-text.ts";
+import { refusalOfPage } from "../views/refusal-text.ts";
 import type { Call, CallParts } from "./call.ts";
 import type { DaemonLink } from "./daemon-link.ts";
 import type { Fields } from "./fields.ts";
@@ -74,11 +74,11 @@ export class Actions {
 export function errorOf(thrown: unknown, hasRequestId: boolean): CallError {
   if (thrown instanceof Error && thrown.name === "AbortError")
     return { code: "UNREACHABLE", message: "the daemon does not answer any more", next: "", mayRepeat: false };
-  const error = inputErrorOf(thrown, "blixard vm create") ?? bugOf(thrown);
-  const { code, message, place } = error;
+  const error = inputErrorOf(thrown, "Correct the field.");
+  const { code, message, place } = error === null ? bugOf(thrown) : refusalOfPage(error);
   return {
     code,
-    message: refusalText(message),
+    message,
     next: place.next ?? "",
     mayRepeat: hasRequestId && unknownOutcomes.includes(code),
   };

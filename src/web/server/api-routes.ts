@@ -8,7 +8,7 @@ import { detailOf, userErrorOf } from "../../client/session/user-error.ts";
 import { readProto } from "../../client/session/proto-file.ts";
 import { nearest } from "../../client/values/nearest.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
-import type { JsonObject } from "../api/json-mapping.ts";
+import { type JsonObject, isMessage } from "../api/json-mapping.ts";
 import { pageOf } from "../api/list-pages.ts";
 import { openApiOf } from "../api/openapi.ts";
 import { type Api, type Operation, apiOf, apiPrefix } from "../api/operations.ts";
@@ -17,6 +17,7 @@ import { readRequest, requestIdOf } from "../api/request-reading.ts";
 import { withheldAdvice } from "../api/withheld.ts";
 import { type Exchange, type Refuse, type Route, linesHeaders, sendJson } from "./route.ts";
 import type { Visitor } from "./visitor.ts";
+import { namesOfFields, withOwnAdvice } from "../../client/session/own-advice.ts";
 
 /** As much as the daemon takes in one message. */
 const mostBodyBytes = 4 * 1024 * 1024;
@@ -26,13 +27,33 @@ const onceMs = 120_000;
 /** An error within this time gets its status. After it, the head is sent although the stream is silent. */
 const headAfterMs = 2_000;
 
-const refuse: Refuse = (response, status, error) => {
-  if (status === 401) response.setHeader("www-authenticate", "Bearer");
-  sendJson(response, status, refusalOf(error));
-};
+const advice = { UNREACHABLE: "Try again, or send the request to another node.", TIMEOUT: "Try again." };
 
-/** Unlike a command that is typed again, a request that is sent again keeps its id. */
-const refusalOf = (error: UserError): JsonObject => ({ error: { ...detailOf(error), retrySafe: error.retrySafe } });
+/** `fields` are those of the request. A stream that has begun gets the error as its last line. */
+function refusing(fields: readonly string[]): Refuse {
+  const wording = { nameOf: namesOfFields(fields), advice, otherwise: "Change the request; see /openapi.json." };
+  return (response, status, error) => {
+    // Unlike a command that is typed again, a request that is sent again keeps its id.
+    const refusal = { error: { ...detailOf(withOwnAdvice(error, wording)), retrySafe: error.retrySafe } };
+    if (response.headersSent) return void response.end(`${JSON.stringify(refusal)}\n`);
+    if (status === 401) response.setHeader("www-authenticate", "Bearer");
+    sendJson(response, status, refusal);
+  };
+}
+
+const refuse = refusing([]);
+
+const revoked = new UserError("UNAUTHENTICATED", "the token has ended, or the role of its user has changed", {
+  next: "Open the stream again with a valid token.",
+});
+
+/** Returns the names of the fields of a request, and of the messages in it. */
+function fieldsOf({ mapping }: Api, { request }: Operation): readonly string[] {
+  const own = mapping.fieldsOf(request);
+  return [...own, ...own.filter(isMessage).flatMap(({ typeName }) => mapping.fieldsOf(typeName))].map(
+    ({ name }) => name,
+  );
+}
 
 /** Reads the proto, so the process must call it while it may read the files of the program. */
 export function apiRoutes(): readonly Route[] {
@@ -49,8 +70,9 @@ export function apiRoutes(): readonly Route[] {
     },
     ...api.operations.map((operation): Route => {
       const { verb: method, path, role: may } = operation;
-      const handle = (exchange: Exchange, visitor: Visitor) => answer(api, operation, exchange, visitor);
-      return { ...common, method, path, may, handle, ...(method === "POST" && { mostBodyBytes }) };
+      const refuseOwn = refusing(fieldsOf(api, operation));
+      const handle = (exchange: Exchange, visitor: Visitor) => answer(api, operation, exchange, { visitor, refuseOwn });
+      return { ...common, refuse: refuseOwn, method, path, may, handle, ...(method === "POST" && { mostBodyBytes }) };
     }),
     ...(["GET", "POST"] as const).map((method): Route => {
       return {
@@ -83,18 +105,24 @@ function refuseOther({ operations, withheld }: Api, { address, response }: Excha
   });
 }
 
-async function answer({ mapping }: Api, operation: Operation, exchange: Exchange, visitor: Visitor): Promise<void> {
+interface Caller {
+  readonly visitor: Visitor;
+  /** Refuses in the words of the operation. */
+  readonly refuseOwn: Refuse;
+}
+
+async function answer({ mapping }: Api, operation: Operation, exchange: Exchange, caller: Caller): Promise<void> {
   const { call, paging } = operation;
   const id = requestIdOf(operation, exchange.request.headersDistinct["idempotency-key"]?.join(", "));
   const chunks: Buffer[] = [];
   for await (const chunk of exchange.body) chunks.push(chunk);
   const { request, page } = readRequest(mapping, operation, exchange.address.searchParams, Buffer.concat(chunks));
-  const { session } = visitor.link;
+  const { session } = caller.visitor.link;
   const toJson = (message: unknown): JsonObject => mapping.toJson(operation.response, message);
   if (call.method.responseStream) {
     const { signal } = exchange;
     const open = (daemon: Connection) => functionOf<AsyncIterable<unknown>>(daemon, call)(request, { signal });
-    return sendLines(exchange, session.stream(open), toJson);
+    return sendLines(exchange, session.stream(open), toJson, caller);
   }
   const json = toJson(await ask(session, operation, request, id));
   sendJson(exchange.response, 200, paging === null ? json : pageOf(paging, json, page));
@@ -120,24 +148,32 @@ async function sendLines(
   { response, signal }: Exchange,
   messages: AsyncIterable<unknown>,
   toJson: (message: unknown) => JsonObject,
+  { visitor, refuseOwn }: Caller,
 ): Promise<void> {
   const sendHead = (): void => {
     if (!response.headersSent) response.writeHead(200, linesHeaders).flushHeaders();
   };
   const timer = setTimeout(sendHead, headAfterMs);
+  const endRevoked = (): void => refuseOwn(response, 401, revoked);
+  visitor.signal.addEventListener("abort", endRevoked);
   try {
     for await (const message of messages) {
+      if (response.writableEnded) return;
       sendHead();
       if (!response.write(`${JSON.stringify(toJson(message))}\n`)) await once(response, "drain", { signal });
     }
+    if (response.writableEnded) return;
     sendHead();
     response.end();
   } catch (thrown) {
-    if (signal.aborted) return;
     const error = userErrorOf(thrown);
+    // The daemon closes the connection of a token that has ended, which looks like a failure of the daemon.
+    if (error?.code === "UNREACHABLE" || error?.code === "OUTCOME_UNKNOWN") await visitor.verify();
+    if (signal.aborted || response.writableEnded) return;
     if (error === null || !response.headersSent) throw thrown;
-    response.end(`${JSON.stringify(refusalOf(error))}\n`);
+    refuseOwn(response, 200, error);
   } finally {
     clearTimeout(timer);
+    visitor.signal.removeEventListener("abort", endRevoked);
   }
 }

@@ -11,14 +11,17 @@ import { TraceReadings } from "./trace-readings.ts";
 /** Its parts are made when they are first used, because a program that makes single calls needs no mirror. */
 export class Visitor {
   readonly link: DaemonLink;
+  /** Asks the daemon whether the login is still valid, and closes this visitor if it is not. */
+  readonly verify: () => Promise<void>;
   readonly #settings: WebSettings;
   readonly #closed = new AbortController();
   #mirror: ClusterMirror | undefined;
   #pages: Pages | undefined;
   #actions: Actions | undefined;
 
-  constructor(link: DaemonLink, settings: WebSettings) {
+  constructor(link: DaemonLink, settings: WebSettings, verify = (): Promise<void> => Promise.resolve()) {
     this.link = link;
+    this.verify = verify;
     this.#settings = settings;
     setMaxListeners(0, this.#closed.signal);
   }

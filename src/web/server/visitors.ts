@@ -7,7 +7,7 @@ import type { Role } from "../../machine/model/role.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { CallerStatus } from "../../transport/messages.generated.ts";
 import { DaemonLink } from "./daemon-link.ts";
-import { Repeater, inParallel } from "./repeater.ts";
+import { Repeater, inParallel, reportBug } from "./repeater.ts";
 import type { Exchange } from "./route.ts";
 import { Visitor } from "./visitor.ts";
 
@@ -70,10 +70,12 @@ export class Visitors {
   #visitOf(secret: string, role: string): Visit {
     const known = this.#visits.get(secret);
     if (known?.role === role) return known;
-    if (known !== undefined) this.#end(secret, known);
+    if (known !== undefined) void this.#end(secret, known);
     const connect = (member: string | null) => (member === null ? sessionOfLogin(this.#endpoint, secret) : null);
-    const visitor = DaemonLink.open(connect).then((link) => new Visitor(link, settings));
-    const visit = { role, visitor, open: new Set<Exchange>(), usedMs: performance.now() };
+    // If the daemon does not answer, nothing is known about the login.
+    const verify = (): Promise<void> => this.#check(secret, visit).catch(reportBug);
+    const visitor = DaemonLink.open(connect).then((link) => new Visitor(link, settings, verify));
+    const visit: Visit = { role, visitor, open: new Set<Exchange>(), usedMs: performance.now() };
     visitor.catch(() => this.#visits.get(secret) === visit && this.#visits.delete(secret));
     this.#visits.set(secret, visit);
     return visit;
@@ -84,15 +86,13 @@ export class Visitors {
     // A download goes on when its tab is closed.
     if ((await visit.visitor.catch(() => null))?.isBusy === true) visit.usedMs = performance.now();
     const isIdle = visit.open.size === 0 && performance.now() - visit.usedMs > idleMs;
-    if (isIdle || (await this.userOf(secret))?.role !== visit.role) this.#end(secret, visit);
+    if (isIdle || (await this.userOf(secret))?.role !== visit.role) await this.#end(secret, visit);
   }
 
-  #end(secret: string, visit: Visit): void {
+  async #end(secret: string, visit: Visit): Promise<void> {
     if (this.#visits.get(secret) === visit) this.#visits.delete(secret);
-    for (const { response } of visit.open) response.destroy();
-    visit.visitor.then(
-      (visitor) => visitor.close(),
-      () => undefined,
-    );
+    // Streams of the HTTP API end with an error of their own when their visitor is closed.
+    (await visit.visitor.catch(() => null))?.close();
+    for (const { response } of visit.open) if (!response.writableEnded) response.destroy();
   }
 }

@@ -137,7 +137,7 @@ async function clone({ fields, session, workloads, jobs }: CallParts): Promise<o
       if (copy.created.vm !== null) workloads.vm.set(copy.created.vm);
       const notes = [copy.warning, ...copyNotes(copy)].filter(Boolean);
       const link = { label: `Open ${name}`, href: hrefOf("vm", name) };
-      return { text: `${name} is created.`, notes: notes.map((note) => asSentence(note)), link };
+      return { text: `${name} is created.`, notes: notes.map((note) => asSentence(refusalText(note))), link };
     },
   });
 }

@@ -3,13 +3,29 @@
 import { settingFlags } from "../../forms/setting-flags.ts";
 import { settingNames, vmSettings } from "../../machine/model/vm-settings.ts";
 import { labelOf } from "./vm-form.ts";
+import { UserError } from "../../base/errors.ts";
+import { type NameOfFlag, ownText, withOwnAdvice, type Wording } from "../../client/session/own-advice.ts";
+
+const nameOf: NameOfFlag = (flag) => (Object.hasOwn(settingFlags, flag) ? `the field “${labelOf(flag)}”` : undefined);
+
+const wording: Wording = {
+  nameOf,
+  advice: { UNREACHABLE: "Try again in a moment, or open the page of another node.", TIMEOUT: "Try again." },
+  otherwise: "Change your input, or use the command line, which has more choices.",
+};
+
+/** Returns the error as the page shows it. */
+export function refusalOfPage({ code, message, place }: UserError): UserError {
+  return withOwnAdvice(new UserError(code, refusalText(message), place), wording);
+}
 
 export function refusalText(message: string): string {
-  return message
+  const text = message
     .replace(/^the command is refused: /, "")
     .replace(/; (move it )?without --live.*/, "; it can move with a restart")
     .replace(/^field ([\w.]+)/, (_, path: string) => nameOfField(path))
     .replace(/^--([a-z-]+): /, (all, flag: string) => (Object.hasOwn(settingFlags, flag) ? `${labelOf(flag)}: ` : all));
+  return ownText(text, nameOf);
 }
 
 /** `spec.cloudInit.hostname` is the host name. */

@@ -1,0 +1,63 @@
+/**
+ * Daemons word their advice for the command line, because its former releases print it as it is, and frozen levels
+ * store some of it. Every other front end rewords it here.
+ */
+
+import { type ErrorCode, UserError } from "../../base/errors.ts";
+
+/** Returns what a front end calls the thing that a flag sets; undefined if it has no such thing. */
+export type NameOfFlag = (flag: string) => string | undefined;
+
+export interface Wording {
+  readonly nameOf?: NameOfFlag;
+  /** Replaces the sentences for the command line in errors with these codes. */
+  readonly advice?: Readonly<Partial<Record<ErrorCode, string>>>;
+  /** For an error of which no advice is left. */
+  readonly otherwise: string;
+}
+
+/** Quoted text and whole commands keep their flags, because they can be typed as they are. */
+const quotedOrFlag =
+  /`[^`]*`|"[^"]*"|(?:(?<=: )blixard|apt-get|apt-cache|useradd) [^.;]*|(?<![\w-])--([a-z][a-z\d-]*)/g;
+/** These flags configure a daemon, whose file has settings of the same names. */
+const nodeSettings = ["advertise", "disk-ports", "election-timeout", "isolate-guests", "open"];
+
+function renamed(text: string, nameOf?: NameOfFlag): string {
+  return text.replaceAll(quotedOrFlag, (found, flag: string | undefined) => {
+    if (flag === undefined) return found;
+    return nameOf?.(flag) ?? (nodeSettings.includes(flag) ? `the node setting \`${flag}\`` : found);
+  });
+}
+
+function isForCommandLine(text: string): boolean {
+  return text.includes("`blixard init`") || [...text.matchAll(quotedOrFlag)].some(([, flag]) => flag !== undefined);
+}
+
+/** Returns a message or a note without the advice that it has for the command line alone, behind a semicolon. */
+export function ownText(text: string, nameOf?: NameOfFlag): string {
+  const [fact, ...advice] = renamed(text, nameOf).split("; ");
+  return [fact, ...advice.filter((clause) => !isForCommandLine(clause))].join("; ");
+}
+
+/** "Choose another port, or restore with a flag." keeps its first choice. */
+function otherChoices(sentence: string): string {
+  const [first = "", ...others] = sentence.replace(/\.$/, "").split(/(?=, or |; )/);
+  return isForCommandLine(first) ? "" : `${[first, ...others.filter((one) => !isForCommandLine(one))].join("")}.`;
+}
+
+export function withOwnAdvice({ code, message, place }: UserError, { nameOf, advice, otherwise }: Wording): UserError {
+  if (place.next === undefined) return new UserError(code, ownText(message, nameOf), place);
+  const sentences = renamed(place.next, nameOf)
+    .split(/(?<=\.) (?=[A-Z`])/)
+    .map((sentence) => (isForCommandLine(sentence) ? (advice?.[code] ?? otherChoices(sentence)) : sentence));
+  const next = [...new Set(sentences)].filter(Boolean).join(" ") || otherwise;
+  return new UserError(code, ownText(message, nameOf), { ...place, next });
+}
+
+/** For programs, which know the flag `accept-data-loss` as the field `acceptDataLoss`. */
+export function namesOfFields(fields: readonly string[]): NameOfFlag {
+  return (flag) => {
+    const field = flag.replaceAll(/-([a-z])/g, (_, letter: string) => letter.toUpperCase());
+    return fields.includes(field) ? `\`${field}\`` : undefined;
+  };
+}
