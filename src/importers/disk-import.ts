@@ -5,12 +5,11 @@ import { join } from "node:path";
 
 import { UserError } from "../base/errors.ts";
 import { SerialQueues } from "../base/serial-queue.ts";
-import { isUrl } from "../cli/flags/image-reference.ts";
-import { fileNameIn, isPublicUrl, parseUrl, shownUrl } from "../cli/flags/url.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
-import { userErrorOf } from "../cli/session/failure.ts";
-import { Progress } from "../cli/terminal/progress.ts";
-import { importImage, type ImportOptions } from "../cli/work/image-import.ts";
+import { isUrl } from "../client/values/image-reference.ts";
+import { fileNameIn, isPublicUrl, parseUrl, shownUrl } from "../client/values/url.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
+import { userErrorOf } from "../client/session/user-error.ts";
+import { importImage, type ImportOptions } from "../client/disks/image-import.ts";
 import { readTextFileSync } from "../system/text-file.ts";
 import type { ImageResponse } from "../transport/messages.generated.ts";
 import type { AddressGuard } from "./address-guard.ts";
@@ -18,6 +17,7 @@ import { type Checksum, checksumFor, checksumOf, checksumsIn, compareChecksum, d
 import { withRawDisk } from "./disk-image.ts";
 import { claimDownloadDirectory } from "./download-directory.ts";
 import { downloadFile, downloadText } from "./download.ts";
+import type { ProgressReport } from "../client/session/progress.ts";
 
 export type ImageSettings = Omit<ImportOptions, "files" | "boot">;
 
@@ -31,7 +31,7 @@ export interface ImageSource {
 
 /** The defaults are those of a command. */
 export interface ImportWork {
-  readonly progress?: Progress;
+  readonly progress?: ProgressReport;
   readonly signal?: AbortSignal;
   /** For the download. It is deleted after a success. Default: one in the user's cache. */
   readonly directory?: string;
@@ -81,7 +81,7 @@ async function downloadAndImport(
   settings: ImageSettings,
   work: ImportWork,
 ): Promise<ImageResponse> {
-  const { signal = daemon.timeLimit(), progress = new Progress(), guard } = work;
+  const { signal = daemon.timeLimit(), progress = daemon.newProgress(), guard } = work;
   const url = parseUrl(source.url);
   const checksum = await publishedChecksum(url, source, (list) => downloadText(list, signal, guard));
   const directory = work.directory ?? claimDownloadDirectory(url);

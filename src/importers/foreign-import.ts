@@ -8,12 +8,12 @@ import { UserError } from "../base/errors.ts";
 import { holesOfFile } from "../system/holes.ts";
 import { decodeText } from "../system/text-file.ts";
 import type { VmResponse } from "../transport/messages.generated.ts";
-import type { DaemonSession } from "../cli/session/daemon-session.ts";
-import { Progress, shareDone } from "../cli/terminal/progress.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
+import { shareDone } from "../client/session/progress.ts";
 import { pieceBytes, sha256Of } from "../backup/archive-format.ts";
 import { examineFile, machine, withRawData } from "./disk-image.ts";
 import { type FoundDisk, matchSize, needsConversion } from "./disk-match.ts";
-import { createVmWithVolume, withoutAddresses } from "../cli/work/volume-sending.ts";
+import { createVmWithVolume, withoutAddresses } from "../client/disks/volume-sending.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import { nvramFrom } from "./foreign-nvram.ts";
 import { type Mapped, specFrom } from "./foreign-spec.ts";
@@ -255,7 +255,7 @@ export async function sendForeign(
   { spec }: Mapped,
   disks: readonly ReadyDisk[],
   { node, start }: { readonly node: string; readonly start: boolean },
-  progress = new Progress(),
+  progress = daemon.newProgress(),
 ): Promise<VmResponse> {
   const allocated = await Promise.all(
     disks.map(async ({ path }) => (path === null ? 0 : (await stat(path)).blocks * 512)),

@@ -8,13 +8,14 @@ import { readBuildInfo } from "../system/build-info.ts";
 import { refuseDamagedWords } from "../cli/terminal/damaged-words.ts";
 import { refuseUnexpandedPaths } from "../cli/flags/unexpanded-path.ts";
 import { failureOf } from "../cli/session/failure.ts";
-import { printError, writeLine } from "../cli/terminal/output.ts";
+import { writeLine } from "../cli/terminal/output.ts";
+import { printError } from "../system/journal.ts";
 import { exitOfService } from "../cli/terminal/service-manager.ts";
 import { UserError, exitStatus } from "../base/errors.ts";
 import { commandsWithFlagGroups, flagsForHelp } from "./flag-help.ts";
 import { intendedCommands } from "./intended-command.ts";
-import { registry, topics } from "./registry.ts";
-import { rootHelp } from "./root-help.ts";
+import { registry } from "./registry.ts";
+import { rootHelp, topics } from "./root-help.ts";
 
 /**
  * Runs the command in `argv`. `root` is the directory of package.json. Resolves to the exit status, and never rejects.

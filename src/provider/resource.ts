@@ -1,8 +1,8 @@
 /** What a kind of resource must do, and the part of a plan that is the same for all kinds. */
 
 import { UserError } from "../base/errors.ts";
-import { parseName } from "../cli/flags/name.ts";
-import { userErrorOf } from "../cli/session/failure.ts";
+import { parseName } from "../client/values/name.ts";
+import { userErrorOf } from "../client/session/user-error.ts";
 import { type Attribute, meansSame, requiredText } from "./attributes.ts";
 import type { Operation } from "./operation.ts";
 import { isKnown, unknownValue, type Value, type Values } from "./values.ts";

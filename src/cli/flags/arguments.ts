@@ -1,13 +1,11 @@
 /** Arguments and flags that several commands take. */
 
 import { Args, Flags } from "@oclif/core";
-import { completes } from "./completes.ts";
-import { parseDuration } from "./duration.ts";
-import { parseImageName } from "./image-reference.ts";
-import { parseKey, parseName, parseWholeNumber } from "./name.ts";
-import { memoryBounds, parseMebibytes } from "./size.ts";
-
-export const durationFlag = Flags.custom<number>({ helpValue: "DURATION", parse: async (text) => parseDuration(text) });
+import { completes } from "../../forms/completes.ts";
+import { parseDuration } from "../../client/values/duration.ts";
+import { parseImageName } from "../../client/values/image-reference.ts";
+import { parseKey, parseName, parseWholeNumber } from "../../client/values/name.ts";
+import { memoryBounds, parseMebibytes } from "../../client/values/size.ts";
 
 const nameOf = (what: string) => async (text: string) => parseName(text, what);
 
@@ -49,14 +47,6 @@ export const keyArgument = completes(
 const plainNodeFlag = Flags.custom<string>({ helpValue: "NODE", parse: nameOf("node") });
 export const nodeFlag = ((options: never) =>
   completes("node", plainNodeFlag(options))) as unknown as typeof plainNodeFlag;
-
-/** Labels such as `zone=a`; the flag can be repeated. The daemon checks their form. */
-export const labelFlag = Flags.custom<string>({
-  helpValue: "KEY=VALUE",
-  multiple: true,
-  multipleNonGreedy: true,
-  default: [] as never,
-});
 
 export const indexFlag = Flags.custom<number>({
   helpValue: "INDEX",

@@ -1,8 +1,9 @@
 import { stopFlags, vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
-import { startWaitMs, waitForVm } from "../../cli/work/vm-wait.ts";
-import { graceFor, graceNotes, killWarnings } from "../../cli/work/stop-time.ts";
+import { startWaitMs, waitForVm } from "../../client/vms/vm-wait.ts";
+import { killWarnings } from "../../client/vms/stop-time.ts";
+import { graceFor, graceNotes } from "../../cli/work/vms/stop-grace.ts";
 
 export default class VmRestart extends DaemonCommand {
   static override summary = "Restart a VM.";

@@ -1,10 +1,10 @@
 /** The calls of the pages about backups. Workers read the targets: this process has neither shares nor keys. */
 
-import { listBackups } from "../../backup/backup-search.ts";
+import { listBackups } from "../../client/backups/backup-list.ts";
 import { requireScheduleLevel } from "../../backup/schedule-level.ts";
 import { UserError } from "../../base/errors.ts";
-import { scheduleFlags, scheduleRequestOf } from "../../cli/flags/schedule-flags.ts";
-import { parseName } from "../../cli/flags/name.ts";
+import { scheduleFlags, scheduleRequestOf } from "../../forms/schedule-flags.ts";
+import { parseName } from "../../client/values/name.ts";
 import { backupsData, filesData, restoreRow } from "../views/backup-rows.ts";
 import type { Call, CallParts } from "./call.ts";
 import type { Fields } from "./fields.ts";

@@ -1,13 +1,12 @@
 /** The calls of the dialogs that create, change, move and clone a VM. */
 
-import { copyAnswer } from "../../backup/copy-view.ts";
 import { cloneVm } from "../../backup/vm-clone.ts";
 import { UserError } from "../../base/errors.ts";
-import { parseName } from "../../cli/flags/name.ts";
-import { formatMebibytes } from "../../cli/flags/size.ts";
-import { importedImages } from "../../cli/work/imported-images.ts";
-import { installerWarnings } from "../../cli/work/installer-disks.ts";
-import { setVm } from "../../cli/work/vm-set.ts";
+import { parseName } from "../../client/values/name.ts";
+import { formatMebibytes } from "../../client/values/size.ts";
+import { importedImages } from "../../client/disks/imported-images.ts";
+import { installerWarnings } from "../../client/vms/installer-disks.ts";
+import { setVm } from "../../forms/vm-change.ts";
 import { catalogueRowOf, plannedVm } from "../../importers/catalogue-vm.ts";
 import type { PlannedCreate } from "../../node/services/vms/vm-plan.ts";
 import type { VmCreateRequest, VmView } from "../../transport/messages.generated.ts";
@@ -21,6 +20,7 @@ import type { Call, CallParts } from "./call.ts";
 import { catalogueOrProblem } from "./image-calls.ts";
 import { requireRole } from "./required-role.ts";
 import { changeOf, createRequest, requestLike } from "./vm-forms.ts";
+import { copyNotes } from "../../backup/copy-notes.ts";
 
 const mostWorkers = 50;
 
@@ -135,9 +135,9 @@ async function clone({ fields, session, workloads, jobs }: CallParts): Promise<o
     work: async ({ progress }) => {
       const copy = await cloneVm(session, options, progress);
       if (copy.created.vm !== null) workloads.vm.set(copy.created.vm);
-      const notes = [copy.warning, ...(copyAnswer(copy, "created").notes ?? [])].filter(Boolean);
+      const notes = [copy.warning, ...copyNotes(copy)].filter(Boolean);
       const link = { label: `Open ${name}`, href: hrefOf("vm", name) };
-      return { text: `${name} is created.`, notes: notes.map((note) => asSentence(note)), link };
+      return { text: `${name} is created.`, notes: notes.map((note) => asSentence(refusalText(note))), link };
     },
   });
 }
