@@ -19,10 +19,10 @@ import { type Permissions, rightsOf } from "../permissions.ts";
 import { toStatus } from "../status.ts";
 import { type IdentifySecret, WebSecrets } from "../web-secrets.ts";
 import { encodingRefusal, unpackerOf } from "./compression.ts";
+import { areMalformedTrailers, isMalformedRequest } from "./field-rules.ts";
 import { FrameWriter } from "./frame-writer.ts";
 import {
   Http2Error,
-  StreamError,
   aheadBytes,
   errorCode,
   firstWindow,
@@ -45,6 +45,7 @@ import { type RequestFields, requestIn } from "./request-fields.ts";
 import { refusalOf, tooLargeRefusal } from "./request-refusal.ts";
 import { type CallConnection, type ServedCall, statusBlock } from "./served-call.ts";
 import { StreamCall } from "./stream-call.ts";
+import { type StreamState, StreamStates } from "./stream-states.ts";
 import { StrangerRules } from "./stranger-rules.ts";
 import { UnaryCall, type UnaryMethod } from "./unary-call.ts";
 
@@ -110,14 +111,14 @@ export class Connection implements CallConnection, IncomingEvents {
   readonly #stranger: StrangerRules | null;
   readonly #frames = new IncomingFrames(this, "client");
   readonly #calls = new Map<number, ServedCall>();
+  readonly #streams = new StreamStates((stream) => this.#calls.has(stream) || this.#relay?.has(stream) === true);
   #relay: Relay | undefined;
   #secrets: WebSecrets | undefined;
   /** The client has sent the HTTP/2 preface. */
   #isGreeted = false;
   /** The request of a client that speaks HTTP/1.1. */
   #page: PageRequest | undefined;
-  /** The highest stream that the client has opened, and the highest that a GOAWAY has named as possibly processed. */
-  #lastStream = 0;
+  /** The highest stream that a GOAWAY has named as possibly processed. */
   #lastServed = largestWindow;
   #unfinishedBytes = 0;
   #isOfPeer = false;
@@ -209,17 +210,18 @@ export class Connection implements CallConnection, IncomingEvents {
     this.writer.write(numberFrame(frameType.windowUpdate, 0, aheadBytes - firstWindow));
   }
 
-  headers(stream: number, fields: readonly Field[], last: boolean, bytes: number): void {
+  headers(stream: number, fields: readonly Field[], last: boolean, bytes: number, dependsOnItself: boolean): void {
     if (stream % 2 === 0) throw new Http2Error(errorCode.protocol, "a client opens streams of odd numbers");
-    if (stream <= this.#lastStream) return this.#trailers(stream, fields, last, bytes);
-    this.#lastStream = stream;
-    if (this.#retired || Math.max(this.working, this.#calls.size) + (this.#relay?.size ?? 0) >= this.#mostCalls) {
-      this.#stranger?.countReset();
-      return this.writer.write(numberFrame(frameType.reset, stream, errorCode.refusedStream));
-    }
-    this.#stranger?.callBegan();
+    if (stream <= this.#streams.last) return this.#trailers(stream, fields, last, bytes, dependsOnItself);
     const request = requestIn(fields);
+    this.#streams.open(stream, last, request.contentLength);
+    if (this.#retired || Math.max(this.working, this.#calls.size) + (this.#relay?.size ?? 0) >= this.#mostCalls)
+      return this.#resetStream(stream, errorCode.refusedStream);
+    this.#stranger?.callBegan();
     if (bytes > largestHeaderList) return this.#refuse(stream, tooLargeRefusal(request, bytes), last);
+    const lacksContent = last && (request.contentLength ?? 0) > 0;
+    if (dependsOnItself || lacksContent || isMalformedRequest(fields))
+      return this.#resetStream(stream, errorCode.protocol);
     // Every call passes here, so this is the only check.
     const may = this.#parts.permissions.of(request.path);
     if (may === undefined) return this.#refuse(stream, refusalOf(request), last);
@@ -241,18 +243,22 @@ export class Connection implements CallConnection, IncomingEvents {
   }
 
   data(stream: number, frame: Buffer, last: boolean): void {
-    this.#mustBeOpened(stream);
-    // For relayed streams, grpc-js returns the window as it reads.
+    const state = this.#stateOfOpened(stream);
+    const content = dataOf(frame);
     const length = frame.length - headBytes;
-    if (this.#relay?.has(stream)) {
+    const fitsLength = this.#streams.receive(stream, content.length, last);
+    if (state === "open" && fitsLength && this.#relay?.has(stream)) {
       this.#stranger?.countRelayed(length);
+      // For relayed frames, grpc-js returns the window as it reads.
       return this.#relay.data(stream, frame, last);
     }
     this.writer.received(length);
+    if (state === "reset") return;
     const call = this.#calls.get(stream);
-    if (call === undefined) return;
-    if (call.ended) throw new StreamError(errorCode.streamClosed, "a request continues after its end");
-    const refusal = call.receive(dataOf(frame));
+    if (state !== "open") return this.#resetStream(stream, errorCode.streamClosed);
+    if (!fitsLength || call === undefined) return this.#resetStream(stream, errorCode.protocol);
+    call.ended = last;
+    const refusal = call.receive(content);
     this.count(call);
     if (refusal !== undefined) call.refuse(refusal);
     else if (this.#isMemoryUsedUp) call.refuse(tooMany);
@@ -260,18 +266,16 @@ export class Connection implements CallConnection, IncomingEvents {
     else call.returnWindow(length);
   }
 
-  reset(stream: number, frame: Buffer): void {
-    this.#mustBeOpened(stream);
+  reset(stream: number): void {
+    this.#stateOfOpened(stream);
     this.#stranger?.countReset();
-    this.#calls.get(stream)?.cancel();
-    if (!this.#relay?.has(stream)) return;
-    this.#relay.forward(frame);
-    this.#relay.forget(stream);
+    this.#streams.resetByClient(stream);
+    this.#cancel(stream);
   }
 
   window(stream: number, bytes: number, frame: Buffer): void {
     if (stream === 0) return this.writer.widen(bytes);
-    this.#mustBeOpened(stream);
+    this.#stateOfOpened(stream);
     this.#relay?.widen(stream, bytes, frame);
     this.#calls.get(stream)?.widen(bytes);
   }
@@ -292,15 +296,23 @@ export class Connection implements CallConnection, IncomingEvents {
   }
 
   broken(stream: number, code: number): void {
-    this.#mustBeOpened(stream);
-    const call = this.#calls.get(stream);
-    const isRelayed = this.#relay?.has(stream) === true;
-    if (call === undefined && !isRelayed) return;
+    const state = this.#streams.of(stream);
+    // An idle stream cannot be reset (RFC 9113, 6.4).
+    if (state === "idle") throw new Http2Error(code, `stream ${stream} has an error before it is opened`);
+    if (state !== "reset") this.#resetStream(stream, code);
+  }
+
+  #resetStream(stream: number, code: number): void {
     this.#stranger?.countReset();
     // Send the reset first: the connection may close when its last call ends.
     this.writer.write(numberFrame(frameType.reset, stream, code));
-    if (isRelayed) this.#relay?.cancel(stream);
-    call?.cancel();
+    this.#streams.resetByServer(stream);
+    this.#cancel(stream);
+  }
+
+  #cancel(stream: number): void {
+    this.#calls.get(stream)?.cancel();
+    this.#relay?.cancel(stream);
   }
 
   #holderOf(secret: string): Caller {
@@ -321,24 +333,25 @@ export class Connection implements CallConnection, IncomingEvents {
     );
   }
 
-  /**
-   * Throws unless the client has opened the stream. Frames for a stream that has ended may still be in transit; frames
-   * for a stream that was never opened are a protocol error (RFC 9113, 5.1).
-   */
-  #mustBeOpened(stream: number): void {
-    if (stream > this.#lastStream || stream % 2 === 0)
-      throw new Http2Error(errorCode.protocol, `stream ${stream} was not opened`);
+  /** Returns the state of a stream. Throws if the client has not opened it (RFC 9113, 5.1). */
+  #stateOfOpened(stream: number): StreamState {
+    const state = this.#streams.of(stream);
+    if (state === "idle") throw new Http2Error(errorCode.protocol, `stream ${stream} was not opened`);
+    return state;
   }
 
-  #trailers(stream: number, fields: readonly Field[], last: boolean, bytes: number): void {
-    const call = this.#calls.get(stream);
-    const isOver = call === undefined && this.#relay?.has(stream) !== true;
-    if (isOver && !last) throw new Http2Error(errorCode.protocol, `stream ${stream} is opened again`);
-    if (call?.ended === true) throw new StreamError(errorCode.streamClosed, "a request continues after its end");
-    if (!last) throw new StreamError(errorCode.protocol, "a stream is opened twice");
-    if (bytes > largestHeaderList) throw new StreamError(errorCode.calm, "the fields behind a request are too large");
-    if (call !== undefined) call.requestEnded();
-    else if (this.#relay?.has(stream)) this.#relay.open(stream, fields, last);
+  /** Handles HEADERS on a stream that is not new. No method reads trailers, so they only end the request. */
+  #trailers(stream: number, fields: readonly Field[], last: boolean, bytes: number, dependsOnItself: boolean): void {
+    const state = this.#streams.of(stream);
+    if (state === "closed") throw new Http2Error(errorCode.protocol, `stream ${stream} is opened again`);
+    const fitsLength = this.#streams.receive(stream, 0, last);
+    if (state === "reset") return;
+    if (state === "half-closed") return this.#resetStream(stream, errorCode.streamClosed);
+    if (!last || !fitsLength || dependsOnItself || areMalformedTrailers(fields))
+      return this.#resetStream(stream, errorCode.protocol);
+    if (bytes > largestHeaderList) return this.#resetStream(stream, errorCode.calm);
+    if (this.#relay?.has(stream)) this.#relay.data(stream, frameOf(frameType.data, flag.endStream, stream), true);
+    else this.#calls.get(stream)?.requestEnded();
   }
 
   /** Creates the call. Returns undefined if its method is not served here. */
@@ -405,7 +418,7 @@ export class Connection implements CallConnection, IncomingEvents {
   }
 
   #goAway(code: number): void {
-    this.#lastServed = Math.min(this.#lastServed, this.#lastStream);
+    this.#lastServed = Math.min(this.#lastServed, this.#streams.last);
     const payload = Buffer.alloc(8);
     payload.writeUInt32BE(this.#lastServed, 0);
     payload.writeUInt32BE(code, 4);

@@ -65,7 +65,11 @@ export class HeaderReader {
     let size = 0;
     while (this.#at < this.#bytes.length) {
       const field = this.#field();
-      if (field === undefined) continue;
+      if (field === undefined) {
+        // RFC 7541, 4.2.
+        if (size > 0) throw new Http2Error(errorCode.compression, "the size of the header table changes after a field");
+        continue;
+      }
       size += sizeOf(field);
       if (size <= largestHeaderList) fields.push(field);
     }

@@ -19,7 +19,7 @@ import {
   settingsIn,
 } from "./frames.ts";
 import { checkFrame } from "./frame-rules.ts";
-import { type Field, HeaderReader, type HeaderSection } from "./header-block.ts";
+import { type Field, HeaderReader } from "./header-block.ts";
 
 /** Settings of the other side; undefined where it sent no value. */
 export interface PeerSettings {
@@ -38,11 +38,11 @@ export interface IncomingEvents {
   greeted?(): void;
   /**
    * Header fields of a request or response, or its trailers. `bytes` is the size of all fields; `fields` lacks those
-   * beyond `largestHeaderList`.
+   * beyond `largestHeaderList`. `dependsOnItself`: the priority of the frame names its own stream, which is an error.
    */
-  headers(stream: number, fields: readonly Field[], last: boolean, bytes: number): void;
+  headers(stream: number, fields: readonly Field[], last: boolean, bytes: number, dependsOnItself: boolean): void;
   data(stream: number, frame: Buffer, last: boolean): void;
-  reset(stream: number, frame: Buffer): void;
+  reset(stream: number): void;
   /** The other side extends a window by `bytes`; stream 0 means the whole connection. */
   window(stream: number, bytes: number, frame: Buffer): void;
   settings(settings: PeerSettings): void;
@@ -55,6 +55,7 @@ export interface IncomingEvents {
 interface Block {
   readonly stream: number;
   readonly last: boolean;
+  readonly dependsOnItself: boolean;
   readonly pieces: Buffer[];
   /** Size of all frames so far, including their headers. */
   bytes: number;
@@ -76,6 +77,11 @@ function withoutPadding(payload: Buffer): Buffer {
   const padding = payload[0] ?? payload.length;
   if (padding >= payload.length) throw new Http2Error(errorCode.protocol, "a frame has more padding than room");
   return payload.subarray(1, payload.length - padding);
+}
+
+/** Returns the stream that the priority at the beginning of `payload` depends on (RFC 9113, 6.3). */
+function dependencyIn(payload: Buffer): number {
+  return payload.readUInt32BE(0) & largestWindow;
 }
 
 export class IncomingFrames {
@@ -134,8 +140,13 @@ export class IncomingFrames {
         return this.#receiveHeaders(flags, stream, frame.subarray(headBytes));
       case frameType.continuation:
         return this.#goOn(flags, frame.subarray(headBytes));
+      case frameType.priority:
+        // Priorities are ignored, but this one is an error (RFC 7540, 5.3.1).
+        if (dependencyIn(frame.subarray(headBytes)) === stream)
+          throw new StreamError(errorCode.protocol, "a stream depends on itself");
+        return;
       case frameType.reset:
-        return this.#events.reset(stream, frame);
+        return this.#events.reset(stream);
       case frameType.settings:
         if ((flags & flag.ack) === 0) this.#receiveSettings(frame);
         return;
@@ -145,7 +156,7 @@ export class IncomingFrames {
       case frameType.windowUpdate:
         return this.#receiveWindowUpdate(stream, frame);
       default:
-        // PRIORITY, GOAWAY and unknown types need no action.
+        // GOAWAY and unknown types need no action.
         return;
     }
   }
@@ -177,8 +188,9 @@ export class IncomingFrames {
       throw new Http2Error(errorCode.frameSize, "HEADERS are too short for their priority");
     const bytes = hasPriority ? unpadded.subarray(5) : unpadded;
     const last = (flags & flag.endStream) !== 0;
-    if ((flags & flag.endHeaders) !== 0) return this.#deliverHeaders(stream, this.#headers.read(bytes), last);
-    this.#block = { stream, last, pieces: [Buffer.from(bytes)], bytes: headBytes + bytes.length };
+    const dependsOnItself = hasPriority && dependencyIn(unpadded) === stream;
+    if ((flags & flag.endHeaders) !== 0) return this.#deliverHeaders(stream, bytes, last, dependsOnItself);
+    this.#block = { stream, last, dependsOnItself, pieces: [Buffer.from(bytes)], bytes: headBytes + bytes.length };
   }
 
   #goOn(flags: number, piece: Buffer): void {
@@ -189,10 +201,11 @@ export class IncomingFrames {
     block.pieces.push(Buffer.from(piece));
     if ((flags & flag.endHeaders) === 0) return;
     this.#block = undefined;
-    this.#deliverHeaders(block.stream, this.#headers.read(Buffer.concat(block.pieces)), block.last);
+    this.#deliverHeaders(block.stream, Buffer.concat(block.pieces), block.last, block.dependsOnItself);
   }
 
-  #deliverHeaders(stream: number, { fields, bytes }: HeaderSection, last: boolean): void {
-    this.#events.headers(stream, fields, last, bytes);
+  #deliverHeaders(stream: number, block: Buffer, last: boolean, dependsOnItself: boolean): void {
+    const { fields, bytes } = this.#headers.read(block);
+    this.#events.headers(stream, fields, last, bytes, dependsOnItself);
   }
 }

@@ -11,7 +11,6 @@ import { type Caller, callerField, writeCaller } from "../caller.ts";
 import type { FrameWriter } from "./frame-writer.ts";
 import {
   FrameReader,
-  StreamError,
   checkStreamWindow,
   errorCode,
   firstWindow,
@@ -30,16 +29,16 @@ import { type Field, headerBlock } from "./header-block.ts";
 /** The connection window of grpc-js is extended in steps of this many bytes. */
 const returnedBytes = firstWindow >>> 2;
 
-/**
- * State of a relayed stream. It serves to detect invalid frames of the client: grpc-js would end all streams because of
- * one such frame, so they are not relayed.
- */
+/** `Connection` checks these fields. Node.js would refuse some valid forms of them, so grpc-js does not get them. */
+const checkedFields = new Set([":authority", "host", "content-length", "te"]);
+const authority: Field = { name: ":authority", value: "localhost" };
+
 interface RelayedStream {
   /** The client has ended its side of the stream. */
   ended: boolean;
   /**
    * Window updates of the client for this stream minus bytes sent to it. The window is this value plus the initial
-   * window.
+   * window. An update beyond the limit is not relayed, because grpc-js would end all streams.
    */
   widened: number;
 }
@@ -100,17 +99,18 @@ export class Relay {
     return this.#streams.has(stream);
   }
 
-  /** Relays the headers of a call of `caller`, or its trailers. */
-  open(stream: number, fields: readonly Field[], last: boolean, caller?: Caller): void {
-    this.#relayData(stream, last);
-    const own = fields.filter(({ name }) => name !== callerField);
-    if (caller !== undefined) own.push({ name: callerField, value: writeCaller(caller) });
-    this.forward(headerFrames(stream, last ? flag.endStream : 0, headerBlock(own)));
+  /** Relays the headers of a call of `caller`. */
+  open(stream: number, fields: readonly Field[], last: boolean, caller: Caller): void {
+    this.#streams.set(stream, { ended: last, widened: 0 });
+    const kept = fields.filter(({ name }) => name !== callerField && !checkedFields.has(name));
+    const block = headerBlock([authority, ...kept, { name: callerField, value: writeCaller(caller) }]);
+    this.#forward(headerFrames(stream, last ? flag.endStream : 0, block));
   }
 
   data(stream: number, frame: Buffer, last: boolean): void {
-    this.#relayData(stream, last);
-    this.forward(frame);
+    const relayed = this.#streams.get(stream);
+    if (relayed !== undefined) relayed.ended = last;
+    this.#forward(frame);
   }
 
   /**
@@ -122,19 +122,14 @@ export class Relay {
     if (relayed === undefined) return;
     relayed.widened += bytes;
     checkStreamWindow(this.#writer.streamWindow + relayed.widened);
-    this.forward(frame);
+    this.#forward(frame);
   }
 
-  /** Cancels a stream in grpc-js. */
+  /** Cancels a stream in grpc-js, if it is a relayed one. */
   cancel(stream: number): void {
-    this.forward(numberFrame(frameType.reset, stream, errorCode.cancel));
-    this.forget(stream);
-  }
-
-  /** Relays a frame of the client, after the frames that are held. */
-  forward(frame: Buffer): void {
-    this.#held.push(frame);
-    if (this.#held.length === 1) this.#forwardHeld();
+    if (!this.#streams.has(stream)) return;
+    this.#forward(numberFrame(frameType.reset, stream, errorCode.cancel));
+    this.#forget(stream);
   }
 
   /**
@@ -155,15 +150,14 @@ export class Relay {
   }
 
   /** Removes a stream that has ended. */
-  forget(stream: number): void {
+  #forget(stream: number): void {
     if (this.#streams.delete(stream)) this.#ended();
   }
 
-  #relayData(stream: number, last: boolean): void {
-    const relayed = this.#streams.get(stream);
-    if (relayed === undefined) this.#streams.set(stream, { ended: last, widened: 0 });
-    else if (relayed.ended) throw new StreamError(errorCode.streamClosed, "a request continues after its end");
-    else relayed.ended = last;
+  /** Relays a frame of the client, after the frames that are held. */
+  #forward(frame: Buffer): void {
+    this.#held.push(frame);
+    if (this.#held.length === 1) this.#forwardHeld();
   }
 
   #forwardHeld(): void {
@@ -220,21 +214,32 @@ export class Relay {
     const type = frame[3];
     const flags = frame[4] as number;
     const length = type === frameType.data ? frame.length - headBytes : 0;
-    if (length > this.#writer.window) return false;
-    this.#writer.window -= length;
-    if (length > 0) {
-      const relayed = this.#streams.get(frame.readUInt32BE(headBytes - 4));
-      if (relayed !== undefined) relayed.widened -= length;
+    const stream = frame.readUInt32BE(headBytes - 4);
+    const relayed = this.#streams.get(stream);
+    // Nothing may be sent on a closed stream (RFC 9113, 5.1).
+    if (relayed !== undefined) {
+      if (length > this.#writer.window) return false;
+      this.#writer.window -= length;
+      relayed.widened -= length;
+      if (type === frameType.headers) this.#writer.writeHeaders(frame);
+      else this.#writer.write(frame);
+      const endsResponse = (type === frameType.data || type === frameType.headers) && (flags & flag.endStream) !== 0;
+      if (endsResponse && !relayed.ended) this.#stopRequest(stream);
+      if (endsResponse || type === frameType.reset) this.#forget(stream);
     }
-    if (type === frameType.headers) this.#writer.writeHeaders(frame);
-    else this.#writer.write(frame);
     // This must come last: grpc-js may send the next frame before this call returns.
     this.#returnWindow(length);
-    const isLast =
-      type === frameType.reset ||
-      ((type === frameType.data || type === frameType.headers) && (flags & flag.endStream) !== 0);
-    if (isLast) this.forget(frame.readUInt32BE(headBytes - 4));
     return true;
+  }
+
+  /**
+   * Tells the client not to send the rest of its request (RFC 9113, 8.1). grpc-js would keep the stream until the end
+   * of the request, although the stream counts for no limit of the connection.
+   */
+  #stopRequest(stream: number): void {
+    this.#writer.write(numberFrame(frameType.reset, stream, errorCode.none));
+    // Node.js is still sending on this stream, and must not close it meanwhile.
+    setImmediate(() => this.#forward(numberFrame(frameType.reset, stream, errorCode.cancel)));
   }
 
   #returnWindow(bytes: number): void {
@@ -248,7 +253,7 @@ export class Relay {
   #closed(): void {
     for (const stream of this.#streams.keys()) {
       this.#writer.write(numberFrame(frameType.reset, stream, errorCode.cancel));
-      this.forget(stream);
+      this.#forget(stream);
     }
   }
 }

@@ -4,10 +4,11 @@ import { clientField, secretField } from "../caller.ts";
 import type { Field } from "./header-block.ts";
 
 export interface RequestFields {
-  /** Path of the gRPC method. Empty if there are several, so that all who read the request see the same method. */
+  /** Path of the gRPC method. */
   readonly path: string;
   /** Milliseconds since the epoch, as `Date.now` returns; `Infinity` without a deadline. */
   readonly deadline: number;
+  readonly contentLength: number | undefined;
   readonly isPost: boolean;
   /** The request is a POST with the content type of gRPC. */
   readonly isGrpc: boolean;
@@ -25,7 +26,8 @@ const timeoutForm = /^(\d{1,8})([HMSmun])$/;
 const unitMs: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 };
 
 export function requestIn(fields: readonly Field[]): RequestFields {
-  let path: string | undefined;
+  let path = "";
+  let contentLength: number | undefined;
   let deadline = Infinity;
   let isPost = false;
   let hasGrpcType = false;
@@ -34,7 +36,8 @@ export function requestIn(fields: readonly Field[]): RequestFields {
   let client: string | undefined;
   let secret: string | undefined;
   for (const { name, value } of fields) {
-    if (name === ":path") path = path === undefined ? value : "";
+    if (name === ":path") path = value;
+    else if (name === "content-length") contentLength = Number(value);
     else if (name === ":method") isPost = value === "POST";
     else if (name === clientField) client = value;
     else if (name === secretField) secret = value;
@@ -45,5 +48,6 @@ export function requestIn(fields: readonly Field[]): RequestFields {
       else deadline = Date.now() + Number(digits) * (unitMs[unit] as number);
     } else if (name === "grpc-encoding") encoding = value;
   }
-  return { path: path ?? "", deadline, isPost, isGrpc: isPost && hasGrpcType, isWellFormed, encoding, client, secret };
+  const isGrpc = isPost && hasGrpcType;
+  return { path, deadline, contentLength, isPost, isGrpc, isWellFormed, encoding, client, secret };
 }

@@ -31,7 +31,7 @@ export interface ServedCall {
   /** The part of `held` that the connection has counted. Only the connection changes it. */
   counted: number;
   /** The client has ended its side of the stream. */
-  readonly ended: boolean;
+  ended: boolean;
   /** Processes received data. Returns a refusal if the call must end. */
   receive(piece: Buffer): Refusal | undefined;
   /** Returns the flow-control window for `bytes` of received data, so that the client can send more. */

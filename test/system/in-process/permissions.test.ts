@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import type { Caller } from "../../../src/transport/caller.ts";
 import { connectClient } from "../../../src/transport/client.ts";
 import { readRequirements } from "../../../src/transport/generate-schema.ts";
-import { flag, frameOf, frameType, headerFrames } from "../../../src/transport/http2/frames.ts";
+import { errorCode, flag, frameOf, frameType, headerFrames } from "../../../src/transport/http2/frames.ts";
 import { headerBlock } from "../../../src/transport/http2/header-block.ts";
 import type { MessageStream } from "../../../src/transport/http2/message-stream.ts";
 import { createServer } from "../../../src/transport/server.ts";
@@ -212,9 +212,10 @@ test("every caller gets UNIMPLEMENTED for an unknown method, so that a newer cli
 test("a request with two paths is refused", async () => {
   const { address, reached } = await serveTo(callers.viewer);
   const client = rawClient(address);
-  const fields = [...requestFields("/blixard.v1.Vm/List"), { name: ":path", value: "/blixard.v1.Vm/Delete" }];
+  const fields = [{ name: ":path", value: "/blixard.v1.Vm/Delete" }, ...requestFields("/blixard.v1.Vm/List")];
   client.send(headerFrames(1, flag.endStream, headerBlock(fields)));
-  await until(() => expect(client.statusOf(1)).toBe(String(status.UNIMPLEMENTED)));
+  const reset = () => client.answers.find(({ type }) => type === frameType.reset);
+  await until(() => expect(reset()?.payload.readUInt32BE(0)).toBe(errorCode.protocol));
   expect(reached.size).toBe(0);
 });
 
