@@ -36,9 +36,11 @@ export function s3FailureOf(thrown: unknown, what: string): S3Failure {
 }
 
 function networkError(cause: Error | undefined, what: string): UserError {
-  const { code } = (cause ?? {}) as { readonly code?: unknown };
-  const reason = typeof code === "string" ? code : "the answer is late or wrong";
-  if (!/CERT|UNABLE_TO_VERIFY/.test(reason))
+  const { code, message } = (cause ?? {}) as { readonly code?: unknown; readonly message?: string };
+  const name = typeof code === "string" ? code : "the answer is late or wrong";
+  // The codes of proxies and of undici say less than their messages, which repeat nothing of a request.
+  const reason = /^(?:PROXY_FAILED$|UND_ERR_)/.test(name) ? message : name;
+  if (!/CERT|UNABLE_TO_VERIFY/.test(name))
     return new UserError("UNREACHABLE", `${what}: ${reason}`, { next: "Check the endpoint and the network." });
   return new UserError("FAILED", `${what}: its certificate is not trusted (${reason})`, {
     next: "Check its name and dates, and add its authority to the certificates of the system.",

@@ -19,7 +19,7 @@ import {
   type StoreOptions,
 } from "./file-store.ts";
 import { s3FailureOf } from "./s3-failure.ts";
-import { fetchFor } from "./s3-requests.ts";
+import { createS3Fetch } from "./s3-requests.ts";
 
 const mib = 2 ** 20;
 /** Size of the smallest parts of an upload, and of a read that follows another one. */
@@ -59,7 +59,7 @@ export class S3Store implements FileStore {
       region,
       endpoint: `${endpoint}/${bucket}`,
       requestAbortTimeout: requestMs,
-      fetch: fetchFor(endpoint),
+      fetch: createS3Fetch(),
     });
   }
 

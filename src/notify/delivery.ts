@@ -2,6 +2,7 @@
 
 import { isLoopback } from "../base/loopback-address.ts";
 import type { MailSettings, TargetSettings } from "../machine/model/incident-record.ts";
+import { trustedAuthorities } from "../system/authorities.ts";
 import { type Message, mailText } from "./message.ts";
 
 export interface Delivery {
@@ -25,6 +26,7 @@ export async function deliver({ settings: { webhook = "", mail }, message }: Del
 
 /** A redirect counts as a failure: its target would get the message by GET, or would not be meant to get it. */
 async function post(webhook: string, message: Message): Promise<string | null> {
+  const { OutboundClient } = await import("../system/outbound-client.ts");
   const url = new URL(webhook);
   const login = [url.username, url.password].map(decodeURIComponent).join(":");
   url.username = "";
@@ -34,9 +36,9 @@ async function post(webhook: string, message: Message): Promise<string | null> {
     ...(login === ":" ? {} : { authorization: `Basic ${Buffer.from(login).toString("base64")}` }),
   };
   const request = { method: "POST", headers, body: JSON.stringify(message), signal: AbortSignal.timeout(answerMs) };
-  const { ok, status, body } = await fetch(url, { ...request, redirect: "manual" });
-  await body?.cancel();
-  return ok ? null : `the server answers with HTTP status ${status}`;
+  const { statusCode: status, body } = await new OutboundClient().request(url, request);
+  body.destroy();
+  return status >= 200 && status < 300 ? null : `the server answers with HTTP status ${status}`;
 }
 
 async function send({ to, from, server, login }: MailSettings, message: Message): Promise<string | null> {
@@ -52,6 +54,7 @@ async function send({ to, from, server, login }: MailSettings, message: Message)
     port: Number(port) || (secure ? 465 : login === undefined ? 25 : 587),
     ...(isLocal ? { ignoreTLS: true } : { requireTLS: login !== undefined }),
     ...(login !== undefined && { auth: { user: login.user, pass: login.password } }),
+    tls: { ca: trustedAuthorities() },
     connectionTimeout: answerMs,
     greetingTimeout: answerMs,
     socketTimeout: answerMs,

@@ -7,7 +7,7 @@ import { UserError } from "../../../src/base/errors.ts";
 import { parseUrl } from "../../../src/cli/flags/url.ts";
 import { Progress } from "../../../src/cli/terminal/progress.ts";
 import { downloadFile, downloadText } from "../../../src/importers/download.ts";
-import { proxyFor } from "../../../src/importers/http-request.ts";
+import { proxyFor } from "../../../src/system/proxy-choice.ts";
 import { ImageServer } from "../../system/image-server.ts";
 
 let directory: string;

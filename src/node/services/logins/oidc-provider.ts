@@ -1,7 +1,7 @@
 /** Asks the provider of OpenID Connect. The daemon does that itself, so that the web process can claim no identity. */
 
 import { createHash } from "node:crypto";
-import type { Configuration } from "openid-client";
+import type { Configuration, CustomFetch } from "openid-client";
 import { UserError } from "../../../base/errors.ts";
 import { type Name, isName } from "../../../machine/model/names.ts";
 import { type Role, roles } from "../../../machine/model/role.ts";
@@ -83,11 +83,24 @@ async function discover({ issuer, clientId, clientSecret }: OidcSettings): Promi
     ...(url.protocol === "http:" ? [client.allowInsecureRequests] : []),
   ];
   const proof = clientSecret === undefined ? client.None() : client.ClientSecretBasic(clientSecret);
-  return client.discovery(url, clientId, undefined, proof, { execute, timeout: timeoutS }).catch((error: unknown) => {
+  const options = { execute, timeout: timeoutS, [client.customFetch]: await createFetch() };
+  return client.discovery(url, clientId, undefined, proof, options).catch((error: unknown) => {
     throw new UserError("FAILED", `the provider at ${issuer} cannot be used: ${reasonOf(error)}`, {
       next: "Check that the voters reach this issuer, and trust its certificate.",
     });
   });
+}
+
+/** The configuration keeps this function for all later requests to the provider. */
+async function createFetch(): Promise<CustomFetch> {
+  const { OutboundClient } = await import("../../../system/outbound-client.ts");
+  const outbound = new OutboundClient();
+  return (url, { method, headers, body, signal }) =>
+    // The only bodies are forms.
+    outbound.fetch(new URL(url), { method, headers, body: body?.toString(), signal }).catch((cause: unknown) => {
+      // The library passes on only this type of error, which `fetch` throws.
+      throw new TypeError("the request failed", { cause });
+    });
 }
 
 /** Only the browser that has begun a login has the seed, so no other one can finish it. */

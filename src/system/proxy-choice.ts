@@ -1,0 +1,67 @@
+/** Decides which proxy is meant for a URL, and which hosts are private. */
+
+import { lookup } from "node:dns/promises";
+import { BlockList, isIP } from "node:net";
+import { setTimeout as delay } from "node:timers/promises";
+import { UserError } from "../base/errors.ts";
+
+/** Behind a proxy, the name server of a machine may never answer for foreign names. */
+const lookupMs = 2_000;
+
+const privateRanges = new BlockList();
+for (const range of [
+  "0.0.0.0/8",
+  "10.0.0.0/8",
+  "100.64.0.0/10",
+  "127.0.0.0/8",
+  "169.254.0.0/16",
+  "172.16.0.0/12",
+  "192.168.0.0/16",
+  "::/127",
+  "fc00::/7",
+  "fe80::/10",
+]) {
+  const [network = "", bits] = range.split("/");
+  privateRanges.addSubnet(network, Number(bits), familyOf(network));
+}
+
+function familyOf(address: string): "ipv4" | "ipv6" {
+  return isIP(address) === 4 ? "ipv4" : "ipv6";
+}
+
+const hostIn = ({ hostname }: URL): string => hostname.replaceAll(/[[\]]/g, "");
+
+/** Returns true for a loopback, link-local or private address, which a proxy elsewhere may be unable to reach. */
+export function isPrivateAddress(address: string): boolean {
+  return privateRanges.check(address, familyOf(address));
+}
+
+/** Resolves to true if the host of the URL is known to have a private address. */
+export async function hasPrivateHost(url: URL): Promise<boolean> {
+  const host = hostIn(url);
+  if (isIP(host) !== 0) return isPrivateAddress(host);
+  const found = await Promise.race([lookup(host, { all: true }).catch(() => []), delay(lookupMs, [], { ref: false })]);
+  return found.some(({ address }) => isPrivateAddress(address));
+}
+
+/**
+ * Returns the proxy that the usual variables name for a URL. As in curl, those in lower case have precedence. Throws
+ * `INVALID_CONFIG` if it is no HTTP proxy.
+ */
+export function proxyFor(url: URL, environment: NodeJS.ProcessEnv): string | undefined {
+  const read = (name: string): string => environment[name.toLowerCase()] || environment[name] || "";
+  const variable = url.protocol === "https:" ? "HTTPS_PROXY" : "HTTP_PROXY";
+  const value = read(variable);
+  const host = hostIn(url);
+  const exempts = (entry: string): boolean => {
+    const domain = entry.toLowerCase().replace(/^\*?\./, "");
+    return domain === "*" || domain === host || domain === url.host || host.endsWith(`.${domain}`);
+  };
+  const exemptions = read("NO_PROXY").match(/[^\s,]+/g) ?? [];
+  if (value === "" || exemptions.some(exempts)) return undefined;
+  const proxy = value.includes("://") ? value : `http://${value}`;
+  if (URL.canParse(proxy) && /^https?:/i.test(proxy)) return proxy;
+  throw new UserError("INVALID_CONFIG", `${variable} is not the URL of an HTTP proxy`, {
+    next: "Set it to a URL such as http://proxy.example:3128, or unset it.",
+  });
+}
