@@ -17,7 +17,7 @@ import {
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { bundle } from "./bundle.js";
-import { bundlePage } from "./bundle-page.js";
+import { bundlePage, bundleReportScripts } from "./bundle-page.js";
 import { writeCommit } from "./commit.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -117,6 +117,7 @@ async function make() {
   await step("read the specification", readSpecification);
   await step("bundle the program", () => bundle(root, next, includedModules));
   await step("bundle the web page", () => bundlePage(root, join(next, "web/page")));
+  await step("bundle the scripts of the reports", () => bundleReportScripts(root, next));
   await step("warm its code caches", () => warmCaches(next, dist));
   writeCommit(root, next);
   writeFileSync(join(next, ".built"), `${began.toISOString()} ${process.version}\n`);

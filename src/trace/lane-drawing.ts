@@ -43,7 +43,7 @@ export type Shape = readonly [
   children?: readonly Shape[],
 ];
 
-/** The report contains the source text of this class. So it must use nothing else of the program. */
+/** Runs in browsers, so it must use nothing of Node.js. */
 export class LaneDrawing {
   readonly #drawn: Drawn;
   readonly #sight: Sight;

@@ -20,6 +20,7 @@ import { type SectionParts, serveSection } from "./volume-sections.ts";
 import { acceptVolumeStream } from "./volume-stream.ts";
 import { Health, healthMethods } from "./health.ts";
 import { type Limits, defaultLimits } from "./limits.ts";
+import { dropCancelledCalls } from "./http2/cancelled-calls.ts";
 import type { StreamService } from "./http2/connection.ts";
 import { Listener } from "./http2/listener.ts";
 import type { Refusal } from "./http2/message-stream.ts";
@@ -360,7 +361,11 @@ function addSections<Request>(
 export async function createServer(options: ServerOptions): Promise<RunningServer> {
   // grpc-js writes errors to stderr that the daemon reports itself, with an error code.
   setLogVerbosity(logVerbosity.NONE);
-  const server = new Server({ ...serverOptions, "grpc.max_concurrent_streams": 4096 });
+  const server = new Server({
+    ...serverOptions,
+    "grpc.max_concurrent_streams": 4096,
+    interceptors: [dropCancelledCalls],
+  });
   const { report = () => {}, readerPatienceMs: patienceMs = 10_000, pages = [], observer = () => () => {} } = options;
   const context: Context = {
     report,

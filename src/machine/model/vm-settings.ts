@@ -3,7 +3,7 @@
  * checks of commands and the table in the manual come from here.
  *
  * A setting with a `type` is plain: one flag, and one field that has the same name in `VmSpec` and `VmCreateRequest`.
- * Its row is all that these places need. Other settings also have their flags in `cli/flags/setting-*.ts`, their
+ * Its row is all that these places need. Other settings also have their flags in `forms/setting-*.ts`, their
  * check in `machine/decisions/vm-spec.ts` and their conversions in `node/services/vms/requested-spec.ts` and
  * `node/services/vms/typed-view.ts`.
  */

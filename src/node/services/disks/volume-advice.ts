@@ -83,7 +83,7 @@ function adviceForOtherVolumes(machine: MachineState, { spec: { name }, uuid }: 
     .map(({ node }) => {
       const worker = workerName(machine, node);
       const use = `\`blixard vm clone ${name} NEW-NAME --from ${worker}\` creates a VM with it`;
-      return `worker ${worker} keeps a disk of ${name} that may have data which this one lacks: ${use}, \`blixard volume forget ${name} ${worker}\` deletes it`;
+      return `worker ${worker} keeps a disk of ${name} that may have data which this one lacks: ${use}`;
     })
     .join("; ");
 }

@@ -74,7 +74,7 @@ test("after a start without its disk, the advice names the worker that has it, a
   getLease("n1");
   expect(advice()).toBe(
     "worker n1 keeps a disk of db that may have data which this one lacks: " +
-      "`blixard vm clone db NEW-NAME --from n1` creates a VM with it, `blixard volume forget db n1` deletes it",
+      "`blixard vm clone db NEW-NAME --from n1` creates a VM with it",
   );
   log.accept({ kind: "volume-made", name: db, uuid, node: vm().owner, made: true });
   log.accept({ kind: "volume-forget", uuid, node: "n1" });
