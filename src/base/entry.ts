@@ -6,7 +6,7 @@
  */
 
 import { assert } from "./assert.ts";
-import { type EntryPlace, keepRoom, placeForEntries, roomForEntry } from "./entry-memory.ts";
+import { placeForEntries } from "./entry-memory.ts";
 
 /** `vm` is a command about a VM. Traces contain such commands in full; consensus treats them like any other command. */
 export type EntryKind = "noop" | "command" | "configuration" | "vm";
@@ -85,67 +85,24 @@ export class Entry {
   }
 }
 
-/**
- * Payload that was written directly where its entry will be, behind free space for the header. So the data of a client
- * is copied only once, into the log. A draft may become at most one entry.
- */
-export class Draft {
-  readonly run: Buffer;
-  readonly start: number;
-  readonly end: number;
-
-  constructor(run: Buffer, start: number, end: number) {
-    this.run = run;
-    this.start = start;
-    this.end = end;
-  }
-
-  get length(): number {
-    return this.end - this.start;
-  }
-}
-
-/** Content of a new entry. */
-export type Payload = Uint8Array | Draft;
-
-/**
- * Lets `write` encode `subject` as the payload of a future entry, in at most `room` bytes. `write` returns the end of
- * the payload, or 0 if it cannot encode it. Returns undefined in that case, and for a large entry.
- */
-export function draftEntry<Subject>(
-  room: number,
-  subject: Subject,
-  write: (run: Buffer, start: number, subject: Subject) => number,
-): Draft | undefined {
-  const free = roomForEntry(headerBytes + room);
-  if (free === undefined) return undefined;
-  const { run, place } = free;
-  const start = place + headerBytes;
-  const end = write(run, start, subject);
-  if (end === 0) return undefined;
-  keepRoom(end - place);
-  return new Draft(run, start, end);
-}
-
 /** Returns the kind of the entry that begins at `place`. The bytes must have been validated before. */
 export function kindOf(run: Buffer, place: number): EntryKind {
   return entryKinds[run[place + kindAt] as number] as EntryKind;
 }
 
 /** Encodes an entry. `payload` is copied. */
-export function makeEntry(index: number, term: number, timeMs: number, kind: EntryKind, payload: Payload): Entry {
+export function makeEntry(index: number, term: number, timeMs: number, kind: EntryKind, payload: Uint8Array): Entry {
   return makeEntries(index, term, timeMs, [{ kind, payload }])[0] as Entry;
 }
 
 interface EntryPart {
   readonly kind: EntryKind;
-  readonly payload: Payload;
+  readonly payload: Uint8Array;
 }
 
 /**
  * Encodes consecutive entries with the same term and time; the first has index `firstIndex`. All payloads are copied
- * into one buffer, so a batch costs one allocation and needs no joining. Drafts that are already consecutive in memory
- * are not copied.
+ * into one buffer, so a batch costs one allocation and needs no joining.
  */
 export function makeEntries(
   firstIndex: number,
@@ -153,7 +110,8 @@ export function makeEntries(
   timeMs: number,
   parts: readonly EntryPart[],
 ): readonly Entry[] {
-  const { run, place } = areDrafted(parts) ?? copied(parts);
+  const length = parts.reduce((sum, { payload }) => sum + headerBytes + payload.length, 0);
+  const { run, place } = placeForEntries(length, headerBytes + (parts[0]?.payload.length ?? 0));
   const view = new DataView(run.buffer, run.byteOffset);
   const entries: Entry[] = [];
   let at = place;
@@ -163,38 +121,11 @@ export function makeEntries(
     view.setUint8(at + kindAt, entryKinds.indexOf(kind));
     view.setFloat64(at + termAt, term, true);
     view.setFloat64(at + timeAt, timeMs, true);
+    run.set(payload, at + headerBytes);
     entries.push(new Entry(firstIndex + entries.length, term, kind, run, at, size));
     at += size;
   }
   return entries;
-}
-
-/**
- * Returns the place of the first entry if all payloads are drafts that are consecutive in memory; otherwise undefined.
- */
-function areDrafted(parts: readonly EntryPart[]): EntryPlace | undefined {
-  const first = parts[0]?.payload;
-  if (!(first instanceof Draft)) return undefined;
-  let end = first.start - headerBytes;
-  for (const { payload } of parts) {
-    if (!(payload instanceof Draft) || payload.run !== first.run || payload.start !== end + headerBytes)
-      return undefined;
-    end = payload.end;
-  }
-  return { run: first.run, place: first.start - headerBytes };
-}
-
-/** Copies the payloads into new memory, with space for the headers, and returns the place of the first entry. */
-function copied(parts: readonly EntryPart[]): EntryPlace {
-  let length = 0;
-  for (const { payload } of parts) length += headerBytes + payload.length;
-  const found = placeForEntries(length, headerBytes + (parts[0]?.payload.length ?? 0));
-  let at = found.place + headerBytes;
-  for (const { payload } of parts) {
-    found.run.set(payload instanceof Draft ? payload.run.subarray(payload.start, payload.end) : payload, at);
-    at += payload.length + headerBytes;
-  }
-  return found;
 }
 
 /** Returns the payload of the entry, without header. A view, not a copy. */

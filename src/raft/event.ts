@@ -1,7 +1,7 @@
 /** Input and output of the consensus core: events and effects. */
 
 import type { ErrorCode } from "../base/errors.ts";
-import type { Entry, Payload } from "../base/entry.ts";
+import type { Entry } from "../base/entry.ts";
 import type { AddressChange, Configuration, Member } from "./configuration.ts";
 import type { GroupId, NodeId, RaftMessage, Role } from "./message.ts";
 import type { RaftTrace } from "./trace-event.ts";
@@ -10,7 +10,7 @@ import type { RaftTrace } from "./trace-event.ts";
 export interface Proposal {
   readonly id: number;
   readonly kind: "command" | "vm";
-  readonly payload: Payload;
+  readonly payload: Uint8Array;
 }
 
 export type ConfigurationChange =

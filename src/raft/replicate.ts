@@ -1,7 +1,7 @@
 /** Log replication by the leader (5.3), with batching, pipelining, and a window for each follower. */
 
 import { makeEntries } from "../base/entry.ts";
-import type { Entry, EntryKind, Payload } from "../base/entry.ts";
+import type { Entry, EntryKind } from "../base/entry.ts";
 import { present } from "../base/assert.ts";
 import type { NodeId } from "./message.ts";
 import { relayRequest } from "./relay.ts";
@@ -12,7 +12,7 @@ import type { RaftState } from "./state.ts";
 /** Appends entries of the current term to the leader's own log. The caller must trace and persist them. */
 export function appendAsLeader(
   state: RaftState,
-  payloads: readonly { readonly kind: EntryKind; readonly payload: Payload }[],
+  payloads: readonly { readonly kind: EntryKind; readonly payload: Uint8Array }[],
   timeMs: number,
 ): readonly Entry[] {
   const entries = makeEntries(state.log.lastIndex + 1, state.currentTerm, timeMs, payloads);

@@ -1,6 +1,5 @@
 /** Pending requests of this node to its own Raft core, collected into batches. */
 
-import type { Payload } from "../base/entry.ts";
 import type { Reply } from "../machine/model/commands.ts";
 import type { ConfigurationChange, Proposal, Refusal } from "../raft/event.ts";
 import type { GroupId, NodeId } from "../raft/message.ts";
@@ -34,13 +33,13 @@ const batchShare = 0.5;
  * Called once with the result of an attempt, the number that the caller passed as `tag`, and the payload. With the
  * number, one function serves all writes of a session.
  */
-export type Answered = (attempt: Attempt, tag: number, payload: Payload) => void;
+export type Answered = (attempt: Attempt, tag: number, payload: Uint8Array) => void;
 
 /** An open request: the proposal for the core together with its callback. One object for both saves memory. */
 class Open implements Proposal {
   readonly id: number;
   readonly kind: Proposal["kind"];
-  readonly payload: Payload;
+  readonly payload: Uint8Array;
   readonly done: Answered;
   readonly tag: number;
   readonly sinceMs: number;
@@ -49,7 +48,7 @@ class Open implements Proposal {
   constructor(
     id: number,
     kind: Proposal["kind"],
-    payload: Payload,
+    payload: Uint8Array,
     done: Answered,
     tag: number,
     sinceMs: number,
@@ -109,7 +108,7 @@ export class Attempts {
   }
 
   /** Proposes a command; calls `done` exactly once. */
-  propose(kind: Proposal["kind"], payload: Payload, timeoutMs: number, done: Answered, tag = 0): void {
+  propose(kind: Proposal["kind"], payload: Uint8Array, timeoutMs: number, done: Answered, tag = 0): void {
     if (payload.length > maxCommandBytes) {
       const message = `the command has ${payload.length} bytes; at most ${maxCommandBytes} fit in an entry`;
       done({ kind: "refused", refusal: { code: "MESSAGE_TOO_LARGE", message, leader: null } }, tag, payload);
@@ -145,7 +144,7 @@ export class Attempts {
     done: Answered,
     tag = 0,
     kind: Proposal["kind"] = "command",
-    payload: Payload = noPayload,
+    payload: Uint8Array = noPayload,
   ): Open | null {
     if (this.#isClosed) {
       const message = "this node has left the group";

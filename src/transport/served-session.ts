@@ -14,7 +14,6 @@ import type { Caller } from "./caller.ts";
 import { largestBodyBytes } from "./channel.ts";
 import type { MessageStream, StreamEvents } from "./http2/message-stream.ts";
 import { Outbox } from "./outbox.ts";
-import { PutFrame } from "./put-frame.ts";
 import type { SessionHandler, SessionStream } from "./service.ts";
 import { toDetail, toStatus } from "./status.ts";
 import { type Init, decode, encode } from "./wire.ts";
@@ -66,7 +65,6 @@ class ServedSession implements SessionStream, StreamEvents {
   readonly #report: (error: unknown) => void;
   // The number of unanswered requests is limited, so the outbox needs no limit.
   readonly #outbox = new Outbox({ count: Infinity, bytes: Infinity }, encodeBatch);
-  readonly #puts = new PutFrame();
   #outstanding = 0;
   #waitingBytes = 0;
   #paused = false;
@@ -130,10 +128,8 @@ class ServedSession implements SessionStream, StreamEvents {
 
   message(bytes: Buffer): void {
     try {
-      // The fast path and the normal path of a put separate here (see `put-frame.ts`).
-      if (this.#handler.put !== undefined && this.#puts.read(bytes))
-        while (this.#puts.next()) this.#receive(this.#puts.sequence, this.#puts);
-      else this.#receiveAll(decode(readSessionRequest, bytes));
+      const request = decode(readSessionRequest, bytes);
+      for (const each of [request, ...request.more]) this.#receive(each);
     } catch (error) {
       if (error instanceof WireError)
         this.close(new UserError("INVALID_ARGUMENT", `a request is malformed: ${error.message}`));
@@ -145,22 +141,15 @@ class ServedSession implements SessionStream, StreamEvents {
     this.#pauseOrResume();
   }
 
-  #receiveAll(request: SessionRequest): void {
-    for (const each of [request, ...request.more]) {
-      if (!this.#over && each.operation === null) throw new WireError("it has no operation that this version supports");
-      this.#receive(each.sequence, each);
-    }
-  }
-
-  #receive(sequence: number, request: SessionRequest | PutFrame): void {
+  #receive(request: SessionRequest): void {
     if (this.#over) return;
+    if (request.operation === null) throw new WireError("it has no operation that this version supports");
     this.#outstanding += 1;
     try {
-      if (request instanceof PutFrame) this.#handler.put?.(request);
-      else this.#handler.request(request);
+      this.#handler.request(request);
     } catch (error) {
       if (!(error instanceof UserError)) throw error;
-      this.refuse(sequence, error);
+      this.refuse(request.sequence, error);
     }
   }
 

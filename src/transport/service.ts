@@ -15,7 +15,6 @@ import type {
 } from "./messages.generated.ts";
 import type { UserError } from "../base/errors.ts";
 import type { Caller } from "./caller.ts";
-import type { PutInFrame } from "./put-frame.ts";
 import type { VolumeConnection } from "./volume-stream.ts";
 import type { Init, Method } from "./wire.ts";
 
@@ -77,8 +76,6 @@ export interface SessionHandler {
    * response.
    */
   request(request: SessionRequest): void;
-  /** Handles a put on the fast path (see `put-frame.ts`). Without this method, `request` gets all puts. */
-  put?(put: PutInFrame): void;
   /** The stream has ended, and no more responses can be sent. */
   ended(): void;
 }

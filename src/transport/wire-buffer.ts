@@ -127,7 +127,7 @@ export class Writer {
  * Decodes UTF-8 text from `start` to `end`; throws `WireError` if it is invalid. Node.js replaces invalid bytes by
  * U+FFFD, so only a text with this character needs a check.
  */
-export function textOf(field: string, bytes: Buffer, start: number, end: number): string {
+function textOf(field: string, bytes: Buffer, start: number, end: number): string {
   const text = bytes.toString("utf8", start, end);
   if (text.includes("\ufffd") && !isUtf8(bytes.subarray(start, end)))
     throw new WireError(`the text of the field ${field} is not UTF-8`);

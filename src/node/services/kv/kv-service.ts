@@ -2,7 +2,6 @@
 
 import { unreachable } from "../../../base/assert.ts";
 import { UserError } from "../../../base/errors.ts";
-import { draftPut } from "../../../machine/draft-put.ts";
 import { decodeEnvelope, encodeEnvelope } from "../../../machine/envelope.ts";
 import type {
   BatchCommand,
@@ -28,7 +27,6 @@ import type {
   RequestId,
   SessionRequest,
 } from "../../../transport/messages.generated.ts";
-import type { PutInFrame } from "../../../transport/put-frame.ts";
 import type { CallContext, ServiceHandlers, SessionHandler, SessionStream } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { clientIdOf } from "../../requests/client-id.ts";
@@ -155,7 +153,6 @@ class ProgramSession implements SessionHandler {
   readonly #parts: ServiceParts;
   readonly #stream: SessionStream;
   #client = "";
-  #clientBytes = Buffer.alloc(0);
   #ended = false;
 
   constructor(parts: ServiceParts, stream: SessionStream) {
@@ -169,7 +166,6 @@ class ProgramSession implements SessionHandler {
     if (operation === null) throw new UserError("INVALID_ARGUMENT", "the request names no operation");
     if (operation.kind === "open") {
       this.#client = operation.value === "" ? "" : clientIdOf(this.#stream.caller, operation.value);
-      this.#clientBytes = Buffer.from(this.#client);
       const { replica, shards } = this.#parts;
       const opened = (appliedIndex: number): void => {
         if (!this.#ended)
@@ -196,21 +192,6 @@ class ProgramSession implements SessionHandler {
       case "get":
         return this.#read(sequence, operation.value.key, operation.value.read);
     }
-  }
-
-  /**
-   * Fast path for a put on the leader (`transport/put-frame.ts`): copies the message into a log entry without creating
-   * strings or promises. On a follower, and if the bytes must be checked as text, the put takes the normal path through
-   * `request`.
-   */
-  put(put: PutInFrame): void {
-    const { keys, groups } = this.#parts.shards;
-    const group = keys.isSharded ? keys.localOf(put.bytes.toString("utf8", put.keyAt, put.keyEnd)) : groups.meta;
-    const isLeader = this.#client !== "" && group?.replica.raft.role === "Leader";
-    const draft = isLeader ? draftPut(this.#clientBytes, put) : undefined;
-    if (draft === undefined) return this.request(put.request());
-    requireCluster(this.#parts);
-    group?.attempts.propose("command", draft, sessionTimeoutMs, this.#ofWrite, put.sequence);
   }
 
   ended(): void {

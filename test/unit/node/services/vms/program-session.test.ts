@@ -5,19 +5,14 @@ import { UserError } from "../../../../../src/base/errors.ts";
 import type { Envelope } from "../../../../../src/machine/model/commands.ts";
 import type { Answered, Attempt } from "../../../../../src/shell/attempts.ts";
 import { kvService } from "../../../../../src/node/services/kv/kv-service.ts";
-import { type SessionRequest, writeSessionRequest } from "../../../../../src/transport/messages.generated.ts";
+import type { SessionRequest } from "../../../../../src/transport/messages.generated.ts";
 import { local } from "../../../../../src/transport/caller.ts";
-import { PutFrame } from "../../../../../src/transport/put-frame.ts";
 import type { SessionStream } from "../../../../../src/transport/service.ts";
-import { encode } from "../../../../../src/transport/wire.ts";
 import { MachineLog } from "../../../machine/machine-log.ts";
 import { withoutShards } from "../without-shards.ts";
 
-/**
- * Returns the answer to a put if the proposal of the leader ends with `attempt`. `unread` selects one of the two code
- * paths.
- */
-async function answered(attempt: Attempt, key: string, unread: boolean) {
+/** Returns the answer to a put if the proposal of the leader ends with `attempt`. */
+async function answered(attempt: Attempt, key: string) {
   const submitted: Envelope[] = [];
   const sent: unknown[] = [];
   const parts = withoutShards({
@@ -60,35 +55,23 @@ async function answered(attempt: Attempt, key: string, unread: boolean) {
     acknowledged: 2,
     operation: { kind: "put", value: { request: null, key, value: "v" } },
   });
-  const frame = new PutFrame();
-  if (!unread) session.request(put);
-  else if (frame.read(encode(writeSessionRequest, put)) && frame.next()) session.put?.(frame);
+  session.request(put);
   await new Promise(setImmediate);
   return { sent: sent.slice(1), submitted };
 }
 
-test.each([true, false])(
-  "a put is answered, and sent to another node if it was lost at this one (unread: %s)",
-  async (unread) => {
-    const replied = await answered(
-      { kind: "replied", reply: { ok: true, index: 7, value: { version: 1 } } },
-      "/a",
-      unread,
-    );
-    expect(replied).toEqual({ sent: [[3, { index: 7, version: 1 }]], submitted: [] });
-    const lost = await answered({ kind: "lost", replaced: true }, "/a", unread);
-    const command = { kind: "kv-put", key: "/a", value: "v" };
-    expect(lost).toEqual({
-      sent: [[3, { index: 8, version: 2 }]],
-      submitted: [{ client: "program", sequence: 3, acknowledged: 2, command }],
-    });
-  },
-);
+test("a put is answered, and sent to another node if it was lost at this one", async () => {
+  const replied = await answered({ kind: "replied", reply: { ok: true, index: 7, value: { version: 1 } } }, "/a");
+  expect(replied).toEqual({ sent: [[3, { index: 7, version: 1 }]], submitted: [] });
+  const lost = await answered({ kind: "lost", replaced: true }, "/a");
+  const command = { kind: "kv-put", key: "/a", value: "v" };
+  expect(lost).toEqual({
+    sent: [[3, { index: 8, version: 2 }]],
+    submitted: [{ client: "program", sequence: 3, acknowledged: 2, command }],
+  });
+});
 
-test.each([true, false])(
-  "an invalid put that was lost is refused, and does not end the daemon (unread: %s)",
-  async (unread) => {
-    const lost = await answered({ kind: "lost", replaced: true }, "no slash", unread);
-    expect(lost).toEqual({ sent: [[3, "INVALID_ARGUMENT"]], submitted: [] });
-  },
-);
+test("an invalid put that was lost is refused, and does not end the daemon", async () => {
+  const lost = await answered({ kind: "lost", replaced: true }, "no slash");
+  expect(lost).toEqual({ sent: [[3, "INVALID_ARGUMENT"]], submitted: [] });
+});
