@@ -5,7 +5,7 @@ import type { Configuration } from "../raft/configuration.ts";
 import type { RaftEvent, Refusal } from "../raft/event.ts";
 import type { NodeId, RaftMessage, Role } from "../raft/message.ts";
 
-/** Actions that the caller must carry out, in this order. It must flush the trace before it sends messages. */
+/** Actions that the caller must carry out, in this order. It must flush the trace before messages and replies. */
 export type Output =
   | { readonly kind: "send"; readonly message: RaftMessage; readonly clock: number }
   /** The command of proposal `id` was applied. */

@@ -68,8 +68,6 @@ export class Replica {
   readonly #lag = new Lag();
   readonly #quotaLines = new QuotaLines();
   readonly #shardLines = new ShardLines();
-  /** True when a step of shards has a line that may not be written yet. */
-  #hasShardLine = false;
   #reads: { id: number; index: number }[] = [];
   #fetched: FetchedSnapshot | null = null;
   #outputs: Output[] = [];
@@ -345,9 +343,6 @@ export class Replica {
     this.#unread.add(rows, index);
     this.#unread.leave(this.raft.log.startIndex);
     this.#append(traced.line(index, configurationsIn(entries)));
-    // Other groups act on the reply to such a step, so its line must not be lost with this process.
-    if (this.#hasShardLine && this.raft.role === "Leader") this.#trace.flush();
-    this.#hasShardLine = false;
     this.#outputs.push({ kind: "applied", index, vmsChanged: traced.vmsChanged, usersChanged: this.#usersChanged });
     this.#usersChanged = false;
     this.#answerReads();
@@ -377,10 +372,7 @@ export class Replica {
     for (const change of applied.changes) rows.push(change);
     this.history.append(index, applied.writes);
     const shardLine = this.#shardLines.lineOf(this.#machine, entry, applied);
-    if (shardLine !== undefined) {
-      this.#append(shardLine);
-      this.#hasShardLine = true;
-    }
+    if (shardLine !== undefined) this.#append(shardLine);
     if (applied.writes[0]?.table === "credential") this.#usersChanged = true;
     const changed = entry.kind === "vm" && traced.add(index, applied, this.#machine);
     traced.addCauses(entry, applied, this.#machine);

@@ -145,14 +145,11 @@ export class Loop {
   }
 
   /**
-   * Handles the outputs of a group. Messages wait for the end of the turn, and for their trace lines. A reply to a
-   * client is sent at once, and its trace lines are written directly afterwards. This is safe even if the process dies
-   * in between, because no other node learns anything from the reply. Replies to other nodes are sent after their trace
-   * lines (`node/peers.ts`).
+   * Handles the outputs of a group. Messages wait for the end of the turn, and a reply to a request is sent at once.
+   * Both leave after their trace lines.
    */
   #deliver(group: GroupId, outputs: readonly Output[]): void {
-    if (outputs.some((output) => "id" in output))
-      this.#options.timers.afterSending(() => this.#guard(() => this.#options.trace.flush()));
+    if (outputs.some((output) => "id" in output)) this.#options.trace.flush();
     for (const output of outputs) {
       if (output.kind === "send") {
         this.#messages.push(output);

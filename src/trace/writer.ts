@@ -2,8 +2,7 @@ import { closeSync, mkdirSync, openSync, renameSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { assert } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
-import type { TraceEvent, TraceSchema } from "./event.ts";
-import { JsonBytes } from "./json-bytes.ts";
+import type { TraceEvent, TraceHeader, TraceSchema, TraceStamp } from "./event.ts";
 import { type TraceFileName, traceFileName, unfinishedSuffix } from "./trace-file-name.ts";
 import type { TraceWriter } from "./writer-contract.ts";
 import { repairTail, type TraceTail } from "./writer-resume.ts";
@@ -72,27 +71,15 @@ export function openTraceWriter(options: TraceWriterOptions): TraceFiles {
   return new FileTraceWriter(options, tail);
 }
 
-const [beforeClock, comma, newline] = [',"clock":', ",", "\n"].map((text) => Buffer.from(text)) as [
-  Buffer,
-  Buffer,
-  Buffer,
-];
-
 class FileTraceWriter implements TraceFiles {
   readonly #options: TraceWriterOptions;
-  readonly #nodePart: string;
-  /** The beginning of the lines of each group. */
-  readonly #beginnings = new Map<string, Buffer>();
-  readonly #lines = new JsonBytes();
   #schema: TraceSchema;
   #rotateBytes: number;
   #part: number;
   #seq: number;
   #clock: number;
-  /** Lines that were stamped but not written yet. The arrays have the same length. */
-  #groups: string[] = [];
-  #clocks: number[] = [];
-  #events: TraceEvent[] = [];
+  /** Lines that were stamped but not written yet. */
+  #lines: string[] = [];
   #path = "";
   #files = 0;
   #descriptor = -1;
@@ -105,7 +92,6 @@ class FileTraceWriter implements TraceFiles {
 
   constructor(options: TraceWriterOptions, tail: TraceTail) {
     this.#options = options;
-    this.#nodePart = `","node":${JSON.stringify(options.node)},"incarnation":${options.incarnation},"seq":`;
     this.#schema = options.schema ?? 1;
     this.#rotateBytes = options.rotateBytes;
     this.#part = tail.incarnation === options.incarnation ? tail.part : 0;
@@ -127,10 +113,7 @@ class FileTraceWriter implements TraceFiles {
   }
 
   append(group: string, event: TraceEvent): void {
-    this.#clock++;
-    this.#groups.push(group);
-    this.#clocks.push(this.#clock);
-    this.#events.push(event);
+    this.#lines.push(this.#stamp(group, event));
   }
 
   useSchema(schema: TraceSchema): void {
@@ -151,9 +134,8 @@ class FileTraceWriter implements TraceFiles {
 
   flush(): void {
     if (this.#failure !== null) throw this.#failure;
-    if (this.#events.length === 0) return;
-    this.#formLines();
-    this.#write(this.#lines.bytes, this.#lines.length);
+    if (this.#lines.length === 0) return;
+    this.#write(this.#lines.splice(0).join(""));
     if (this.#bytes >= this.#rotateBytes) this.#beginFile();
   }
 
@@ -165,39 +147,22 @@ class FileTraceWriter implements TraceFiles {
     this.#descriptor = -1;
   }
 
-  /** Formats the waiting lines and clears the list. */
-  #formLines(): void {
-    const lines = this.#lines;
-    lines.clear();
-    for (let at = 0; at < this.#events.length; at++) {
-      lines.raw(this.#beginningOf(this.#groups[at] as string));
-      lines.value(++this.#seq);
-      lines.raw(beforeClock);
-      lines.value(this.#clocks[at]);
-      lines.raw(comma);
-      lines.fields(this.#events[at] as TraceEvent);
-      lines.raw(newline);
-    }
-    this.#groups.length = 0;
-    this.#clocks.length = 0;
-    this.#events.length = 0;
+  /** Returns the next line, with its `seq` and `clock`. */
+  #stamp(group: string, event: TraceEvent | Omit<TraceHeader, keyof TraceStamp>): string {
+    const { node, incarnation } = this.#options;
+    this.#seq += 1;
+    this.#clock += 1;
+    return `${JSON.stringify({ group, node, incarnation, seq: this.#seq, clock: this.#clock, ...event })}\n`;
   }
 
-  #beginningOf(group: string): Buffer {
-    let beginning = this.#beginnings.get(group);
-    // Group names need no escapes.
-    if (beginning === undefined)
-      this.#beginnings.set(group, (beginning = Buffer.from(`{"group":"${group}${this.#nodePart}`)));
-    return beginning;
-  }
-
-  #write(bytes: Buffer, length = bytes.length): void {
+  #write(text: string): void {
     assert(this.#descriptor !== -1, "a trace writer that was closed writes nothing more");
+    const bytes = Buffer.from(text);
     this.#guard(() => {
       let written = 0;
-      while (written < length) written += writeSync(this.#descriptor, bytes, written, length - written);
+      while (written < bytes.length) written += writeSync(this.#descriptor, bytes, written, bytes.length - written);
     });
-    this.#bytes += length;
+    this.#bytes += bytes.length;
   }
 
   /** Calls `act`. After an error, this writer writes nothing more. */
@@ -217,22 +182,12 @@ class FileTraceWriter implements TraceFiles {
     if (this.#descriptor !== -1) closeSync(this.#descriptor);
     this.#part++;
     this.#files++;
-    this.#clock++;
     const file = { incarnation, part: this.#part };
     this.#path = join(directory, traceFileName(file));
     const unfinished = this.#path + unfinishedSuffix;
     this.#descriptor = this.#guard(() => openSync(unfinished, "wx", 0o600));
     this.#bytes = 0;
-    const header = JSON.stringify({
-      clock: this.#clock,
-      event: "Header",
-      schema: this.#schema,
-      name,
-      cluster,
-      version,
-      timeMs,
-    }).slice(1);
-    this.#write(Buffer.from(`{"group":"node${this.#nodePart}${++this.#seq},${header}\n`));
+    this.#write(this.#stamp("node", { event: "Header", schema: this.#schema, name, cluster, version, timeMs }));
     this.#guard(() => renameSync(unfinished, this.#path));
     upkeep?.filesClosedBefore(file);
   }

@@ -43,13 +43,13 @@ test("a message is sent after the trace lines that it depends on are written", a
   expect(await actionsAfter([{ kind: "send", message, clock: 1 }])).toEqual(["lines", "message"]);
 });
 
-test("the trace lines that an answer depends on are written directly after it", async () => {
+test("an answer is sent after the trace lines that it depends on are written", async () => {
   expect(
     await actionsAfter([
       { kind: "applied", index: 1, vmsChanged: false, usersChanged: false },
       { kind: "lost", id: 1, replaced: true },
     ]),
-  ).toEqual(["applied", "lost", "lines"]);
+  ).toEqual(["lines", "applied", "lost"]);
 });
 
 test("trace lines on which nothing depends yet are written later", async () => {
