@@ -38,7 +38,7 @@ const program = programIn(programRoot);
 
 /**
  * Returns the options of Node and the environment with which `bin/blixard.js` in `root` starts a daemon. They are read
- * from that file, because they differ between versions.
+ * from that file, because they differ between versions. Only former releases set a variable.
  */
 export function launchOptions(root = programRoot): {
   readonly options: readonly string[];

@@ -29,7 +29,7 @@ const { values } = parseArgs({
 });
 const directory = temporaryDirectory();
 /** Options of Node with which `bin/blixard.js` starts a daemon. */
-const daemonOptions = ["--v8-pool-size=1", "--min-semi-space-size=2"];
+const daemonOptions = ["--v8-pool-size=1"];
 
 async function startProgram(name: string): Promise<ChildProcess> {
   const program = await bundleForNode(`bench/${name}.ts`);

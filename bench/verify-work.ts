@@ -7,7 +7,6 @@ import { writeTraces } from "../src/sim/write-traces.ts";
 import { fromJson } from "../src/tla/values/values.ts";
 import { verifyTraces } from "../src/verify/check.ts";
 import { runModel } from "../src/verify/model/model-run.ts";
-import { keepHeapSmall } from "../src/verify/small-heap.ts";
 import { LongTrace } from "../test/unit/verify/long-trace.ts";
 import { changesVm, otherVms, stretchOf, withNewVms, withVms } from "../test/unit/verify/many-vms.ts";
 import { median } from "./medians.ts";
@@ -68,8 +67,6 @@ function cpuSeconds(): number {
  */
 async function verify(directory: string, specDirectory: string): Promise<void> {
   const marks: { lines: number; seconds: number }[] = [{ lines: 0, seconds: cpuSeconds() }];
-  // `blixard verify` treats a long trace in the same way.
-  keepHeapSmall();
   const verdict = await verifyTraces({
     paths: [directory],
     specDirectory,

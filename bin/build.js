@@ -46,7 +46,7 @@ const includedModules = {
   // One apply starts the provider four times.
   commands: ["provider/plugin-server.js"],
   verify: ["checks/trace-verification.js"],
-  daemon: ["node/daemon.js", "node/host/v8-flags.js"],
+  daemon: ["node/daemon.js"],
 };
 
 /**

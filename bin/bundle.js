@@ -11,9 +11,7 @@ const external = ["sqlite3", "web-tree-sitter"];
 
 /**
  * The code before the program. `__at` returns the location of a module in `dist/`, for code that starts threads and
- * processes from modules or reads files next to them. `__within` returns a directory inside a package. `__isIPv6` gives
- * the same answers as `net.isIPv6`, whose regular expression takes Node 10 ms to compile, and is rarely needed: all IPv6
- * addresses contain a colon.
+ * processes from modules or reads files next to them. `__within` returns a directory inside a package.
  */
 const before = `(function (exports, require, module, __filename, __dirname, __import) {
 const __at = (path) => require("node:url").pathToFileURL(require("node:path").join(__dirname, path)).href;
@@ -21,8 +19,7 @@ const __within = (name, path) => {
   const main = require.resolve(name);
   const directory = require("node:path").join("node_modules", name);
   return require("node:path").join(main.slice(0, main.lastIndexOf(directory) + directory.length), path);
-};
-const __isIPv6 = (text) => String(text).includes(":") && require("node:net").isIPv6(text);`;
+};`;
 
 const options = {
   bundle: true,
@@ -105,7 +102,7 @@ async function compiledSchema(dist) {
   };
 }
 
-/** Makes modules see the location that they would have without the bundle, and use `__isIPv6`. */
+/** Makes modules see the location that they would have without the bundle. */
 function placesOf(root) {
   return {
     name: "places",
@@ -118,7 +115,6 @@ function placesOf(root) {
         const [, name, inner] = /.*[\\/]node_modules[\\/]((?:@[^\\/]+[\\/])?[^\\/]+)[\\/](.*)$/.exec(path);
         return replaced(path, "js", {
           __dirname: `__within(${JSON.stringify(name)}, ${JSON.stringify(dirname(inner))})`,
-          "(0, net_1.isIPv6)": "__isIPv6",
         });
       });
     },

@@ -7,14 +7,11 @@ import { createRequire } from "node:module";
 import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import v8 from "node:v8";
 import { Script } from "node:vm";
 
 const [kind, root, directory, place] = process.argv.slice(2);
 const name = `${kind}.cjs`;
 const path = join(directory, name);
-// V8 rejects a cache that was made with different flags, and a daemon changes some flags when it starts.
-v8.setFlagsFromString = () => undefined;
 // The cache is bound to the file name, so this is the final path of the bundle.
 const script = new Script(readFileSync(path, "latin1"), { filename: join(place, name) });
 const module = { exports: {} };

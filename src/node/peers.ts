@@ -10,7 +10,6 @@ import type { GroupId, NodeId, RaftMessage } from "../raft/message.ts";
 import type { Storage } from "../storage/storage.ts";
 import type { TraceWriter } from "../trace/writer-contract.ts";
 import type { PeerHandlers, PeerTransport, SnapshotPage } from "../transport/transport.ts";
-import { makeRoom } from "./host/v8-flags.ts";
 import type { KeyQuestion } from "./membership/certificates.ts";
 import type { RollbackCheck, RollbackQuestion } from "./membership/rollback-check.ts";
 import type { LevelTask } from "../shell/level-raise.ts";
@@ -296,7 +295,6 @@ export async function fetchSnapshot(
   fence: (level: number) => Promise<void>,
 ): Promise<void> {
   const token = randomUUID();
-  const passed = makeRoom();
   let loader = new StateLoader();
   let count = 0;
   let staged = Promise.resolve();
@@ -340,7 +338,5 @@ export async function fetchSnapshot(
       error: String(error),
     });
     loop.handle(group, { kind: "snapshot-failed" });
-  } finally {
-    passed();
   }
 }

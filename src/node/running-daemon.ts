@@ -18,7 +18,6 @@ import type { Loop } from "../shell/loop.ts";
 import type { OwnIdentity } from "./host/own-identity.ts";
 import type { Reload } from "./host/reload.ts";
 import { stackOf } from "./host/stack.ts";
-import { adaptTo } from "./host/v8-flags.ts";
 import type { Leases } from "./leases/leases.ts";
 import type { StoredAddresses } from "./membership/addresses.ts";
 import type { Certificates } from "./membership/certificates.ts";
@@ -131,7 +130,7 @@ export class RunningDaemon implements Daemon {
   }
 
   start(): void {
-    const { log, identity, replica, loop, shards, levels, certificates, traceKeeping } = this.#parts;
+    const { log, identity, loop, shards, levels, certificates, traceKeeping } = this.#parts;
     const { images, qemu, overlay, networks, executor, leases, network, checkDuty, monitoring } = this.#parts;
     // This protects the files of images before their cleanup begins.
     this.#parts.brought.maintain();
@@ -142,7 +141,6 @@ export class RunningDaemon implements Daemon {
     checkDuty.start(network.bound);
     this.#parts.webDuty.start(network);
     this.#parts.backupDuty.start(network.bound);
-    const adapt = adaptTo(replica.raft, replica.packing);
     this.#endHousekeeping = every(housekeepingEveryMs, () => {
       monitoring.passTime(housekeepingEveryMs);
       shards.groups.expire();
@@ -164,7 +162,6 @@ export class RunningDaemon implements Daemon {
       overlay.maintain();
       networks.maintain();
       leases.duties.passTime();
-      adapt();
     });
     const { incarnation } = identity.stored;
     log.info("listening", { address: this.address, id: this.nodeId, incarnation, pid: process.pid });

@@ -53,11 +53,11 @@ const nothing: readonly Output[] = Object.freeze([]);
 
 export class Replica {
   readonly raft: RaftState;
-  readonly packing: Packing;
   /** Recent changes of keys, for watchers. */
   readonly history: KeyHistory;
   readonly #trace: TraceWriter;
   readonly #write: PendingWrite;
+  readonly #packing: Packing;
   readonly #applyCommand: typeof apply;
   #machine: MachineState;
   readonly #applied: { index: number; term: number };
@@ -85,7 +85,7 @@ export class Replica {
     this.#trace = options.trace;
     this.#applyCommand = options.apply ?? apply;
     this.#write = new PendingWrite(group, options.rows);
-    this.packing = new Packing(options.looseRows);
+    this.#packing = new Packing(options.looseRows);
     const restored = stored === undefined ? emptyRestoredState : restoredState(stored);
     this.#machine = options.machine ?? (stored === undefined ? emptyState() : stateFromRows(stored.rows));
     this.#applied = { index: restored.applied.index, term: restored.applied.term };
@@ -148,7 +148,7 @@ export class Replica {
     this.#carryOut(step(this.raft, event, nowMs), nowMs);
     this.#informWorkers(nowMs);
     this.#lag.note(this.raft, event, this.#applied.index);
-    if (event.kind === "tick" && !this.#write.writesRows) this.packing.tick(this.#machine, this.raft.rowsDurable);
+    if (event.kind === "tick" && !this.#write.writesRows) this.#packing.tick(this.#machine, this.raft.rowsDurable);
     return this.#drainOutputs();
   }
 
@@ -196,7 +196,7 @@ export class Replica {
 
   /** Time of the next tick that has something to do if no other event arrives before. In the past: every tick has. */
   get nextTickMs(): number {
-    if (this.hasWork || this.#outputs.length > 0 || this.packing.hasWork(this.#machine)) return -Infinity;
+    if (this.hasWork || this.#outputs.length > 0 || this.#packing.hasWork(this.#machine)) return -Infinity;
     return Math.min(nextTickMs(this.raft), this.#write.rowsDueMs);
   }
 

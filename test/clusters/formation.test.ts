@@ -52,17 +52,12 @@ test("a node that joins gets the whole log, and is a learner before it becomes a
   expect(voter).toBeGreaterThan(learner);
 });
 
-test("a daemon runs with the memory settings of bin/blixard.js, and needs less than 55 MB", () => {
-  const file = readFileSync(new URL("../../bin/blixard.js", import.meta.url), "utf8");
-  const tunables = process.env["GLIBC_TUNABLES"] ?? /GLIBC_TUNABLES:-(.+?)\}/.exec(file)?.[1];
-  expect(tunables).toMatch(/^glibc/);
+test("a daemon runs with the option of bin/blixard.js, and needs less than 100 MB", () => {
   for (const { pid } of cluster.nodes) {
-    const processFile = (file: string): readonly string[] => readFileSync(`/proc/${pid}/${file}`, "utf8").split("\0");
-    expect(processFile("cmdline")).toEqual(expect.arrayContaining(["--v8-pool-size=1", "--min-semi-space-size=2"]));
-    // glibc splits the variable in place, so the environment contains its parts.
-    expect(processFile("environ").join(":")).toContain(`GLIBC_TUNABLES=${tunables}`);
-    // In MB, without the program itself. It is about 40, or 64 if V8 may use as much memory as it likes.
-    expect(Number(/^RssAnon:\s+(\d+) kB/m.exec(processFile("status").join(""))?.[1]) / 1024).toBeLessThan(55);
+    const processFile = (file: string): string => readFileSync(`/proc/${pid}/${file}`, "utf8");
+    expect(processFile("cmdline").split("\0")).toContain("--v8-pool-size=1");
+    // In MB, without the program itself. It is 40 to 65, depending on how far V8 has grown its heap.
+    expect(Number(/^RssAnon:\s+(\d+) kB/m.exec(processFile("status"))?.[1]) / 1024).toBeLessThan(100);
   }
 });
 

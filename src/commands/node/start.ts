@@ -192,8 +192,6 @@ export default class NodeStart extends LocalCommand {
       await this.print(flags, answer);
       return exitStatus.ok;
     }
-    const { saveRoom } = await import("../../node/host/v8-flags.ts");
-    saveRoom();
     const { startDaemon } = await import("../../node/daemon.ts");
     const readAgain = async (): Promise<DaemonOptions> => (await this.#read()).options;
     const start = () => startDaemon(options, readAgain).catch((error: unknown) => rethrowStartFailure(options, error));

@@ -11,18 +11,12 @@ import type { Storage } from "../../storage/storage.ts";
 import type { TraceWriter } from "../../trace/writer-contract.ts";
 import { monotonicClock } from "./concrete.ts";
 import type { DaemonConfig } from "./config.ts";
-import { makeRoom } from "./v8-flags.ts";
 
 /** Loads a group. The state is built while the rows are read. */
 export async function loadGroup(storage: Storage, group: GroupId): Promise<LoadedGroup> {
   const loader = new StateLoader();
-  const passed = makeRoom();
-  try {
-    const [stored] = await storage.load((_, rows) => loader.addPacked(rows), group);
-    return { stored, machine: loader.finish() };
-  } finally {
-    passed();
-  }
+  const [stored] = await storage.load((_, rows) => loader.addPacked(rows), group);
+  return { stored, machine: loader.finish() };
 }
 
 /** Creates the replica of a group when the node starts. The initial state is in the trace when this returns. */

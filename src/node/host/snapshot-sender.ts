@@ -8,7 +8,6 @@ import { randomUUID } from "node:crypto";
 import { UserError } from "../../base/errors.ts";
 import type { GroupId } from "../../raft/message.ts";
 import type { PackedRows, SnapshotMark, SnapshotReader } from "../../storage/storage.ts";
-import { compileLate } from "./v8-flags.ts";
 import { openRows, type RowsOnDisk } from "./rows-on-disk.ts";
 import type { SnapshotPage, SnapshotResume } from "../../transport/transport.ts";
 
@@ -65,9 +64,6 @@ export class SnapshotSender {
     const snapshot = resume?.snapshot ?? randomUUID();
     const kept = resume === null ? await this.#open(group, atLeastIndex, snapshot) : this.#resume(group, resume);
     const sender = ++kept.sender;
-    // A new member invalidates the optimized code of many functions. Compiling them again at once would take a tenth of
-    // the processor time while the member joins.
-    const sent = compileLate();
     let number = resume?.received ?? 0;
     try {
       for (;;) {
@@ -80,7 +76,6 @@ export class SnapshotSender {
         if (page === null || kept.sender !== sender) return;
       }
     } finally {
-      sent();
       if (kept.sender === sender) this.#keep(snapshot, kept);
     }
   }
