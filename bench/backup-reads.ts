@@ -1,6 +1,6 @@
 /**
  * Counts what a scheduled backup reads after 1 % of a disk full of random data has changed:
- * `npm run bench:backup -- --mib 4096`. The changes are extents of one size at random places. Fails if the backup after
+ * `npm run bench -- backup --mib 4096`. The changes are extents of one size at random places. Fails if the backup after
  * those of 1 MiB reads more than 5 % of the disk, or as much from the target.
  */
 

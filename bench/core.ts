@@ -1,6 +1,6 @@
 /**
- * Measures the cost of a write in the pure code: `npm run bench:core`. It prints the processor time of one write on all
- * three nodes together, the bytes allocated, and how many of them survive a collection of young objects, which
+ * Measures the cost of a write in the pure code: `npm run bench -- core`. It prints the processor time of one write on
+ * all three nodes together, the bytes allocated, and how many of them survive a collection of young objects, which
  * determines the cost of garbage collection. V8's samplers then assign time and bytes to source files.
  */
 

@@ -1,4 +1,4 @@
-/** Measures the processor time of the start of a daemon, in turn with that of Node.js: `npm run bench:start`. */
+/** Measures the processor time of the start of a daemon, in turn with that of Node.js: `npm run bench -- start`. */
 
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";

@@ -1,5 +1,5 @@
 /**
- * The block nodes of a VM beside those of Proxmox VE, without a guest: `npm run bench:data-path -- --rounds 5`.
+ * The block nodes of a VM beside those of Proxmox VE, without a guest: `npm run bench -- data-path --rounds 5`.
  * `qemu-img bench` runs the block layer of QEMU. An I/O thread needs a device, so an NBD export stands in for that.
  */
 

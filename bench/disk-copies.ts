@@ -1,6 +1,6 @@
 /**
  * Compares the move of a disk to another worker, a clone and a snapshot with `cp` and `qemu-img convert` on the same
- * machine: `npm run bench:disk -- --mib 1024 --data 512 --rounds 5`. All copies are synced. `--directory` selects the
+ * machine: `npm run bench -- disk --mib 1024 --data 512 --rounds 5`. All copies are synced. `--directory` selects the
  * file system.
  */
 

@@ -1,4 +1,4 @@
-/** Draws the charts of `bench/growth/*.json` again: `npm run bench:growth:draw [DIRECTORY]`. */
+/** Draws the charts of `bench/growth/*.json` again: `npm run bench -- draw-growth [DIRECTORY]`. */
 
 import { fileURLToPath } from "node:url";
 import { drawFigures } from "./growth-files.ts";

@@ -1,5 +1,5 @@
 /**
- * Measures how long writes are interrupted when the leader fails, compared with etcd: `npm run bench:failover`.
+ * Measures how long writes are interrupted when the leader fails, compared with etcd: `npm run bench -- failover`.
  *
  * A writer that is connected to a follower sends a write every two milliseconds without waiting for answers. Then the
  * leader is killed or stopped in order. The output has the longest time without an answered write after that; the same

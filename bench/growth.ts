@@ -1,8 +1,8 @@
 /**
- * Measures how performance changes as a cluster grows: `npm run bench:growth`. For the number of nodes, the size of
+ * Measures how performance changes as a cluster grows: `npm run bench -- growth`. For the number of nodes, the size of
  * values and the number of keys, each point is a new cluster with writes over the session stream. For the number of
  * groups, each point is one process without a network. The results are in `bench/growth/AXIS.json`; `npm run
- * bench:growth:draw` draws the charts from them.
+ * bench -- draw-growth` draws the charts from them.
  */
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";

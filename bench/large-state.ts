@@ -1,5 +1,5 @@
 /**
- * Measures a cluster with a large state: `npm run bench:large -- --keys 1000000`. It fills three daemons. Then it
+ * Measures a cluster with a large state: `npm run bench -- large --keys 1000000`. It fills three daemons. Then it
  * measures the longest time without an answered write while rows are written, the log is compacted, a follower
  * restarts, and a node joins by snapshot; the duration of the restart; and the speed of the join. For comparison, it
  * first measures the longest write of the disk alone. `--node-options=--cpu-prof` passes options to Node for the

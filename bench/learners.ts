@@ -1,5 +1,5 @@
 /**
- * Measures what learners cost the leader: `npm run bench:learners`. Two leaders, one with learners and one without,
+ * Measures what learners cost the leader: `npm run bench -- learners`. Two leaders, one with learners and one without,
  * write alternately (`learners-leader.ts`). All other members share one process, have no disk, and only receive entries
  * and acknowledge them, or relay them to learners (`learner.ts`). They are connected by TLS, as in a cluster.
  */

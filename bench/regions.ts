@@ -1,5 +1,5 @@
 /**
- * Three voters and a learner, each 80 ms from the others: `npm run bench:regions -- --minutes 60`. It measures reads
+ * Three voters and a learner, each 80 ms from the others: `npm run bench -- regions --minutes 60`. It measures reads
  * at the learner, how right its lag is, and whether the leader stays.
  */
 

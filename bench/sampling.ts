@@ -1,6 +1,7 @@
 /**
- * CPU time that the samples for graphs cost a worker, in the daemon and in QEMU: `npm run bench:sampling`. Periods with
- * and without the work alternate, and their difference counts. Exits with 1 if 100 VMs cost 1 % of a processor or more.
+ * CPU time that the samples for graphs cost a worker, in the daemon and in QEMU: `npm run bench -- sampling`. Periods
+ * with and without the work alternate, and their difference counts. Exits with 1 if 100 VMs cost 1 % of a processor or
+ * more.
  *
  * A hundred emulated guests would keep this machine busy. So these QEMUs are paused, and a few guests that run show
  * what the question to a guest agent adds.

@@ -1,5 +1,5 @@
 /**
- * Six daemons, of which three vote in `meta` and three in each shard: `npm run bench:shards`. It measures how long
+ * Six daemons, of which three vote in `meta` and three in each shard: `npm run bench -- shards`. It measures how long
  * writers wait while keys move, what a daemon without keys saves, and what a second shard and a batch over two cost.
  */
 

@@ -1,6 +1,6 @@
 /**
- * Measures the speed of the simulator: `npm run bench:simulate`. For fixed seeds, it prints the simulated seconds per
- * CPU second of a complete run: simulation, check of every trace line, and check of the clients' history. It also
+ * Measures the speed of the simulator: `npm run bench -- simulate`. For fixed seeds, it prints the simulated seconds
+ * per CPU second of a complete run: simulation, check of every trace line, and check of the clients' history. It also
  * prints the speed of the simulation alone and the cost of the process start, which matters most for short runs. Each
  * seed has a process of its own. CPU seconds are used because other work may run on the machine.
  */

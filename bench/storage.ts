@@ -1,5 +1,5 @@
 /**
- * Measures the storage alone: `npx tsx bench/storage.ts [directory]`. Values have 256 bytes; every write is durable.
+ * Measures the storage alone: `npm run bench -- storage [DIRECTORY]`. Values have 256 bytes; every write is durable.
  */
 
 import { closeSync, fdatasyncSync, fsyncSync, mkdtempSync, openSync, rmSync, writeSync } from "node:fs";

@@ -1,7 +1,7 @@
 /**
- * Measures the price of TLS between nodes and for clients: `npm run bench:tls`. Two clusters of the first release are
- * upgraded, and one of them gets keys by `cluster secure`. Then both are driven in turn. All nodes are processes. Equal
- * clusters can differ by more than TLS costs, so this is repeated with new ones.
+ * Measures the price of TLS between nodes and for clients: `npm run bench -- tls`. Two clusters of the first release
+ * are upgraded, and one of them gets keys by `cluster secure`. Then both are driven in turn. All nodes are processes.
+ * Equal clusters can differ by more than TLS costs, so this is repeated with new ones.
  */
 
 import { join } from "node:path";

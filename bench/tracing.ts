@@ -1,5 +1,5 @@
 /**
- * Measures the cost of traces: `npm run bench:tracing`. It runs one cluster of a modified copy of the program, whose
+ * Measures the cost of traces: `npm run bench -- tracing`. It runs one cluster of a modified copy of the program, whose
  * trace writer can be switched off, and alternates between seconds with and without trace lines. Each pair gives a
  * ratio. The events and their digests are computed in both cases. (Two separate clusters would not do: their results
  * differ by up to 8 % from start to start.)

@@ -1,5 +1,5 @@
 /**
- * Measures the speed of the TLA+ evaluator: `npm run bench:verify`. It prints the lines per second of a three-node
+ * Measures the speed of the TLA+ evaluator: `npm run bench -- verify`. It prints the lines per second of a three-node
  * trace that one thread checks against `spec/`, also for the first and last tenth; the distinct states per minute of
  * several models; and the speed of a trace specification that was written for a model checker. Each has a process of
  * its own. CPU seconds are printed too, because other work may run on the machine. `vms` measures a change of

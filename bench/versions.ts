@@ -1,6 +1,6 @@
 /**
- * Compares this program, or the one in `--this`, with another checkout, which must be built: `npm run bench:versions --
- * --other DIRECTORY`. A ratio above 1 means that this program is faster.
+ * Compares this program, or the one in `--this`, with another checkout, which must be built: `npm run bench --
+ * versions --other DIRECTORY`. A ratio above 1 means that this program is faster.
  */
 
 import { parseArgs } from "node:util";

@@ -1,5 +1,5 @@
 /**
- * Time until a new profile of Chromium paints the overview: `npm run bench:web`. Each round also opens a page of one
+ * Time until a new profile of Chromium paints the overview: `npm run bench -- web`. Each round also opens a page of one
  * line, which shows the time that the browser needs for any page.
  */
 

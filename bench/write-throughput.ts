@@ -1,8 +1,8 @@
 /**
  * Measures committed writes and linearizable reads per second, compared with a three-node etcd on the same disk: `npm
- * run bench`. Both have their default settings, with fsync; blixard also writes its traces. The same load generator
- * drives them alternately. It is connected to the leader. With `--tls`, clients of both and etcd's members connect by
- * TLS; the nodes of blixard always do.
+ * run bench -- writes`. Both have their default settings, with fsync; blixard also writes its traces. The same load
+ * generator drives them alternately. It is connected to the leader. With `--tls`, clients of both and etcd's members
+ * connect by TLS; the nodes of blixard always do.
  */
 
 import { spawnSync } from "node:child_process";

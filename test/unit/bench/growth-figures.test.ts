@@ -22,7 +22,7 @@ const figuresOf = <Point>(axis: string): Figures<Point> =>
 test("every chart matches the current figures", () => {
   const charts = chartsIn(growth);
   for (const { name, svg } of charts)
-    expect(readFileSync(join(growth, `${name}.svg`), "utf8") === svg, `${name}.svg: npm run bench:growth:draw`).toBe(
+    expect(readFileSync(join(growth, `${name}.svg`), "utf8") === svg, `${name}.svg: npm run bench -- draw-growth`).toBe(
       true,
     );
   const names = charts.map(({ name }) => `${name}.svg`).sort();

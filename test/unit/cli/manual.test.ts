@@ -5,6 +5,7 @@ import { dirname, join, relative } from "node:path";
 import { status } from "@grpc/grpc-js";
 import { Parser } from "@oclif/core";
 import { describe, expect, test } from "vitest";
+import { benchmarks } from "../../../bench/benchmarks.ts";
 import NodeStart from "../../../src/commands/node/start.ts";
 import { commandReference } from "../../../src/program/command-reference.ts";
 import { findCommand } from "../../../src/program/program.ts";
@@ -60,6 +61,11 @@ describe.each(pages)("%s", (page) => {
   test("names only npm scripts that exist", () => {
     for (const [, script = ""] of textOf(page).matchAll(/npm run ([a-z:-]+)/g))
       expect(Object.keys(scripts)).toContain(script);
+  });
+
+  test("names only benchmarks that exist", () => {
+    for (const [, name] of textOf(page).matchAll(/npm run bench\s+--\s+([^\s`]+)/g))
+      expect(["NAME", ...benchmarks.keys()]).toContain(name);
   });
 
   test("names only files that exist", () => {
