@@ -42,7 +42,8 @@ const { values } = parseArgs({
 function programThatRests(directory: string): string {
   const root = join(directory, "program");
   mkdirSync(root);
-  const parts = ["bin", "spec", "src", "package.json", "tsconfig.json", "tsconfig.build.json"];
+  const configurations = readdirSync(programRoot).filter((name) => name.startsWith("tsconfig"));
+  const parts = ["bin", "spec", "src", "traces", "package.json", ...configurations];
   for (const part of parts) cpSync(join(programRoot, part), join(root, part), { recursive: true });
   symlinkSync(join(programRoot, "node_modules"), join(root, "node_modules"));
   const [writer, own] = ["writer.ts", "own-writer.ts"].map((name) => join(root, "src", "trace", name)) as [
