@@ -1,8 +1,8 @@
 /**
- * Allocator for log entries. Entries arrive in batches of any size, stay in memory by the ten thousand, and are released
- * in the order in which they arrived. A buffer for each batch would fragment the heap, and for a small batch it would
- * take more memory than the entries. So entries are placed one after another in slabs. A slab is released as a whole
- * when none of its entries is referenced any more; no part of it is written twice.
+ * Allocator for log entries. Entries arrive in batches of any size, stay in memory by the ten thousand, and are
+ * released in the order in which they arrived. A buffer for each batch would fragment the heap, and for a small batch
+ * it would take more memory than the entries. So entries are placed one after another in slabs. A slab is released as a
+ * whole when none of its entries is referenced any more; no part of it is written twice.
  *
  * This module imports nothing, because `entry.ts` is used by consensus, disk and network.
  */
