@@ -1,5 +1,5 @@
 /**
- * Measures what learners cost the leader: `npm run bench:learners`. Two leaders, one with learners and one without,
+ * Measures what learners cost the leader: `npm run bench -- learners`. Two leaders, one with learners and one without,
  * write alternately (`learners-leader.ts`). All other members share one process, have no disk, and only receive entries
  * and acknowledge them, or relay them to learners (`learner.ts`). They are connected by TLS, as in a cluster.
  */
@@ -29,7 +29,7 @@ const { values } = parseArgs({
 });
 const directory = temporaryDirectory();
 /** Options of Node with which `bin/blixard.js` starts a daemon. */
-const daemonOptions = ["--v8-pool-size=1", "--min-semi-space-size=2"];
+const daemonOptions = ["--v8-pool-size=1"];
 
 async function startProgram(name: string): Promise<ChildProcess> {
   const program = await bundleForNode(`bench/${name}.ts`);

@@ -1,5 +1,5 @@
 /**
- * Measures the cost of traces: `npm run bench:tracing`. It runs one cluster of a modified copy of the program, whose
+ * Measures the cost of traces: `npm run bench -- tracing`. It runs one cluster of a modified copy of the program, whose
  * trace writer can be switched off, and alternates between seconds with and without trace lines. Each pair gives a
  * ratio. The events and their digests are computed in both cases. (Two separate clusters would not do: their results
  * differ by up to 8 % from start to start.)
@@ -42,7 +42,8 @@ const { values } = parseArgs({
 function programThatRests(directory: string): string {
   const root = join(directory, "program");
   mkdirSync(root);
-  const parts = ["bin", "spec", "src", "package.json", "tsconfig.json", "tsconfig.build.json"];
+  const configurations = readdirSync(programRoot).filter((name) => name.startsWith("tsconfig"));
+  const parts = ["bin", "spec", "src", "traces", "package.json", ...configurations];
   for (const part of parts) cpSync(join(programRoot, part), join(root, part), { recursive: true });
   symlinkSync(join(programRoot, "node_modules"), join(root, "node_modules"));
   const [writer, own] = ["writer.ts", "own-writer.ts"].map((name) => join(root, "src", "trace", name)) as [

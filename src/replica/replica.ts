@@ -53,11 +53,11 @@ const nothing: readonly Output[] = Object.freeze([]);
 
 export class Replica {
   readonly raft: RaftState;
-  readonly packing: Packing;
   /** Recent changes of keys, for watchers. */
   readonly history: KeyHistory;
   readonly #trace: TraceWriter;
   readonly #write: PendingWrite;
+  readonly #packing: Packing;
   readonly #applyCommand: typeof apply;
   #machine: MachineState;
   readonly #applied: { index: number; term: number };
@@ -68,8 +68,6 @@ export class Replica {
   readonly #lag = new Lag();
   readonly #quotaLines = new QuotaLines();
   readonly #shardLines = new ShardLines();
-  /** True when a step of shards has a line that may not be written yet. */
-  #hasShardLine = false;
   #reads: { id: number; index: number }[] = [];
   #fetched: FetchedSnapshot | null = null;
   #outputs: Output[] = [];
@@ -87,7 +85,7 @@ export class Replica {
     this.#trace = options.trace;
     this.#applyCommand = options.apply ?? apply;
     this.#write = new PendingWrite(group, options.rows);
-    this.packing = new Packing(options.looseRows);
+    this.#packing = new Packing(options.looseRows);
     const restored = stored === undefined ? emptyRestoredState : restoredState(stored);
     this.#machine = options.machine ?? (stored === undefined ? emptyState() : stateFromRows(stored.rows));
     this.#applied = { index: restored.applied.index, term: restored.applied.term };
@@ -150,7 +148,7 @@ export class Replica {
     this.#carryOut(step(this.raft, event, nowMs), nowMs);
     this.#informWorkers(nowMs);
     this.#lag.note(this.raft, event, this.#applied.index);
-    if (event.kind === "tick" && !this.#write.writesRows) this.packing.tick(this.#machine, this.raft.rowsDurable);
+    if (event.kind === "tick" && !this.#write.writesRows) this.#packing.tick(this.#machine, this.raft.rowsDurable);
     return this.#drainOutputs();
   }
 
@@ -198,7 +196,7 @@ export class Replica {
 
   /** Time of the next tick that has something to do if no other event arrives before. In the past: every tick has. */
   get nextTickMs(): number {
-    if (this.hasWork || this.#outputs.length > 0 || this.packing.hasWork(this.#machine)) return -Infinity;
+    if (this.hasWork || this.#outputs.length > 0 || this.#packing.hasWork(this.#machine)) return -Infinity;
     return Math.min(nextTickMs(this.raft), this.#write.rowsDueMs);
   }
 
@@ -345,9 +343,6 @@ export class Replica {
     this.#unread.add(rows, index);
     this.#unread.leave(this.raft.log.startIndex);
     this.#append(traced.line(index, configurationsIn(entries)));
-    // Other groups act on the reply to such a step, so its line must not be lost with this process.
-    if (this.#hasShardLine && this.raft.role === "Leader") this.#trace.flush();
-    this.#hasShardLine = false;
     this.#outputs.push({ kind: "applied", index, vmsChanged: traced.vmsChanged, usersChanged: this.#usersChanged });
     this.#usersChanged = false;
     this.#answerReads();
@@ -377,10 +372,7 @@ export class Replica {
     for (const change of applied.changes) rows.push(change);
     this.history.append(index, applied.writes);
     const shardLine = this.#shardLines.lineOf(this.#machine, entry, applied);
-    if (shardLine !== undefined) {
-      this.#append(shardLine);
-      this.#hasShardLine = true;
-    }
+    if (shardLine !== undefined) this.#append(shardLine);
     if (applied.writes[0]?.table === "credential") this.#usersChanged = true;
     const changed = entry.kind === "vm" && traced.add(index, applied, this.#machine);
     traced.addCauses(entry, applied, this.#machine);
