@@ -23,7 +23,6 @@ import { findingPage } from "../verify/report/page.ts";
 import { githubAnnotations } from "../verify/report/report-github.ts";
 import { junitXml } from "../verify/report/report-junit.ts";
 import { partialText, runsText, verdictJson, verdictText } from "../verify/report/report.ts";
-import { keepHeapSmall } from "../verify/small-heap.ts";
 import { referenceTo, type Verdict } from "../verify/verdict.ts";
 import { Interruption } from "./interruption.ts";
 import type { VerifyOptions } from "../verify/check-options.ts";
@@ -67,8 +66,6 @@ export interface VerificationOptions extends ReportOptions {
 
 /** Number of states on the page. */
 export const statesOnPage = 200;
-/** From this size on, memory matters. */
-const bytesOfLongTraces = 4 << 20;
 /** With less work, a thread does not pay: V8 compiles the checker for each one again. */
 const bytesForEachThread = 32 << 20;
 
@@ -83,7 +80,6 @@ export async function runTraceVerification(options: VerificationOptions): Promis
   const interruption = new Interruption(timeout);
   const continuation = continuationOf(options);
   const bytes = findRuns(paths).reduce((total, run) => total + runBytes(run), 0);
-  if (bytes >= bytesOfLongTraces) keepHeapSmall();
   const verified = await verifyRuns({
     paths,
     specDirectory,

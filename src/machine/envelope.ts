@@ -33,8 +33,6 @@ const hasOpened = 1;
 const hasVersion = 2;
 const hasValueBefore = 4;
 const hasValue = 8;
-/** The first bytes of a put without optional fields. */
-export const packedPutHead: readonly number[] = [packedMark, operations.indexOf("kv-put"), hasValue];
 
 /** Returns the payload of the entry for `envelope`. */
 export function encodeEnvelope(envelope: Envelope): Uint8Array {

@@ -12,8 +12,8 @@ export interface TraceWriter {
   /** Stamps a line and keeps it until `flush`. */
   append(group: string, event: TraceEvent): void;
   /**
-   * Writes all lines. When it returns, they survive `kill -9`. Called before a write begins and before messages are
-   * sent.
+   * Writes all lines. When it returns, they survive `kill -9`. Called before a write begins, and before messages
+   * and replies are sent.
    */
   flush(): void;
   close(): void;

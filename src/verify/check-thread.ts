@@ -3,10 +3,7 @@
 import { parentPort } from "node:worker_threads";
 import { UserError } from "../base/errors.ts";
 import { checkFiles } from "./check.ts";
-import { keepHeapSmall } from "./small-heap.ts";
 import type { ThreadAnswer, ThreadTask } from "./threads.ts";
-
-keepHeapSmall();
 
 // The rule is about windows. A message to a thread has no target origin.
 // oxlint-disable-next-line unicorn/require-post-message-target-origin

@@ -98,7 +98,7 @@ test("`vm list` takes less than 15 times the start of Node.js", async () => {
   expect(list).toBeLessThan(Math.max(750, bare * 15));
 });
 
-// `npm run bench:start` measures what the cache saves.
+// `npm run bench -- start` measures what the cache saves.
 test("a daemon starts from its bundle, and V8 accepts the code cache", async () => {
   const node = await cluster.make("alone");
   const probe = new URL("code-cache-probe.mjs", import.meta.url).href;

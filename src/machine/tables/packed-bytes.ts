@@ -4,7 +4,7 @@
 const scratch = Buffer.allocUnsafeSlow(64 * 1024);
 
 /** Writes an integer from 0 to 2^53 - 1 at `at`. Returns the position after it. */
-export function putNumber(buffer: Buffer, at: number, value: number): number {
+function putNumber(buffer: Buffer, at: number, value: number): number {
   let place = at;
   let rest = value;
   while (rest > 0x7f) {

@@ -23,8 +23,6 @@ const mostSteps = 4;
 const restAfter = 8;
 
 export class Packing {
-  /** Number of completed passes that packed rows and left few objects. After such a pass most objects are garbage. */
-  passes = 0;
   readonly #least: number;
   /** Last key of the latest step; empty at the beginning, null when no pass is in progress. */
   #after: string | null = null;
@@ -66,7 +64,7 @@ export class Packing {
     if (this.#after === null) return;
     const keys = kvKeys.behind(this.#after);
     const [first] = keys;
-    if (first === undefined) return this.#end(kv.unpackedSize <= 2 * this.#acceptableCount(kv.size));
+    if (first === undefined) return this.#end();
     this.#steps += 1;
     this.#after = keys.at(-1) as string;
     if (!kv.pack(keys, index, Math.ceil(keys.length / worthAPage))) return;
@@ -85,9 +83,8 @@ export class Packing {
     this.#hasPacked = false;
   }
 
-  #end(areFewLeft: boolean): void {
+  #end(): void {
     this.#after = null;
     if (!this.#hasPacked) this.#rest = this.#steps * restAfter;
-    else if (areFewLeft) this.passes += 1;
   }
 }

@@ -3,7 +3,7 @@
 export const crashPoints = [
   /** Steps were taken. No trace line, message or write has left the core. */
   "stepped",
-  /** Clients have received their answers. The trace lines on which these depend are not written. */
+  /** A client has received its answer. Other answers of the same step may be missing. */
   "answered",
   /** The trace lines are written. No message was sent. */
   "flushed",

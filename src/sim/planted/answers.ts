@@ -1,13 +1,12 @@
 /** Planted bugs in the answers to writes of clients. */
 
-import type { Payload } from "../../base/entry.ts";
 import { decodeEnvelope } from "../../machine/envelope.ts";
 import { kvGet } from "../../machine/state/query.ts";
 import type { Output, Replica } from "../../replica/replica.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 
 /** Returns the answer to a put as if it were the next entry to apply. */
-function guessedReply(replica: Replica, id: number, payload: Payload): Output[] {
+function guessedReply(replica: Replica, id: number, payload: Uint8Array): Output[] {
   const envelope = decodeEnvelope(payload);
   if ("refused" in envelope || envelope.command.kind !== "kv-put") return [];
   const version = (kvGet(replica.machine, envelope.command.key)?.version ?? 0) + 1;
@@ -24,12 +23,12 @@ export const plantedAnswers: readonly (() => PlantedBug)[] = [
     },
   }),
   () => {
-    const open = new WeakMap<Replica, Map<number, Payload>>();
+    const open = new WeakMap<Replica, Map<number, Uint8Array>>();
     return {
       name: "lost-request-reported-as-done",
       caughtBy: ["linearizability"],
       after(replica, outputs, event) {
-        const payloads = open.get(replica) ?? new Map<number, Payload>();
+        const payloads = open.get(replica) ?? new Map<number, Uint8Array>();
         open.set(replica, payloads);
         if (event.kind === "propose") for (const { id, payload } of event.proposals) payloads.set(id, payload);
         return outputs.flatMap((output) => {

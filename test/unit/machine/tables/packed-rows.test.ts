@@ -104,7 +104,6 @@ test("unused rows are packed, except if they are not on disk, long, or not ASCII
   put("old/é2", "é");
   pass(log.state.lastIndex);
   expect(unpackedIn(log)).toBe(3);
-  expect(packing.passes).toBeGreaterThan(0);
 });
 
 test("no more rows are packed while packed rows are read often", () => {
