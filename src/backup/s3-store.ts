@@ -2,6 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { S3mini, type UploadPart } from "s3mini";
+import { nextBackoffMs } from "../base/backoff.ts";
 import { UserError } from "../base/errors.ts";
 import type { S3Access } from "../machine/model/schedule-record.ts";
 import { realClock } from "../client/session/clock.ts";
@@ -27,8 +28,7 @@ const blockBytes = 8 * mib;
 /** These limits make room for 4.8 TiB. */
 const mostParts = 10_000;
 const largestPartBytes = 512 * mib;
-const firstPauseMs = 200;
-const longestPauseMs = 30_000;
+const retryPause = { firstMs: 200, lastMs: 30_000 };
 /** How long a request is repeated. A wrong endpoint must be noticed at once, so the first contact gets less time. */
 const patienceMs = 600_000;
 const firstPatienceMs = 3_000;
@@ -200,7 +200,7 @@ export class S3Store implements FileStore {
   async #ask<T>(verb: string, path: string, request: (key: string) => Promise<T>): Promise<T> {
     const { clock, isUnattended, onWait } = this.#options;
     const startMs = clock.now();
-    for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(longestPauseMs, 2 * pauseMs)) {
+    for (let pauseMs = retryPause.firstMs; ; pauseMs = nextBackoffMs(retryPause, pauseMs)) {
       try {
         const answer = await request(this.#keyOf(path));
         this.#hasContact = true;

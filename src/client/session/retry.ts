@@ -3,6 +3,7 @@
  * which errors allow another attempt. The final error says whether any attempt may have been applied.
  */
 
+import { backoffMs } from "../../base/backoff.ts";
 import { type ErrorCode, UserError } from "../../base/errors.ts";
 import { responseReserveMs } from "../../base/time-limits.ts";
 import type { Clock } from "./clock.ts";
@@ -30,8 +31,7 @@ const notDone: ReadonlySet<ErrorCode> = new Set(["NO_LEADER", "NOT_LEADER", "OVE
 /** The request may have been carried out. */
 const unknown: ReadonlySet<ErrorCode> = new Set(["OUTCOME_UNKNOWN", "NO_QUORUM", "TIMEOUT"]);
 
-const firstBackoffMs = 50;
-const longestBackoffMs = 1000;
+const retryPause = { firstMs: 50, lastMs: 1_000 };
 
 /**
  * Calls `attempt` with the milliseconds left. The `UserError` that it throws covers all attempts: it says whether any
@@ -49,14 +49,14 @@ export async function withRetries<T>(attempt: (timeoutMs: number) => Promise<T>,
       const error = userErrorOf(thrown);
       if (error === null) throw thrown;
       mayBeDone ||= kind === "write" && unknown.has(error.code);
-      const backoffMs = Math.min(longestBackoffMs, firstBackoffMs * 2 ** Math.min(tries, 10));
+      const longestMs = backoffMs(retryPause, tries);
       // A daemon gives up so long before the deadline. An attempt in that time would only replace its reason.
-      const timeIsUp = clock.now() + Math.max(backoffMs, responseReserveMs(timeoutMs)) >= endMs;
+      const timeIsUp = clock.now() + Math.max(longestMs, responseReserveMs(timeoutMs)) >= endMs;
       if (timeIsUp || !mayRepeat(kind, error, wasReached || tries > 0))
         throw verdict(error, mayBeDone, timeIsUp, timeoutMs);
       if (error.code !== lastCode) onWait(error);
       lastCode = error.code;
-      await clock.sleep(backoffMs);
+      await clock.sleep(longestMs);
     }
   }
 }
