@@ -58,10 +58,7 @@ export class Maintenance {
       ...parts,
       sessionId: randomUUID(),
       mayRun: hasLease,
-      guestOf: ({ uuid, generation }) => {
-        const guest = executor.handleOf(uuid)?.guest;
-        return guest === undefined ? null : { ...guest, generation };
-      },
+      guestOf: (vm) => executor.guestOf(vm),
       isReachable: (node) => parts.transport().connected(node),
     }));
     this.#round = new RoundLoop({
@@ -102,7 +99,7 @@ export class Maintenance {
   /** Not before the drain is applied, because a scheduled backup would count its end as a failure. */
   #letGuestsLeave(): void {
     const { self, machine, executor } = this.#parts;
-    if (drainOf(machine().workers.get(self)) !== undefined) executor.heldVolumes.letGuestsLeave();
+    if (drainOf(machine().workers.get(self)) !== undefined) executor.letGuestsLeave();
   }
 
   /** Returns whether the VMs must leave or end before the daemon stops. */

@@ -213,7 +213,7 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
   const { nodeId: id, name } = identity.stored;
   const startedMs = monotonicClock();
   const vmHere = (uuid: string): VmHere => executor.localInfoOf(uuid);
-  const pidOf = (uuid: string): number => executor.handleOf(uuid)?.identity.pid ?? 0;
+  const pidOf = (uuid: string): number => executor.pidOf(uuid);
   return {
     ...parts,
     self: { id, name },
@@ -233,8 +233,9 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
     nodeStatus: () => nodeStatus({ ...parts, ...network(), uptimeSeconds: (monotonicClock() - startedMs) / 1000 }),
     machineUse: () => machineUse(config.dataDir, listVms(parts.replica.machine, id), pidOf),
     runDirectory: runs.of,
-    handleOf: (uuid) => executor.handleOf(uuid),
-    whenAdopted: (uuid) => executor.whenAdopted(uuid),
+    localPid: pidOf,
+    consoleOf: (uuid) => executor.consoleOf(uuid),
+    fitDisks: (uuid, client) => executor.fitDisks(uuid, client),
     isGone: (uuid) => executor.isGone(uuid),
     sendMemory: (request, signal) => executor.memory.serve(request, signal),
     mirrorDisk: (move, disk) => executor.memory.connectVolume(move, disk),

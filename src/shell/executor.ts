@@ -4,12 +4,18 @@
  */
 
 import { withAdvice } from "../base/errors.ts";
+import type { MoveObstacle } from "../machine/decisions/planned-move.ts";
+import type { VmRecord } from "../machine/model/records.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import type { TracedClusterStep } from "../trace/event.ts";
 import type { Request, Result, VmEffect, VmEvent } from "../worker/vms/event.ts";
 import { countOutliving } from "../worker/vms/free-process.ts";
+import type { JobKind } from "../worker/vms/job-table.ts";
+import { runningJobs } from "../worker/vms/jobs.ts";
+import { moveObstacle } from "../worker/vms/memory-source.ts";
 import { step } from "../worker/vms/step.ts";
 import { newWorker, type StepContext, type Worker } from "../worker/vms/worker.ts";
+import { JobGrants } from "./job-grants.ts";
 import type { LeasedVms } from "./lease-loop.ts";
 import type { LogRequests } from "./log-requests.ts";
 import type { Cancel, Clock, Pending, ShellLog, Timers } from "./ports.ts";
@@ -55,6 +61,13 @@ export interface ExecutorPorts {
   readonly step?: typeof step;
 }
 
+export interface JobStatus {
+  readonly kind: JobKind;
+  readonly user: string;
+  /** Null if it is not known. */
+  readonly percent: number | null;
+}
+
 /** The maximum delay of a timer in Node. */
 const longestMs = 2 ** 31 - 1;
 
@@ -67,6 +80,7 @@ export class Executor {
   readonly #renewals = new Unsettled();
   /** The launches that have begun and are not complete. */
   readonly launches = new Unsettled();
+  readonly grants = new JobGrants((event) => this.handle(event));
   #events: VmEvent[] = [];
   #isBusy = false;
   #cancelWake: Cancel | null = null;
@@ -93,7 +107,18 @@ export class Executor {
     this.#stopped = true;
     this.#cancelWake?.();
     for (const controller of this.#open.values()) controller.abort(new Error("the daemon stops"));
+    this.grants.stop();
     this.#ports.vms.stop();
+  }
+
+  /** Returns the jobs of a VM that run here. */
+  jobsOf(uuid: string): readonly JobStatus[] {
+    const jobs = runningJobs(this.#worker, uuid);
+    return jobs.map(({ id, kind, user }) => ({ kind, user, percent: this.grants.percentOf(id) }));
+  }
+
+  moveObstacle(vm: VmRecord): MoveObstacle | undefined {
+    return moveObstacle(this.#worker, vm);
   }
 
   /** The functions that the lease of this worker uses (row W6). */
@@ -143,6 +168,10 @@ export class Executor {
       case "cancel":
         this.#open.get(effect.id)?.abort(new Error("the VM has a newer request"));
         return void this.#open.delete(effect.id);
+      case "grant-job":
+      case "refuse-job":
+      case "cancel-job":
+        return this.grants.carryOut(effect);
       case "release":
         return vms.release(effect.uuid);
       case "confirm-memory":

@@ -23,8 +23,29 @@ import { decideMigrate } from "./migration.ts";
 import { evaluateWorkers, placeElsewhere } from "./placement.ts";
 
 export type MoveCommand = Extract<VmCommand, { kind: "vm-carry" | "vm-migrate" }>;
+type SeenGuest = Extract<VmCommand, { kind: "vm-carry" }>["guest"];
+
+/** Why a live migration would fail on the owner. The text follows the name of the VM. */
+export interface MoveObstacle {
+  /** Whether it ends by itself. */
+  readonly passes: boolean;
+  readonly text: string;
+}
+
 /** What the owner says about the process of a VM. Null: it does not know yet. Undefined: it was not asked. */
-export type Guest = Extract<VmCommand, { kind: "vm-carry" }>["guest"];
+export type Guest = (NonNullable<SeenGuest> & { readonly obstacle?: MoveObstacle | undefined }) | null | undefined;
+
+/** Returns the field of a command that begins a live migration. */
+export function guestFieldOf(guest: Guest): { readonly guest?: NonNullable<SeenGuest> | null } {
+  if (guest == null) return guest === null ? { guest } : {};
+  const { obstacle: _, ...seen } = guest;
+  return { guest: seen };
+}
+
+/** Returns a sentence that says why the VM cannot move live before its next start, or null. */
+export function lastingObstacle({ spec }: VmRecord, guest: Guest): string | null {
+  return guest?.obstacle?.passes === false ? `${titleOf(spec.name)} ${guest.obstacle.text}` : null;
+}
 
 export interface PlannedMove {
   /**
@@ -108,12 +129,14 @@ function moveUnderWay({ spec, migration }: VmRecord): PlannedMove {
 /** Plans a live migration to `to`, or to the best worker. The result is `live` or `blocked`. */
 export function planLive(real: MachineState, vm: VmRecord, to: NodeId | undefined, options: MoveOptions): PlannedMove {
   const { state, waits } = whenReady(real, vm, options);
-  const guest = options.guest == null ? {} : { guest: options.guest };
+  const obstacle = lastingObstacle(vm, options.guest);
+  const guest = guestFieldOf(options.guest ?? undefined);
   const attempt = (node: NodeId | undefined): PlannedMove => {
     const place = node === undefined ? {} : { to: node };
     const command: MoveCommand = { kind: "vm-carry", name: vm.spec.name, disk: true, ...place, ...guest };
     const decision = decideLiveMigration(state, command, real.lastIndex + 1);
     if (!decision.accepted) return { action: "blocked", reason: refusalText(state, vm, decision) };
+    if (obstacle !== null) return { action: "blocked", reason: obstacle };
     const target = decision.writes.find((write) => write.table === "vm")?.record?.migration?.to ?? vm.owner;
     return { action: "live", to: target, reason: "", ...(waits === null ? { command } : { waits }) };
   };
@@ -133,6 +156,7 @@ function whenReady(state: MachineState, vm: VmRecord, { guest, isUrgent = false 
         [isStarting, "has not started yet"],
         [isFilling, "waits until its second copy is in sync"],
         [hasBackup && !isUrgent, "waits for the end of its backup"],
+        [guest?.obstacle?.passes === true, guest?.obstacle?.text],
         [guest === null, "waits until its worker has described its guest"],
       ] as const
     ).find(([holds]) => holds) ?? [];

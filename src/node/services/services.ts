@@ -13,7 +13,7 @@ import type {
 } from "../../transport/messages.generated.ts";
 import type { ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
-import type { KvmObstacle, RunDir, VmHandle } from "../../vm/driver.ts";
+import type { KvmObstacle, RunDir } from "../../vm/driver.ts";
 import { apiTokenHandlers } from "./logins/api-token-service.ts";
 import { importVolume } from "./disks/volume-import.ts";
 import { clusterService } from "./cluster/cluster-service.ts";
@@ -32,6 +32,7 @@ import type { HeldVolumes } from "../worker/held-volumes.ts";
 import type { IncomingVolumes } from "../worker/incoming-volumes.ts";
 import type { Snapshots } from "../worker/snapshots.ts";
 import type { Encryption } from "../worker/encryption.ts";
+import type { LocalExecutor } from "../worker/local-executor.ts";
 import type { LocalImages } from "../worker/local-images.ts";
 import type { LocalNetworks } from "../worker/local-networks.ts";
 import type { LocalOverlay } from "../worker/local-overlay.ts";
@@ -84,8 +85,9 @@ export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimPar
   readonly traceReading: TraceReading;
   readonly checkpointStore: CheckpointStore;
   readonly runDirectory: (uuid: string) => RunDir;
-  readonly handleOf: (uuid: string) => VmHandle | undefined;
-  readonly whenAdopted: (uuid: string) => Promise<void>;
+  readonly localPid: (uuid: string) => number;
+  readonly consoleOf: LocalExecutor["consoleOf"];
+  readonly fitDisks: LocalExecutor["fitDisks"];
   readonly isGone: (uuid: string) => boolean;
   readonly sendMemory: (request: VmCarryRequest, signal: AbortSignal) => AsyncIterable<Init<VmCarryChunk>>;
   /** Accepts the connection over which the volume of a VM leaves for the target of its live migration. */
@@ -114,12 +116,7 @@ export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimPar
 
 export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
   const resolveNode = (node: string): NodeId => parts.membership().resolve(node).id;
-  const vm = {
-    ...parts,
-    self: parts.self.id,
-    resolveNode,
-    localPid: (uuid: string) => parts.handleOf(uuid)?.identity.pid ?? 0,
-  };
+  const vm = { ...parts, self: parts.self.id, resolveNode };
   const usage = usageHandlers(parts, resolveNode);
   return {
     cluster: {

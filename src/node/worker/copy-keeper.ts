@@ -70,7 +70,7 @@ export class CopyKeeper {
     const stalled = new AbortController();
     const over = AbortSignal.any([signal, stalled.signal]);
     const fetch = (section: SectionRequest) => this.#fetch(request, section, over, () => (pieces += 1));
-    const done = this.#vms.whileStopped(uuid, async () => {
+    const done = this.#vms.asJob(uuid, "resync", async () => {
       const isAllowed = step === "reopen" || step === "grow" ? mayReopen : mayFill;
       if (!isAllowed(this.#options.machine(), this.#options.self, request)) throw this.#refusal();
       if (step === "reopen") return { link, ...(await server.reopen({ link, bytes, ...copyPlace })) };
@@ -135,7 +135,7 @@ export class CopyKeeper {
     const isBehind = (): boolean =>
       joinedVm(machine(), self, request) === undefined && machine().lastIndex < request.since;
     for (let ms = 0; ms < hangMs && isBehind() && !signal.aborted; ms += pollMs) await delay(pollMs);
-    return this.#vms.afterOthers(request.uuid, async () => {
+    return this.#vms.asJob(request.uuid, "link", async () => {
       const vm = joinedVm(machine(), self, request);
       if (vm === undefined) throw this.#refusal();
       const { size: bytes } = await stat(runs.volumeOf(dir));

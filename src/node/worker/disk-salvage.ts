@@ -20,7 +20,7 @@ export function salvageVolume(
   vm: VmRecord,
 ): Promise<string> {
   const { uuid, spec } = vm;
-  return vms.whileStopped(uuid, async () => {
+  return vms.asJob(uuid, "restore", async () => {
     const damage = await vms.disks.findBeforeUse(uuid);
     if (damage === null) return "";
     if ((await vms.disks.sizeOfCopy(uuid)) !== null)

@@ -4,29 +4,31 @@
  */
 
 import { randomUUID } from "node:crypto";
-import { setTimeout as delay } from "node:timers/promises";
 import { atNode, UserError } from "../../base/errors.ts";
-import { briefMs, hangMs } from "../../base/time-limits.ts";
 import { mayHaveData } from "../../machine/decisions/local-volume.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import type { Volume } from "../../machine/model/volume-layout.ts";
 import { hasVolume } from "../../machine/model/volume-record.ts";
 import type { HeldDisk, HeldDiskRequest, HoldDiskRequest, VmDiskPiece } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
+import type { Grant } from "../../shell/job-grants.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
 import type { HeldVolume, WriteTracking } from "../../vm/held-volume.ts";
 import { titleOf } from "../../base/workload-name.ts";
-import { canShare, holdStillVolume, monotonicClock, readChunk, sectionOf, snapshotFiles } from "../host/concrete.ts";
+import { canShare, holdStillVolume, readChunk, sectionOf, snapshotFiles } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { heartbeat } from "./heartbeat.ts";
-import type { LocalVms } from "./local-vms.ts";
+import type { JobClient, LocalVms, VmGrant } from "./local-vms.ts";
 import { withNextSettings } from "../../machine/model/vm-size.ts";
 
-const pollMs = 50;
+const leavingText = ", because the machine of its worker shuts down";
+const mebibyte = 2 ** 20;
 /** The changes of 8 TiB. More would not fit into a message. */
 const mostChangedBytes = 1024 * 1024;
 
 type Series = Pick<HoldDiskRequest, "series" | "since">;
+
+type Reader = JobClient & { readonly signal: AbortSignal };
 
 interface Held {
   readonly volume: HeldVolume;
@@ -38,21 +40,18 @@ export class HeldVolumes {
   readonly #options: Pick<ExecutorOptions, "self" | "runs">;
   readonly #vms: LocalVms;
   readonly #held = new Map<string, Held>();
-  /** Running VMs whose volume is held. QEMU holds one point in time. */
-  readonly #running = new Set<string>();
-  /** Those of them whose client has ended. */
-  readonly #releasing = new Set<string>();
-  readonly #guestsLeave = new AbortController();
+  /** The holds that the shutdown of the machine has ended. */
+  readonly #cancelled = new Set<string>();
 
   constructor(options: Pick<ExecutorOptions, "self" | "runs">, vms: LocalVms) {
     this.#options = options;
     this.#vms = vms;
   }
 
-  /** Holds the volume of a VM whose owner is this worker, until `signal` aborts. */
+  /** Holds the volume of a VM whose owner is this worker, until the client has gone. */
   async *hold(
     vm: VmRecord,
-    signal: AbortSignal,
+    client: Reader,
     { series, since }: Series = { series: "", since: "" },
   ): AsyncGenerator<Init<HeldDisk>> {
     const { self: nodeId } = this.#options;
@@ -61,38 +60,36 @@ export class HeldVolumes {
     if (!hasVolumeHere(vm)) return yield { ...described, bytes: 0 };
     if (!/^[\w-]{0,64}$/.test(series))
       throw new UserError("INVALID_ARGUMENT", "a series of backups has at most 64 letters, digits, '_' and '-'");
-    const volume = await this.open(vm, series === "" ? undefined : { series, id, since });
-    const { changed } = volume;
-    const changes = changed !== undefined && changed.length <= mostChangedBytes && { since, changed };
-    const ends = this.#running.has(vm.uuid) ? AbortSignal.any([signal, this.#guestsLeave.signal]) : signal;
-    yield* this.#serve(id, volume, { ...described, ...changes }, ends);
-    if (ends !== signal) this.#refuseIfLeaving(vm);
-  }
-
-  /** Ends the holds of running VMs for good. They would keep the guests on a machine that shuts down. */
-  letGuestsLeave(): void {
-    this.#guestsLeave.abort();
-  }
-
-  #refuseIfLeaving({ spec: { name } }: VmRecord): void {
-    if (!this.#guestsLeave.signal.aborted) return;
-    throw new UserError("CONFLICT", `the machine of ${titleOf(name)} shuts down, so its disk cannot be read now`, {
-      node: this.#options.self,
-      next: "Run the command again when the VM runs on another worker.",
-    });
+    const isRunning = (await this.#vms.consoleOf(vm.uuid)) !== undefined;
+    const grant = await this.#vms.beginJob(vm.uuid, isRunning ? "backup" : "read", client);
+    try {
+      const handle = isRunning ? (grant as VmGrant<"backup">).handle : undefined;
+      const volume = await this.open(vm, { ...grant, handle }, series === "" ? undefined : { series, id, since });
+      const { changed } = volume;
+      const changes = changed !== undefined && changed.length <= mostChangedBytes && { since, changed };
+      const ends = AbortSignal.any([client.signal, grant.cancelled]);
+      yield* this.#serve(id, volume, { ...described, ...changes }, ends, grant);
+      if (grant.cancelled.aborted) throw atNode(nodeId, grant.cancelled.reason);
+    } finally {
+      grant.end();
+    }
   }
 
   /** Holds the copy of the volume of a VM that this worker keeps, while the VM is elsewhere. */
-  async *holdCopy(vm: VmRecord, signal: AbortSignal): AsyncGenerator<Init<HeldDisk>> {
+  async *holdCopy(vm: VmRecord, client: Reader): AsyncGenerator<Init<HeldDisk>> {
     const { self: nodeId } = this.#options;
     const id = randomUUID();
     const described = { id, nodeId, uuid: vm.uuid, spec: JSON.stringify(withNextSettings(vm).spec) };
-    await this.#vms.adoptions.wait(vm.uuid);
-    await this.#vms.disks.requireIntact(vm.uuid);
-    yield* this.#serve(id, await this.#openFile(vm.uuid), described, signal);
+    const grant = await this.#vms.beginJob(vm.uuid, "read", client);
+    try {
+      await this.#vms.disks.requireIntact(vm.uuid);
+      yield* this.#serve(id, await this.#openFile(vm.uuid), described, client.signal, grant);
+    } finally {
+      grant.end();
+    }
   }
 
-  /** Holds a snapshot that this worker stores. `layout` has its disks, if they are known. */
+  /** Holds a snapshot that this worker stores. It never changes, so this is no job. `layout` has its disks. */
   async *holdSnapshot(
     vm: VmRecord,
     snapshot: string,
@@ -117,7 +114,8 @@ export class HeldVolumes {
 
   #openFile(uuid: string): Promise<HeldVolume> {
     const { runs } = this.#options;
-    return holdStillVolume(runs.volumeOf(runs.of(uuid)), () => this.#vms.isInUse(uuid));
+    const isInUse = (): boolean => this.#vms.hasJob(uuid, "run", "start", "delete", "restore", "resync");
+    return holdStillVolume(runs.volumeOf(runs.of(uuid)), isInUse);
   }
 
   async *#serve(
@@ -125,6 +123,7 @@ export class HeldVolumes {
     volume: HeldVolume & Partial<Freeze>,
     described: Init<HeldDisk> & { readonly uuid: string },
     signal: AbortSignal,
+    grant?: Grant,
   ): AsyncGenerator<Init<HeldDisk>> {
     const { frozen = false, warning = "" } = volume;
     this.#held.set(id, { volume, turn: Promise.resolve() });
@@ -138,6 +137,8 @@ export class HeldVolumes {
       };
       yield* heartbeat(signal);
     } finally {
+      grant?.noteEnding();
+      if (grant?.cancelled.aborted === true) this.#cancelled.add(id);
       const held = this.#held.get(id);
       this.#held.delete(id);
       await held?.turn.catch(() => undefined);
@@ -166,78 +167,44 @@ export class HeldVolumes {
   }
 
   /** Holds the volume of a VM until the result is released. */
-  async open(vm: VmRecord, tracking?: WriteTracking): Promise<HeldVolume & Partial<Freeze>> {
+  async open(vm: VmRecord, grant: VmGrant<"backup">, tracking?: WriteTracking): Promise<HeldVolume & Partial<Freeze>> {
     const { disks } = this.#vms;
-    await this.#vms.adoptions.wait(vm.uuid);
     await disks.requireIntact(vm.uuid);
-    const volume = await this.#openUnchecked(vm, tracking);
+    const volume = await this.#openUnchecked(vm, grant, tracking);
     return {
       ...volume,
-      read: (...chunk) =>
-        readChunk(volume, ...chunk).catch(async (error: unknown) => {
+      async read(place, total) {
+        grant.cancelled.throwIfAborted();
+        grant.noteProgress(place * mebibyte, total);
+        return readChunk(volume, place, total).catch(async (error: unknown) => {
           await disks.noteReadError(vm.uuid, error);
           throw error;
-        }),
+        });
+      },
       // A truncated file reads as zeros.
       check: () => volume.check().then(() => disks.requireIntact(vm.uuid)),
     };
   }
 
-  async #openUnchecked(vm: VmRecord, tracking?: WriteTracking): Promise<HeldVolume & Partial<Freeze>> {
+  async #openUnchecked({ uuid, spec }: VmRecord, { handle }: VmGrant<"backup">, tracking?: WriteTracking) {
     const { self } = this.#options;
-    const { uuid, spec } = vm;
-    const handle = this.#vms.handleOf(uuid);
     if (handle === undefined) return this.#openFile(uuid);
     if (handle.holdVolume === undefined)
       throw new UserError("WRONG_STATE", `${titleOf(spec.name)} runs, so its disk changes while it is read`, {
         node: self,
         next: `Stop it first: \`blixard vm stop ${spec.name}\`.`,
       });
-    await this.#released(uuid);
-    this.#refuseIfLeaving(vm);
-    if (this.#running.has(uuid))
-      throw new UserError("CONFLICT", `the disk of ${titleOf(spec.name)} is being read already`, {
-        node: self,
-        next: "Wait until the other backup or snapshot has ended.",
-      });
-    this.#running.add(uuid);
-    try {
-      const volume = await handle.holdVolume(tracking);
-      const release = (): Promise<void> => {
-        this.#releasing.add(uuid);
-        return volume.release().finally(() => {
-          this.#releasing.delete(uuid);
-          this.#running.delete(uuid);
-        });
-      };
-      const read: HeldVolume["read"] = async (...chunk) => {
-        this.#refuseIfLeaving(vm);
-        return volume.read(...chunk);
-      };
-      return { ...volume, read, release };
-    } catch (error) {
-      this.#running.delete(uuid);
-      throw error;
-    }
-  }
-
-  /** A client that has ended is noticed a moment later, and its next command must not fail because of that. */
-  async #released(uuid: string): Promise<void> {
-    const beganMs = monotonicClock();
-    const limitMs = (): number => (this.#releasing.has(uuid) ? hangMs : briefMs);
-    while (this.#running.has(uuid) && monotonicClock() < beganMs + limitMs()) await delay(pollMs);
+    return handle.holdVolume(tracking);
   }
 
   /** Sends the chunks of a section that differ from those of the caller. */
   async *read({ id, first, hashes }: HeldDiskRequest): AsyncGenerator<Init<VmDiskPiece>> {
     const held = this.#held.get(id);
-    if (held === undefined) {
-      const why = this.#guestsLeave.signal.aborted ? ", because the machine of its worker shuts down" : "";
-      throw new UserError("CONFLICT", `the hold on the disk has ended${why}`, {
+    if (held === undefined)
+      throw new UserError("CONFLICT", `the hold on the disk has ended${this.#cancelled.has(id) ? leavingText : ""}`, {
         node: this.#options.self,
         next: "Run the command again.",
       });
-    }
     const end = await takeTurn(held);
     try {
       for await (const piece of sectionOf(held.volume, held.volume.bytes, { first, hashes })) {

@@ -2,24 +2,27 @@
 
 import { randomUUID } from "node:crypto";
 import { passedOverAt } from "../../machine/decisions/data-loss.ts";
+import type { Guest } from "../../machine/decisions/planned-move.ts";
+import { disksOf } from "../../machine/model/volume-layout.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import { setTimeout as delay } from "node:timers/promises";
 import { Executor, type MachineRequest } from "../../shell/executor.ts";
 import type { LeasedVms } from "../../shell/lease-loop.ts";
 import type { MemoryQuestion, Result } from "../../worker/vms/event.ts";
-import type { VmHandle } from "../../vm/driver.ts";
+import type { WaitingDisks } from "../../vm/driver.ts";
 import { leaseClock } from "../host/concrete.ts";
 import { timers } from "../host/timers.ts";
 import type { VmHere } from "../peers.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { salvageVolume } from "./disk-salvage.ts";
+import type { JobsHere } from "./jobs-here.ts";
 import { moveLimits } from "./move-limits.ts";
 import type { TransferPacer } from "./transfer-pacer.ts";
 import { VolumeTransfers } from "./volume-transfers.ts";
 import { HeldVolumes } from "./held-volumes.ts";
 import { IncomingVolumes } from "./incoming-volumes.ts";
-import { LocalVms } from "./local-vms.ts";
+import { type GuestConsole, type JobClient, LocalVms, type WatchedVm } from "./local-vms.ts";
 import { MemoryTransfers } from "./memory-transfers.ts";
 import { SnapshotDuty } from "./snapshot-duty.ts";
 import { Snapshots } from "./snapshots.ts";
@@ -54,10 +57,9 @@ export class LocalExecutor {
     this.pacer = options.pacer;
     this.#vms = new LocalVms(
       options,
-      (event) => this.#executor.handle(event),
+      () => this.#executor,
       (uuid) => void this.snapshotDuty.noteChange(uuid),
     );
-    this.#vms.adoptions.expectAll();
     this.shutdown = new VmShutdown(options, this.#vms);
     this.#images = new VmImages(options.images);
     this.transfers = new VolumeTransfers(options, this.#vms);
@@ -105,9 +107,7 @@ export class LocalExecutor {
   /** Adopts the VMs that an earlier daemon left running, then starts the missing ones. */
   async start(): Promise<void> {
     await this.#options.runs.removeIncoming();
-    const directories = await this.#vms.directories();
-    this.#vms.adoptions.expect(directories);
-    this.#executor.start(directories);
+    this.#executor.start(await this.#vms.directories());
   }
 
   /** Must be called when the applied state has changed. */
@@ -139,18 +139,44 @@ export class LocalExecutor {
     return this.#executor.leased;
   }
 
-  /** Returns the handle of a VM that runs here, or undefined. */
-  handleOf(uuid: string): VmHandle | undefined {
-    return this.#vms.handleOf(uuid);
+  /** Returns the process id of a VM that runs here, or 0. */
+  pidOf(uuid: string): number {
+    return this.#vms.handleOf(uuid)?.identity.pid ?? 0;
   }
 
-  /** Waits until `handleOf` tells whether the VM runs here. */
-  whenAdopted(uuid: string): Promise<void> {
-    return this.#vms.adoptions.wait(uuid);
+  /** Returns what the plan of a move must know about a VM of this worker. */
+  guestOf(vm: VmRecord): Guest {
+    const guest = this.#vms.handleOf(vm.uuid)?.guest;
+    if (guest === undefined) return null;
+    return { ...guest, generation: vm.generation, obstacle: this.#executor.moveObstacle(vm) };
+  }
+
+  /** See `LocalVms.consoleOf`. */
+  consoleOf(uuid: string): Promise<GuestConsole | undefined> {
+    return this.#vms.consoleOf(uuid);
+  }
+
+  /** Gives a guest the disks that its VM has when the job begins. A VM that does not run gets them when it starts. */
+  async fitDisks(uuid: string, client: JobClient): Promise<WaitingDisks | null> {
+    if (!this.#vms.hasJob(uuid, "adopt", "start", "run")) return null;
+    const { handle, end } = await this.#vms.beginJob(uuid, "resize", client);
+    try {
+      const spec = getVmByUuid(this.#options.machine(), uuid)?.spec;
+      if (handle === undefined || spec === undefined) return null;
+      if (handle.fitDisks !== undefined) return await handle.fitDisks(spec);
+      return { names: disksOf(spec).map(({ name }) => name), reason: `the driver ${spec.driver} cannot do that now` };
+    } finally {
+      end();
+    }
+  }
+
+  /** Ends the backups and snapshots of running VMs for good. They would keep the guests on a machine that shuts down. */
+  letGuestsLeave(): void {
+    this.#executor.handle({ kind: "leaving" });
   }
 
   /** Returns the handles of all processes, by uuid. */
-  handles(): ReadonlyMap<string, VmHandle> {
+  handles(): ReadonlyMap<string, WatchedVm> {
     return this.#vms.handles();
   }
 
@@ -170,19 +196,23 @@ export class LocalExecutor {
   }
 
   /** Returns the information about a VM that only this node has. */
-  localInfoOf(uuid: string): VmHere {
+  localInfoOf(uuid: string): VmHere & JobsHere {
     const handle = this.#vms.handleOf(uuid);
     const doing = this.#images.doingFor(uuid) || this.transfers.doingFor(uuid) || this.links.doingFor(uuid);
     const blocked = handle?.blocked ?? null;
     const guest = handle?.guest;
+    const vm = getVmByUuid(this.#options.machine(), uuid);
+    const obstacle = vm && this.#executor.moveObstacle(vm);
     return {
       ...(guest === undefined ? {} : { guest }),
       pid: handle?.identity.pid ?? 0,
       doing,
+      jobs: this.#executor.jobsOf(uuid),
+      ...(obstacle === undefined ? {} : { obstacle }),
       ...this.#vms.filesOf(uuid),
       ...(blocked === null ? {} : { blocked }),
       ...(handle?.diskFault == null ? {} : { diskFault: handle.diskFault }),
-      ...(this.#vms.adoptions.isPending(uuid) ? { isAdopting: true } : {}),
+      ...(this.#vms.hasJob(uuid, "adopt") ? { isAdopting: true } : {}),
       ...(this.isGone(uuid) ? { isGone: true } : {}),
     };
   }

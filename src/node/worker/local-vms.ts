@@ -1,17 +1,19 @@
 /** The VM processes on this machine, with their drivers and directories. */
 
-import { UserError } from "../../base/errors.ts";
+import { atNode, UserError } from "../../base/errors.ts";
 import { briefMs, hangMs } from "../../base/time-limits.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { DriverName } from "../../machine/model/records.ts";
 import { portNic } from "../../machine/model/nic.ts";
 import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
+import type { Executor } from "../../shell/executor.ts";
+import type { Grant, JobRequest } from "../../shell/job-grants.ts";
+import type { JobKind } from "../../worker/vms/job-table.ts";
 import type { VmDriver, VmHandle } from "../../vm/driver.ts";
 import type { ProbeOnce, Reach } from "../../vm/health-probe.ts";
-import type { FoundVm, Request, Result, VmEvent } from "../../worker/vms/event.ts";
+import type { FoundVm, Request, Result } from "../../worker/vms/event.ts";
 import { endOfConsole, endReason, probeOf, readScrubProgress, snapshotFiles, startedMs } from "../host/concrete.ts";
 import type { VmHere } from "../peers.ts";
-import { Adoptions } from "./adoptions.ts";
 import { BridgeChecks } from "./bridge-checks.ts";
 import { type DiskCheckOptions, DiskChecks } from "./disk-checks.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
@@ -28,25 +30,46 @@ type LocalRequest = Exclude<
 
 type LocalVmsOptions = DiskCheckOptions & Pick<ExecutorOptions, "drivers" | "networks">;
 
+/** What a job may do with the process beyond `WatchedVm`. */
+interface Powers {
+  readonly backup: "holdVolume";
+  readonly snapshot: "holdVolume";
+  readonly resize: "fitDisks";
+  readonly console: "exec" | "type" | "openScreen" | "connectUserPort";
+  readonly shutdown: "stop";
+}
+
+/** What may be used of a process without a grant. Only requests of the worker use `memory` and `link`. */
+export type WatchedVm = Omit<VmHandle, Powers[keyof Powers] | "pause" | "resume" | "renew" | "close">;
+export type GuestConsole = Pick<VmHandle, Powers["console"]>;
+
+export interface VmGrant<Kind> extends Grant {
+  /** The process at the time of the grant. */
+  readonly handle: (WatchedVm & Pick<VmHandle, Kind extends keyof Powers ? Powers[Kind] : never>) | undefined;
+}
+
+/** Who has asked for a job. */
+export type JobClient = Pick<JobRequest, "user" | "signal">;
+const noClient: JobClient = { user: "" };
+
+export type VmWorker = Pick<Executor, "handle" | "grants" | "jobsOf">;
+
 export class LocalVms {
-  readonly adoptions = new Adoptions();
   readonly disks: DiskChecks;
   readonly #options: LocalVmsOptions;
-  readonly #report: (event: VmEvent) => void;
+  readonly #worker: () => VmWorker;
   readonly #bridges: BridgeChecks;
   readonly #handles = new Map<string, VmHandle>();
-  /** Work that nothing may interrupt, by uuid: the launch of a VM, a change of its volume, or its deletion. */
-  readonly #exclusive = new Map<string, Promise<unknown>>();
   /** The launches in progress, by uuid, with their latest deadline. */
   readonly #launches = new Map<string, { readonly driver: VmDriver; untilMs: number | undefined }>();
   /** Processes that the worker does not know yet. */
   #new: VmHandle[] = [];
   readonly #probes = new WeakMap<VmHandle, { readonly text: string; readonly probeOnce: ProbeOnce }>();
 
-  constructor(options: LocalVmsOptions, report: (event: VmEvent) => void, onSnapshot = (_uuid: string): void => {}) {
+  constructor(options: LocalVmsOptions, worker: () => VmWorker, onSnapshot = (_uuid: string): void => {}) {
     this.disks = new DiskChecks(options, { isRunning: (uuid) => this.#handles.has(uuid), onSnapshot });
     this.#options = options;
-    this.#report = report;
+    this.#worker = worker;
     this.#bridges = new BridgeChecks(options.log);
   }
 
@@ -62,12 +85,56 @@ export class LocalVms {
   }
 
   /** A VM without a handle may still run while its adoption is pending. */
-  handleOf(uuid: string): VmHandle | undefined {
+  handleOf(uuid: string): WatchedVm | undefined {
     return this.#handles.get(uuid);
   }
 
-  handles(): ReadonlyMap<string, VmHandle> {
+  handles(): ReadonlyMap<string, WatchedVm> {
     return this.#handles;
+  }
+
+  /** Returns the uuids of the VMs that have a process here, or are about to get one. */
+  launched(): readonly string[] {
+    return [...this.#handles.keys(), ...this.#launches.keys()];
+  }
+
+  /** Waits until the worker admits a job (`worker/vms/job-table.ts`). The caller must end it. */
+  beginJob<Kind extends JobRequest["kind"]>(uuid: string, kind: Kind, client = noClient): Promise<VmGrant<Kind>> {
+    return new Promise((resolve, reject) =>
+      this.#worker().grants.ask(
+        { uuid, kind, user: client.user, signal: client.signal },
+        (grant) => resolve({ ...grant, handle: this.#handles.get(uuid) }),
+        (error) => reject(atNode(this.#options.self, error)),
+      ),
+    );
+  }
+
+  /** Runs `work` as a job. */
+  async asJob<Kind extends JobRequest["kind"], T>(
+    uuid: string,
+    kind: Kind,
+    work: (grant: VmGrant<Kind>) => Promise<T>,
+    client = noClient,
+  ): Promise<T> {
+    const grant = await this.beginJob(uuid, kind, client);
+    try {
+      return await work(grant);
+    } catch (error) {
+      throw grant.cancelled.aborted ? grant.cancelled.reason : error;
+    } finally {
+      grant.end();
+    }
+  }
+
+  /** Returns whether a job of one of these kinds runs. */
+  hasJob(uuid: string, ...kinds: readonly JobKind[]): boolean {
+    const jobs = this.#worker().jobsOf(uuid);
+    return jobs.some(({ kind }) => kinds.includes(kind));
+  }
+
+  /** Returns the console of a VM, or undefined if it does not run here. Waits until a restarted daemon knows that. */
+  consoleOf(uuid: string): Promise<GuestConsole | undefined> {
+    return this.asJob(uuid, "console", async ({ handle }) => handle);
   }
 
   /** Returns information from the run directory of a VM; nothing if the VM has no record. */
@@ -96,40 +163,38 @@ export class LocalVms {
     const { runs } = this.#options;
     // A launch must be known at once, because a renewal may follow it.
     if (request.kind === "launch") return this.#launch(request);
-    if (usesVolume(request)) await this.endCopyServer(request.uuid);
+    // The other requests that use the volume belong to a job that keeps the link from changing.
+    if (request.kind === "resume") await this.endCopyServer(request.uuid);
+    else if (usesVolume(request)) await runs.copyServer(runs.of(request.uuid)).end();
     switch (request.kind) {
       case "list-directories":
         return this.directories();
       case "adopt": {
         const found = await this.#adopt(request.uuid);
-        this.adoptions.noteDone(request.uuid);
         void this.disks.adopt(request.uuid);
         return found;
       }
       case "renew":
         return void (await this.#renew(request));
       case "check-volume":
-        return this.afterOthers(request.uuid, () => this.disks.prepare(request.uuid, request.spec, request.hasRun));
+        return this.disks.prepare(request.uuid, request.spec, request.hasRun);
       case "make-volume":
         return void (await this.#driver(request.spec.driver).makeVolume(request.spec, runs.of(request.uuid)));
       case "take-equal-mark":
-        return this.afterOthers(request.uuid, () => runs.takeEqualMark(runs.of(request.uuid), request.since));
+        return runs.takeEqualMark(runs.of(request.uuid), request.since);
       case "find-volume":
         return runs.hadVolume(runs.of(request.uuid));
       case "delete-copy":
         // The driver that ran the VM here is unknown, so all of them are asked. Each refuses while its process runs.
-        return void (await this.afterOthers(request.uuid, async () => {
-          for (const driver of this.#options.drivers.values()) await driver.remove(runs.of(request.uuid));
-        }));
+        for (const driver of this.#options.drivers.values()) await driver.remove(runs.of(request.uuid));
+        return undefined;
       case "check-data":
         return (
           runs.holdsData(runs.of(request.uuid), request.spec) ||
           (await snapshotFiles.list(runs.of(request.uuid))).length > 0
         );
       case "remove-directory":
-        return void (await this.afterOthers(request.uuid, () =>
-          this.#driver(request.spec.driver).remove(runs.of(request.uuid)),
-        ));
+        return void (await this.#driver(request.spec.driver).remove(runs.of(request.uuid)));
       case "read-end-reason":
         return endReason(runs.of(request.uuid), request.exit);
       case "read-output":
@@ -142,7 +207,7 @@ export class LocalVms {
   /** Ends the link over which the owner of a VM, or a former one, writes its second copy here. */
   endCopyServer(uuid: string): Promise<void> {
     const { runs } = this.#options;
-    return this.afterOthers(uuid, () => runs.copyServer(runs.of(uuid)).end());
+    return this.asJob(uuid, "link", () => runs.copyServer(runs.of(uuid)).end());
   }
 
   /** Sends a request to the process of a VM. */
@@ -197,13 +262,15 @@ export class LocalVms {
     const isInNetwork = portNic(spec) !== undefined;
     const launch = { driver: this.#driver(spec.driver), untilMs: leaseUntilMs };
     this.#launches.set(uuid, launch);
-    return this.afterOthers(uuid, async () => {
+    try {
       if (usesVolume(request)) await runs.copyServer(dir).end();
       if (isInNetwork) await networks.prepare(spec, uuid);
       const handle = await launch.driver.start(spec, uuid, generation, dir, launch.untilMs, waits, linkedSince);
       if (isInNetwork) networks.connect(spec, uuid);
       return { launchedMs: this.#add(handle) };
-    }).finally(() => this.#launches.delete(uuid));
+    } finally {
+      this.#launches.delete(uuid);
+    }
   }
 
   /** Extends the deadline of a process, or of the launch that will make it. */
@@ -212,34 +279,6 @@ export class LocalVms {
     if (launch === undefined) return this.#running(uuid).renew(untilMs);
     launch.untilMs = Math.max(launch.untilMs ?? 0, untilMs);
     return launch.driver.renewStart(uuid, untilMs);
-  }
-
-  /** Runs `work` while the VM does not run here. A start or a deletion waits until the work has ended. */
-  async whileStopped<T>(uuid: string, work: () => Promise<T>): Promise<T> {
-    if (this.adoptions.isPending(uuid)) await this.adoptions.wait(uuid);
-    if (!this.isInUse(uuid)) return this.#alone(uuid, work);
-    throw new UserError("WRONG_STATE", "the VM runs, or its disk is being changed", { next: "Stop the VM first." });
-  }
-
-  /** True if the VM runs or may run here, is being started, or its volume is being changed. */
-  isInUse(uuid: string): boolean {
-    return this.#handles.has(uuid) || this.#exclusive.has(uuid) || this.adoptions.isPending(uuid);
-  }
-
-  /** Runs `work` when no launch, change of the volume or deletion is in progress. These wait until it has ended. */
-  async afterOthers<T>(uuid: string, work: () => Promise<T>): Promise<T> {
-    while (this.#exclusive.has(uuid)) await this.#exclusive.get(uuid)?.catch(() => undefined);
-    return this.#alone(uuid, work);
-  }
-
-  async #alone<T>(uuid: string, work: () => Promise<T>): Promise<T> {
-    const done = work();
-    this.#exclusive.set(uuid, done);
-    try {
-      return await done;
-    } finally {
-      this.#exclusive.delete(uuid);
-    }
   }
 
   /** Adds a process. Returns when it was launched. */
@@ -282,7 +321,7 @@ export class LocalVms {
         if (this.#handles.get(uuid) !== handle) return;
         this.#handles.delete(uuid);
         const lostGuard = handle.lostGuard === true;
-        this.#report({ kind: "ended", uuid, exit, wasUp: runs.isUp(runs.of(uuid)), lostGuard });
+        this.#worker().handle({ kind: "ended", uuid, exit, wasUp: runs.isUp(runs.of(uuid)), lostGuard });
       },
       (error: unknown) => log.warn("the state of a VM is unknown", { vm: name, error: String(error) }),
     );

@@ -12,19 +12,19 @@ import type { VmCarryChunk, VmCarryRequest } from "../../transport/messages.gene
 import type { Init } from "../../transport/wire.ts";
 import type { MemoryQuestion, Request, ResultOf, VmEffect, VmEvent } from "../../worker/vms/event.ts";
 import { monotonicClock } from "../host/concrete.ts";
-import type { MemoryProgress, SendOptions, VmHandle } from "../../vm/driver.ts";
+import type { MemoryProgress, SendOptions } from "../../vm/driver.ts";
 import { Convergence, progressText } from "./memory-progress.ts";
 import { VolumeArrival } from "./volume-arrival.ts";
 import type { VolumeTransfers } from "./volume-transfers.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
-import type { LocalVms } from "./local-vms.ts";
+import type { LocalVms, WatchedVm } from "./local-vms.ts";
 
 const dialMs = 5_000;
 
 /** Time within which the end of a process is noticed after its connections have broken. */
 const endWithinMs = 1_000;
 
-async function untilEndIsKnown(handle: VmHandle): Promise<void> {
+async function untilEndIsKnown(handle: WatchedVm): Promise<void> {
   await Promise.race([handle.ended, delay(endWithinMs, null, { ref: false })]);
   // On a slow disk, it takes longer to record the end.
   if ((await handle.status(1)) === "gone") await Promise.race([handle.ended, delay(hangMs, null, { ref: false })]);

@@ -1,6 +1,6 @@
 /** Snapshots that this worker stores. They are files beside the volume of their VM, or beside a copy of it. */
 
-import { atNode, UserError } from "../../base/errors.ts";
+import { atNode } from "../../base/errors.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { layoutOf } from "../../machine/model/snapshot-layout.ts";
 import type { Volume } from "../../machine/model/volume-layout.ts";
@@ -8,7 +8,7 @@ import type { Freeze } from "../../vm/freeze-result.ts";
 import { type VolumePiece, type VolumeSnapshot, snapshotFiles } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { HeldVolumes } from "./held-volumes.ts";
-import type { LocalVms } from "./local-vms.ts";
+import type { JobClient, LocalVms, VmGrant } from "./local-vms.ts";
 import type { PlacedSnapshot, RemoteSnapshots } from "./remote-snapshots.ts";
 import { beginReplacement, type ReplacementOptions, requireOwnVolume } from "./volume-replacement.ts";
 
@@ -25,7 +25,7 @@ export interface Rollback {
   /** Gives the VM the disks that the snapshot needs. */
   readonly addDisks: (vm: VmRecord) => Promise<void>;
   readonly onBytes: OnBytes;
-  readonly signal: AbortSignal;
+  readonly client: JobClient & { readonly signal: AbortSignal };
 }
 
 type Options = ReplacementOptions & Pick<ExecutorOptions, "runs">;
@@ -36,10 +36,6 @@ export class Snapshots {
   readonly #options: Options;
   readonly #vms: LocalVms;
   readonly #held: HeldVolumes;
-  /** VMs whose volume is being copied to or from a snapshot. Each copy begins with the removal of incomplete ones. */
-  readonly #copying = new Map<string, { readonly signal: AbortSignal | undefined; readonly done: Promise<unknown> }>();
-  /** Ends the fetch in the background, by uuid. It gives way to a user, and begins again later. */
-  readonly #fetches = new Map<string, AbortController>();
   readonly #onChange: (uuid: string) => Promise<void>;
 
   constructor(
@@ -60,10 +56,10 @@ export class Snapshots {
     return snapshotFiles.list(this.#runs.of(uuid));
   }
 
-  /** Also while the VM runs. `signal` ends the copy. */
-  create(vm: VmRecord, name: string, onBytes: OnBytes, signal?: AbortSignal): Promise<Partial<Freeze>> {
-    return this.#alone(vm.uuid, signal, async () => {
-      const volume = await this.#held.open(vm);
+  /** Also while the VM runs. The copy ends when the client has gone. */
+  create(vm: VmRecord, name: string, onBytes: OnBytes, client: JobClient): Promise<Partial<Freeze>> {
+    return this.#change(vm.uuid, "snapshot", client, async (grant, signal) => {
+      const volume = await this.#held.open(vm, grant);
       try {
         await snapshotFiles.create(this.#runs.of(vm.uuid), name, volume, {
           layout: layoutOf(vm.spec),
@@ -79,9 +75,13 @@ export class Snapshots {
 
   /** The VM must not run. Returns the names of the newer disks that may lack data, because the volume was damaged. */
   revert(vm: VmRecord, rollback: Rollback): Promise<readonly string[]> {
-    const { snapshot, saved, former, remote, onBytes, signal } = rollback;
+    const { snapshot, saved, former, remote, client } = rollback;
     const dir = this.#runs.of(vm.uuid);
-    return this.#whileStopped(vm.uuid, signal, async () => {
+    return this.#change(vm.uuid, "restore", client, async (grant, signal) => {
+      const onBytes: OnBytes = (bytes, total) => {
+        grant.noteProgress(bytes, total);
+        rollback.onBytes(bytes, total);
+      };
       const announce = await beginReplacement(this.#options, vm, "a snapshot is restored");
       await rollback.addDisks(vm);
       const copy = await (snapshot.node === this.#self
@@ -98,18 +98,11 @@ export class Snapshots {
   }
 
   /** Copies a snapshot from another worker, and returns its name here. */
-  async fetch(placed: PlacedSnapshot, remote: RemoteSnapshots, stopped: AbortSignal): Promise<string> {
+  fetch(placed: PlacedSnapshot, remote: RemoteSnapshots, stopped: AbortSignal): Promise<string> {
     const { uuid, name } = placed;
-    const giveWay = new AbortController();
-    const signal = AbortSignal.any([stopped, giveWay.signal]);
-    try {
-      return await this.#alone(uuid, signal, () => {
-        this.#fetches.set(uuid, giveWay);
-        return remote.read(placed, signal, (source) => snapshotFiles.receive(this.#runs.of(uuid), name, source));
-      });
-    } finally {
-      this.#fetches.delete(uuid);
-    }
+    return this.#change(uuid, "fetch", { user: "", signal: stopped }, (_grant, signal) =>
+      remote.read(placed, signal, (source) => snapshotFiles.receive(this.#runs.of(uuid), name, source)),
+    );
   }
 
   /** Sends a section of a snapshot to another worker. */
@@ -123,8 +116,8 @@ export class Snapshots {
   }
 
   /** Like `revert`, with a complete `file` that becomes the volume. `prepare` runs first, when the VM cannot start. */
-  replace(uuid: string, file: string, former: string, prepare: () => Promise<VmRecord>): Promise<void> {
-    return this.#whileStopped(uuid, undefined, async () => {
+  replace(uuid: string, file: string, former: string, user: string, prepare: () => Promise<VmRecord>): Promise<void> {
+    return this.#change(uuid, "restore", { user }, async () => {
       const vm = await prepare();
       const announce = await beginReplacement(this.#options, vm, "a backup is restored");
       announce();
@@ -132,22 +125,17 @@ export class Snapshots {
     });
   }
 
-  #whileStopped<T>(uuid: string, signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
-    return this.#alone(uuid, signal, () => this.#vms.whileStopped(uuid, work));
-  }
-
-  async #alone<T>(uuid: string, signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
-    this.#fetches.get(uuid)?.abort();
-    const before = this.#copying.get(uuid);
-    if (before?.signal?.aborted === true) await before.done.catch(() => undefined);
-    if (this.#copying.has(uuid))
-      throw new UserError("CONFLICT", "another snapshot of this VM is being created or restored", {
-        next: "Wait until it is complete.",
-      });
-    const done = work().finally(() => this.#copying.delete(uuid));
-    this.#copying.set(uuid, { signal, done });
+  /** Runs a job that changes the snapshots. Each begins with the removal of incomplete ones. */
+  async #change<Kind extends "snapshot" | "restore" | "fetch", T>(
+    uuid: string,
+    kind: Kind,
+    client: JobClient,
+    work: (grant: VmGrant<Kind>, signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    const ends = client.signal === undefined ? [] : [client.signal];
+    const run = (grant: VmGrant<Kind>): Promise<T> => work(grant, AbortSignal.any([grant.cancelled, ...ends]));
     try {
-      const result = await done;
+      const result = await this.#vms.asJob(uuid, kind, run, client);
       await this.#onChange(uuid);
       return result;
     } catch (error) {

@@ -10,7 +10,7 @@ import type { MachineState } from "../../machine/state/state.ts";
 import type { HistoryFiles } from "../../usage/history-files.ts";
 import { readInterfaces, readMachine } from "../../usage/machine-counters.ts";
 import { type DeviceCount, Meter, type Reading } from "../../usage/meter.ts";
-import type { VmHandle } from "../../vm/driver.ts";
+import type { WatchedVm } from "./local-vms.ts";
 
 /** The id of the history of the worker itself. Those of VMs are their uuids. */
 export const workerId = "worker";
@@ -18,7 +18,7 @@ export const workerId = "worker";
 export interface SamplerParts {
   readonly self: NodeId;
   readonly machine: () => MachineState;
-  readonly executor: { handles(): ReadonlyMap<string, VmHandle> };
+  readonly executor: { handles(): ReadonlyMap<string, WatchedVm> };
   /** Returns a process in the network namespace of each private network. */
   readonly networks: { pids(): readonly number[] };
 }
@@ -43,7 +43,7 @@ export const guestsInRound = 10;
 export class UsageSampler {
   readonly #parts: SamplerParts;
   readonly #files: HistoryFiles;
-  readonly #vms = new WeakMap<VmHandle, Measured>();
+  readonly #vms = new WeakMap<WatchedVm, Measured>();
   readonly worker = newMeasured();
   size = { cpus: 0, memoryBytes: 0 };
 
@@ -96,7 +96,7 @@ export class UsageSampler {
     await this.#record(workerId, this.worker.meter, reading);
   }
 
-  async #sampleVms(handles: readonly VmHandle[], waiting: ReadonlySet<Measured> = new Set()): Promise<void> {
+  async #sampleVms(handles: readonly WatchedVm[], waiting: ReadonlySet<Measured> = new Set()): Promise<void> {
     let taps: ReadonlyMap<string, DeviceCount> | undefined;
     const allTaps = () =>
       (taps ??= new Map(
@@ -121,7 +121,7 @@ export class UsageSampler {
 
   async #sampleVm(
     vm: VmRecord,
-    handle: VmHandle,
+    handle: WatchedVm,
     measured: Measured,
     taps: () => ReadonlyMap<string, DeviceCount>,
     asksGuest: boolean,

@@ -3,12 +3,14 @@
 import { briefMs, within } from "../../base/time-limits.ts";
 import { isMigratingLive } from "../../machine/decisions/live-migration.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
-import type { VmHandle } from "../../vm/driver.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
-import type { LocalVms } from "./local-vms.ts";
+import type { LocalVms, VmGrant, WatchedVm } from "./local-vms.ts";
 import { noteStopTimeout } from "../host/concrete.ts";
 
 type Options = Pick<ExecutorOptions, "self" | "machine" | "runs" | "log">;
+
+/** How long the shutdown waits for the start of a VM. */
+const startWaitMs = 60_000;
 
 interface EndOptions {
   /** No guest gets more time. */
@@ -23,7 +25,7 @@ export class VmShutdown {
   #hasBegun = false;
   readonly #ending = new Set<string>();
   /** The stop timeouts that are in the run directories, and the end of their writes. */
-  readonly #noted = new WeakMap<VmHandle, number | undefined>();
+  readonly #noted = new WeakMap<WatchedVm, number | undefined>();
   #noting = Promise.resolve();
 
   constructor(options: Options, vms: LocalVms) {
@@ -63,30 +65,31 @@ export class VmShutdown {
   async endVms(usualMs: number, { mostMs = Infinity, onEnd }: EndOptions = {}): Promise<void> {
     this.begin();
     const { self, machine } = this.#options;
-    const uuids = await this.#vms.directories();
-    const own = uuids.filter((uuid) => getVmByUuid(machine(), uuid)?.owner === self);
-    await Promise.allSettled(own.map((uuid) => this.#vms.adoptions.wait(uuid)));
-    const handles = uuids.flatMap((uuid) => this.#vms.handleOf(uuid) ?? []);
-    const end = async (handle: VmHandle): Promise<void> => {
-      const { uuid } = handle.identity;
+    const own = (await this.#vms.directories()).filter((uuid) => getVmByUuid(machine(), uuid)?.owner === self);
+    const uuids = new Set([...own.filter((uuid) => this.#vms.hasJob(uuid, "adopt")), ...this.#vms.launched()]);
+    const end = async (uuid: string, { handle }: VmGrant<"shutdown">): Promise<void> => {
+      if (handle === undefined) return;
       const graceMs = Math.min(mostMs, getVmByUuid(machine(), uuid)?.spec.stopTimeoutMs ?? usualMs);
       const force = !(await within(Math.min(mostMs, usualMs) + 2 * briefMs, this.#mayContinue(handle), false));
       const exit = await handle.stop({ graceMs, force });
       if (!force) await onEnd?.(uuid, exit.how === "host-kill" ? graceMs : null);
     };
-    const failed = ({ identity }: VmHandle, error: unknown): void =>
-      this.#options.log.warn("a VM could not be shut down", { vm: identity.name, error: String(error) });
+    const client = { user: "", signal: AbortSignal.timeout(Math.ceil(Math.max(1, Math.min(mostMs, startWaitMs)))) };
     await Promise.all(
-      handles.map(async (handle) => {
-        this.#ending.add(handle.identity.uuid);
-        await end(handle).catch((error: unknown) => failed(handle, error));
-        this.#ending.delete(handle.identity.uuid);
+      [...uuids].map(async (uuid) => {
+        this.#ending.add(uuid);
+        await this.#vms
+          .asJob(uuid, "shutdown", (grant) => end(uuid, grant), client)
+          .catch((error: unknown) =>
+            this.#options.log.warn("a VM could not be shut down", { uuid, error: String(error) }),
+          );
+        this.#ending.delete(uuid);
       }),
     );
   }
 
   /** A graceful stop resumes the guest. One that is suspended for a live migration may continue on another worker. */
-  async #mayContinue(handle: VmHandle): Promise<boolean> {
+  async #mayContinue(handle: WatchedVm): Promise<boolean> {
     const isOwn = (): boolean => {
       const vm = getVmByUuid(this.#options.machine(), handle.identity.uuid);
       return vm?.owner === this.#options.self && !isMigratingLive(vm);

@@ -119,15 +119,24 @@ export class VolumeTransfers {
    * Sends a section of the volume from this worker. Refuses if the guest might run, because it would change the volume;
    * only a second copy gets such changes afterwards.
    */
-  async *serve({ name, uuid, move, first, hashes, forSecondCopy }: VmDiskRequest): AsyncGenerator<Init<VmDiskPiece>> {
+  async *serve(request: VmDiskRequest): AsyncGenerator<Init<VmDiskPiece>> {
+    const grant = await this.#vms.beginJob(request.uuid, "send");
+    try {
+      yield* this.#send(request, grant.handle !== undefined);
+    } finally {
+      grant.end();
+    }
+  }
+
+  async *#send(request: VmDiskRequest, isRunning: boolean): AsyncGenerator<Init<VmDiskPiece>> {
+    const { name, uuid, move, first, hashes, forSecondCopy } = request;
     const { self, machine } = this.#options;
-    await this.#vms.adoptions.wait(uuid);
     const vm = getVm(machine(), name);
     const isCompared = vm?.uuid === uuid && vm.owner === self && secondCopyOf(machine(), uuid)?.sinceIndex === move;
-    const isReadable = this.#vms.handleOf(uuid) !== undefined || (vm && isVolumeAtRest(vm) && !this.#vms.isInUse(uuid));
+    const isReadable = isRunning || (vm && isVolumeAtRest(vm));
     if (forSecondCopy && isCompared && isReadable) return yield* this.#read(uuid, { first, hashes });
     const isOpen = vm?.uuid === uuid && vm.owner === self && vm.migration?.sinceIndex === move && isFree(vm);
-    if (forSecondCopy || !isOpen || this.#vms.isInUse(uuid))
+    if (forSecondCopy || !isOpen || isRunning)
       throw new UserError("CONFLICT", `the disk of ${titleOf(name)} cannot be copied now`, { node: self });
     let total = 0;
     for await (const piece of this.#read(uuid, { first, hashes })) {

@@ -7,7 +7,7 @@
  * and is read after that of the next backup. So it has every write between them, and a few more. It is never cleared,
  * and its name has the random id of its backup: it cannot be taken for that of another one. It lasts as long as this
  * QEMU, so it is gone after a start, a move, a failover or a restore. Whatever changes the volume without passing `top`
- * must call `forget` before, within `alone`.
+ * must call `forget` before, while no backup runs.
  */
 
 import { rm } from "node:fs/promises";
@@ -35,32 +35,22 @@ const shown = "backup-changes";
 export class BackupBitmaps {
   readonly #dir: RunDir;
   readonly #qmp: Qmp;
-  #turn: Promise<unknown> = Promise.resolve();
 
   constructor(dir: RunDir, qmp: Qmp) {
     this.#dir = dir;
     this.#qmp = qmp;
   }
 
-  /** Runs `work` while no backup begins. */
-  alone<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#turn.then(work);
-    this.#turn = done.catch(() => undefined);
-    return done;
-  }
-
   /** Holds the volume by `hold`. If QEMU refuses anything, the changes are not known, and the backup reads all. */
-  track({ series, id, since }: WriteTracking, hold: () => Promise<HeldVolume>): Promise<HeldVolume> {
+  async track({ series, id, since }: WriteTracking, hold: () => Promise<HeldVolume>): Promise<HeldVolume> {
     const next = `${prefix}${series}:${id}`;
     const base = `${prefix}${series}:${since}`;
-    return this.alone(async () => {
-      await this.#begin(next, base, `${prefix}${series}:`).catch((error: unknown) => {
-        if (!isQmpError(error, "refused")) throw error;
-      });
-      const held = await hold();
-      const changed = since === "" ? null : await this.#read(base, held.bytes).catch(() => null);
-      return changed === null ? held : { ...held, changed };
+    await this.#begin(next, base, `${prefix}${series}:`).catch((error: unknown) => {
+      if (!isQmpError(error, "refused")) throw error;
     });
+    const held = await hold();
+    const changed = since === "" ? null : await this.#read(base, held.bytes).catch(() => null);
+    return changed === null ? held : { ...held, changed };
   }
 
   /** Throws unless all bitmaps are gone. */

@@ -10,12 +10,12 @@ import { briefMs, within } from "../../base/time-limits.ts";
 import type { GuestMachine } from "../../machine/model/qemu-record.ts";
 import type { DeviceCount } from "../../usage/meter.ts";
 import type { GuestDisks, RunDir, VmIdentity, VmStatus, WaitingDisks } from "../driver.ts";
-import type { HeldVolume, WriteTracking } from "../held-volume.ts";
+import { type HeldVolume, holdSharedVolume, type WriteTracking } from "../held-volume.ts";
 import type { VmControl } from "../mechanism.ts";
 import { BackupBitmaps } from "./backup-bitmaps.ts";
 import { changeCd } from "./cd-drive.ts";
 import { DiskErrors } from "./disk-errors.ts";
-import { connectIn } from "../run-directory.ts";
+import { connectIn, volumePath } from "../run-directory.ts";
 import { screenSocket } from "./qemu-arguments.ts";
 import { holdRunningVolume, releaseFormerHold } from "./qemu-hold.ts";
 import { describeProcess } from "./qemu-description.ts";
@@ -195,7 +195,10 @@ export class QemuControl implements VmControl {
   async holdVolume(atPoint: (hold: () => Promise<void>) => Promise<void>): Promise<HeldVolume> {
     await this.#released;
     await this.#tpm.flush();
-    return this.memory.holdVolume(() => holdRunningVolume(this.#dir, this.#qmp, atPoint));
+    return this.memory.holdVolume(
+      async () =>
+        (await holdSharedVolume(volumePath(this.#dir), atPoint)) ?? holdRunningVolume(this.#dir, this.#qmp, atPoint),
+    );
   }
 
   async trackWrites(tracking: WriteTracking, hold: () => Promise<HeldVolume>): Promise<HeldVolume> {
@@ -205,7 +208,7 @@ export class QemuControl implements VmControl {
 
   async fitDisks(volume: GuestDisks): Promise<WaitingDisks | null> {
     await this.#released;
-    return this.#bitmaps.alone(() => this.memory.changeDisks(() => this.#fit(volume)));
+    return this.memory.changeDisks(() => this.#fit(volume));
   }
 
   async #fit(volume: GuestDisks): Promise<WaitingDisks | null> {

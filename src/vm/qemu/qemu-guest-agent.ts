@@ -55,7 +55,8 @@ export class QemuGuestAgent implements Agent {
   #socket: Socket | null = null;
   #isClosed = false;
   #trafficFromMs = 0;
-  #isFreezing = false;
+  /** Settles when the present freeze has ended. */
+  #freeze: Promise<unknown> | null = null;
   /** Whether a request to freeze was sent, and none to thaw was answered since. */
   #mayBeFrozen = false;
   #isThawing = false;
@@ -80,7 +81,7 @@ export class QemuGuestAgent implements Agent {
     const data = input === undefined ? {} : { "input-data": (await wholeInput(input)).toString("base64") };
     let pid: number;
     try {
-      const started = await this.#ask("guest-exec", { path, arg, "capture-output": true, ...data }, presenceMs);
+      const started = await this.#askThawed("guest-exec", { path, arg, "capture-output": true, ...data }, presenceMs);
       pid = (started as { readonly pid: number }).pid;
     } catch (error) {
       if (!(error instanceof AgentError)) throw error;
@@ -96,22 +97,23 @@ export class QemuGuestAgent implements Agent {
   /** Waits for the end of a command, which is killed when `signal` aborts. */
   async #end(pid: number, signal: AbortSignal): Promise<CommandState> {
     for (let pauseMs = poll.firstMs; ; pauseMs = Math.min(pauseMs * 2, poll.lastMs)) {
-      const state = (await this.#ask("guest-exec-status", { pid }, hangMs)) as CommandState;
+      const state = (await this.#askThawed("guest-exec-status", { pid }, hangMs)) as CommandState;
       if (state.exited) return state;
       await delay(pauseMs, undefined, { signal, ref: false }).catch(() => undefined);
       if (!signal.aborted) continue;
-      await this.#ask("guest-exec", { path: "kill", arg: [String(pid)] }, presenceMs);
+      await this.#askThawed("guest-exec", { path: "kill", arg: [String(pid)] }, presenceMs);
       signal.throwIfAborted();
     }
   }
 
   /** Calls `hold` while the file systems are frozen, or as well if they cannot be. */
   async whileFrozen(hold: () => Promise<void>): Promise<Freeze> {
-    this.#isFreezing = true;
+    const freeze = this.#whileFrozen(hold);
+    this.#freeze = freeze.catch(() => undefined);
     try {
-      return await this.#whileFrozen(hold);
+      return await freeze;
     } finally {
-      this.#isFreezing = false;
+      this.#freeze = null;
       if (!this.#isThawing) void this.#keepThawing();
     }
   }
@@ -180,7 +182,7 @@ export class QemuGuestAgent implements Agent {
     this.#isThawing = true;
     while (this.#mayBeFrozen && !this.#isClosed) {
       await delay(poll.lastMs, undefined, { ref: false });
-      if (!this.#isFreezing) await this.thaw();
+      if (this.#freeze === null) await this.thaw();
     }
     this.#isThawing = false;
   }
@@ -188,6 +190,12 @@ export class QemuGuestAgent implements Agent {
   close(): void {
     this.#isClosed = true;
     this.#socket?.destroy();
+  }
+
+  /** While the file systems are frozen, the agent refuses everything about commands. */
+  async #askThawed(execute: string, args: object, withinMs: number): Promise<unknown> {
+    while (this.#freeze !== null) await this.#freeze;
+    return this.#ask(execute, args, withinMs);
   }
 
   /** Sends a request after those before. Throws `AgentError` if the agent refuses it. */

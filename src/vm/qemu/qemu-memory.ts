@@ -59,8 +59,6 @@ export class QemuMemory implements VmMemory {
   isSending = false;
   /** Whether a backup or a snapshot reads the volume, or the guest gets other disks. */
   isVolumeHeld = false;
-  /** Resolves when the disks of the guest do not change. */
-  #changing: Promise<unknown> = Promise.resolve();
   readonly #disk: DiskMirror;
   readonly #link: Pick<QemuLink, "beginMove">;
   /** Resolves when QEMU has ended the last transfer that has failed. */
@@ -77,15 +75,18 @@ export class QemuMemory implements VmMemory {
   }
 
   /**
-   * Calls `hold`, unless the VM moves. The VM cannot move until the volume is released: what holds the volume is
-   * between it and the guest, so a mirror of the volume would miss data, and the other way round.
+   * What holds the volume is between it and the guest, so a mirror of the volume would miss data, and the other way
+   * round. The table of jobs keeps them apart. This fails only while QEMU has not confirmed the end of the former job.
    */
-  async holdVolume(hold: () => Promise<HeldVolume>): Promise<HeldVolume> {
-    await this.#changing;
-    if (this.#disk.isActive || this.isSending)
-      throw new UserError("CONFLICT", "the VM moves to another worker with its disk", {
-        next: "Give the command again when it has moved.",
+  #requireIdleDisks(): void {
+    if (this.#disk.isActive || this.isSending || this.isVolumeHeld)
+      throw new UserError("CONFLICT", "QEMU has not ended a former backup, snapshot or move of the VM yet", {
+        next: "Run the command again.",
       });
+  }
+
+  async holdVolume(hold: () => Promise<HeldVolume>): Promise<HeldVolume> {
+    this.#requireIdleDisks();
     this.isVolumeHeld = true;
     try {
       const held = await hold();
@@ -96,27 +97,14 @@ export class QemuMemory implements VmMemory {
     }
   }
 
-  /**
-   * Calls `change` after the former changes, unless the VM moves or its volume is held. Neither begins before the
-   * change has ended.
-   */
-  changeDisks<T>(change: () => Promise<T>): Promise<T> {
-    const changing = this.#changing.then(() => this.#changeNow(change));
-    this.#changing = changing.catch(() => undefined);
-    return changing;
-  }
-
-  async #changeNow<T>(change: () => Promise<T>): Promise<T> {
-    if (this.#disk.isActive || this.isSending || this.isVolumeHeld)
-      throw new UserError("CONFLICT", "a backup, a snapshot or a move of the VM uses its disks", {
-        next: "The VM gets its disks as soon as that has ended.",
-      });
+  async changeDisks<T>(change: () => Promise<T>): Promise<T> {
+    this.#requireIdleDisks();
     this.isVolumeHeld = true;
     return change().finally(() => (this.isVolumeHeld = false));
   }
 
   async mirrorDisk(target: Duplex, signal: AbortSignal, onProgress: OnProgress): Promise<void> {
-    await Promise.all([this.#cancelled, this.#formerEnded, this.#changing]);
+    await Promise.all([this.#cancelled, this.#formerEnded]);
     if (this.isVolumeHeld) throw new UserError("CONFLICT", "a backup or a snapshot reads the disk of the VM");
     await this.#disk.begin(target, signal, onProgress);
   }
@@ -127,7 +115,7 @@ export class QemuMemory implements VmMemory {
   }
 
   async *send({ signal, onProgress, linkedSince }: SendOptions): AsyncGenerator<Buffer> {
-    await Promise.all([this.#cancelled, this.#formerEnded, this.#changing]);
+    await Promise.all([this.#cancelled, this.#formerEnded]);
     await rm(join(this.#dir.path, memorySocket), { force: true });
     const server = await listenIn(this.#dir, memorySocket);
     const over = new AbortController();

@@ -15,19 +15,22 @@ import type { Process, Steps, Worker } from "./worker.ts";
  * outdated state contains outdated requests, and no VM must be started for them.
  */
 export function* adoptAll(worker: Worker, directories: readonly string[]): Steps {
-  const unknown: string[] = [];
+  const unadopted = new Set(directories);
+  worker.unadopted = unadopted;
   const { self } = worker.options;
   for (const uuid of directories) {
     const vm = getVmByUuid(worker.machine, uuid);
-    if (vm?.owner === self) yield* adopt(worker, vm);
-    else unknown.push(uuid);
+    if (vm?.owner !== self) continue;
+    yield* adopt(worker, vm);
+    unadopted.delete(uuid);
   }
   noteMissing(worker, directories);
   yield* request(worker, { kind: "catch-up" });
-  for (const uuid of unknown) {
+  for (const uuid of unadopted) {
     const vm = getVmByUuid(worker.machine, uuid);
     if (vm === undefined) yield* reportOrphan(worker, uuid);
     else yield* adopt(worker, vm);
+    unadopted.delete(uuid);
     // Keep VMs that wait for their owner here. Stop those that belong to another worker; `checkBonds` stops free ones.
     const isExpected = vm?.owner === self || (isMigratingLive(vm) && vm.migration.to === self);
     if (vm !== undefined && !isExpected && worker.processes.get(uuid)?.isFree !== true)

@@ -6,6 +6,7 @@ import type { ImageRecord } from "../../machine/model/image-record.ts";
 import type { HealthProbe, NodeId, VmExit, VmRecord, VmSpec } from "../../machine/model/records.ts";
 import type { DiskFault } from "../../machine/model/volume-record.ts";
 import type { RecordEffect } from "../record-effect.ts";
+import type { Refusal, WantedKind } from "./job-table.ts";
 
 /** What an earlier daemon left in the directory of a VM. */
 export type FoundVm =
@@ -49,6 +50,20 @@ export interface MemoryQuestion {
   readonly move: number;
 }
 
+/** The request of a handler for a job. */
+export interface AskedJob {
+  readonly id: number;
+  readonly uuid: string;
+  readonly kind: WantedKind;
+  /** Who has asked; empty if no user has. */
+  readonly user: string;
+}
+
+export type JobEffect =
+  | { readonly kind: "grant-job"; readonly id: number }
+  /** `cancel-job`: the job runs, and must end. */
+  | { readonly kind: "refuse-job" | "cancel-job"; readonly id: number; readonly refusal: Refusal };
+
 export type VmEvent =
   /** The daemon has started. `directories` has the uuids of the VMs that have a directory here. */
   | { readonly kind: "started"; readonly directories: readonly string[] }
@@ -63,6 +78,10 @@ export type VmEvent =
   /** The lease was renewed: watchdogs may let VMs run until `untilMs`. */
   | { readonly kind: "lease-renewed"; readonly untilMs: number }
   | { readonly kind: "lease-ended" }
+  /** The machine shuts down, so its guests must leave. */
+  | { readonly kind: "leaving" }
+  | { readonly kind: "job-asked"; readonly job: AskedJob }
+  | { readonly kind: "job-changed"; readonly uuid: string; readonly id: number; readonly stage: "ending" | "ended" }
   | { readonly kind: "memory-asked"; readonly question: MemoryQuestion }
   /** During `send-memory`: the transfer is nearer to its end than ever before. */
   | { readonly kind: "memory-advanced"; readonly uuid: string }
@@ -234,6 +253,7 @@ export type Result = ResultOf<Request["kind"]>;
  */
 export type VmEffect =
   | RecordEffect
+  | JobEffect
   | (Request & { readonly id: number })
   /** The outcome of this request is not needed any more. */
   | { readonly kind: "cancel"; readonly id: number }

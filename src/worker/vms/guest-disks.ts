@@ -7,8 +7,9 @@ import { runsAsDesired } from "../../machine/model/health.ts";
 import type { VmRecord, VmSpec } from "../../machine/model/records.ts";
 import { rangesOf } from "../../machine/model/volume-layout.ts";
 import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
+import { asJob } from "./jobs.ts";
 import { log, request, RequestFailed, sleep, workBeside } from "./work.ts";
-import type { DiskWatch, Steps, Worker } from "./worker.ts";
+import type { DiskWatch, Process, Steps, Worker } from "./worker.ts";
 import { bootOf } from "../../machine/decisions/pc.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import type { MachineState } from "../../machine/state/state.ts";
@@ -21,11 +22,13 @@ export function watchDisks(worker: Worker, own: readonly VmRecord[]): void {
   const current = new Set<string>();
   for (const vm of own) {
     const running = processes.get(vm.uuid);
-    if (running === undefined || !runsAsDesired(vm) || !mayLackDisks(machine, vm.spec)) continue;
+    if (running === undefined || !runsAsDesired(vm) || !mayLackDisks(machine, vm.spec, running)) continue;
     current.add(vm.uuid);
     const disks = JSON.stringify([rangesOf(vm.spec), vm.spec.cdrom && machine.images.get(vm.spec.cdrom)?.manifest.iso]);
     const watch = watches.get(vm.uuid);
-    if (watch?.running === running && watch.disks === disks) continue;
+    // At a higher level, a disk may grow at once.
+    const isOutdated = watch?.pending !== undefined && watch.pending.level !== levelOf(machine);
+    if (watch?.running === running && watch.disks === disks && !isOutdated) continue;
     const next = { running, disks };
     watches.set(vm.uuid, next);
     workBeside(worker, fitDisks(worker, vm, next));
@@ -33,22 +36,28 @@ export function watchDisks(worker: Worker, own: readonly VmRecord[]): void {
   for (const uuid of watches.keys()) if (!current.has(uuid)) watches.delete(uuid);
 }
 
-/** A single disk can always grow at once, unless its second copy is being filled. A PC also has a CD drive. */
-function mayLackDisks(machine: MachineState, spec: VmSpec): boolean {
+/** A guest that was launched with its single disk lacks nothing, unless it is a PC, which also has a CD drive. */
+function mayLackDisks(machine: MachineState, spec: VmSpec, { launchedMib = 0 }: Process): boolean {
   if (spec.disks !== undefined || wantsSecondCopy(spec)) return true;
+  if (spec.driver === "qemu" && spec.diskMib > launchedMib) return true;
   return levelOf(machine) >= pcLevel && bootOf(machine, spec) !== undefined;
 }
 
 /** Tries until the guest has its disks, or can get them only at its next start. */
 function* fitDisks(worker: Worker, { uuid, spec }: VmRecord, watch: DiskWatch): Steps {
   const isOver = (): boolean => worker.diskWatches.get(uuid) !== watch;
+  function* fit(): Steps {
+    const reason = yield* request(worker, { kind: "fit-disks", uuid, spec });
+    watch.pending = reason === null ? undefined : { reason, level: levelOf(worker.machine) };
+  }
+  const job = { uuid, kind: "resize", isOver, isPatient: true } as const;
   for (let pauseMs = pause.firstMs; !isOver(); pauseMs = Math.min(pauseMs * 2, pause.lastMs)) {
     try {
-      yield* request(worker, { kind: "fit-disks", uuid, spec });
+      yield* asJob(worker, job, fit());
       if (spec.cdrom === undefined) return;
       yield* request(worker, { kind: "bring-cd", spec }, isOver);
       // After a long download, `spec` may be outdated.
-      return isOver() ? undefined : void (yield* request(worker, { kind: "fit-disks", uuid, spec }));
+      return isOver() ? undefined : yield* asJob(worker, job, fit());
     } catch (error) {
       if (!(error instanceof RequestFailed)) throw error;
       log(worker, "info", "a VM does not have all its disks yet", { vm: spec.name, error: error.message });

@@ -6,6 +6,7 @@
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
 import { kindOf } from "../../base/workload-name.ts";
+import { asJob } from "./jobs.ts";
 import { isTracked, reportCopy } from "./volume.ts";
 import { log, request, sleep, workOn } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
@@ -38,9 +39,10 @@ function* removeDirectory(worker: Worker, record: VmRecord): Steps {
     worker.keptData.add(uuid);
     return;
   }
-  if (worker.machine.secondCopies.get(uuid) === worker.options.self) return;
+  const isOver = (): boolean => worker.machine.secondCopies.get(uuid) === worker.options.self;
+  if (isOver()) return;
   // The driver refuses while a process of the VM is running.
-  yield* request(worker, { kind: "remove-directory", uuid, spec });
+  yield* asJob(worker, { uuid, kind: "delete", isOver }, request(worker, { kind: "remove-directory", uuid, spec }));
   log(worker, "info", "the directory of a VM that moved away is removed", { vm, uuid, now });
 }
 

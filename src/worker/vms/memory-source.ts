@@ -1,9 +1,13 @@
 /** The source side of a live migration. */
 
 import { isMigratingLive, movesToCopy, type LiveMigratingVm } from "../../machine/decisions/live-migration.ts";
+import type { MoveObstacle } from "../../machine/decisions/planned-move.ts";
+import type { VmRecord } from "../../machine/model/records.ts";
 import { getVm } from "../../machine/state/query.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import type { MemoryQuestion } from "./event.ts";
+import { jobText } from "./job-table.ts";
+import { asJob, jobInTheWay } from "./jobs.ts";
 import { checkDeadline, giveUpMigration, isOpen } from "./live-migration.ts";
 import { request, RequestFailed, sleep, trace, wakeAt } from "./work.ts";
 import type { LeavingVm, Process, Steps, Worker } from "./worker.ts";
@@ -24,36 +28,79 @@ export function* sendMemory(worker: Worker, question: MemoryQuestion): Steps {
     return refuse(`the memory of ${titleOf(question.name)} cannot be sent now`);
   leaving.isAsked = true;
   const isOver = (): boolean => worker.processes.get(vm.uuid) !== running || !isOpen(worker, vm);
-  const { disk, copy } = vm.migration;
   // A link that is not needed for the move ends first, because QEMU must be stopped for that.
-  if (copy === undefined) while (running.mayBeLinked && !isOver()) yield;
-  while (running.isSending && !isOver()) yield; // for an earlier move
+  if (vm.migration.copy === undefined) while (running.mayBeLinked && !isOver()) yield;
   if (isOver()) return refuse(`the move of ${titleOf(question.name)} is over`);
-  running.isSending = true;
+  // An earlier move may leave the guest suspended, and only the end of this one lets it continue.
+  const job = { uuid: vm.uuid, kind: "move", isOver: () => isOver() || running.isSuspended } as const;
+  let failure: Failure | null;
+  try {
+    failure = yield* asJob(worker, job, transfer(worker, { vm, running, leaving, question, isOver }));
+  } catch (error) {
+    if (!(error instanceof RequestFailed)) throw error;
+    failure = { reason: error.message, waitMs: 0 };
+    refuse(isOver() ? `the move of ${titleOf(question.name)} is over` : error.message);
+  }
+  if (failure === null) return;
+  if (!running.isSuspended) yield* sleep(worker, failure.waitMs, () => !isOpen(worker, vm));
+  if (isOpen(worker, vm)) yield* giveUpMigration(worker, vm, `its memory could not be sent: ${failure.reason}`);
+}
+
+interface Transfer {
+  readonly vm: LiveMigratingVm;
+  readonly running: Process;
+  readonly leaving: LeavingVm;
+  readonly question: MemoryQuestion;
+  readonly isOver: () => boolean;
+}
+
+interface Failure {
+  readonly reason: string;
+  /** How long the target may take to abort the move with a better reason. */
+  readonly waitMs: number;
+}
+
+/** Sends the volume and the memory. Afterwards the job `move` goes on for as long as the guest is suspended. */
+function* transfer(worker: Worker, { vm, running, leaving, question, isOver }: Transfer): Steps<Failure | null> {
+  const { uuid, generation, spec, migration } = vm;
+  const { disk, copy } = migration;
+  const overText = `the move of ${titleOf(question.name)} is over`;
   let involvesTarget = disk === undefined;
   try {
     if (disk !== undefined) {
       // The target has started a machine with the disks that the state has decided.
-      const waits = yield* request(worker, { kind: "fit-disks", uuid: vm.uuid, spec: vm.spec });
-      if (waits !== null) throw new RequestFailed(`the VM gets its present disks only at its next start: ${waits}`);
+      const waits = yield* request(worker, { kind: "fit-disks", uuid, spec });
+      if (waits !== null) throw new RequestFailed(`the VM ${pendingDisksText(waits)}`);
       involvesTarget = true;
       if (!movesToCopy(vm)) yield* mirrorDisk(worker, question, leaving, isOver);
     }
     const linked = copy === undefined ? {} : { linkedSince: copy.since };
     yield* request(worker, { kind: "send-memory", question, ...linked }, isOver);
-    if (isOver()) throw new RequestFailed(`the move of ${titleOf(question.name)} is over`);
+    if (isOver()) throw new RequestFailed(overText);
   } catch (error) {
     if (!(error instanceof RequestFailed)) throw error;
-    refuse(isOpen(worker, vm) ? error.message : `the move of ${titleOf(question.name)} is over`);
-    return yield* endFailedSending(worker, vm, running, error.message, involvesTarget ? targetsTurnMs : 0);
+    worker.effects.push({ kind: "refuse-memory", question, reason: isOpen(worker, vm) ? error.message : overText });
+    yield* noteSuspension(worker, running);
+    return { reason: error.message, waitMs: involvesTarget ? targetsTurnMs : 0 };
   }
   running.isSuspended = true;
-  running.isSending = false;
-  const { uuid, generation, spec, migration } = vm;
   trace(worker, { event: "SuspendVm", vm: spec.name, uuid, generation, move: migration.sinceIndex });
   leaving.suspendedMs = worker.nowMs;
   wakeAt(worker, worker.nowMs + worker.options.moves.handOverWithinMs);
   worker.effects.push({ kind: "confirm-memory", question });
+  return null;
+}
+
+function pendingDisksText(reason: string): string {
+  return `gets its present disks only at its next start: ${reason}`;
+}
+
+/** Returns why `sendMemory` would fail now, as far as only this worker knows it. */
+export function moveObstacle(worker: Worker, { uuid, spec }: VmRecord): MoveObstacle | undefined {
+  const pending = spec.diskMib === 0 ? undefined : worker.diskWatches.get(uuid)?.pending;
+  if (pending !== undefined) return { passes: false, text: pendingDisksText(pending.reason) };
+  const job = jobInTheWay(worker, uuid, "move");
+  return job && { passes: true, text: `waits for the end of its ${jobText(job)}` };
 }
 
 /** Renews the time limit, so that a large guest or a slow network gets the time that it needs. */
@@ -87,24 +134,15 @@ function* migratingVmOf(worker: Worker, { name, uuid, move }: MemoryQuestion): S
   return undefined;
 }
 
-/** Aborts the move after a failure. The guest may be suspended although the target has not received everything. */
-function* endFailedSending(
-  worker: Worker,
-  vm: LiveMigratingVm,
-  running: Process,
-  reason: string,
-  waitMs: number,
-): Steps {
-  const { uuid } = vm;
+/** After a failure, the guest may be suspended although the target has not received everything. */
+function* noteSuspension(worker: Worker, running: Process): Steps {
+  const { uuid } = running;
   try {
     if (worker.processes.get(uuid) === running)
       running.isSuspended ||= yield* request(worker, { kind: "ask-guest", uuid, whether: "memory-sent" });
   } finally {
-    running.isSending = false;
     worker.isDue ||= running.isSuspended;
-    // Works that were advanced before this one may wait for that.
+    // Works that were advanced before this one may wait for the end of the job.
     if (running.mayBeLinked) wakeAt(worker, worker.nowMs);
   }
-  if (!running.isSuspended) yield* sleep(worker, waitMs, () => !isOpen(worker, vm));
-  if (isOpen(worker, vm)) yield* giveUpMigration(worker, vm, `its memory could not be sent: ${reason}`);
 }

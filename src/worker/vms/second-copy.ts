@@ -15,6 +15,7 @@ import { placeSecondCopy } from "../../machine/decisions/placement.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
 import { wantsSecondCopy, type CopyRecord } from "../../machine/model/volume-record.ts";
 import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";
+import { hasJob } from "./jobs.ts";
 import { report, traceDisk } from "./volume.ts";
 import { log, request, RequestFailed, sleep, wakeAt, workBeside } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
@@ -234,7 +235,7 @@ function* watch(worker: Worker, vm: VmRecord, running: Process, copy: CopyRecord
 /** The request names only the VM. After the end of this process, it would unlink the next one. */
 function* unlink(worker: Worker, running: Process): Steps {
   // A move cannot be completed without its copy. The log aborts it first, and the guest continues with its link.
-  while (ownVm(worker, running) !== undefined && (running.isSending || running.isSuspended)) yield;
+  while (ownVm(worker, running) !== undefined && hasJob(worker, running.uuid, "move")) yield;
   if (ownVm(worker, running) === undefined) return;
   traceDisk(worker, running, { event: "UnlinkCopy" });
   yield* request(worker, { kind: "unlink-copy", uuid: running.uuid });

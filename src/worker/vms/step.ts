@@ -8,6 +8,7 @@
 import { unreachable } from "../../base/assert.ts";
 import { adoptAll } from "./adoption.ts";
 import type { VmEffect, VmEvent } from "./event.ts";
+import { askForJob, noteJob, reviewJobs } from "./jobs.ts";
 import { noteAdvance, sendMemory } from "./memory-source.ts";
 import { noteDiskFault } from "./rescue.ts";
 import { checkVms } from "./vm-check.ts";
@@ -22,11 +23,13 @@ export function step(worker: Worker, event: VmEvent, { machine, nowMs, mayRun }:
   worker.nowMs = nowMs;
   worker.mayRun = mayRun;
   receive(worker, event);
-  advanceWorks(worker);
-  if (worker.isDue && worker.isReady) {
-    worker.isDue = false;
-    checkVms(worker);
-  }
+  do {
+    advanceWorks(worker);
+    if (worker.isDue && worker.isReady) {
+      worker.isDue = false;
+      checkVms(worker);
+    }
+  } while (reviewJobs(worker));
   const { effects } = worker;
   worker.effects = [];
   return effects;
@@ -51,6 +54,13 @@ function receive(worker: Worker, event: VmEvent): void {
       return renewLease(worker, event.untilMs);
     case "lease-ended":
       return endAll(worker);
+    case "leaving":
+      worker.isLeaving = true;
+      return;
+    case "job-asked":
+      return askForJob(worker, event.job);
+    case "job-changed":
+      return noteJob(worker, event.uuid, event.id, event.stage);
     case "memory-asked":
       return workBeside(worker, sendMemory(worker, event.question));
     case "memory-advanced":

@@ -6,6 +6,7 @@ import type { WorkerAction, VmExit, VmRecord } from "../../machine/model/records
 import type { MachineState } from "../../machine/state/state.ts";
 import type { KillReason } from "../../trace/traced-cause.ts";
 import type { VmEvent } from "./event.ts";
+import { asJob } from "./jobs.ts";
 import { traceEnd, traceKill } from "./kill-lines.ts";
 import { reportVm } from "./vm-report.ts";
 import { log, request, RequestFailed, trace, workBeside } from "./work.ts";
@@ -23,7 +24,7 @@ export function* deleteVm(worker: Worker, vm: VmRecord): Steps {
   const { uuid, spec } = vm;
   yield* endVm(worker, vm, "requested", true);
   if (isTracked(worker.machine, vm)) traceDisk(worker, { uuid, name: spec.name }, { event: "DeleteDisk" });
-  yield* request(worker, { kind: "remove-directory", uuid, spec });
+  yield* asJob(worker, { uuid, kind: "delete" }, request(worker, { kind: "remove-directory", uuid, spec }));
   worker.seen.delete(uuid);
   worker.ended.delete(uuid);
   worker.launched.delete(uuid);

@@ -13,6 +13,8 @@ import { isUsedUp, startsOnce } from "./single-start.ts";
 import { log, request, RequestFailed, trace, workBeside } from "./work.ts";
 import type { LeasedProcess, Process, Steps, Worker } from "./worker.ts";
 import type { Waits } from "./event.ts";
+import { asJob } from "./jobs.ts";
+import { isOpen } from "./live-migration.ts";
 import { prepareCopy } from "./second-copy.ts";
 
 /** The start has not failed: it is left to the next check. */
@@ -21,9 +23,13 @@ export class StartUsedUp extends RequestFailed {}
 /** Starts a new process for the VM, from its image and its volume. */
 export function* launch(worker: Worker, present: VmRecord): Steps<Process> {
   const vm = withNextSettings(present);
-  const { uuid, generation, spec } = vm;
   const isOver = (): boolean => isSuperseded(worker.machine, vm);
   yield* request(worker, { kind: "bring-image", vm }, isOver);
+  return yield* asJob(worker, { uuid: vm.uuid, kind: "start", isOver }, boot(worker, vm, isOver));
+}
+
+function* boot(worker: Worker, vm: VmRecord, isOver: () => boolean): Steps<Process> {
+  const { uuid, generation, spec } = vm;
   yield* prepareVolume(worker, vm);
   const linkedSince = yield* prepareCopy(worker, vm);
   // The VM may have been stopped while its image was fetched or its volume was checked.
@@ -47,7 +53,8 @@ export function* awaitMemory(worker: Worker, vm: LiveMigratingVm): Steps<Process
   const { uuid, generation, spec, migration } = vm;
   const line = { event: "AwaitVm", vm: spec.name, uuid, generation, move: migration.sinceIndex } as const;
   const linked = migration.copy === undefined ? {} : { linkedSince: migration.sinceIndex };
-  const running = yield* startProcess(worker, vm, line, generation + 1, movesToCopy(vm) ? "in-place" : true, linked);
+  const steps = startProcess(worker, vm, line, generation + 1, movesToCopy(vm) ? "in-place" : true, linked);
+  const running = yield* asJob(worker, { uuid, kind: "start", isOver: () => !isOpen(worker, vm) }, steps);
   running.mayBeLinked = migration.copy !== undefined;
   return running;
 }
@@ -82,7 +89,7 @@ function* startProcess(
       waits,
       ...linked,
     });
-    return addProcess(worker, { ...launching, generation, launchedMs }, waits !== false);
+    return addProcess(worker, { ...launching, generation, launchedMs, launchedMib: spec.diskMib }, waits !== false);
   } catch (error) {
     trace(worker, { event: "VmEnded", vm: spec.name, uuid, how: "unknown" });
     throw error;
@@ -94,14 +101,13 @@ function* startProcess(
 /** Adds a running process to the state of the worker. */
 export function addProcess(
   worker: Worker,
-  running: Pick<Process, "uuid" | "name" | "generation" | "launchedMs" | "isFree">,
+  running: Pick<Process, "uuid" | "name" | "generation" | "launchedMs" | "launchedMib" | "isFree">,
   isSuspended = false,
 ): Process {
   const flags = { isFenced: false, isForced: false, mayBeLinked: false, hasCopyWork: false, isBeingRescued: false };
   const added: Process = {
     ...running,
     isSuspended,
-    isSending: false,
     stillSinceMs: null,
     diskFault: null,
     killAtMs: null,

@@ -15,6 +15,7 @@ import { getVm, listCopies, copyInSync } from "../../machine/state/query.ts";
 import { latestOf, isSuperseded } from "../../machine/state/vm-mismatch.ts";
 import type { VolumeCommand } from "../../machine/model/commands.ts";
 import { DiskDamaged } from "./damaged-start.ts";
+import { asJob } from "./jobs.ts";
 import { CommandRefused, log, request, RequestFailed, sleep, workOn, trace } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
 import type { VolumeTransfer } from "../../machine/model/placement-record.ts";
@@ -126,7 +127,7 @@ function* receiveVolume(worker: Worker, vm: Moving): Steps {
 
 function* deleteCopy(worker: Worker, { uuid, node, vm }: CopyRecord): Steps {
   traceDisk(worker, { uuid, name: vm }, { event: "DeleteDisk" });
-  yield* request(worker, { kind: "delete-copy", uuid });
+  yield* asJob(worker, { uuid, kind: "delete" }, request(worker, { kind: "delete-copy", uuid }));
   yield* report(worker, { kind: "volume-dropped", uuid, node });
   log(worker, "info", "a copy of a disk was deleted, as the cluster allowed", { vm, uuid });
 }

@@ -4,12 +4,14 @@
  * condition is met.
  */
 
+import { assert } from "../../base/assert.ts";
 import type { Name } from "../../machine/model/records.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { TracedClusterStep } from "../../trace/event.ts";
 import { log as logEffect } from "../record-effect.ts";
 import type { LogEffect } from "../record-effect.ts";
 import type { Request, ResultOf } from "./event.ts";
+import type { WantedKind } from "./job-table.ts";
 import type { Steps, Work, Worker } from "./worker.ts";
 
 /** Minimum time between a failure and the next attempt. */
@@ -109,8 +111,26 @@ function changeTest(worker: Worker, name: string): () => boolean {
   return () => changedIndex() !== before;
 }
 
+/** The jobs to one of which each request belongs that changes the disks or the directory of a VM. */
+const jobsOfRequests: Partial<Readonly<Record<Request["kind"], readonly WantedKind[]>>> = {
+  "check-volume": ["start"],
+  "make-volume": ["start"],
+  "take-equal-mark": ["start"],
+  launch: ["start"],
+  "delete-copy": ["delete"],
+  "remove-directory": ["delete"],
+  "fit-disks": ["resize", "move"],
+};
+
+function hasItsJob({ jobs }: Worker, request: Request): boolean {
+  const needed = jobsOfRequests[request.kind];
+  if (needed === undefined || !("uuid" in request)) return true;
+  return jobs.get(request.uuid)?.some(({ kind, state }) => needed.includes(kind) && state === "running") === true;
+}
+
 /** Sends a request and returns its id, under which the outcome is stored. */
 export function send(worker: Worker, request: Request): number {
+  assert(hasItsJob(worker, request), "a request that changes the files of a VM belongs to a job");
   const id = ++worker.lastRequest;
   worker.outcomes.set(id, null);
   worker.effects.push({ ...request, id });

@@ -8,7 +8,8 @@ import type { DriverName, NodeId } from "../../machine/model/records.ts";
 import type { DiskFault } from "../../machine/model/volume-record.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { KillReason } from "../../trace/traced-cause.ts";
-import type { ProcessEnd, Result, VmEffect } from "./event.ts";
+import type { AskedJob, ProcessEnd, Result, VmEffect } from "./event.ts";
+import type { JobTable, Refusal } from "./job-table.ts";
 
 export interface WorkerOptions {
   readonly self: NodeId;
@@ -18,6 +19,8 @@ export interface WorkerOptions {
   /** Time after which a guest that does not stop is ended by force, unless its specification defines another. */
   readonly stopGraceMs: number;
   readonly moves: LiveMigrationLimits;
+  /** Replaces the table of jobs, to plant a mistake. */
+  readonly jobTable?: JobTable;
 }
 
 /**
@@ -44,10 +47,10 @@ export interface Process {
   /** The generation of the record for which the process was started. */
   readonly generation: number;
   readonly launchedMs: number;
+  /** The size of its volume at the launch. Absent if an earlier daemon has launched it. */
+  readonly launchedMib?: number;
   /** Whether the guest is suspended for a live migration, here or at the source. */
   isSuspended: boolean;
-  /** Whether its volume or its memory is being sent. */
-  isSending: boolean;
   /** Since when the guest is suspended, if it arrived with its memory. */
   stillSinceMs: number | null;
   /** Whether the process has no deadline, or is about to lose it (`free-process.ts`). It never gets one again. */
@@ -86,6 +89,16 @@ export interface Work {
   steps: Steps;
 }
 
+export interface Job extends Omit<AskedJob, "id"> {
+  /** Null for a job of the worker itself. */
+  readonly id: number | null;
+  readonly askedMs: number;
+  readonly isPatient: boolean;
+  state: "waiting" | "running" | Refusal;
+  /** Whether it was cancelled, has lost its client, or cleans up. */
+  isEnding: boolean;
+}
+
 export type Outcome = { readonly ok: true; readonly result: Result } | { readonly ok: false; readonly reason: string };
 
 /** What the renewal of a lease needs to know about a process. */
@@ -98,6 +111,12 @@ export interface Worker extends StepContext {
   mayRun: boolean;
   /** Whether the running VMs and everything committed before are known, so that VMs may be started. */
   isReady: boolean;
+  /** The VMs that may run although they have no process yet (row P5). `all`: the directories were not listed yet. */
+  unadopted: Set<string> | "all";
+  /** Whether the machine shuts down. */
+  isLeaving: boolean;
+  /** The jobs that run or wait, by uuid of the VM, the oldest first. */
+  readonly jobs: Map<string, readonly Job[]>;
   /** By uuid of the VM. */
   readonly processes: Map<string, Process>;
   /** The processes that are being started. */
@@ -162,6 +181,8 @@ export interface ProcessWatch {
 export interface DiskWatch {
   readonly running: Process;
   readonly disks: string;
+  /** Why the guest gets some of them only at its next start, and at which level that was found. */
+  pending?: { readonly reason: string; readonly level: number } | undefined;
 }
 
 export interface LeavingVm {
@@ -181,6 +202,9 @@ export function newWorker(options: WorkerOptions, context: StepContext): Worker 
     options,
     ...context,
     isReady: false,
+    unadopted: "all",
+    isLeaving: false,
+    jobs: new Map(),
     processes: new Map(),
     launching: new Set(),
     ended: new Map(),

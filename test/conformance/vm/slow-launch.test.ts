@@ -6,6 +6,7 @@ import { afterAll, expect, test } from "vitest";
 import type { ExecutorOptions } from "../../../src/node/worker/executor-options.ts";
 import { LocalVms } from "../../../src/node/worker/local-vms.ts";
 import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
+import type { VmHandle } from "../../../src/vm/driver.ts";
 import { runDirectory } from "../../../src/vm/run-directory.ts";
 import { Watchdog } from "../../../src/vm/watchdog.ts";
 import { Fixture, forced, type TestVm } from "./fixture.ts";
@@ -15,14 +16,15 @@ afterAll(() => fixture.end());
 
 const leaseOf = ({ dir }: TestVm): number => Number.parseInt(readFileSync(join(dir.path, "lease"), "latin1"), 10);
 
-test.each(["waits for other work", "is with the driver"])("a renewal reaches a launch that %s", async (stage) => {
+test.each(["waits for its network", "is with the driver"])("a renewal reaches a launch that %s", async (stage) => {
   const vm = fixture.vm();
-  const { uuid, spec, dir } = vm;
+  const { uuid, dir } = vm;
   const runs = { of: (uuid: string) => runDirectory(dirname(dir.path), uuid) };
-  const options = { drivers: new Map([["process", fixture.driver()]]), runs };
-  const vms = new LocalVms(options as unknown as ExecutorOptions, () => undefined);
   let proceed = (): void => undefined;
-  if (stage === "waits for other work") void vms.whileStopped(uuid, () => new Promise<void>((go) => (proceed = go)));
+  const networks = { prepare: () => new Promise<void>((go) => (proceed = go)), connect: () => undefined };
+  const options = { drivers: new Map([["process", fixture.driver()]]), runs, networks };
+  const vms = new LocalVms(options as unknown as ExecutorOptions, () => undefined as never);
+  const spec = stage === "is with the driver" ? vm.spec : ({ ...vm.spec, nics: [{ network: "lan" }] } as never);
 
   const launch = vms.perform({ kind: "launch", uuid, spec, generation: 1, leaseUntilMs: 1, waits: false });
   const untilMs = Math.floor(sinceBootMs()) + 600_000;
@@ -31,7 +33,7 @@ test.each(["waits for other work", "is with the driver"])("a renewal reaches a l
   await launch;
 
   expect(leaseOf(vm)).toBe(untilMs);
-  expect(await vms.handleOf(uuid)?.stop(forced)).toMatchObject({ how: "host-kill" });
+  expect(await (vms.handleOf(uuid) as VmHandle).stop(forced)).toMatchObject({ how: "host-kill" });
 });
 
 test("a renewal reaches a guard that has not reported its VM yet", async () => {

@@ -20,7 +20,7 @@ import { type DialNode, openRunDirectories, type RunDirectories } from "../../..
 import type { DaemonConfig } from "../../../src/node/host/config.ts";
 import { makeLog } from "../../../src/node/host/log.ts";
 import { VolumeTransfers } from "../../../src/node/worker/volume-transfers.ts";
-import { LocalVms } from "../../../src/node/worker/local-vms.ts";
+import { jobWorker } from "../../unit/node/worker/job-worker.ts";
 import type { VmDiskPiece, VmDiskRequest } from "../../../src/transport/messages.generated.ts";
 import type { Init } from "../../../src/transport/wire.ts";
 import { create, name } from "../../unit/machine/machine-log.ts";
@@ -60,10 +60,8 @@ const vmReport = (observed: "running" | "stopped"): Command => ({
 function transfersOf(self: string, dialNode: DialNode): VolumeTransfers {
   const log = makeLog(self, "error", () => undefined);
   const options = { self, runs: runsOf(self), machine: () => run.log.state, dialNode, log };
-  const vms = new LocalVms(
-    { ...options, drivers: new Map(), networks: undefined as never, requests: undefined as never },
-    () => undefined,
-  );
+  const { vms, executor } = jobWorker(options);
+  executor.start([]);
   return new VolumeTransfers(options, vms);
 }
 

@@ -21,7 +21,6 @@ import { openRunDirectories } from "../../../src/node/host/concrete.ts";
 import type { DaemonConfig } from "../../../src/node/host/config.ts";
 import type { VmRecord } from "../../../src/machine/model/records.ts";
 import { UserError } from "../../../src/base/errors.ts";
-import { Adoptions } from "../../../src/node/worker/adoptions.ts";
 import { HeldVolumes } from "../../../src/node/worker/held-volumes.ts";
 import { IncomingVolumes } from "../../../src/node/worker/incoming-volumes.ts";
 import type { LocalVms } from "../../../src/node/worker/local-vms.ts";
@@ -29,7 +28,7 @@ import { connectClient } from "../../../src/transport/client.ts";
 import type { VmRestoreRequest } from "../../../src/transport/messages.generated.ts";
 import { handlersOf, startServer } from "../transport/loopback.ts";
 import { blixard, type RunResult } from "../cli/captured.ts";
-import { intactDisks } from "../node/worker/intact-disks.ts";
+import { startedWorker } from "../node/worker/job-worker.ts";
 
 const mib = 1024 * 1024;
 const diskMib = 5;
@@ -77,12 +76,9 @@ beforeEach(async () => {
     runs: openRunDirectories({ dataDir: root } as DaemonConfig),
     dialNode: (node: string) => (node === "n1" ? connectClient(address, { timeoutMs: 5_000, node }) : null),
   };
-  const held = new HeldVolumes(options, {
-    disks: intactDisks,
-    adoptions: new Adoptions(),
-    handleOf: () => undefined,
-    isInUse: () => isRunning,
-  } as unknown as LocalVms);
+  const { vms } = await startedWorker(options);
+  vms.hasJob = () => isRunning;
+  const held = new HeldVolumes(options, vms);
   const here = new IncomingVolumes(options, held);
   const elsewhere = new IncomingVolumes({ ...options, self: "n2" }, new HeldVolumes(options, {} as LocalVms));
   const incoming = (): IncomingVolumes => (isElsewhere ? elsewhere : here);
@@ -90,7 +86,8 @@ beforeEach(async () => {
   const handlers = handlersOf({
     vm: {
       get: async () => ({ vm: { uuid } }),
-      holdDisk: ({ node }, { signal }) => (node === "" ? held.hold(vm, signal) : held.holdCopy(vm, signal)),
+      holdDisk: ({ node }, { signal }) =>
+        node === "" ? held.hold(vm, { user: "", signal }) : held.holdCopy(vm, { user: "", signal }),
       readHeldDisk: (request) => {
         isRunning = startsDuringRead;
         if ((breaksAt -= 1) < 0) throw new UserError("UNREACHABLE", "the source died");

@@ -34,6 +34,7 @@ import { requireWholeSnapshot } from "../../host/concrete.ts";
 import { chooseSnapshot, searchSnapshots } from "../snapshots/snapshot-search.ts";
 import { type SnapshotCalls, snapshotHandlers } from "../snapshots/snapshot-service.ts";
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
+import { jobClientOf } from "../vms/vm-jobs.ts";
 import { askOwner } from "../consoles/vm-streams.ts";
 import { requireVolumeLevel } from "../disks/volume-service.ts";
 import { needsNvram } from "../../../machine/model/pc-settings.ts";
@@ -93,7 +94,7 @@ async function* holdDisk(
   if (node !== vm.owner) return yield* holdCopy(parts, vm, node, context);
   if (vm.owner === parts.self) {
     await recordAccess(parts, context, "vm-read-disk", vm.spec.name);
-    yield* parts.heldVolumes.hold(vm, context.signal, request);
+    yield* parts.heldVolumes.hold(vm, jobClientOf(context), request);
   } else yield* askOwner(parts, vm, context, (owner, options) => owner.vm.holdDisk(request, options));
 }
 
@@ -132,7 +133,7 @@ async function* holdCopy(
     });
   if (node === parts.self) {
     await recordAccess(parts, context, "vm-read-disk", name);
-    return yield* parts.heldVolumes.holdCopy(vm, context.signal);
+    return yield* parts.heldVolumes.holdCopy(vm, jobClientOf(context));
   }
   const worker = dialWorker(parts, node, context);
   try {

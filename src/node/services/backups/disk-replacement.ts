@@ -27,6 +27,7 @@ import { recordAccess } from "../logins/access-record.ts";
 import { requireResources } from "../consoles/host-access.ts";
 import { readAs, requireLevel, timeoutOf } from "../service-parts.ts";
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
+import { jobClientOf } from "../vms/vm-jobs.ts";
 import { callOwner } from "../consoles/vm-streams.ts";
 import { needsNvram } from "../../../machine/model/pc-settings.ts";
 
@@ -75,7 +76,7 @@ export async function replaceDisk(
   const former = datedName("before-restore");
   const sent = { chunks: request.chunks, diskMib: layout.diskMib };
   await parts.incomingVolumes.handOver(request.uuid, sent, (file) =>
-    parts.snapshots.replace(vm.uuid, file, former, prepare),
+    parts.snapshots.replace(vm.uuid, file, former, jobClientOf(context).user, prepare),
   );
   return { ...answer, former };
 }

@@ -25,7 +25,7 @@ export async function* screenOf(
     return yield* askOwner(parts, vm, context, (owner, options) =>
       inputs.relay(session, owner, owner.vm.vnc(request, options)),
     );
-  const screen = await parts.handleOf(vm.uuid)?.openScreen?.();
+  const screen = await (await parts.consoleOf(vm.uuid))?.openScreen?.();
   if (screen == null)
     throw new UserError("WRONG_STATE", `${titleOf(request.name)} has no screen now`, {
       node: parts.self,

@@ -59,7 +59,7 @@ async function connectInTime(parts: VmServiceParts, vm: VmRecord, waitMs: number
     const now = vmNamed(parts, name);
     if (now.uuid !== vm.uuid || now.owner !== parts.self || now.desired !== "running") throw notRunning(now);
     let reason = "it does not run yet";
-    for (const way of waysTo(parts, now, signal)) {
+    for (const way of await waysTo(parts, now, signal)) {
       const found = await greeted(way).catch(({ message }: Error) => message);
       if (typeof found !== "string") return found;
       reason = found;
@@ -74,9 +74,9 @@ async function connectInTime(parts: VmServiceParts, vm: VmRecord, waitMs: number
 }
 
 /** None of these can lead anywhere but to this guest. */
-function waysTo(parts: VmServiceParts, vm: VmRecord, signal: AbortSignal): readonly (() => Promise<Socket>)[] {
+async function waysTo(parts: VmServiceParts, vm: VmRecord, signal: AbortSignal): Promise<(() => Promise<Socket>)[]> {
   const { spec, uuid } = vm;
-  const connectUserPort = parts.handleOf(uuid)?.connectUserPort;
+  const connectUserPort = (await parts.consoleOf(uuid))?.connectUserPort;
   if (connectUserPort === undefined) return [];
   const nics = nicsOf(spec).map((nic, place) => ({ ...nic, mac: macOf(nic, place, uuid) }));
   const bridged = nics.filter(({ bridge }) => bridge !== undefined);

@@ -9,7 +9,8 @@ import type { Connection, StreamOptions } from "../../../transport/client.ts";
 import type { VmExecChunk, VmExecRequest, VmTypeRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import type { GuestOutput, VmHandle } from "../../../vm/driver.ts";
+import type { GuestOutput } from "../../../vm/driver.ts";
+import type { GuestConsole } from "../../worker/local-vms.ts";
 import { type ConsoleRecords, recordAccess } from "../logins/access-record.ts";
 import type { ExecInputs } from "./exec-input.ts";
 import { requireHostAccess } from "./host-access.ts";
@@ -37,7 +38,7 @@ export async function* execOf(
     return yield* askOwner(parts, vm, context, (owner, options) =>
       inputs.relay(session, owner, owner.vm.exec(request, options)),
     );
-  const handle = parts.handleOf(vm.uuid);
+  const handle = await parts.consoleOf(vm.uuid);
   if (handle === undefined || vm.observed !== "running") {
     const next = `See \`blixard vm status ${request.name}\`.`;
     // After a reboot of its worker, the record of a VM still says `running` until the VM runs again.
@@ -79,15 +80,15 @@ export async function typeAt(
   const vm = await adoptedVm(parts, request.name);
   requireHostAccess(context.caller, vm.spec.driver);
   if (vm.owner === parts.self) {
-    const handle = runningHere(parts, vm);
+    const handle = await runningHere(parts, vm);
     await records.record(parts, context, vm);
     return handle.type(request.data);
   }
   await callOwner(parts, vm, context, (owner) => owner.vm.type(request));
 }
 
-function runningHere(parts: VmServiceParts, vm: VmRecord): VmHandle {
-  const handle = parts.handleOf(vm.uuid);
+async function runningHere(parts: VmServiceParts, vm: VmRecord): Promise<GuestConsole> {
+  const handle = await parts.consoleOf(vm.uuid);
   if (handle !== undefined && vm.observed !== "paused") return handle;
   const { name } = vm.spec;
   throw new UserError("WRONG_STATE", `${titleOf(name)} is ${vm.observed} and cannot receive input`, {

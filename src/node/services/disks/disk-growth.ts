@@ -17,7 +17,7 @@ export function growthHandlers(parts: VmServiceParts): Pick<ServiceHandlers["vm"
     async extendDisk({ name, uuid }, context) {
       await readAs(parts, { consistent: true }, context);
       const vm = vmNamed(parts, name);
-      return vm.uuid === uuid ? fitHere(parts, vm) : {};
+      return vm.uuid === uuid ? fitHere(parts, vm, context) : {};
     },
   };
 }

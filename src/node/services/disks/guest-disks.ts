@@ -8,7 +8,7 @@ import type { VmRecord } from "../../../machine/model/records.ts";
 import type { ExtendDiskResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { disksOf } from "../../../machine/model/volume-layout.ts";
+import { jobClientOf } from "../vms/vm-jobs.ts";
 import type { VmServiceParts } from "../vms/vm-service-parts.ts";
 import { callOwner } from "../consoles/vm-streams.ts";
 
@@ -26,7 +26,7 @@ export async function fitDisks(
   if (owner === "") return ""; // it has no disk yet
   const fitted =
     owner === parts.self
-      ? fitHere(parts, vm)
+      ? fitHere(parts, vm, context)
       : callOwner(parts, vm, context, (worker) => worker.vm.extendDisk({ name: spec.name, uuid }));
   return fitted.then(
     ({ waitsFor = "", disks = [] }) => (name === undefined || disks.includes(name) ? waitsFor : ""),
@@ -37,15 +37,9 @@ export async function fitDisks(
 /** A VM that does not run gets its disks when it starts. */
 export async function fitHere(
   parts: VmServiceParts,
-  { uuid, owner, spec }: VmRecord,
+  { uuid, owner }: VmRecord,
+  context: CallContext,
 ): Promise<Init<ExtendDiskResponse>> {
-  if (owner !== parts.self) return {};
-  await parts.whenAdopted(uuid);
-  const handle = parts.handleOf(uuid);
-  if (handle === undefined) return {};
-  const waiting =
-    handle.fitDisks === undefined
-      ? { names: disksOf(spec).map(({ name }) => name), reason: `the driver ${spec.driver} cannot do that now` }
-      : await handle.fitDisks(spec);
+  const waiting = owner === parts.self ? await parts.fitDisks(uuid, jobClientOf(context)) : null;
   return waiting === null ? {} : { waitsFor: waiting.reason, disks: [...waiting.names] };
 }

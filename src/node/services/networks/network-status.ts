@@ -15,7 +15,6 @@ import type {
 } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import type { VmHandle } from "../../../vm/driver.ts";
 import { type NetworkFinding, pathFindings } from "../../../worker/network-findings.ts";
 import { daemonPortError, membersOf, tunnelPort, vmsIn } from "../../../worker/networks.ts";
 import type { DialNode } from "../../host/concrete.ts";
@@ -28,7 +27,7 @@ export interface NetworkStatusParts extends ServiceParts {
   readonly dialNode: DialNode;
   readonly networks: Pick<LocalNetworks, "examine">;
   readonly encryption: Pick<Encryption, "keys">;
-  readonly handleOf: (uuid: string) => VmHandle | undefined;
+  readonly localPid: (uuid: string) => number;
 }
 
 interface Part extends Pick<NetworkWorker, "pid" | "probes"> {
@@ -108,9 +107,9 @@ async function ownPart(parts: NetworkStatusParts, network: string): Promise<Part
   const { name } = parts.self;
   // Only a guest that ran before the check must have its tap.
   const running = vmsIn(parts.replica.machine, network).filter(
-    ({ uuid, observed }) => observed === "running" && parts.handleOf(uuid) !== undefined,
+    ({ uuid, observed }) => observed === "running" && parts.localPid(uuid) !== 0,
   );
-  const handles = new Map(running.map(({ uuid }) => [uuid, parts.handleOf(uuid)]));
+  const pids = new Map(running.map(({ uuid }) => [uuid, parts.localPid(uuid)]));
   let here: NetworkHere;
   try {
     here = await parts.networks.examine(network);
@@ -120,7 +119,7 @@ async function ownPart(parts: NetworkStatusParts, network: string): Promise<Part
   }
   const unconnected = new Set(here.unconnected.map(({ tap }) => tap));
   const cutOff = running
-    .filter(({ uuid }) => parts.handleOf(uuid) === handles.get(uuid))
+    .filter(({ uuid }) => parts.localPid(uuid) === pids.get(uuid))
     .filter(({ spec, uuid }) => nicsOf(spec).some((nic) => isOverlay(nic) && unconnected.has(tapOf(nic, uuid))))
     .map(({ spec }) => spec.name)
     .map((vm) =>

@@ -19,6 +19,7 @@ import { RemoteSnapshots } from "../../worker/remote-snapshots.ts";
 import type { OnBytes } from "../../worker/snapshots.ts";
 import { timeoutOf } from "../service-parts.ts";
 import { chooseSnapshot, searchSnapshots } from "./snapshot-search.ts";
+import { jobClientOf } from "../vms/vm-jobs.ts";
 import type { VmServiceParts } from "../vms/vm-service-parts.ts";
 
 /**
@@ -70,7 +71,7 @@ export async function rollBack(
     remote: new RemoteSnapshots(parts.dialNode),
     addDisks: (now) => (saved === undefined ? Promise.resolve() : addDisks(parts, now, saved, context)),
     onBytes,
-    signal: context.signal,
+    client: jobClientOf(context),
   });
   const warning = `the former file was damaged, so the newer disk ${incomplete.join(", ")} may lack data`;
   return { done: true, former, warning: incomplete.length === 0 ? "" : warning };

@@ -22,6 +22,7 @@ import { recordAccess } from "../logins/access-record.ts";
 import { readAs } from "../service-parts.ts";
 import { chooseSnapshot, copiesOf, searchSnapshots, withLabels } from "./snapshot-search.ts";
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
+import { jobClientOf } from "../vms/vm-jobs.ts";
 import { askOwner } from "../consoles/vm-streams.ts";
 import { splitSnapshotName } from "../../../base/snapshot-name.ts";
 import { snapshotWorkers, storedSnapshots } from "../../../machine/decisions/snapshot-drain.ts";
@@ -106,7 +107,6 @@ async function change(
   context: CallContext,
 ): Promise<Init<SnapshotProgress>> {
   const { snapshots, self } = parts;
-  const { signal } = context;
   const remote = new RemoteSnapshots(parts.dialNode);
   const name = parseName(action === "create" ? snapshot : splitSnapshotName(snapshot).name, "snapshot name");
   const title = titleOf(vm.spec.name);
@@ -114,7 +114,7 @@ async function change(
   switch (action) {
     case "create": {
       await refuseNameElsewhere(parts, vm, name, context);
-      const { frozen = false, warning = "" } = await snapshots.create(vm, name, onBytes, signal);
+      const { frozen = false, warning = "" } = await snapshots.create(vm, name, onBytes, jobClientOf(context));
       return { done: true, frozen, warning };
     }
     case "restore":

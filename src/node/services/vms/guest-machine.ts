@@ -1,7 +1,7 @@
 /** Asks the worker of a VM which machine its guest has. Whether it can move with its memory depends on that. */
 
 import { setTimeout as delay } from "node:timers/promises";
-import type { VmCommand } from "../../../machine/model/commands.ts";
+import type { Guest } from "../../../machine/decisions/planned-move.ts";
 import { levelOf, processorLevel } from "../../../machine/model/level.ts";
 import { getVm } from "../../../machine/state/query.ts";
 import type { VmServiceParts } from "./vm-service-parts.ts";
@@ -11,22 +11,22 @@ const attempts = 5;
 const pauseMs = 200;
 
 /**
- * Returns the field of the command that begins a live migration. The state refuses it if the guest is not known.
+ * Returns what a live migration needs to know. The state refuses it if the guest is not known.
  * `patienceMs`: how long a restarted daemon may take to adopt the VM and to ask its QEMU.
  */
 export async function guestField(
   { replica, askOwner }: Pick<VmServiceParts, "replica" | "askOwner">,
   name: string,
   patienceMs = 3_000,
-): Promise<Pick<Extract<VmCommand, { kind: "vm-carry" }>, "guest">> {
+): Promise<{ readonly guest?: Guest }> {
   if (levelOf(replica.machine) < processorLevel) return {};
   const vm = getVm(replica.machine, name);
   if (vm?.spec.driver !== "qemu" || vm.observed !== "running" || vm.observedGeneration !== vm.generation)
     return { guest: null };
   const endMs = performance.now() + patienceMs;
   for (let attempt = 1; ; attempt++) {
-    const { guest, pid, isAdopting = false } = await askOwner(vm);
-    if (guest !== undefined) return { guest: { ...guest, generation: vm.generation } };
+    const { guest, obstacle, pid, isAdopting = false } = await askOwner(vm);
+    if (guest !== undefined) return { guest: { ...guest, generation: vm.generation, obstacle } };
     const isComing = isAdopting || pid !== 0;
     if (performance.now() >= endMs || (attempt >= attempts && !isComing)) return { guest: null };
     await delay(pauseMs);

@@ -11,12 +11,14 @@ import type {
   VmDiskRequest,
 } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";
-import type { RunDir, VmHandle } from "../../../vm/driver.ts";
+import type { RunDir } from "../../../vm/driver.ts";
 import { kindOf, titleOf } from "../../../base/workload-name.ts";
 import type { VmHere } from "../../peers.ts";
 import type { BroughtDisks } from "../../worker/brought-disks.ts";
 import type { HeldVolumes } from "../../worker/held-volumes.ts";
 import type { IncomingVolumes } from "../../worker/incoming-volumes.ts";
+import type { JobsHere } from "../../worker/jobs-here.ts";
+import type { LocalExecutor } from "../../worker/local-executor.ts";
 import type { LocalNetworks } from "../../worker/local-networks.ts";
 import type { Snapshots } from "../../worker/snapshots.ts";
 import type { ServiceParts } from "../service-parts.ts";
@@ -30,9 +32,9 @@ export interface VmServiceParts extends ServiceParts, HealthParts, ClaimParts {
   /** Returns the id of the member with this id or name. */
   readonly resolveNode: (node: string) => NodeId;
   readonly runDirectory: (uuid: string) => RunDir;
-  readonly handleOf: (uuid: string) => VmHandle | undefined;
-  /** Waits until `handleOf` tells whether the VM runs here. */
-  readonly whenAdopted: (uuid: string) => Promise<void>;
+  /** Handlers reach the process of a VM only through jobs, such as these (`worker/vms/job-table.ts`). */
+  readonly consoleOf: LocalExecutor["consoleOf"];
+  readonly fitDisks: LocalExecutor["fitDisks"];
   /** Returns the process id of a VM that runs here, or 0. */
   readonly localPid: (uuid: string) => number;
   /** Returns `isGone` of `VmHere` for a VM of this worker. */
@@ -52,7 +54,7 @@ export interface VmServiceParts extends ServiceParts, HealthParts, ClaimParts {
   /** Lets a VM of this worker go on with a damaged file. Returns a sentence about that, or "" if it is intact. */
   readonly salvage: (vm: VmRecord) => Promise<string>;
   /** Asks the worker of a VM for data that only it has. Returns empty data if it does not answer. */
-  readonly askOwner: (vm: VmRecord, mostMs?: number) => Promise<VmHere>;
+  readonly askOwner: (vm: VmRecord, mostMs?: number) => Promise<VmHere & JobsHere>;
 }
 
 /** Returns what this node knows about the process of a VM, without a request to its worker. */
@@ -67,7 +69,7 @@ export function knownHere(
 /** Like `vmNamed`. For a VM of this worker, it waits until a restarted daemon knows the process. */
 export async function adoptedVm(parts: VmServiceParts, name: string): Promise<VmRecord> {
   const { uuid, owner } = vmNamed(parts, name);
-  if (owner === parts.self) await parts.whenAdopted(uuid);
+  if (owner === parts.self) await parts.consoleOf(uuid);
   return vmNamed(parts, name);
 }
 

@@ -9,13 +9,12 @@ import { UserError } from "../../../../src/base/errors.ts";
 import type { DaemonConfig } from "../../../../src/node/host/config.ts";
 import { openRunDirectories } from "../../../../src/node/host/concrete.ts";
 import type { VmRecord } from "../../../../src/machine/model/records.ts";
-import { Adoptions } from "../../../../src/node/worker/adoptions.ts";
 import { HeldVolumes } from "../../../../src/node/worker/held-volumes.ts";
 import { IncomingVolumes } from "../../../../src/node/worker/incoming-volumes.ts";
-import type { LocalVms } from "../../../../src/node/worker/local-vms.ts";
-import { intactDisks } from "./intact-disks.ts";
+import { startedWorker } from "./job-worker.ts";
 
 const mebibyte = 2 ** 20;
+const source = randomUUID();
 
 /** A VM whose disk of 5 MiB is read until the test fails the read of its fourth chunk. */
 const running = {
@@ -36,7 +35,7 @@ const running = {
   },
 };
 
-function worker() {
+async function worker() {
   const root = mkdtempSync(join(tmpdir(), "blixard-incoming-"));
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
   const options = {
@@ -44,18 +43,15 @@ function worker() {
     runs: openRunDirectories({ dataDir: root } as DaemonConfig),
     dialNode: () => null,
   };
-  const held = new HeldVolumes(options, {
-    disks: intactDisks,
-    adoptions: new Adoptions(),
-    handleOf: () => running,
-  } as unknown as LocalVms);
+  const { vms } = await startedWorker(options, { uuid: source, handle: running });
+  const held = new HeldVolumes(options, vms);
   const disks = new IncomingVolumes(options, held);
   return { held, disks, uuid: randomUUID(), vms: () => readdirSync(join(root, "vms")) };
 }
 
 /** Begins to receive an empty disk of 5 MiB. `vms` lists the run directories. */
 async function receiving() {
-  const { disks, uuid, vms } = worker();
+  const { disks, uuid, vms } = await worker();
   const wanted = { uuid, bytes: 5 * mebibyte, dataBytes: 0, like: "", likeNodeId: "", copies: false };
   const stream = disks.receive(wanted, new AbortController().signal);
   await stream.next();
@@ -85,10 +81,13 @@ test("a refused request deletes the disk, but not if an earlier request has crea
 });
 
 test("a worker reports how much of a held disk it has copied; when that fails, it leaves no file", async () => {
-  const { held, disks, uuid, vms } = worker();
+  const { held, disks, uuid, vms } = await worker();
   const end = new AbortController();
   const spec = { name: "db", driver: "qemu", diskMib: 5 };
-  const holding = held.hold({ spec, uuid: randomUUID(), disk: "made" } as unknown as VmRecord, end.signal);
+  const holding = held.hold({ spec, uuid: source, disk: "made" } as unknown as VmRecord, {
+    user: "",
+    signal: end.signal,
+  });
   const like = (await holding.next()).value?.id ?? "";
   const awaited = { uuid, bytes: 5 * mebibyte, dataBytes: 0, like, likeNodeId: "n1", copies: true };
   const copying = disks.receive(awaited, end.signal);

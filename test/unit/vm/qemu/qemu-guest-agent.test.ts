@@ -71,6 +71,25 @@ test("the traffic of a guest is that of the interfaces with statistics, and a si
 });
 
 describe("a command in a guest with QEMU's agent", () => {
+  test("outlasts a backup, during which the agent refuses everything about commands", async () => {
+    let state = "before";
+    const unlessFrozen = (answer: () => object) => () =>
+      state === "frozen" ? { error: { desc: "the agent is in frozen state" } } : { return: answer() };
+    const { requests } = serve({
+      "guest-exec": unlessFrozen(() => ({ pid: 7 })),
+      "guest-exec-status": unlessFrozen(() => ({ exited: state === "thawed", exitcode: 0 })),
+      "guest-fsfreeze-freeze": () => ((state = "frozen"), { return: 1 }),
+      "guest-fsfreeze-thaw": () => ((state = "thawed"), { return: 1 }),
+    });
+    const commands = [run(["sleep", "60"])];
+    await expect.poll(() => requests.length).toBeGreaterThan(1);
+    await agent.whileFrozen(async () => {
+      commands.push(run(["true"]));
+      await agent.answers(100); // its request follows that of the command
+    });
+    expect(await Promise.all(commands)).toEqual([[0], [0]]);
+  });
+
   test("returns its output and its exit code when it has ended", async () => {
     let polls = 0;
     const { requests } = serve({

@@ -60,6 +60,10 @@ export class Scenario {
     return newWorker({ self: this.self, drivers: new Set(["process", "qemu"]), ...limits }, this.#context());
   }
 
+  get worker(): Worker {
+    return this.#worker;
+  }
+
   #context(): Pick<Worker, "machine" | "nowMs" | "mayRun"> {
     return { machine: this.log.state, nowMs: this.nowMs, mayRun: this.mayRun };
   }
@@ -118,7 +122,7 @@ export class Scenario {
     if (line !== null) this.#lines.push(line);
     if (effect.kind === "trace") this.traced.push(effect.step);
     if (effect.kind === "submit") this.submitted.push(effect.command);
-    if (!("id" in effect) || effect.kind === "cancel") return;
+    if (!("id" in effect) || effect.kind === "cancel" || effect.kind === "grant-job" || "refusal" in effect) return;
     this.#open.set(effect.kind, effect.id);
     if (this.held.has(effect.kind)) return;
     this.handle({ kind: "done", id: effect.id, result: this.#resultOf(effect) });
@@ -170,6 +174,9 @@ function effectText(effect: VmEffect): string | null {
       return effect.force ? "stop by force" : `stop within ${effect.graceMs} ms`;
     case "refuse-memory":
       return `refuse-memory: ${effect.reason}`;
+    case "refuse-job":
+    case "cancel-job":
+      return `${effect.kind}: ${effect.refusal.code} ${effect.refusal.message}`;
     case "wake":
     case "cancel":
       return null;

@@ -1,0 +1,9 @@
+/** What the worker of a VM says about its jobs. Workers of earlier releases say nothing. */
+
+import type { MoveObstacle } from "../../machine/decisions/planned-move.ts";
+import type { JobStatus } from "../../shell/executor.ts";
+
+export interface JobsHere {
+  readonly jobs?: readonly JobStatus[];
+  readonly obstacle?: MoveObstacle;
+}

@@ -1,0 +1,152 @@
+/**
+ * Admits jobs by the table (`job-table.ts`). A job is admitted as a whole and asks for no second one, so jobs cannot
+ * wait for each other in a cycle. Nothing is stored: the jobs of clients end with the daemon, and `adopt`, `run` and
+ * `move` follow from what the next daemon finds.
+ */
+
+import { briefMs, hangMs } from "../../base/time-limits.ts";
+import { titleOf } from "../../base/workload-name.ts";
+import { getVmByUuid } from "../../machine/state/query.ts";
+import type { AskedJob } from "./event.ts";
+import { admit, type JobKind, type Refusal, refusalBy, type Verdict, type WantedKind } from "./job-table.ts";
+import { RequestFailed, wakeAt } from "./work.ts";
+import type { Job, Steps, Worker } from "./worker.ts";
+
+/** An adoption takes milliseconds. But without a quorum, that of another worker's VM does not begin. */
+const adoptionWaitMs = 60_000;
+
+export type RunningJob = Pick<Job, "id" | "user" | "isEnding"> & { readonly kind: JobKind };
+
+/** Returns the jobs of a VM that run here. Those that were asked for come first. */
+export function runningJobs(worker: Worker, uuid: string): readonly RunningJob[] {
+  const { unadopted, processes, jobs } = worker;
+  const running = processes.get(uuid);
+  const implied: JobKind[] = [];
+  if (unadopted === "all" || unadopted.has(uuid)) implied.push("adopt");
+  if (running !== undefined) implied.push("run");
+  if (running?.isSuspended === true) implied.push("move");
+  if (running !== undefined && worker.isLeaving) implied.push("leave");
+  return [
+    ...(jobs.get(uuid) ?? []).filter(({ state }) => state === "running"),
+    ...implied.map((kind) => ({ kind, id: null, user: "", isEnding: false })),
+  ];
+}
+
+export function hasJob(worker: Worker, uuid: string, kind: JobKind): boolean {
+  return runningJobs(worker, uuid).some((job) => job.kind === kind);
+}
+
+/** Returns the job that refuses `wanted` now. A plan asks this, and its execution meets the same table. */
+export function jobInTheWay(worker: Worker, uuid: string, wanted: WantedKind): RunningJob | undefined {
+  return runningJobs(worker, uuid).find((first) => verdictOn(worker, first, wanted) === "refuse" && !first.isEnding);
+}
+
+function verdictOn(worker: Worker, first: RunningJob, wanted: WantedKind): Verdict {
+  return admit(first.kind, wanted, worker.options.jobTable);
+}
+
+/** Queues the job of a handler. The effect `grant-job` or `refuse-job` answers it. */
+export function askForJob(worker: Worker, asked: AskedJob): void {
+  enqueue(worker, { ...asked, isPatient: false });
+}
+
+function enqueue(worker: Worker, asked: Pick<Job, "id" | "uuid" | "kind" | "user" | "isPatient">): Job {
+  const job: Job = { ...asked, askedMs: worker.nowMs, state: "waiting", isEnding: false };
+  worker.jobs.set(job.uuid, [...(worker.jobs.get(job.uuid) ?? []), job]);
+  return job;
+}
+
+function remove({ jobs }: Worker, job: Job): void {
+  const left = (jobs.get(job.uuid) ?? []).filter((other) => other !== job);
+  if (left.length === 0) jobs.delete(job.uuid);
+  else jobs.set(job.uuid, left);
+}
+
+/** Notes that the job of a handler cleans up, or has ended. */
+export function noteJob(worker: Worker, uuid: string, id: number, stage: "ending" | "ended"): void {
+  const job = worker.jobs.get(uuid)?.find((one) => one.id === id);
+  if (job === undefined) return;
+  if (stage === "ended" || job.state === "waiting") remove(worker, job);
+  else job.isEnding = true;
+}
+
+interface OwnJob extends Pick<Job, "uuid" | "kind"> {
+  /** Ends the wait for other jobs. */
+  readonly isOver?: () => boolean;
+  /** The job waits where the table refuses it, because no client waits for an answer. */
+  readonly isPatient?: boolean;
+}
+
+/** Runs `steps` as a job of the worker itself. Throws `RequestFailed` if the job is refused. */
+export function* asJob<T>(worker: Worker, own: OwnJob, steps: Steps<T>): Steps<T> {
+  const { uuid, kind, isOver = () => false, isPatient = false } = own;
+  const job = enqueue(worker, { id: null, uuid, kind, user: "", isPatient });
+  try {
+    decide(worker, job);
+    while (job.state === "waiting") {
+      yield;
+      if (isOver()) throw new RequestFailed("the VM has a newer request");
+    }
+    if (job.state !== "running") throw new RequestFailed(job.state.message);
+    return yield* steps;
+  } finally {
+    remove(worker, job);
+  }
+}
+
+/** Decides about all jobs that wait, the oldest first. Returns true if a work of the worker can continue. */
+export function reviewJobs(worker: Worker): boolean {
+  let canContinue = false;
+  for (const [uuid, jobs] of worker.jobs) {
+    if (worker.isLeaving && worker.processes.has(uuid)) cancelFor(worker, uuid, { kind: "leave", user: "" });
+    for (const job of jobs) {
+      if (job.state !== "waiting") continue;
+      decide(worker, job);
+      canContinue ||= job.id === null && job.state !== "waiting";
+    }
+  }
+  return canContinue;
+}
+
+function decide(worker: Worker, job: Job): void {
+  const others = runningJobs(worker, job.uuid).filter((first) => verdictOn(worker, first, job.kind) !== "run");
+  if (others.length === 0) {
+    job.state = "running";
+    if (job.id !== null) worker.effects.push({ kind: "grant-job", id: job.id });
+    return;
+  }
+  const limitOf = (first: RunningJob): number => job.askedMs + patienceMs(worker, first, job);
+  const refusing = others.find((first) => limitOf(first) <= worker.nowMs);
+  if (refusing === undefined) {
+    cancelFor(worker, job.uuid, job);
+    return wakeAt(worker, Math.min(...others.map(limitOf)));
+  }
+  job.state = refusalOf(worker, job, refusing);
+  remove(worker, job);
+  if (job.id !== null) worker.effects.push({ kind: "refuse-job", id: job.id, refusal: job.state });
+}
+
+/** Returns how long `job` waits for `first` before it is refused. */
+function patienceMs(worker: Worker, first: RunningJob, job: Job): number {
+  if (job.isPatient) return Infinity;
+  if (first.kind === "adopt") return adoptionWaitMs;
+  if (verdictOn(worker, first, job.kind) !== "refuse") return Infinity;
+  if (first.isEnding) return hangMs;
+  // A client that has ended is noticed a moment later, and its next command must not fail because of that.
+  const holds = (kind: JobKind): boolean => kind === "backup" || kind === "snapshot";
+  return holds(first.kind) && holds(job.kind) && [first.kind, job.kind].includes("backup") ? briefMs : 0;
+}
+
+function cancelFor(worker: Worker, uuid: string, wanted: Pick<Job, "kind" | "user">): void {
+  for (const first of worker.jobs.get(uuid) ?? []) {
+    if (first.state !== "running" || first.isEnding || verdictOn(worker, first, wanted.kind) !== "cancel") continue;
+    first.isEnding = true;
+    if (first.id !== null)
+      worker.effects.push({ kind: "cancel-job", id: first.id, refusal: refusalOf(worker, first, wanted) });
+  }
+}
+
+function refusalOf({ machine }: Worker, { uuid, kind }: Job, by: Pick<RunningJob, "kind" | "user">): Refusal {
+  const vm = getVmByUuid(machine, uuid);
+  return refusalBy(by, kind, vm === undefined ? "the VM" : titleOf(vm.spec.name));
+}
