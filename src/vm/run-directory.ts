@@ -28,7 +28,7 @@
  *     pid, qmp.sock, vnc.sock, serial.sock, events.in, events.out     files of QEMU
  */
 
-import { closeSync, constants, existsSync, openSync, readFileSync } from "node:fs";
+import { closeSync, constants, existsSync, openSync, readFileSync, unlinkSync } from "node:fs";
 import { chmod, mkdir, readFile, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
@@ -310,6 +310,16 @@ export async function listenIn(dir: RunDir, socketName: string): Promise<Server>
     return server;
   } finally {
     closeSync(descriptor);
+  }
+}
+
+/** Closes a server of `listenIn`, and removes its socket before another server can take the name. */
+export function closeIn(dir: RunDir, socketName: string, server: Server): void {
+  server.close();
+  try {
+    unlinkSync(join(dir.path, socketName));
+  } catch {
+    // The next server removes it.
   }
 }
 

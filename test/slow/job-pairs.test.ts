@@ -11,7 +11,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { continues, type Journal, journalDisk, journalOn } from "../system/boot-disk.ts";
 import { type Cluster, steadyVms } from "../system/cluster.ts";
 import { eventually } from "../system/eventually.ts";
-import { diskOf, mib, waits } from "../system/marked-disk.ts";
+import { diskOf, mib } from "../system/marked-disk.ts";
 import { endProcessesIn } from "../system/own-processes.ts";
 import type { Outcome } from "../system/program.ts";
 import { missingForQemu } from "../system/qemu-here.ts";
@@ -31,6 +31,20 @@ const commandsOf = {
 type State = keyof typeof commandsOf;
 type Command = (typeof commandsOf)[State][number];
 
+/** Returns the journal disk with a guest that sleeps nine ticks in each round. With one, it takes much of a core. */
+function calmDisk(): Buffer {
+  const disk = journalDisk();
+  const jump = (from: number, to: number): void => {
+    disk[from] = 0xe9;
+    disk.writeInt16LE(to - from - 3, from + 1);
+  };
+  const pause = disk.indexOf(Buffer.from("f4ebe6", "hex"));
+  jump(pause, 0x100);
+  disk.fill(0xf4, 0x100, 0x109);
+  jump(0x109, pause + 3 - 0x1a);
+  return disk;
+}
+
 /** Returns the journal of a disk whose data is intact. */
 function journalIn(path: string): Journal {
   const disk = readFileSync(path);
@@ -44,9 +58,8 @@ describe.skipIf(missing !== null).each(["ext4", "btrfs"])("on %s", (fileSystem) 
   const refusalsSeen = new Set<string>();
   let cluster: Cluster;
 
-  const give = (line: string) => cluster.any.cli(line.split(" "));
-  const must = (line: string) => cluster.any.json(line.split(" "));
-  const wait = waits.join(" ");
+  const give = (line: string) => cluster.any.cli([...line.split(" "), "--timeout", "180s"]);
+  const must = (line: string) => cluster.any.json([...line.split(" "), "--timeout", "180s"]);
   const pathOf = ({ ownerName, uuid }: { ownerName: string; uuid: string }) => diskOf(cluster.node(ownerName), uuid);
   const directories = () => cluster.nodes.flatMap(({ dataDir }) => filesIn(join(dataDir, "vms")));
   const filesIn = (path: string): string[] => (existsSync(path) ? readdirSync(path).map((one) => join(path, one)) : []);
@@ -65,7 +78,7 @@ describe.skipIf(missing !== null).each(["ext4", "btrfs"])("on %s", (fileSystem) 
     await must("cluster wait --formed 2 --leader");
     await cluster.work("--cpus", "32", "--memory", "1024", "--disk", "1024");
     const image = join(run.directory, "journal.raw");
-    writeFileSync(image, Buffer.concat([journalDisk(), data]));
+    writeFileSync(image, Buffer.concat([calmDisk(), data]));
     await must(`image import ${image} --name journal --memory 16 --ready login:`);
   }, limitMs);
 
@@ -86,7 +99,8 @@ describe.skipIf(missing !== null).each(["ext4", "btrfs"])("on %s", (fileSystem) 
     const copy = `${db}-copy`;
     const target = join(run.directory, `${fileSystem}-${db}`);
     const base = `${target}.vmbackup`;
-    const status = () => cluster.vm(db).catch((error) => (error.code === "NOT_FOUND" ? null : Promise.reject(error)));
+    const status = (name = db) =>
+      cluster.vm(name).catch((error) => (error.code === "NOT_FOUND" ? null : Promise.reject(error)));
     let present: { uuid: string; base: Journal } | null = null;
     let count = 0;
     mkdirSync(target);
@@ -116,11 +130,11 @@ describe.skipIf(missing !== null).each(["ext4", "btrfs"])("on %s", (fileSystem) 
       if (present === null) {
         const flags = `--memory 16 --disk 4 --offline --boot-deadline 3m --stop-timeout 1s`;
         const { vm } = await must(
-          `vm create ${db} --image journal ${flags} --replicas ${state === "running" ? 1 : 2} ${wait}`,
+          `vm create ${db} --image journal ${flags} --replicas ${state === "running" ? 1 : 2} --wait`,
         );
         if (state === "stopped")
           for (const line of [
-            `vm kill ${db} ${wait}`,
+            `vm kill ${db} --wait`,
             `snapshot create ${db} base`,
             `vm backup ${db} ${base} --replace`,
           ])
@@ -130,8 +144,8 @@ describe.skipIf(missing !== null).each(["ext4", "btrfs"])("on %s", (fileSystem) 
       if (state === "running") return journalIn(pathOf(await settled()));
       // A restore must be visible, so the guest must have booted since the snapshot.
       const needsBoot = journalIn(pathOf(await settled())).length === present.base.length;
-      if (needsBoot) await must(`vm start ${db} ${wait}`);
-      if ((await settled()).desired !== "stopped") await must(`vm kill ${db} ${wait}`);
+      if (needsBoot) await must(`vm start ${db} --wait`);
+      if ((await settled()).desired !== "stopped") await must(`vm kill ${db} --wait`);
       return journalIn(pathOf(await settled()));
     }
 
@@ -143,10 +157,10 @@ describe.skipIf(missing !== null).each(["ext4", "btrfs"])("on %s", (fileSystem) 
         resize: `vm resize ${db} --disk ${vm.diskMib + place}`,
         rollback: `snapshot restore ${db} base --yes`,
         restore: `vm restore ${base} --in-place --yes`,
-        live: `vm migrate ${db} --to ${other} --live ${wait}`,
-        cold: `vm migrate ${db} --to ${other} ${wait}`,
-        restart: `vm restart ${db} --force ${wait}`,
-        start: `vm start ${db} ${wait}`,
+        live: `vm migrate ${db} --to ${other} --live --wait`,
+        cold: `vm migrate ${db} --to ${other} --wait`,
+        restart: `vm restart ${db} --force --wait`,
+        start: `vm start ${db} --wait`,
         delete: `vm delete ${db} --yes`,
       }[command];
     }
@@ -167,6 +181,7 @@ describe.skipIf(missing !== null).each(["ext4", "btrfs"])("on %s", (fileSystem) 
       await must(line);
       const journal = journalIn(pathOf(await cluster.vm(copy)));
       await must(`vm delete ${copy} --yes`);
+      await eventually(async () => (await status(copy)) === null, limitMs, "the copy is deleted");
       return journal;
     }
 
@@ -181,7 +196,7 @@ describe.skipIf(missing !== null).each(["ext4", "btrfs"])("on %s", (fileSystem) 
       const succeeded = (...commands: Command[]): string[] =>
         ids.filter((_, at) => commands.includes(pair[at]!) && outcomes[at]!.status === 0);
       for (const [, job] of story.matchAll(/busy with another job: ([\w ]+)/g)) refusalsSeen.add(job!);
-      expect(story).not.toMatch(/code +(?:INTERNAL|TIMEOUT|OUTCOME_UNKNOWN|UNREACHABLE)|QEMU has not ended/);
+      expect(story, story).not.toMatch(/code +(?:INTERNAL|TIMEOUT|OUTCOME_UNKNOWN|UNREACHABLE)|QEMU has not ended/);
       expect(succeeded(...pair), story).not.toEqual([]);
       expect(readdirSync(target).sort(), story).toEqual(
         succeeded("backup")

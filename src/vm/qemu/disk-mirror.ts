@@ -13,7 +13,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../base/errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
 import type { OnProgress, RunDir } from "../driver.ts";
-import { connectIn, listenIn } from "../run-directory.ts";
+import { closeIn, connectIn, listenIn } from "../run-directory.ts";
 import { blockNodes, rangesIn } from "./block-nodes.ts";
 import { JoinedConnections } from "./joined-connections.ts";
 import { mirroredPrefix, rangePrefix, volumeNode } from "./qemu-arguments.ts";
@@ -180,7 +180,7 @@ export class DiskMirror {
 
   /** Lets the requests to the target fail. */
   disconnect(): void {
-    this.#server?.close();
+    if (this.#server !== null) closeIn(this.#dir, mirrorSocket, this.#server);
     this.#connections?.destroy();
     this.#server = null;
     this.#connections = null;

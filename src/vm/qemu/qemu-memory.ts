@@ -15,7 +15,7 @@ import { UserError } from "../../base/errors.ts";
 import { briefMs, hangMs, within } from "../../base/time-limits.ts";
 import type { MemoryProgress, OnProgress, RunDir, SendOptions, VmMemory } from "../driver.ts";
 import type { HeldVolume } from "../held-volume.ts";
-import { connectIn, listenIn } from "../run-directory.ts";
+import { closeIn, connectIn, listenIn } from "../run-directory.ts";
 import { DiskMirror } from "./disk-mirror.ts";
 import { memorySocket } from "./qemu-arguments.ts";
 import type { QemuLink } from "./qemu-link.ts";
@@ -127,7 +127,7 @@ export class QemuMemory implements VmMemory {
     const end = (): void => {
       if (over.signal.aborted) return;
       over.abort();
-      server.close();
+      closeIn(this.#dir, memorySocket, server);
       socket?.destroy(); // QEMU may answer nothing while it waits for a reader
       if (!sent) this.#cancelled = begun.catch(() => undefined).then(() => this.#cancel());
     };
