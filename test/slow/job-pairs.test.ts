@@ -8,12 +8,13 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { vmJson } from "../../src/cli/views/vm-view.ts";
 import { continues, type Journal, journalDisk, journalOn } from "../system/boot-disk.ts";
 import { type Cluster, steadyVms } from "../system/cluster.ts";
 import { eventually } from "../system/eventually.ts";
 import { diskOf, mib } from "../system/marked-disk.ts";
 import { endProcessesIn } from "../system/own-processes.ts";
-import type { Outcome } from "../system/program.ts";
+import type { Json, Outcome } from "../system/program.ts";
 import { missingForQemu } from "../system/qemu-here.ts";
 import { useRun } from "../system/run.ts";
 
@@ -64,6 +65,13 @@ describe.skipIf(missing !== null).each(["ext4", "btrfs"])("on %s", (fileSystem) 
   const directories = () => cluster.nodes.flatMap(({ dataDir }) => filesIn(join(dataDir, "vms")));
   const filesIn = (path: string): string[] => (existsSync(path) ? readdirSync(path).map((one) => join(path, one)) : []);
 
+  async function vmWithJobs(name: string): Promise<Json> {
+    // An error would close the connection, which all rows share.
+    const absent = (error: { code: string }) => (error.code === "NOT_FOUND" ? { vm: null } : Promise.reject(error));
+    const { vm } = await cluster.any.ask((client) => client.vm.get({ name, read: { consistent: true } }).catch(absent));
+    return vm === null ? null : { ...vmJson(vm), jobs: vm.jobs };
+  }
+
   beforeAll(async () => {
     mkdirSync(mounted);
     const script = `truncate -s 3G ${fileSystem}.image; mkfs.${fileSystem} -q ${fileSystem}.image; mount -o loop ${fileSystem}.image ${fileSystem}`;
@@ -99,8 +107,7 @@ describe.skipIf(missing !== null).each(["ext4", "btrfs"])("on %s", (fileSystem) 
     const copy = `${db}-copy`;
     const target = join(run.directory, `${fileSystem}-${db}`);
     const base = `${target}.vmbackup`;
-    const status = (name = db) =>
-      cluster.vm(name).catch((error) => (error.code === "NOT_FOUND" ? null : Promise.reject(error)));
+    const status = (name = db) => vmWithJobs(name);
     let present: { uuid: string; base: Journal } | null = null;
     let count = 0;
     mkdirSync(target);
@@ -118,7 +125,7 @@ describe.skipIf(missing !== null).each(["ext4", "btrfs"])("on %s", (fileSystem) 
     /** Waits until the VM does what it should and no job runs. */
     function settled() {
       const isSettled = async () => {
-        const vm = await cluster.vm(db);
+        const vm = await vmWithJobs(db);
         expect(vm).toMatchObject({ observed: vm.desired, jobs: [] });
         expect([vm.moving, vm.secondCopy?.state ?? "in-sync"]).toEqual([undefined, "in-sync"]);
         return vm;
@@ -171,7 +178,7 @@ describe.skipIf(missing !== null).each(["ext4", "btrfs"])("on %s", (fileSystem) 
       void command.finally(() => (hasEnded = true));
       for (const isOver = () => hasEnded; !isOver();) {
         const vm = await status();
-        for (const { kind, user } of vm?.jobs ?? []) jobsSeen.add(user === null ? kind : `${kind} by ${user}`);
+        for (const { kind, user } of vm?.jobs ?? []) jobsSeen.add(user === "" ? kind : `${kind} by ${user}`);
         if (vm === null || vm.jobs.length > 0 || vm.moving === true) return;
       }
     }

@@ -170,7 +170,7 @@ export class LocalExecutor {
     }
   }
 
-  /** Ends the backups and snapshots of running VMs for good. They would keep the guests on a machine that shuts down. */
+  /** Ends the backups and snapshots of running VMs for good, because the machine shuts down. */
   letGuestsLeave(): void {
     this.#executor.handle({ kind: "leaving" });
   }

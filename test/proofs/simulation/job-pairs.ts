@@ -49,6 +49,7 @@ const touched: Partial<Record<WantedKind | MachineRequest["kind"], readonly Thin
 };
 
 const stepMs = 10;
+const shortMs = 80;
 /** Stands for hours. It is longer than a job waits for a client that may have ended. */
 const longMs = 8_000;
 const promptMs = 500;
@@ -209,7 +210,7 @@ class PairPlay {
   readonly #perform = (request: MachineRequest): Pending<Result | Error> => {
     const end = this.#use(request.kind);
     const guest = this.#guest;
-    return this.#pending(request.kind === "fit-disks" ? 3 * stepMs : stepMs, () => {
+    return this.#pending(request.kind === "fit-disks" ? shortMs : stepMs, () => {
       end();
       return this.#resultOf(request, guest === this.#guest ? guest : null);
     });
@@ -271,7 +272,11 @@ class PairPlay {
     const followsReader = operation === second && readers.includes(first);
     switch (operation) {
       case "start":
-        this.#command(guest === null ? { kind: "vm-start", name: db } : { kind: "vm-restart", name: db, force: false });
+        this.#command(
+          this.#pair.state === "stopped" && guest === null
+            ? { kind: "vm-start", name: db }
+            : { kind: "vm-restart", name: db, force: false },
+        );
         if (followsReader) this.#soon(() => this.#guest !== null && this.#guest !== guest, "a reader delays a start");
         return;
       case "delete":
@@ -353,7 +358,7 @@ class PairPlay {
       endUse();
       grant.end();
     };
-    this.#later(longJobs.includes(kind) ? longMs : 3 * stepMs, end);
+    this.#later(longJobs.includes(kind) ? longMs : shortMs, end);
     grant.cancelled.addEventListener("abort", () => this.#later(stepMs, end));
   }
 }
