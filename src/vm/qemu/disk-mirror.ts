@@ -20,7 +20,7 @@ import { mirroredPrefix, rangePrefix, volumeNode } from "./qemu-arguments.ts";
 import { releaseFormerHold } from "./qemu-hold.ts";
 import type { Qmp } from "./qmp-commands.ts";
 
-const mirrorSocket = "mirror.sock";
+export const mirrorSocket = "mirror.sock";
 /** Names of the jobs, and of the nodes by which the source writes to the target. A number follows. */
 const jobPrefix = "blixard-move-";
 const targetPrefix = "blixard-target-";

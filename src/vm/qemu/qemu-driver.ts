@@ -2,7 +2,7 @@
 
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
-import { access, open, readFile, stat, writeFile } from "node:fs/promises";
+import { access, open, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
@@ -33,7 +33,8 @@ import { describeGuest, guestWatch } from "./guest-watch.ts";
 import { provideDisk } from "../images/spare-disk.ts";
 import { localDriver } from "../local-driver.ts";
 import type { VmCommand } from "../mechanism.ts";
-import { type QemuNic, qemuArguments, uefiFirmware } from "./qemu-arguments.ts";
+import { mirrorSocket } from "./disk-mirror.ts";
+import { memorySocket, type QemuNic, qemuArguments, uefiFirmware } from "./qemu-arguments.ts";
 import { prepareDirectIo } from "./direct-io.ts";
 import { endLink } from "./link-end.ts";
 import { awaitingLink } from "./qemu-link.ts";
@@ -103,6 +104,8 @@ export function qemuDriver(options: QemuDriverOptions): VmDriver {
       await endLink(dir).catch(() => undefined); // the next start compares the copy
       await userNetwork.leave(dir.path, options.guestAccess === true);
       await removeTaps(dir);
+      // A QEMU that has waited in vain for a live migration leaves these.
+      for (const socket of [memorySocket, mirrorSocket]) await rm(join(dir.path, socket), { force: true });
     },
     isUp: (dir) => (bootsFromDisk(dir) && !existsSync(join(dir.path, "ready.line")) ? guestWatch(dir) : null),
     agent: (name, dir) => (bootsFromDisk(dir) ? new QemuGuestAgent(name, dir) : new GuestAgent(name, dir)),

@@ -288,6 +288,7 @@ class PairPlay {
         return this.#soon(() => guest === null || this.#guest !== guest || second === "start", "a kill waits");
       case "lease-end":
         this.#mayRun = false;
+        this.#scheduler.after(2 * promptMs, () => this.#endGuest(guest)); // its watchdog
         executor.leased.endAll();
         return this.#soon(() => guest === null || this.#guest !== guest, "the end of the lease waits");
       case "crash":
