@@ -58,8 +58,9 @@ export function vmStatus({ vm, freshness }: VmResponse): Answer {
       text: () => "unknown",
       notes: freshnessNotes(freshness),
     };
+  const jobs = vm.jobs.map(({ kind, user, percent }) => ({ kind, user: user || null, percent: percent ?? null }));
   return {
-    json: { ...vmJson(vm), freshness: freshnessJson(freshness) },
+    json: { ...vmJson(vm), jobs, freshness: freshnessJson(freshness) },
     notes: freshnessNotes(freshness),
     namesNodes: true,
     text: (paint) => renderFields(fieldsOf(vm), paint),
@@ -205,6 +206,7 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     ["desired", vm.desired],
     ["owner", vm.ownerName || vm.ownerId],
     ["move", moveCell(vm, details)],
+    ...vm.jobs.map(({ summary }) => ["job", summary] as const),
     ["health", healthCell(vm)],
     ["reason", waiting === undefined ? null : { text: waiting, tone: "warning" }],
     ["starts", details.startsWithCluster === true ? "with the cluster; see `blixard cluster health`" : null],

@@ -141,7 +141,9 @@ function needsUser(workload: Workload): boolean {
 }
 
 const fields = ["changedIndex", "observed", "ownerName", "details", "doing", "advice"] as const;
-const isSame = (one: VmView, other: VmView): boolean => fields.every((field) => one[field] === other[field]);
+const isSame = (one: VmView, other: VmView): boolean =>
+  fields.every((field) => one[field] === other[field]) && jobsText(one) === jobsText(other);
+const jobsText = ({ jobs }: VmView): string => jobs.map(({ summary }) => summary).join("; ");
 
 function workloadOf(kind: Kind, view: VmView, hostOf: HostOf): Workload {
   const details = detailsIn<Details>(view) ?? {};
@@ -192,7 +194,13 @@ function stateOf(word: string, group: Group, view: VmView, details: Details): St
   const tone =
     word === "paused" ? "wait" : ({ running: "good", waiting: "wait", failed: "bad", stopped: "" } as const)[group];
   const ended = group === "failed" ? endingText(exitText(view.exit) ?? "") : "";
-  const reason = waiting || view.doing || view.failure || ended || (moving === true ? "moves to another worker" : "");
+  const reason =
+    waiting ||
+    view.doing ||
+    jobsText(view) ||
+    view.failure ||
+    ended ||
+    (moving === true ? "moves to another worker" : "");
   return { word, tone, reason };
 }
 
