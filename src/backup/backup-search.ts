@@ -1,7 +1,7 @@
 /** Finds the files of schedules: through the cluster, or in a target alone. */
 
-import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../base/errors.ts";
+import { within } from "../base/time-limits.ts";
 import type { BackupKey } from "../system/backup-key.ts";
 import type { ScheduleView } from "../transport/messages.generated.ts";
 import { accessOf, keyInEnvironment, type TargetFlags } from "./target-access.ts";
@@ -71,7 +71,7 @@ async function searchSchedules(daemon: DaemonSession, flags: SearchFlags, vm?: s
     const isRelated = only !== undefined || covers(schedule);
     const listing = filesOfSchedule(daemon, schedule, key);
     try {
-      const files = await (isRelated ? listing : Promise.race([listing, delay(unrelatedMs, null, { ref: false })]));
+      const files = await (isRelated ? listing : within(unrelatedMs, listing, null));
       if (files === null) notify(`the target of schedule ${schedule.name} was not searched: it does not answer`);
       return files ?? [];
     } catch (error) {

@@ -1,6 +1,6 @@
 import { once } from "node:events";
-import { setTimeout as delay } from "node:timers/promises";
 import { Flags } from "@oclif/core";
+import { within } from "../base/time-limits.ts";
 import { parseWholeNumber } from "../client/values/name.ts";
 import { DaemonCommand, defaultAddress } from "../cli/session/command.ts";
 
@@ -33,7 +33,7 @@ export default class Web extends DaemonCommand {
     try {
       await this.print(flags, { json: { url: web.url }, text: () => web.url });
       this.notify("open this address in a browser, and keep it secret; Ctrl-C ends the page");
-      await Promise.race([...signals, ...(timeout === undefined ? [] : [delay(timeout)])]);
+      await within(timeout ?? Infinity, Promise.race(signals), null);
     } finally {
       web.close();
     }

@@ -3,8 +3,8 @@
  * command. So a member counts as reached also if a firewall keeps the command from it.
  */
 
-import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../base/errors.ts";
+import { within } from "../../base/time-limits.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { GroupStatus, NodeStatusResponse } from "../../transport/messages.generated.ts";
 import { userErrorOf } from "../session/user-error.ts";
@@ -87,7 +87,11 @@ async function reach(asked: Connection, member: Member, withUse: boolean, timeou
   };
   const direct = askDirectly();
   const askDaemon = async (): Promise<NodeStatusResponse> => {
-    const answered = await Promise.race([direct.catch(() => null), delay(headStartMs, null, { ref: false })]);
+    const answered = await within(
+      headStartMs,
+      direct.catch(() => null),
+      null,
+    );
     const status = answered ?? (await asked.cluster.nodeStatus({ nodeId: member.id, withUse }, { timeoutMs }));
     // A daemon of the first release answers with its own status.
     return status.nodeId === member.id ? status : direct;

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
+import { within } from "../../base/time-limits.ts";
 import { vmArgument } from "../../cli/flags/arguments.ts";
 import { parseWholeNumber } from "../../client/values/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
@@ -38,7 +38,7 @@ export default class VmVnc extends DaemonCommand {
       const address = port === undefined ? path : `127.0.0.1:${port}`;
       await this.print(flags, { json: { name, address }, text: () => `VNC of VM ${name}: ${address}` });
       const signals = ["SIGINT", "SIGTERM"].map((signal) => once(process, signal));
-      await Promise.race([...signals, ...(flags.timeout === undefined ? [] : [delay(flags.timeout)])]);
+      await within(flags.timeout ?? Infinity, Promise.race(signals), null);
       server.close();
     } finally {
       if (directory !== null) await rm(directory, { recursive: true, force: true });

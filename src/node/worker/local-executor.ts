@@ -6,7 +6,7 @@ import type { Guest } from "../../machine/decisions/planned-move.ts";
 import { disksOf } from "../../machine/model/volume-layout.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
-import { setTimeout as delay } from "node:timers/promises";
+import { within } from "../../base/time-limits.ts";
 import { Executor, type MachineRequest } from "../../shell/executor.ts";
 import type { LeasedVms } from "../../shell/lease-loop.ts";
 import type { MemoryQuestion, Result } from "../../worker/vms/event.ts";
@@ -129,7 +129,7 @@ export class LocalExecutor {
   async completeLaunches(): Promise<void> {
     const { launches } = this.#executor;
     const launched = new Promise<void>((done) => launches.whenSettled(done));
-    await Promise.race([launched, delay(lastLaunchesMs, undefined, { ref: false })]);
+    await within(lastLaunchesMs, launched, undefined);
     if (launches.size > 0) this.#options.log.warn("launches are broken off", { count: launches.size });
     this.#vms.stop();
   }

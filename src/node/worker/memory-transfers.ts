@@ -7,7 +7,7 @@ import type { Duplex } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
-import { hangMs } from "../../base/time-limits.ts";
+import { hangMs, within } from "../../base/time-limits.ts";
 import type { VmCarryChunk, VmCarryRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { MemoryQuestion, Request, ResultOf, VmEffect, VmEvent } from "../../worker/vms/event.ts";
@@ -25,9 +25,9 @@ const dialMs = 5_000;
 const endWithinMs = 1_000;
 
 async function untilEndIsKnown(handle: WatchedVm): Promise<void> {
-  await Promise.race([handle.ended, delay(endWithinMs, null, { ref: false })]);
+  await within(endWithinMs, handle.ended, null);
   // On a slow disk, it takes longer to record the end.
-  if ((await handle.status(1)) === "gone") await Promise.race([handle.ended, delay(hangMs, null, { ref: false })]);
+  if ((await handle.status(1)) === "gone") await within(hangMs, handle.ended, null);
 }
 
 /** A promise that is settled from outside. A rejection need not be handled. */

@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import { withAdvice } from "../../base/errors.ts";
 import { briefMs } from "../../base/time-limits.ts";
 import { GrowingPauses } from "../../base/backoff.ts";
+import { SerialQueue } from "../../base/serial-queue.ts";
 import { snapshotsInDrain, type StoredSnapshot } from "../../machine/decisions/snapshot-drain.ts";
 import { levelOf, snapshotLevel } from "../../machine/model/level.ts";
 import { isName } from "../../machine/model/names.ts";
@@ -37,7 +38,7 @@ export class SnapshotDuty {
   readonly #fetchPauses = new GrowingPauses(fetchEveryMs, longestPauseMs);
   readonly #stopped = new AbortController();
   /** Reports are made one after the other, so that the last one describes the present files. */
-  #lastReport: Promise<void> = Promise.resolve();
+  readonly #reports = new SerialQueue();
   #reportAtMs = 0;
   #searchAtMs = 0;
   #fetchAtMs = 0;
@@ -77,10 +78,9 @@ export class SnapshotDuty {
   }
 
   #reportInTurn(changed?: string): Promise<void> {
-    this.#lastReport = this.#lastReport
-      .then(() => this.#report(changed))
+    return this.#reports
+      .run(() => this.#report(changed))
       .catch((error: unknown) => this.#options.log.debug("snapshots are not reported yet", { error: String(error) }));
-    return this.#lastReport;
   }
 
   async #report(changed?: string): Promise<void> {

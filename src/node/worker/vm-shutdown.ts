@@ -1,5 +1,6 @@
 /** Ends the VMs and the servers of second copies in order, before the machine shuts down (row W15). */
 
+import { SerialQueue } from "../../base/serial-queue.ts";
 import { briefMs, within } from "../../base/time-limits.ts";
 import { isMigratingLive } from "../../machine/decisions/live-migration.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
@@ -26,7 +27,7 @@ export class VmShutdown {
   readonly #ending = new Set<string>();
   /** The stop timeouts that are in the run directories, and the end of their writes. */
   readonly #noted = new WeakMap<WatchedVm, number | undefined>();
-  #noting = Promise.resolve();
+  readonly #notes = new SerialQueue();
 
   constructor(options: Options, vms: LocalVms) {
     this.#options = options;
@@ -45,8 +46,8 @@ export class VmShutdown {
       const stopTimeoutMs = getVmByUuid(machine(), uuid)?.spec.stopTimeoutMs;
       if (this.#noted.has(handle) && this.#noted.get(handle) === stopTimeoutMs) continue;
       this.#noted.set(handle, stopTimeoutMs);
-      this.#noting = this.#noting
-        .then(() => noteStopTimeout(runs.of(uuid), stopTimeoutMs))
+      this.#notes
+        .run(() => noteStopTimeout(runs.of(uuid), stopTimeoutMs))
         .catch((error: unknown) => log.warn("a stop timeout could not be stored", { uuid, error: String(error) }));
     }
   }

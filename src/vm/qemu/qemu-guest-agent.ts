@@ -8,8 +8,10 @@ import { randomInt } from "node:crypto";
 import type { Socket } from "node:net";
 import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
+import { nextBackoffMs } from "../../base/backoff.ts";
 
 import { UserError } from "../../base/errors.ts";
+import { SerialQueue } from "../../base/serial-queue.ts";
 import { hangMs } from "../../base/time-limits.ts";
 import type { DeviceCount } from "../../usage/meter.ts";
 import type { GuestInput, GuestOutput, RunDir } from "../driver.ts";
@@ -51,7 +53,7 @@ class AgentError extends Error {}
 export class QemuGuestAgent implements Agent {
   readonly #name: string;
   readonly #dir: RunDir;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #queue = new SerialQueue();
   #socket: Socket | null = null;
   #isClosed = false;
   #trafficFromMs = 0;
@@ -96,7 +98,7 @@ export class QemuGuestAgent implements Agent {
 
   /** Waits for the end of a command, which is killed when `signal` aborts. */
   async #end(pid: number, signal: AbortSignal): Promise<CommandState> {
-    for (let pauseMs = poll.firstMs; ; pauseMs = Math.min(pauseMs * 2, poll.lastMs)) {
+    for (let pauseMs = poll.firstMs; ; pauseMs = nextBackoffMs(poll, pauseMs)) {
       const state = (await this.#askThawed("guest-exec-status", { pid }, hangMs)) as CommandState;
       if (state.exited) return state;
       await delay(pauseMs, undefined, { signal, ref: false }).catch(() => undefined);
@@ -200,9 +202,7 @@ export class QemuGuestAgent implements Agent {
 
   /** Sends a request after those before. Throws `AgentError` if the agent refuses it. */
   #ask(execute: string, args: object, withinMs: number, onSent?: () => void): Promise<unknown> {
-    const request = this.#last.then(() => this.#exchange(execute, args, withinMs, onSent));
-    this.#last = request.catch(() => undefined);
-    return request;
+    return this.#queue.run(() => this.#exchange(execute, args, withinMs, onSent));
   }
 
   async #exchange(execute: string, args: object, withinMs: number, onSent?: () => void): Promise<unknown> {

@@ -16,6 +16,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
+import { SerialQueue } from "../../base/serial-queue.ts";
 import { briefMs } from "../../base/time-limits.ts";
 import type { CopyTarget, OnProgress, RunDir, VmLink, VolumeGrowth } from "../driver.ts";
 import type { VmCommand } from "../mechanism.ts";
@@ -91,7 +92,7 @@ export class QemuLink implements VmLink {
   readonly #own: RunDir;
   readonly #nodes: LinkNodes;
   readonly #changes: ChangedBlocks;
-  #turn: Promise<unknown> = Promise.resolve();
+  readonly #queue = new SerialQueue();
   #isFilling = false;
   /** Earlier events are not about the present link. */
   #beganMs = 0;
@@ -164,7 +165,7 @@ export class QemuLink implements VmLink {
    * stays in sync. Returns false, and does nothing, if the cluster cannot do that yet.
    */
   async enlarge(bytes: number, work: () => Promise<void>): Promise<boolean> {
-    const isDone = await this.#inTurn(async () => {
+    const isDone = await this.#queue.run(async () => {
       if (this.exists) return false;
       // The marks do not outlive the node, and the copy has another size.
       await this.#changes.forget();
@@ -201,7 +202,7 @@ export class QemuLink implements VmLink {
   }
 
   base(): Promise<{ readonly base: string; readonly isNew: boolean }> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       const known = await this.#changes.base();
       if (known !== "") return { base: known, isNew: false };
       const base = randomUUID();
@@ -219,7 +220,7 @@ export class QemuLink implements VmLink {
   }
 
   distrust(): Promise<void> {
-    return this.#inTurn(() => this.#changes.forget());
+    return this.#queue.run(() => this.#changes.forget());
   }
 
   async comparedMs(): Promise<number> {
@@ -250,7 +251,7 @@ export class QemuLink implements VmLink {
       if ((await this.#status()) === "running") throw failure("the guest was resumed meanwhile");
       return result;
     };
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       if (this.#qemu.isMoving?.() === true) throw failure("the VM moves to another worker");
       await writeFile(this.#stillMark, "", { mode: 0o600 });
       return this.#stopFor(compare).finally(() => rm(this.#stillMark, { force: true }));
@@ -264,8 +265,8 @@ export class QemuLink implements VmLink {
   async attach(target: CopyTarget, onProgress: OnProgress): Promise<void> {
     if (this.hasLostWrites) throw failure("the guest waits for its own disk");
     this.#beganMs = Date.now();
-    await this.#inTurn(() => writeKey(this.#own.path, target.key));
-    await this.#inTurn(async () => {
+    await this.#queue.run(() => writeKey(this.#own.path, target.key));
+    await this.#queue.run(async () => {
       // Until the directory was there, the volume could grow.
       if ((await stat(volumePath(this.#dir))).size !== target.bytes) throw failure("the disk has just grown");
       if ((await this.#status()) === "io-error") throw failure("the guest waits for its own disk");
@@ -297,7 +298,7 @@ export class QemuLink implements VmLink {
   /** Links a guest that has arrived. Both files were flushed when the source suspended it. */
   async completeJoin(): Promise<void> {
     if (!this.isArriving) return;
-    await this.#inTurn(async () => {
+    await this.#queue.run(async () => {
       await this.#nodes.activate();
       const link = await this.storedName();
       if (link !== null) await this.#enterEqual(link).catch(() => undefined); // the guest waits for `detach`
@@ -307,7 +308,7 @@ export class QemuLink implements VmLink {
 
   /** Calls `begin` at a moment in which this class does not hold the guest. It stops the guest no more after that. */
   beginMove(linkedSince: number | undefined, begin: () => void): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       if (this.holdsGuest) throw failure("the guest waits for its disk");
       if (linkedSince !== undefined && (await this.name())?.startsWith(`${linkedSince}-`) !== true)
         throw failure("the link to its second copy was interrupted");
@@ -317,7 +318,7 @@ export class QemuLink implements VmLink {
 
   /** Runs `write` while the guest could write, too, and no link changes. Returns false if the guest cannot. */
   asGuest(write: (qmp: Qmp) => Promise<void>): Promise<boolean> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       if (this.holdsGuest || this.#qemu.isMoving?.() === true || (await this.#status()) !== "running") return false;
       await write(this.#qemu.qmp);
       return true;
@@ -450,7 +451,7 @@ export class QemuLink implements VmLink {
 
   /** The guest continues afterwards, also if an error or a former daemon has stopped it, unless it awaits its link. */
   #whileStopped<T>(work: () => Promise<T>): Promise<T> {
-    return this.#inTurn(() => this.#stopFor(work));
+    return this.#queue.run(() => this.#stopFor(work));
   }
 
   async #stopFor<T>(work: () => Promise<T>): Promise<T> {
@@ -468,12 +469,6 @@ export class QemuLink implements VmLink {
       // No other step may come between this check and the command, because the guest might already run elsewhere.
       if (stoppedStates.has(status) && !this.holdsGuest && !this.#qemu.isHeld()) await qmp.must("cont");
     }
-  }
-
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#turn.then(work);
-    this.#turn = done.catch(() => undefined);
-    return done;
   }
 
   #status(): Promise<string> {

@@ -2,6 +2,7 @@
 
 import type { IncomingMessage } from "node:http";
 import { UserError } from "../../base/errors.ts";
+import { within } from "../../base/time-limits.ts";
 
 /** A client has this much time. It earns more by sending, so only a stalled or trickling request runs out of it. */
 const firstTimeoutMs = 10_000;
@@ -24,7 +25,9 @@ async function* chunksOf(request: IncomingMessage, mostBytes: number, isTooLarge
   let timeoutMs = firstTimeoutMs;
   while (bytes <= mostBytes + surplusBytes) {
     const beganMs = performance.now();
-    const next = await within(chunks.next(), timeoutMs);
+    const next = await within(Math.max(0, timeoutMs), chunks.next(), null);
+    if (next === null)
+      throw new UserError("SLOW_READER", "the request came too slowly", { next: "Check the network, and try again." });
     if (next.done === true) break;
     const earnedMs = next.value.length / leastBytesPerMs;
     timeoutMs = Math.min(longestTimeoutMs, timeoutMs - (performance.now() - beganMs) + earnedMs);
@@ -32,17 +35,6 @@ async function* chunksOf(request: IncomingMessage, mostBytes: number, isTooLarge
     if (bytes <= mostBytes && !isTooLarge) yield next.value;
   }
   if (bytes > mostBytes) throw tooLarge(mostBytes);
-}
-
-function within<T>(promise: Promise<T>, timeoutMs: number): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const late = (): void =>
-      reject(
-        new UserError("SLOW_READER", "the request came too slowly", { next: "Check the network, and try again." }),
-      );
-    const timer = setTimeout(late, Math.max(0, timeoutMs));
-    promise.then(resolve, reject).finally(() => clearTimeout(timer));
-  });
 }
 
 function tooLarge(mostBytes: number): UserError {

@@ -3,6 +3,7 @@
  * at once; this is for what could not be done then, also because a daemon has ended.
  */
 
+import { nextBackoffMs } from "../../base/backoff.ts";
 import { runsAsDesired } from "../../machine/model/health.ts";
 import type { VmRecord, VmSpec } from "../../machine/model/records.ts";
 import { rangesOf } from "../../machine/model/volume-layout.ts";
@@ -51,7 +52,7 @@ function* fitDisks(worker: Worker, { uuid, spec }: VmRecord, watch: DiskWatch): 
     watch.pending = reason === null ? undefined : { reason, level: levelOf(worker.machine) };
   }
   const job = { uuid, kind: "resize", isOver, isPatient: true } as const;
-  for (let pauseMs = pause.firstMs; !isOver(); pauseMs = Math.min(pauseMs * 2, pause.lastMs)) {
+  for (let pauseMs = pause.firstMs; !isOver(); pauseMs = nextBackoffMs(pause, pauseMs)) {
     try {
       yield* asJob(worker, job, fit());
       if (spec.cdrom === undefined) return;

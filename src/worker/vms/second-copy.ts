@@ -9,6 +9,7 @@
  * after an orderly end begins at `watch`, and so does a guest that has arrived by live migration with its copy in sync.
  */
 
+import { nextBackoffMs } from "../../base/backoff.ts";
 import { isExpired } from "../../machine/decisions/lease.ts";
 import { isMigratingLive, type LiveMigratingVm, nextCopyNode } from "../../machine/decisions/live-migration.ts";
 import { placeSecondCopy } from "../../machine/decisions/placement.ts";
@@ -135,7 +136,7 @@ function* keepSecondCopy(worker: Worker, running: Process): Steps {
         running.mayBeLinked ? pause.firstMs : pauseMs,
         () => circumstances(worker, running) !== before,
       );
-      pauseMs = Math.min(pauseMs * 2, pause.lastMs);
+      pauseMs = nextBackoffMs(pause, pauseMs);
       if (ownVm(worker, running) !== undefined)
         log(worker, "warn", "the second copy of a disk is not in sync", { vm: vm.spec.name, error: error.message });
     }

@@ -3,6 +3,7 @@
  * filled from the file. No link is needed, because every change of the file begins with an exclusion.
  */
 
+import { nextBackoffMs } from "../../base/backoff.ts";
 import { isExpired } from "../../machine/decisions/lease.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { type CopyRecord, isVolumeAtRest } from "../../machine/model/volume-record.ts";
@@ -50,7 +51,7 @@ function* keepCopy(worker: Worker, uuid: string): Steps {
     } catch (error) {
       if (!(error instanceof RequestFailed)) throw error;
       yield* sleep(worker, pauseMs, () => isOver() || isExpired(worker.machine, copy.node) !== wasAway);
-      pauseMs = Math.min(pauseMs * 2, pause.lastMs);
+      pauseMs = nextBackoffMs(pause, pauseMs);
       if (!isOver() && copy.state !== "in-sync")
         log(worker, "warn", "the second copy of a disk is not in sync", { vm: vm.spec.name, error: error.message });
     }
