@@ -85,9 +85,9 @@ export class Entry {
   }
 }
 
-/** Returns the kind of the entry that begins at `place`. The bytes must have been validated before. */
-export function kindOf(run: Buffer, place: number): EntryKind {
-  return entryKinds[run[place + kindAt] as number] as EntryKind;
+/** Returns the kind of the entry that begins at `offset`. The bytes must have been validated before. */
+export function kindOf(run: Buffer, offset: number): EntryKind {
+  return entryKinds[run[offset + kindAt] as number] as EntryKind;
 }
 
 /** Encodes an entry. `payload` is copied. */

@@ -452,9 +452,9 @@ function meaningProblem(command: Command): string | null {
 function operationsProblem(value: unknown): string | null {
   if (!Array.isArray(value) || value.length === 0) return "must be a list that is not empty";
   if (value.length > batchLimit) return `must not hold more than ${batchLimit} operations`;
-  for (const [place, operation] of value.entries()) {
+  for (const [index, operation] of value.entries()) {
     const problem = shapedProblem(operation, operationShapes) ?? meaningProblem(operation as Command);
-    if (problem !== null) return `is wrong at operation ${place + 1}: ${problem}`;
+    if (problem !== null) return `is wrong at operation ${index + 1}: ${problem}`;
   }
   return null;
 }

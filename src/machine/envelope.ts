@@ -214,8 +214,8 @@ function isAbsent(value: unknown): value is undefined {
   return value === undefined;
 }
 
-function bit(field: unknown, place: number): number {
-  return field === undefined ? 0 : place;
+function bit(field: unknown, mask: number): number {
+  return field === undefined ? 0 : mask;
 }
 
 function count(bits: number): number {

@@ -152,7 +152,7 @@ async function openServerAndPeers(parts: NetworkParts): Promise<Network> {
     observer: monitoring.observer,
     handlers: limitWeb(paceTransfers(serviceHandlers(servicePartsOf(parts, network)), executor)),
     identifySecret: (secret) => webCallerOf(replica.machine, secret),
-    readerPatienceMs: config.readerPatienceMs,
+    readerTimeoutMs: config.readerTimeoutMs,
     report: (method, error) => log.error("a call failed", { method, error: stackOf(error) }),
     reword: (error) => withNodeNames(error, () => members(configurationInForce(replica.raft).configuration)),
   });

@@ -49,7 +49,7 @@ function countOwn(state: RaftState): void {
  * A follower that responds but lags may hold back this many times the usual limits. Where there are many entries they
  * are small, so the limit in bytes is the effective one.
  */
-const patience = { entries: 32, bytes: 4 };
+const laggingFactor = { entries: 32, bytes: 4 };
 /**
  * Number of election timeouts after which a silent follower is ignored. A follower that installs a snapshot is silent
  * for longer.
@@ -68,7 +68,7 @@ function forgetEntries(state: RaftState): void {
   const { keepEntries, keepBytes } = options;
   const length = log.lastIndex - log.startIndex;
   if (length <= keepEntries && log.bytes <= keepBytes) return;
-  const least = keepFrom(state, keepEntries * patience.entries, keepBytes * patience.bytes);
+  const least = keepFrom(state, keepEntries * laggingFactor.entries, keepBytes * laggingFactor.bytes);
   let trimTo = keepFrom(state, keepEntries, keepBytes);
   if (trimTo - log.startIndex < length * leastCut) return;
   for (const progress of state.progress.values()) {

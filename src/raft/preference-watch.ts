@@ -1,6 +1,6 @@
 /**
- * What a leader knows about the preferred voter. It is kept from one leadership to the next, so that `patience` is not
- * reset.
+ * What a leader knows about the preferred voter. It is kept from one leadership to the next, so that `waitTimeouts` is
+ * not reset.
  */
 export interface PreferenceWatch {
   /**
@@ -8,12 +8,12 @@ export interface PreferenceWatch {
    */
   fitSinceMs: number | null;
   /** Number of election timeouts for which it must be able to lead before it becomes the leader. */
-  patience: number;
+  waitTimeouts: number;
   triedMs: number;
 }
 
-export const shortestPatience = 10;
+export const minWaitTimeouts = 10;
 
 export function newPreferenceWatch(): PreferenceWatch {
-  return { fitSinceMs: null, patience: shortestPatience, triedMs: -Infinity };
+  return { fitSinceMs: null, waitTimeouts: minWaitTimeouts, triedMs: -Infinity };
 }

@@ -5,9 +5,9 @@ import type { NodeId } from "./message.ts";
 import { configurationInForce } from "./state.ts";
 import type { RaftState } from "./state.ts";
 import { startTransfer } from "./transfer.ts";
-import { shortestPatience } from "./preference-watch.ts";
+import { minWaitTimeouts } from "./preference-watch.ts";
 
-const longestPatience = 640;
+const maxWaitTimeouts = 640;
 
 /** Request id of a transfer that no client requested. */
 const nobody = 0;
@@ -26,9 +26,9 @@ export function transferToPreferred(state: RaftState): void {
     return;
   }
   watch.fitSinceMs ??= nowMs;
-  if (state.transfer !== null || nowMs - watch.fitSinceMs < watch.patience * electionTimeoutMs) return;
-  const soon = nowMs - watch.triedMs < 4 * watch.patience * electionTimeoutMs;
-  watch.patience = soon ? Math.min(2 * watch.patience, longestPatience) : shortestPatience;
+  if (state.transfer !== null || nowMs - watch.fitSinceMs < watch.waitTimeouts * electionTimeoutMs) return;
+  const soon = nowMs - watch.triedMs < 4 * watch.waitTimeouts * electionTimeoutMs;
+  watch.waitTimeouts = soon ? Math.min(2 * watch.waitTimeouts, maxWaitTimeouts) : minWaitTimeouts;
   watch.triedMs = nowMs;
   watch.fitSinceMs = null;
   startTransfer(state, nobody, target);

@@ -185,8 +185,8 @@ const longestWait = 16;
  */
 export function askAgain(state: RaftState): void {
   const { asked, next, repeated } = state.reads;
-  const patienceMs = state.options.electionTimeoutMs * Math.min(2 ** repeated, longestWait);
-  if (asked === null || asked.grant !== null || state.nowMs - asked.sinceMs < patienceMs) return;
+  const retryTimeoutMs = state.options.electionTimeoutMs * Math.min(2 ** repeated, longestWait);
+  if (asked === null || asked.grant !== null || state.nowMs - asked.sinceMs < retryTimeoutMs) return;
   state.reads.repeated += 1;
   state.reads.next = [...asked.ids, ...next];
   state.reads.asked = null;

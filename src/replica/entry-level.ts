@@ -27,8 +27,8 @@ export function levelIn(entry: Entry): number | null {
 }
 
 /**
- * Returns the level that the receiver of `message` must support: the highest to which an entry raises the cluster, and
- * at least the one from which on entries are relayed, if these are.
+ * Returns the level that the receiver of `message` must support: the highest to which an entry raises the cluster.
+ * Relayed entries need at least `relayLevel`.
  */
 export function levelOfMessage(message: RaftMessage): number {
   if (message.kind !== "AppendEntriesRequest" || message.entries.length === 0) return 1;

@@ -9,13 +9,13 @@ import type { Random } from "../raft/random.ts";
 import type { RaftOptions } from "../raft/state.ts";
 import type { StoredGroup } from "../storage/storage.ts";
 import type { TraceWriter } from "../trace/writer-contract.ts";
-import type { RowPatience } from "./pending-write.ts";
+import type { RowDelayLimits } from "./pending-write.ts";
 
 export interface ReplicaOptions {
   readonly group: string;
   readonly self: NodeId;
   readonly raft: RaftOptions;
-  readonly rows: RowPatience;
+  readonly rows: RowDelayLimits;
   readonly random: Random;
   readonly trace: TraceWriter;
   readonly stored: StoredGroup | undefined;

@@ -11,7 +11,7 @@ import type { AppliedState, GroupWrite, HardState } from "../storage/storage.ts"
 import { ChangedRows } from "./changed-rows.ts";
 
 /** Committed entries are applied after the write in progress, unless it takes longer than this. */
-export const applyPatienceMs = 20;
+export const maxApplyDelayMs = 20;
 
 /** A write that was passed to the storage, with what becomes durable by it. */
 export interface StartedWrite {
@@ -27,7 +27,7 @@ export interface StartedWrite {
  * Limits for the delay of rows. Rows wait so that a key that changes often is written once for thousands of changes.
  * Until then their entries stay in the log, and a restart applies them again, so their size is limited.
  */
-export interface RowPatience {
+export interface RowDelayLimits {
   /** Write the rows when this many wait. */
   readonly maxRows: number;
   /** Delay of the rows. If writing them takes much time, the delay grows to at most twenty times this value. */
@@ -43,7 +43,7 @@ const defaultMostBytes = 64 * 1024 * 1024;
 
 export class PendingWrite {
   readonly #group: string;
-  readonly #patience: RowPatience;
+  readonly #delayLimits: RowDelayLimits;
   #sequence: number | null = null;
   #hardState: HardState | null = null;
   #truncateFrom: number | null = null;
@@ -57,10 +57,10 @@ export class PendingWrite {
   #rowDelayMs: number;
   #writesRows = false;
 
-  constructor(group: string, patience: RowPatience) {
+  constructor(group: string, delayLimits: RowDelayLimits) {
     this.#group = group;
-    this.#patience = patience;
-    this.#rowDelayMs = patience.maxDelayMs;
+    this.#delayLimits = delayLimits;
+    this.#rowDelayMs = delayLimits.maxDelayMs;
   }
 
   /** Adds a persist effect. `stagedSnapshot` is the token of the staged rows if the effect installs a snapshot. */
@@ -135,7 +135,7 @@ export class PendingWrite {
   }
 
   #rowsDue(nowMs: number): boolean {
-    const { maxRows, maxBytes = defaultMostBytes } = this.#patience;
+    const { maxRows, maxBytes = defaultMostBytes } = this.#delayLimits;
     return nowMs - this.#rowsSinceMs >= this.#rowDelayMs || this.#logBytes >= maxBytes || this.#rows.size >= maxRows;
   }
 
@@ -199,7 +199,7 @@ export class PendingWrite {
   written({ sequence, rowsIndex, startedMs }: StartedWrite, nowMs: number): void {
     if (sequence !== null || rowsIndex === null) return;
     this.#writesRows = false;
-    const { maxDelayMs } = this.#patience;
+    const { maxDelayMs } = this.#delayLimits;
     const restMs = (nowMs - startedMs) * (1 / shareOfRows - 1);
     this.#rowDelayMs = Math.min(Math.max(restMs, maxDelayMs), maxDelayMs * longestDelay);
   }

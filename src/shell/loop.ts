@@ -10,7 +10,7 @@
 import type { RaftEvent } from "../raft/event.ts";
 import type { GroupId, RaftMessage } from "../raft/message.ts";
 import type { FetchedSnapshot, Output, Replica } from "../replica/replica.ts";
-import { applyPatienceMs, type StartedWrite } from "../replica/pending-write.ts";
+import { maxApplyDelayMs, type StartedWrite } from "../replica/pending-write.ts";
 import type { GroupWrite } from "../storage/storage.ts";
 import type { TraceWriter } from "../trace/writer-contract.ts";
 import { DiskWatch, type StallBound } from "./disk-watch.ts";
@@ -181,13 +181,13 @@ export class Loop {
   /**
    * Applies committed entries. A follower does this after its acknowledgement has been sent: while a write is in
    * progress, the processor is reserved for it, here and on the other nodes. If the disk is slow, entries are applied
-   * after `applyPatienceMs` anyway. No turn is scheduled, because the trace lines can wait until something depends on
+   * after `maxApplyDelayMs` anyway. No turn is scheduled, because the trace lines can wait until something depends on
    * them.
    */
   #applyCommitted(): void {
     const { clock } = this.#options;
     if (this.#stopped) return;
-    if (this.#writingSinceMs !== null && clock() - this.#writingSinceMs < applyPatienceMs) return;
+    if (this.#writingSinceMs !== null && clock() - this.#writingSinceMs < maxApplyDelayMs) return;
     for (const [group, replica] of this.#replicas) {
       this.#deliver(group, replica.applyCommitted(clock()));
     }

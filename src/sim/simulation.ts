@@ -2,7 +2,7 @@
 
 import type { NodeId } from "../raft/message.ts";
 import type { RaftOptions } from "../raft/state.ts";
-import type { RowPatience } from "../replica/pending-write.ts";
+import type { RowDelayLimits } from "../replica/pending-write.ts";
 import type { TraceLine } from "../trace/event.ts";
 import type { FaultKind } from "./faults/fault-kinds.ts";
 import type { ScheduledFault } from "./faults/faults.ts";
@@ -38,7 +38,7 @@ export interface SimulationOptions {
   /** Share of the requests about VMs that are moves. By default it depends on whether disks can move. */
   readonly moveShare?: number;
   readonly raft?: Partial<RaftOptions>;
-  readonly rows?: RowPatience;
+  readonly rows?: RowDelayLimits;
   readonly planted?: PlantedBug | null;
   /** Whether workers hold leases and lose their VMs when these expire. Without it, they keep their VMs forever. */
   readonly leases?: boolean;

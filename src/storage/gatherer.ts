@@ -28,7 +28,7 @@ const longestRestMs = 250;
  * Rows are moved when the database has at least this many times `fileBytes` of them, and at least half as much as the
  * present file.
  */
-const patience = 8;
+const minFileMultiple = 8;
 /**
  * Smaller share of the time for rows that only replace others: they will probably have changed again before the file is
  * read.
@@ -67,7 +67,7 @@ interface Amount {
  * recently; then rows that only replace others wait.
  */
 export function areWorthAFile(database: Amount, file: Amount, fileBytes: number, rests: boolean): boolean {
-  if (database.bytes < Math.max(fileBytes * patience, file.bytes / 2)) return false;
+  if (database.bytes < Math.max(fileBytes * minFileMultiple, file.bytes / 2)) return false;
   // Rows that replace others cannot be more than those in the file.
   return !rests || database.count > file.count;
 }

@@ -42,11 +42,11 @@ export function compressFile(path: string): void {
 
 function compress(path: string, append: (bytes: Buffer) => void): void {
   const file = new TraceBytes(path);
-  const room = Buffer.allocUnsafe(pieceBytes);
+  const buffer = Buffer.allocUnsafe(pieceBytes);
   try {
     for (;;) {
       const began = performance.now();
-      const piece = file.fill(room);
+      const piece = file.fill(buffer);
       if (piece.length === 0) return;
       const { bavail, bsize } = statfsSync(dirname(path));
       if (bavail * bsize < leastFreeBytes) throw new Error("the disk is too full");

@@ -84,14 +84,14 @@ export class MessageMatcher {
   #older = new Map<string, number>();
 
   /**
-   * `place` is the caller's identifier of the line. Returns the `place` of the sender, or undefined if the line
+   * `index` is the caller's identifier of the line. Returns the `index` of the sender, or undefined if the line
    * receives no message or the sender is unknown.
    */
-  match(line: TraceLine, place: number): number | undefined {
+  match(line: TraceLine, index: number): number | undefined {
     const received = messageReceivedBy(line);
     const known = received === undefined ? undefined : `${line.group} ${received}`;
     const sender = known === undefined ? undefined : (this.#recent.get(known) ?? this.#older.get(known));
-    for (const sent of messagesSentBy(line)) this.#recent.set(`${line.group} ${sent}`, place);
+    for (const sent of messagesSentBy(line)) this.#recent.set(`${line.group} ${sent}`, index);
     if (this.#recent.size > mostRemembered) {
       this.#older = this.#recent;
       this.#recent = new Map();

@@ -137,10 +137,10 @@ function firstHeader(directory: string, files: readonly StoredFile[]): TraceLine
 function hashOf(path: string): string {
   const hash = createHash("sha256");
   const file = new TraceBytes(path);
-  const room = Buffer.allocUnsafe(pieceBytes);
+  const buffer = Buffer.allocUnsafe(pieceBytes);
   try {
     unlessDamaged(() => {
-      for (let piece = file.fill(room); piece.length > 0; piece = file.fill(room)) hash.update(piece);
+      for (let piece = file.fill(buffer); piece.length > 0; piece = file.fill(buffer)) hash.update(piece);
     });
   } finally {
     file.close();

@@ -123,11 +123,11 @@ function recompress(from: string, to: string): number {
 /** Passes on the content of a file, up to the place where it is damaged. */
 function readAll(path: string, take: (bytes: Buffer) => void): { readonly bytes: number; readonly isDamaged: boolean } {
   const file = new TraceBytes(path);
-  const room = Buffer.allocUnsafe(pieceBytes);
+  const buffer = Buffer.allocUnsafe(pieceBytes);
   let bytes = 0;
   try {
-    for (let read = file.read(room, 0, pieceBytes); read > 0; read = file.read(room, 0, pieceBytes)) {
-      take(room.subarray(0, read));
+    for (let read = file.read(buffer, 0, pieceBytes); read > 0; read = file.read(buffer, 0, pieceBytes)) {
+      take(buffer.subarray(0, read));
       bytes += read;
     }
     return { bytes, isDamaged: false };

@@ -109,10 +109,10 @@ function* plainContent(path: string, from: number): Generator<Content> {
     const { size } = fstatSync(descriptor);
     const end = size <= from ? from : lineBreakBefore(descriptor, size) + 1;
     for (let offset = from; offset < end;) {
-      const room = Buffer.allocUnsafe(Math.min(pieceBytes, end - offset));
-      const read = readSync(descriptor, room, 0, room.length, offset);
+      const buffer = Buffer.allocUnsafe(Math.min(pieceBytes, end - offset));
+      const read = readSync(descriptor, buffer, 0, buffer.length, offset);
       if (read === 0) return;
-      yield compressed(room.subarray(0, read), offset);
+      yield compressed(buffer.subarray(0, read), offset);
       offset += read;
     }
   } finally {
@@ -125,10 +125,10 @@ function* storedContent(path: string): Generator<Content> {
   const descriptor = openSync(path, "r");
   try {
     for (let left = fstatSync(descriptor).size; left > 0;) {
-      const room = new Uint8Array(Math.min(pieceBytes, left));
-      const read = readSync(descriptor, room);
+      const buffer = new Uint8Array(Math.min(pieceBytes, left));
+      const read = readSync(descriptor, buffer);
       left = read === 0 ? 0 : left - read;
-      yield { data: room.subarray(0, read), continues: left > 0, offset: 0, nextOffset: left > 0 ? 0 : afterFile };
+      yield { data: buffer.subarray(0, read), continues: left > 0, offset: 0, nextOffset: left > 0 ? 0 : afterFile };
     }
   } finally {
     closeSync(descriptor);
@@ -138,9 +138,13 @@ function* storedContent(path: string): Generator<Content> {
 /** The reader has the beginning of a file that was compressed since then. */
 function* restOfCompressed(path: string, from: number): Generator<Content> {
   const file = new TraceBytes(path);
-  const room = Buffer.allocUnsafe(pieceBytes);
+  const buffer = Buffer.allocUnsafe(pieceBytes);
   try {
-    for (let offset = 0, piece = file.fill(room); piece.length > 0; offset += piece.length, piece = file.fill(room)) {
+    for (
+      let offset = 0, piece = file.fill(buffer);
+      piece.length > 0;
+      offset += piece.length, piece = file.fill(buffer)
+    ) {
       const known = Math.max(0, from - offset);
       if (known < piece.length) yield compressed(piece.subarray(known), offset + known);
     }

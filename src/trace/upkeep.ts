@@ -48,31 +48,31 @@ export class TraceUpkeep {
   #open: TraceFileName | undefined;
   #timer: NodeJS.Timeout | undefined;
   #thread: Worker | undefined;
-  readonly #patienceMs: number;
+  readonly #smallFileDelayMs: number;
   /** Small files are waiting for others. */
-  #isPatient = false;
+  #isDelayed = false;
 
   /**
    * `rules` is called before each upkeep. It returns null if no file may be removed. Small files are compressed after
-   * `patienceMs`.
+   * `smallFileDelayMs`.
    */
   constructor(
     directory: string,
     rules: () => RemovalRules | null,
     report: (report: UpkeepReport) => void,
-    patienceMs = 0,
+    smallFileDelayMs = 0,
   ) {
     this.#directory = directory;
     this.#rules = rules;
     this.#report = report;
-    this.#patienceMs = patienceMs;
+    this.#smallFileDelayMs = smallFileDelayMs;
   }
 
   /** Schedules the upkeep of all files before `open`, the file that is being written. */
   filesClosedBefore(open: TraceFileName): void {
     this.#open = open;
-    if (this.#thread !== undefined || (this.#timer !== undefined && !this.#isPatient)) return;
-    this.#isPatient = false;
+    if (this.#thread !== undefined || (this.#timer !== undefined && !this.#isDelayed)) return;
+    this.#isDelayed = false;
     this.#startAfter(delayMs);
   }
 
@@ -103,8 +103,8 @@ export class TraceUpkeep {
       const files = uncompressedFiles(directory, open);
       if (!isOver && files.length === 0) return;
       const isLittle = !isOver && files.reduce((sum, path) => sum + statSync(path).size, 0) < smallBytes;
-      this.#isPatient = isLittle && !this.#isPatient && this.#patienceMs > 0;
-      if (this.#isPatient) return this.#startAfter(this.#patienceMs);
+      this.#isDelayed = isLittle && !this.#isDelayed && this.#smallFileDelayMs > 0;
+      if (this.#isDelayed) return this.#startAfter(this.#smallFileDelayMs);
       const workerData: UpkeepTask = { directory, open, rules };
       this.#thread = startThreadBeside(import.meta.url, "upkeep-thread", { workerData });
     } catch (error) {

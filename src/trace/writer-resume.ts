@@ -56,9 +56,9 @@ function decompress(path: string): void {
 
 function readAll(path: string, onBytes: (bytes: Buffer) => void): void {
   const file = new TraceBytes(path);
-  const room = Buffer.allocUnsafe(chunkBytes);
+  const buffer = Buffer.allocUnsafe(chunkBytes);
   try {
-    for (let piece = file.fill(room); piece.length > 0; piece = file.fill(room)) onBytes(piece);
+    for (let piece = file.fill(buffer); piece.length > 0; piece = file.fill(buffer)) onBytes(piece);
   } finally {
     file.close();
   }

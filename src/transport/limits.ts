@@ -24,7 +24,7 @@ export interface Limits {
   /** Size of a request of a stranger. */
   readonly strangerRequestBytes: number;
   /** Seconds that a stranger has to complete its request, and until it begins the next call. */
-  readonly strangerPatienceS: number;
+  readonly strangerTimeoutS: number;
   /** Streams that a stranger may reset at once, and per second after that. */
   readonly resets: number;
   readonly resetsPerSecond: number;
@@ -40,7 +40,7 @@ export const defaultLimits: Limits = {
   strangers: 1024,
   strangersPerAddress: 64,
   strangerRequestBytes: 16 * 1024,
-  strangerPatienceS: 10,
+  strangerTimeoutS: 10,
   resets: 1000,
   resetsPerSecond: 33,
   unfinishedBytes: 512 * 1024 * 1024,

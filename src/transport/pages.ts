@@ -83,7 +83,7 @@ export interface PageServer {
 }
 
 const mostConnections = 64;
-const patienceMs = 10_000;
+const idleTimeoutMs = 10_000;
 
 /** Serves the pages at an address of this machine, to all its users. */
 export function servePages(
@@ -97,7 +97,7 @@ export function servePages(
     const request = new PageRequest();
     open.add(socket);
     socket
-      .setTimeout(patienceMs, () => socket.destroy())
+      .setTimeout(idleTimeoutMs, () => socket.destroy())
       .on("error", () => {})
       .on("close", () => open.delete(socket))
       .on("data", (chunk) => {

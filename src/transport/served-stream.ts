@@ -6,7 +6,7 @@ import { UserError } from "../base/errors.ts";
 export interface StreamParts<Message> {
   readonly messages: AsyncIterable<Message>;
   /** Maximum time for which the reader may take nothing while the buffer of the stream is full. */
-  readonly patienceMs: number;
+  readonly readerTimeoutMs: number;
   /** What a reader can do that was disconnected for that. */
   readonly advice: string;
   /** Registers a function that ends the stream when the daemon stops; returns a function that removes it. */
@@ -17,7 +17,7 @@ export interface StreamParts<Message> {
 
 /**
  * Sends all messages. The next message is produced only when gRPC has room for it in the buffer of the stream. A reader
- * that takes nothing for `patienceMs` is disconnected with SLOW_READER.
+ * that takes nothing for `readerTimeoutMs` is disconnected with SLOW_READER.
  */
 export async function serveStream<Message>(
   call: ServerWritableStream<Buffer, Message>,
@@ -33,7 +33,7 @@ export async function serveStream<Message>(
   try {
     for await (const message of parts.messages) {
       if (over || call.cancelled) return;
-      if (!call.write(message) && !(await hasRoom(call, parts.patienceMs))) throw tooSlow(parts);
+      if (!call.write(message) && !(await hasRoom(call, parts.readerTimeoutMs))) throw tooSlow(parts);
     }
     if (!over) call.end();
   } catch (error) {
@@ -45,7 +45,7 @@ export async function serveStream<Message>(
 }
 
 /** Resolves to true when there is room in the buffer or the call has ended, and to false after a timeout. */
-function hasRoom(call: ServerWritableStream<Buffer, unknown>, patienceMs: number): Promise<boolean> {
+function hasRoom(call: ServerWritableStream<Buffer, unknown>, readerTimeoutMs: number): Promise<boolean> {
   return new Promise((resolve) => {
     const settle = (value: boolean) => (): void => {
       clearTimeout(timer);
@@ -53,13 +53,13 @@ function hasRoom(call: ServerWritableStream<Buffer, unknown>, patienceMs: number
       resolve(value);
     };
     const yes = settle(true);
-    const timer = Number.isFinite(patienceMs) ? setTimeout(settle(false), patienceMs) : undefined;
+    const timer = Number.isFinite(readerTimeoutMs) ? setTimeout(settle(false), readerTimeoutMs) : undefined;
     call.on("drain", yes).on("close", yes).on("cancelled", yes);
   });
 }
 
-function tooSlow({ patienceMs, advice }: Pick<StreamParts<unknown>, "patienceMs" | "advice">): UserError {
-  return new UserError("SLOW_READER", `the client read nothing for ${patienceMs / 1000} s and was disconnected`, {
+function tooSlow({ readerTimeoutMs, advice }: Pick<StreamParts<unknown>, "readerTimeoutMs" | "advice">): UserError {
+  return new UserError("SLOW_READER", `the client read nothing for ${readerTimeoutMs / 1000} s and was disconnected`, {
     next: advice,
   });
 }

@@ -66,7 +66,7 @@ export interface ServerOptions {
   readonly reword?: (error: UserError) => UserError;
   readonly sessionLimits?: SessionLimits;
   /** A client that reads nothing from a stream for this time is disconnected. Default: 10 s. */
-  readonly readerPatienceMs?: number;
+  readonly readerTimeoutMs?: number;
   readonly limits?: Partial<Limits>;
 }
 
@@ -84,7 +84,7 @@ export interface RunningServer {
   /** Also listens on the Unix socket for administrators. `address`: that of `bind`. Returns the path of the socket. */
   bindSocket(address: string): Promise<string>;
   /** Does the same for the web process, which runs as the user `uid`; undefined: as the user of the daemon. */
-  bindWebSocket(address: string, uid: number | undefined): Promise<string>;
+  bindConsoleSocket(address: string, uid: number | undefined): Promise<string>;
   /** Accepts calls of peers from now on. */
   servePeers(service: PeerService): void;
   /** Closes the connections of removed users and nodes, and of users whose role has changed. */
@@ -183,7 +183,7 @@ interface Context {
   /** Unary calls may finish while the daemon stops; streams are ended at once. */
   readonly calls: OpenCalls;
   readonly streams: OpenCalls;
-  readonly patienceMs: number;
+  readonly readerTimeoutMs: number;
   readonly observer: CallObserver;
   /** Unary methods by path. `Connection` serves them without grpc-js if the request allows it. */
   readonly methods: Map<string, UnaryMethod>;
@@ -261,14 +261,14 @@ type StreamMethod = Method<unknown, unknown, false, true>;
 
 /** The readers of these streams write backups. They fail by themselves if their target hangs for 15 minutes. */
 const backupStreams: ReadonlySet<AnyMethod> = new Set<AnyMethod>([clusterMethods.backup, imageMethods.fetch]);
-const backupPatienceMs = 16 * 60_000;
+const backupReaderTimeoutMs = 16 * 60_000;
 const resumableStreams: ReadonlySet<AnyMethod> = new Set<AnyMethod>([clusterMethods.events, kvMethods.watch]);
 
 /** Creates the implementations of all methods of a service that return a stream. */
 function streamImplementations(
   methods: Readonly<Record<string, AnyMethod>>,
   handlers: object,
-  { report, streams, patienceMs }: Context,
+  { report, streams, readerTimeoutMs }: Context,
 ): UntypedServiceImplementation {
   const implementations: UntypedServiceImplementation = {};
   for (const [name, method] of Object.entries(methods)) {
@@ -277,7 +277,7 @@ function streamImplementations(
     if (handle === undefined) continue;
     const { requestDeserialize, path } = method as unknown as StreamMethod;
     const slowReader = {
-      patienceMs: backupStreams.has(method) ? backupPatienceMs : patienceMs,
+      readerTimeoutMs: backupStreams.has(method) ? backupReaderTimeoutMs : readerTimeoutMs,
       advice: resumableStreams.has(method)
         ? "Continue with --since and the index of the last message."
         : "Check the disk or the pipe to which the command writes, then try again.",
@@ -333,7 +333,7 @@ function addServices(server: Server, { handlers, sessionLimits }: ServerOptions,
   addSections(vmMethods.readDisk, (request, call) => vm.readDisk(request, call), context);
   addSections(vmMethods.readHeldDisk, (request, call) => vm.readHeldDisk(request, call), context);
   // Users may read a console in a pager. The console is stored in a file, so a waiting reader costs nothing.
-  const patient = { ...context, patienceMs: Infinity };
+  const patient = { ...context, readerTimeoutMs: Infinity };
   addService(server, vmMethods, vm, patient);
   addService(server, serviceMethods, service, patient);
   addService(server, taskMethods, task, patient);
@@ -366,13 +366,13 @@ export async function createServer(options: ServerOptions): Promise<RunningServe
     "grpc.max_concurrent_streams": 4096,
     interceptors: [dropCancelledCalls],
   });
-  const { report = () => {}, readerPatienceMs: patienceMs = 10_000, pages = [], observer = () => () => {} } = options;
+  const { report = () => {}, readerTimeoutMs = 10_000, pages = [], observer = () => () => {} } = options;
   const context: Context = {
     report,
     reword: options.reword ?? ((error) => error),
     calls: new OpenCalls(),
     streams: new OpenCalls(),
-    patienceMs,
+    readerTimeoutMs,
     observer,
     methods: new Map(),
     duplex: new Map(),
@@ -405,7 +405,7 @@ export async function createServer(options: ServerOptions): Promise<RunningServe
       await listener.listenForAdministrators(path, findGroup());
       return path;
     },
-    async bindWebSocket(address, uid) {
+    async bindConsoleSocket(address, uid) {
       const path = prepareSocketPath(address).replace(/sock$/, "web");
       await listener.listenForWeb(path, uid);
       return path;

@@ -70,7 +70,7 @@ interface Pending {
 }
 
 /** Temporary errors, after which the request is sent again with the same sequence number. */
-const patience: ReadonlySet<string> = new Set([
+const retryableCodes: ReadonlySet<string> = new Set([
   "NO_LEADER",
   "NOT_LEADER",
   "NO_QUORUM",
@@ -241,7 +241,7 @@ class ClientSession implements Session {
   #settle(pending: Pending, result: SessionResponse["result"]): void {
     if (result?.kind === "error") {
       const error = fromDetail(result.value);
-      if (patience.has(error.code)) return this.#sendLater(pending, error);
+      if (retryableCodes.has(error.code)) return this.#sendLater(pending, error);
       this.#pending.delete(pending.sequence);
       return pending.reject(error);
     }

@@ -32,9 +32,9 @@ export interface Point extends Values {
 const header = "blixard samples 1\n";
 const slotBytes = 64;
 const field = { step: 0, first: 4, last: 8, series: 12 } as const;
-const slotsBefore = (place: number): number =>
-  rangeNames.slice(0, place).reduce((sum, name) => sum + ranges[name].points, 1);
-const firstSlots = Object.fromEntries(rangeNames.map((name, place) => [name, slotsBefore(place)]));
+const slotsBefore = (index: number): number =>
+  rangeNames.slice(0, index).reduce((sum, name) => sum + ranges[name].points, 1);
+const firstSlots = Object.fromEntries(rangeNames.map((name, index) => [name, slotsBefore(index)]));
 const ringBytes = slotsBefore(rangeNames.length) * slotBytes;
 export const mostMarks = 200;
 const longestName = 64;
@@ -106,7 +106,7 @@ export class History {
         const last = Math.min(stepMs, untilMs - step * stepMs);
         const at = offsetOf(range, step);
         this.#extend(at, step, Math.round(first), Math.round(last));
-        for (const [place, name] of seriesNames.entries()) this.#weigh(at, place, values[name], (last - first) / 1000);
+        for (const [index, name] of seriesNames.entries()) this.#weigh(at, index, values[name], (last - first) / 1000);
       }
     }
   }
@@ -168,13 +168,13 @@ export class History {
     this.#changed?.add(at);
   }
 
-  #weigh(at: number, place: number, value: number | null, seconds: number): void {
+  #weigh(at: number, index: number, value: number | null, seconds: number): void {
     if (value === null || seconds <= 0) return;
     const bytes = this.#bytes;
-    const before = secondsIn(bytes, at, place);
-    const average = (averageIn(bytes, at, place) * before + value * seconds) / (before + seconds);
-    bytes.writeFloatLE(average, at + field.series + place * 8);
-    bytes.writeFloatLE(before + seconds, at + field.series + place * 8 + 4);
+    const before = secondsIn(bytes, at, index);
+    const average = (averageIn(bytes, at, index) * before + value * seconds) / (before + seconds);
+    bytes.writeFloatLE(average, at + field.series + index * 8);
+    bytes.writeFloatLE(before + seconds, at + field.series + index * 8 + 4);
   }
 }
 
@@ -182,8 +182,8 @@ function offsetOf(range: RangeName, step: number): number {
   return ((firstSlots[range] ?? 0) + (step % ranges[range].points)) * slotBytes;
 }
 
-const averageIn = (bytes: Buffer, at: number, place: number) => bytes.readFloatLE(at + field.series + place * 8);
-const secondsIn = (bytes: Buffer, at: number, place: number) => bytes.readFloatLE(at + field.series + place * 8 + 4);
+const averageIn = (bytes: Buffer, at: number, index: number) => bytes.readFloatLE(at + field.series + index * 8);
+const secondsIn = (bytes: Buffer, at: number, index: number) => bytes.readFloatLE(at + field.series + index * 8 + 4);
 
 function spanIn(bytes: Buffer, at: number) {
   const read = (offset: number): number => bytes.readUInt32LE(at + offset);
@@ -195,7 +195,7 @@ function isValidSlot(bytes: Buffer, at: number, range: RangeName): boolean {
   if (step === 0 || offsetOf(range, step) !== at || first > last || last > ranges[range].stepMs) return false;
   const isAmount = (value: number): boolean => value >= 0 && value < 2 ** 64;
   return seriesNames.every(
-    (_, place) => isAmount(averageIn(bytes, at, place)) && isAmount(secondsIn(bytes, at, place)),
+    (_, index) => isAmount(averageIn(bytes, at, index)) && isAmount(secondsIn(bytes, at, index)),
   );
 }
 

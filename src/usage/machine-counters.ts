@@ -21,7 +21,7 @@ export function readMachine(): Reading & { readonly totalMemoryBytes: number } {
   };
 }
 
-/** A container has no hardware. Its way out is one end of a pair, and is called `eth0` or the like. */
+/** A container has no hardware. Its uplink is a veth, with a name such as `eth0`. */
 function outerInterfaces(all: readonly DeviceCount[]): readonly DeviceCount[] {
   const hardware = all.filter(({ device }) => existsSync(`/sys/class/net/${device}/device`));
   return hardware.length > 0 ? hardware : all.filter(({ device }) => /^(eth|en|host)[^.]*$/.test(device));

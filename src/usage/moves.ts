@@ -43,6 +43,6 @@ export class MoveFinder {
       moves.push({ index, timeMs, kind: isFailover ? "failover" : "move", vm: subject, nameNow: null, from, to: node });
     }
     const names = new Map([...places].flatMap(([name, own]) => own.map((place) => [place, name] as const)));
-    return moves.map((move, place) => ({ ...move, nameNow: names.get(place) ?? null }));
+    return moves.map((move, index) => ({ ...move, nameNow: names.get(index) ?? null }));
   }
 }

@@ -24,5 +24,5 @@ export type RangeName = keyof typeof ranges;
 export const rangeNames = Object.keys(ranges) as readonly RangeName[];
 
 export function valuesOf(valueOf: (name: SeriesName, place: number) => number | null): Values {
-  return Object.fromEntries(seriesNames.map((name, place) => [name, valueOf(name, place)])) as Values;
+  return Object.fromEntries(seriesNames.map((name, index) => [name, valueOf(name, index)])) as Values;
 }

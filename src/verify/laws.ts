@@ -154,7 +154,7 @@ function partsOf(rules: LawRules, definition: string): Pick<Invariant, "reads" |
   const reads = new Set(rules.readSet(definition));
   const law = rules.pointwise?.(definition);
   return {
-    reads: rules.variables.flatMap((variable, place) => (reads.has(variable) ? [place] : [])),
+    reads: rules.variables.flatMap((variable, index) => (reads.has(variable) ? [index] : [])),
     byElement:
       law === undefined ? undefined : new ElementwiseCheck(law, (variable) => rules.variables.indexOf(variable)),
   };

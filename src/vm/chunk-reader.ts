@@ -61,15 +61,15 @@ export class ChunkReader {
   }
 
   /**
-   * Returns the chunk `place` of a volume with `total` bytes. If the file is shorter than the volume, the rest is
+   * Returns the chunk `index` of a volume with `total` bytes. If the file is shorter than the volume, the rest is
    * zeros. The result is valid until the next call.
    */
-  async read(place: number, total: number): Promise<Buffer> {
-    const position = place * chunkBytes;
-    if (await this.#holes.cover(position, chunkBytes)) return zeros.subarray(0, lengthOf(place, total));
+  async read(index: number, total: number): Promise<Buffer> {
+    const position = index * chunkBytes;
+    if (await this.#holes.cover(position, chunkBytes)) return zeros.subarray(0, lengthOf(index, total));
     const start = position - (position % this.#readBytes);
     if (this.#position !== start) await this.#fill(start);
-    return this.#block.subarray(position - start, position - start + lengthOf(place, total));
+    return this.#block.subarray(position - start, position - start + lengthOf(index, total));
   }
 
   async #fill(start: number): Promise<void> {
@@ -98,6 +98,6 @@ export class ChunkReader {
   }
 }
 
-export function lengthOf(place: number, total: number): number {
-  return Math.max(0, Math.min(chunkBytes, total - place * chunkBytes));
+export function lengthOf(index: number, total: number): number {
+  return Math.max(0, Math.min(chunkBytes, total - index * chunkBytes));
 }

@@ -48,18 +48,18 @@ async function copyData(
   const { bytes } = volume;
   await file.truncate(bytes);
   let unsyncedBytes = sectionBytes;
-  for (let place = 0; place * chunkBytes < bytes; place += 1) {
+  for (let index = 0; index * chunkBytes < bytes; index += 1) {
     signal?.throwIfAborted();
-    const data = await readChunk(volume, place, bytes);
+    const data = await readChunk(volume, index, bytes);
     if (!isZero(data)) {
       if (unsyncedBytes >= sectionBytes) {
         await file.datasync();
-        await requireRoom(Math.min(bytes - place * chunkBytes, sectionBytes));
+        await requireRoom(Math.min(bytes - index * chunkBytes, sectionBytes));
         unsyncedBytes = 0;
       }
-      await writeAll(file, data, place * chunkBytes);
+      await writeAll(file, data, index * chunkBytes);
       unsyncedBytes += data.length;
     }
-    onBytes(Math.min(bytes, (place + 1) * chunkBytes), bytes);
+    onBytes(Math.min(bytes, (index + 1) * chunkBytes), bytes);
   }
 }

@@ -83,11 +83,11 @@ export async function syncVolume(path: string): Promise<void> {
 export type ChunkSource = Pick<ChunkReader, "read">;
 
 /** Reads a chunk. If the volume cannot be read, the error says where it is damaged. */
-export async function readChunk(source: ChunkSource, place: number, size: number): Promise<Buffer> {
+export async function readChunk(source: ChunkSource, index: number, size: number): Promise<Buffer> {
   try {
-    return await source.read(place, size);
+    return await source.read(index, size);
   } catch (error) {
-    throw error instanceof UserError ? error : unreadable(` at ${place} MiB`, error as Error);
+    throw error instanceof UserError ? error : unreadable(` at ${index} MiB`, error as Error);
   }
 }
 
@@ -299,8 +299,8 @@ class IncompleteCopy {
    * Data is synced while more arrives. Otherwise the last sync would take long, and the log of the daemon would wait
    * for it.
    */
-  async #write(chunk: Uint8Array, place: number): Promise<void> {
-    await writeAll(this.#file, chunk, place * chunkBytes);
+  async #write(chunk: Uint8Array, index: number): Promise<void> {
+    await writeAll(this.#file, chunk, index * chunkBytes);
     this.#unsyncedBytes += chunk.length;
     if (this.#unsyncedBytes < syncEveryBytes) return;
     this.#unsyncedBytes = 0;
@@ -401,8 +401,8 @@ export function isHole(sha256: Uint8Array): boolean {
   return isEqual(sha256, zeros.subarray(0, hashBytes));
 }
 
-function damaged(place: number): UserError {
-  return new UserError("UNREACHABLE", `the disk arrived damaged at ${place} MiB`, {
+function damaged(index: number): UserError {
+  return new UserError("UNREACHABLE", `the disk arrived damaged at ${index} MiB`, {
     next: "The disk itself is unchanged. Check the memory, the disk and the network of both workers.",
   });
 }

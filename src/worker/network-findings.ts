@@ -28,8 +28,8 @@ interface Tunnel {
 
 export function pathFindings(workers: readonly ProbedWorker[], tunnel: Tunnel): readonly NetworkFinding[] {
   const probes = new Map(workers.map((one) => [one, new Map(one.probes.map((probe) => [probe.node, probe]))]));
-  return workers.flatMap((one, place) =>
-    workers.slice(place + 1).flatMap((other) => {
+  return workers.flatMap((one, index) =>
+    workers.slice(index + 1).flatMap((other) => {
       const there = probes.get(one)?.get(other.node);
       const back = probes.get(other)?.get(one.node);
       const ways = [

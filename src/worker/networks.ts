@@ -113,8 +113,8 @@ function planFor(state: MachineState, network: NetworkRecord, node: NodeId): Net
 }
 
 function interfacesIn(spec: VmSpec, uuid: string, network: string): readonly { nic: Nic; mac: string }[] {
-  return nicsOf(spec).flatMap((nic, place) =>
-    isOverlay(nic) && nic.network === network ? [{ nic, mac: macOf(nic, place, uuid) }] : [],
+  return nicsOf(spec).flatMap((nic, index) =>
+    isOverlay(nic) && nic.network === network ? [{ nic, mac: macOf(nic, index, uuid) }] : [],
   );
 }
 

@@ -49,7 +49,7 @@ test.skipIf(qemu === undefined)(
     await inGuest(`while :; do ${copies}; done >/dev/null 2>&1 &`);
     const move = ["vm", "migrate", "busy", "--live", "--wait"];
     const { stderr } = succeeded(await blixard([...move, "--addr", cluster.any.address], { deadlineMs: 900_000 }));
-    expect(stderr).toMatch(/sending its memory, \d+ of 256 MiB left in pass \d+; the guest is slowed down by \d+ %/);
+    expect(stderr).toMatch(/\d+ of 256 MiB of memory left to send in pass \d+; the guest is slowed down by \d+ %/);
     expect([(await cluster.vm("busy")).ownerName, await inGuest("md5sum /tmp/kept")]).toEqual(["n2", sum]);
   },
   1_200_000,

@@ -76,8 +76,8 @@ const stampOf = ({ index, dateMs }: Moment) => ({ index, timeMs: dateMs });
 function opened(state: MachineState, problems: readonly Problem[], moment: Moment): readonly Write[] {
   if (state.targets.size === 0 || state.incidents.size >= mostIncidents) return [];
   const byKey = new Map(problems.map((problem) => [incidentKey(problem), problem]));
-  return [...byKey].flatMap(([key, { kind, about, subject, detail }], place): readonly Write[] => {
-    const id = `${moment.index}-${place}`;
+  return [...byKey].flatMap(([key, { kind, about, subject, detail }], index): readonly Write[] => {
+    const id = `${moment.index}-${index}`;
     const record: IncidentRecord = { id, kind, about, subject, detail, begun: stampOf(moment) };
     return state.incidents.has(key) ? [] : [{ table: "incident", key, record }];
   });

@@ -17,7 +17,7 @@ const lastNumber = 2 ** 24 - 1;
 const userNetwork = "10.0.2.0/24";
 /** Ranges in which hosts cannot have addresses. */
 const reservedRanges = ["0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3"];
-const defaultRanges = Array.from({ length: 156 }, (_, place) => `10.${100 + place}.0.0/16`);
+const defaultRanges = Array.from({ length: 156 }, (_, index) => `10.${100 + index}.0.0/16`);
 
 export function decideNetwork(state: MachineState, command: NetworkCommand): Decision {
   return command.kind === "network-create" ? decideCreate(state, command) : decideDelete(state, command.name);

@@ -73,8 +73,8 @@ export function evaluateWorkers(
       rejected.push({ node, reason });
       continue;
     }
-    const room = { score: scoreOf(worker, usage, spec), vms: usage.vms };
-    able.push({ node, name: worker.name, ...room, ...ranking.rank(worker, room) });
+    const capacity = { score: scoreOf(worker, usage, spec), vms: usage.vms };
+    able.push({ node, name: worker.name, ...capacity, ...ranking.rank(worker, capacity) });
   }
   return { able: able.sort(compareAble), unfit: rejected };
 }

@@ -133,8 +133,8 @@ function sum(candidates: readonly Need[]): Need {
 }
 
 function isLess(one: readonly number[], other: readonly number[]): boolean {
-  for (const [place, value] of one.entries()) {
-    if (value !== other[place]) return value < (other[place] ?? 0);
+  for (const [index, value] of one.entries()) {
+    if (value !== other[index]) return value < (other[index] ?? 0);
   }
   return false;
 }

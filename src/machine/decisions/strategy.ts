@@ -50,20 +50,20 @@ export class Ranking {
     return strategy === "spread" && labelValue(worker.labels, label) === null ? phrase("without-label", label) : null;
   }
 
-  rank(worker: WorkerRecord, room: Room): Ranked {
+  rank(worker: WorkerRecord, capacity: Room): Ranked {
     const unmet = this.#affinity.unmet(worker.node);
-    const { rank, words } = this.#ranked(worker, room);
+    const { rank, words } = this.#ranked(worker, capacity);
     return { rank: [unmet, ...rank], words: unmet === 0 ? words : phrase("rank-unmet", words, unmet) };
   }
 
   #ranked(worker: WorkerRecord, { score, vms }: Room): Ranked {
     const { strategy, label = "" } = this.#policy;
-    const room = phrase("rank-room", score, vms);
+    const capacity = phrase("rank-room", score, vms);
     switch (strategy) {
       case "most-available":
-        return { rank: [-score, vms], words: room };
+        return { rank: [-score, vms], words: capacity };
       case "bin-pack":
-        return { rank: [score, -vms], words: room };
+        return { rank: [score, -vms], words: capacity };
       case "round-robin": {
         const turn = this.#turns.get(worker.node) ?? 0;
         return { rank: [turn], words: phrase("rank-turn", turn + 1) };
@@ -71,11 +71,11 @@ export class Ranking {
       case "spread": {
         const value = labelValue(worker.labels, label) ?? "";
         const similar = this.#similarByValue.get(value) ?? 0;
-        return { rank: [similar, -score, vms], words: phrase("rank-spread", similar, label, value, room) };
+        return { rank: [similar, -score, vms], words: phrase("rank-spread", similar, label, value, capacity) };
       }
       case "locality": {
         const has = worker.labels?.includes(label) === true;
-        return { rank: [has ? 0 : 1, -score, vms], words: phrase(has ? "rank-local" : "rank-remote", label, room) };
+        return { rank: [has ? 0 : 1, -score, vms], words: phrase(has ? "rank-local" : "rank-remote", label, capacity) };
       }
       default:
         return unreachable(strategy);
@@ -85,8 +85,8 @@ export class Ranking {
 
 /** Sorts the better worker first. Names decide between equal ranks. */
 export function compareAble(one: Able, other: Able): number {
-  for (const [place, value] of one.rank.entries()) {
-    const difference = value - (other.rank[place] ?? 0);
+  for (const [index, value] of one.rank.entries()) {
+    const difference = value - (other.rank[index] ?? 0);
     if (difference !== 0) return difference;
   }
   return one.name < other.name ? -1 : 1;
@@ -100,7 +100,7 @@ function turnsOf(state: MachineState): ReadonlyMap<NodeId, number> {
   const workers = state.workers.keys().map((node) => state.workers.get(node) as WorkerRecord);
   workers.sort((one, other) => (one.name < other.name ? -1 : 1));
   const next = (state.marks.get("turn") ?? 0) % Math.max(1, workers.length);
-  return new Map(workers.map(({ node }, place) => [node, (place - next + workers.length) % workers.length]));
+  return new Map(workers.map(({ node }, index) => [node, (index - next + workers.length) % workers.length]));
 }
 
 /** Returns the number of similar VMs for each value of the label, on all workers that hold their lease. */

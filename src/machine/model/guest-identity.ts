@@ -73,7 +73,7 @@ export function instanceIdOf({ cloudInit }: Guest, uuid: string): string {
  */
 export function guestNics(spec: Guest, uuid: string): readonly (Nic & { readonly mac: string })[] {
   const first = originOf(spec.cloudInit)?.uuid ?? uuid;
-  return nicsOf(spec).map((nic, place) => ({ ...nic, mac: macOf(nic, place, isOnUserNetwork(nic) ? first : uuid) }));
+  return nicsOf(spec).map((nic, index) => ({ ...nic, mac: macOf(nic, index, isOnUserNetwork(nic) ? first : uuid) }));
 }
 
 /**

@@ -47,7 +47,7 @@ export function portNic({ nics }: Pick<VmSpec, "nics">): Nic | undefined {
  * Returns the MAC address of the interface at this place. By default it is derived from the uuid, so that a VM has the
  * same address on every worker. In a private network it contains the IPv4 address, so it is as unique as that.
  */
-export function macOf(nic: Nic, place: number, uuid: string): string {
+export function macOf(nic: Nic, index: number, uuid: string): string {
   const { mac, addresses: [address] = [] } = nic;
   if (mac !== undefined) return mac;
   if (isOverlay(nic) && address !== undefined) {
@@ -55,7 +55,7 @@ export function macOf(nic: Nic, place: number, uuid: string): string {
     return `${derivedMacPrefix}${bytes.map((byte) => Number(byte).toString(16).padStart(2, "0")).join(":")}`;
   }
   const digits = uuid.replaceAll("-", "").slice(-6);
-  return `52:54:0${place}:${digits.slice(0, 2)}:${digits.slice(2, 4)}:${digits.slice(4, 6)}`;
+  return `52:54:0${index}:${digits.slice(0, 2)}:${digits.slice(2, 4)}:${digits.slice(4, 6)}`;
 }
 
 /** MTU of guests in a private network. It leaves room for VXLAN over IPv6 with encryption. */

@@ -50,8 +50,8 @@ export const isVmDisks: Check = isListOf(
 export const isNvram: Check = isShape(shape({ offsetMib: isCount(0, mibLimit) }));
 
 /** Copies a disk with its fields in a fixed order. An import may leave out the port. */
-export function copyOfDisk(disk: VmDisk, place: number): VmDisk {
-  const { name, port = place, offsetMib, diskMib, isDetached, former } = disk as Partial<VmDisk> & NewDisk;
+export function copyOfDisk(disk: VmDisk, index: number): VmDisk {
+  const { name, port = index, offsetMib, diskMib, isDetached, former } = disk as Partial<VmDisk> & NewDisk;
   return {
     name,
     port,
@@ -99,7 +99,7 @@ export function disksProblem({ driver, diskMib, disks, nvram }: Volume & Pick<Vm
   if (disks === undefined) return null;
   if (driver !== "qemu") return `cannot have several disks with the driver ${driver}`;
   if (new Set(disks.map(({ name }) => name)).size !== disks.length) return "names a disk twice";
-  if (new Set(disks.map(({ port }, place) => port ?? place)).size !== disks.length) return "names a port twice";
+  if (new Set(disks.map(({ port }, index) => port ?? index)).size !== disks.length) return "names a port twice";
   let end = 0;
   for (const disk of [...disks].sort((one, other) => one.offsetMib - other.offsetMib)) {
     if (disk.offsetMib < end) return `has another disk where the disk ${disk.name} begins`;

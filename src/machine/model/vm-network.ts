@@ -156,9 +156,9 @@ export interface Connection {
 
 /** Returns the addresses of a VM on bridges and in networks: the fixed ones, and the MAC addresses. */
 export function connectionsFor(spec: VmSpec, uuid: string): readonly Connection[] {
-  return nicsOf(spec).flatMap((nic, place) => {
+  return nicsOf(spec).flatMap((nic, index) => {
     if (isOnUserNetwork(nic)) return [];
-    const mac = macOf(nic, place, uuid);
+    const mac = macOf(nic, index, uuid);
     // Such a MAC address is taken exactly if the IPv4 address is.
     const isDerived = isOverlay(nic) && nic.mac === undefined;
     return [

@@ -64,8 +64,8 @@ export interface Relocation {
 export function relocationsOf(volume: Volume, sizeMib: number): readonly Relocation[] {
   return disksOf(volume)
     .flatMap(({ offsetMib, former = [] }) =>
-      former.map((range, place): Relocation => {
-        const toMib = former[place + 1]?.offsetMib ?? offsetMib;
+      former.map((range, index): Relocation => {
+        const toMib = former[index + 1]?.offsetMib ?? offsetMib;
         return { fromMib: range.offsetMib, toMib, diskMib: range.diskMib, untilMib: range.untilMib };
       }),
     )

@@ -170,12 +170,12 @@ export class KeyHistory {
     const entries: EntryChanges[] = [];
     const end = this.#sources.length;
     let at = this.#placeAfter(since);
-    let room = bytes;
-    for (let looked = 0; at < end && looked < limit && room > 0; at += 1, looked += 1) {
+    let remainingBytes = bytes;
+    for (let looked = 0; at < end && looked < limit && remainingBytes > 0; at += 1, looked += 1) {
       const changes = this.#changesAt(at, prefix);
       if (changes.length === 0) continue;
       entries.push({ index: this.#indexes.at(at), changes });
-      room -= this.#bytesAt(at);
+      remainingBytes -= this.#bytesAt(at);
     }
     const more = at < end;
     return { entries, reached: more ? this.#indexes.at(at - 1) : Math.max(since, this.#reached), more };
@@ -194,10 +194,12 @@ export class KeyHistory {
     this.#ends.shift();
   }
 
-  #bytesAt(place: number): number {
-    const source = this.#sources.at(place);
+  #bytesAt(position: number): number {
+    const source = this.#sources.at(position);
     if (typeof source === "object") return bytesOf(source.writes);
-    return changeBytes + this.#keys.at(place).length + source.length + this.#ends.at(place) - this.#starts.at(place);
+    return (
+      changeBytes + this.#keys.at(position).length + source.length + this.#ends.at(position) - this.#starts.at(position)
+    );
   }
 
   #changesAt(place: number, prefix: string): readonly KeyChange[] {

@@ -54,7 +54,7 @@ export function portKey(node: NodeId, { protocol, port }: PublishedPort): string
 
 /** Returns whether the list contains the same port twice. */
 export function collidesWithin(publish: readonly PublishedPort[]): boolean {
-  return publish.some((one, place) => publish.slice(place + 1).some((other) => collide(one, other)));
+  return publish.some((one, index) => publish.slice(index + 1).some((other) => collide(one, other)));
 }
 
 /** Returns a text such as `tcp 127.0.0.1:8080`. */

@@ -53,11 +53,11 @@ export interface BatchPart {
 export function partsOf(meta: MachineState, operations: readonly KvOperation[]): readonly BatchPart[] {
   const layout = layoutOf(meta);
   const parts = new Map<number, BatchPart>();
-  for (const [place, operation] of operations.entries()) {
+  for (const [index, operation] of operations.entries()) {
     const shard = shardOf(operation.key, layout);
     const part = parts.get(shard) ?? { shard, group: openGroupOf(meta, shard), operations: [], places: [] };
     part.operations.push(operation);
-    part.places.push(place);
+    part.places.push(index);
     parts.set(shard, part);
   }
   return [...parts.values()];

@@ -77,7 +77,7 @@ export function absorbPut(into: Lanes, sequence: number, index: number, request:
 
 /** Writes each character of the text as a word, from position `at` on. Returns the position after the last one. */
 function putText(at: number, text: string): number {
-  for (let place = 0; place < text.length; place += 1) words[at + place] = text.charCodeAt(place);
+  for (let index = 0; index < text.length; index += 1) words[at + index] = text.charCodeAt(index);
   return at + text.length;
 }
 

@@ -36,9 +36,9 @@ export class PackedWriter {
   readonly #buffer: Buffer;
   #at = 0;
 
-  /** `room` is an upper limit of the bytes that will be written. */
-  constructor(room: number) {
-    this.#buffer = room <= scratch.length ? scratch : Buffer.allocUnsafe(room);
+  /** `capacity` is an upper limit of the bytes that will be written. */
+  constructor(capacity: number) {
+    this.#buffer = capacity <= scratch.length ? scratch : Buffer.allocUnsafe(capacity);
   }
 
   /** Writes an integer from 0 to 2^53 - 1. */
@@ -136,7 +136,7 @@ export class PackedReader {
     const { at } = this;
     const buffer = this.#buffer;
     if (length !== bytes.length || at + length > this.#end) return false;
-    for (let place = 0; place < length; place += 1) if (buffer[at + place] !== bytes[place]) return false;
+    for (let index = 0; index < length; index += 1) if (buffer[at + index] !== bytes[index]) return false;
     return true;
   }
 }

@@ -84,8 +84,8 @@ export class PackedPage {
     const at = (this.#places[row * perRow] as number) + (this.#places[row * perRow + 1] as number) + 1;
     const length = this.#places[row * perRow + 2] as number;
     const common = Math.min(key.length, length);
-    for (let place = 0; place < common; place += 1) {
-      const difference = key.charCodeAt(place) - (bytes[at + place] as number);
+    for (let index = 0; index < common; index += 1) {
+      const difference = key.charCodeAt(index) - (bytes[at + index] as number);
       if (difference !== 0) return difference;
     }
     return key.length - length;

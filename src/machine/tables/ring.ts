@@ -19,9 +19,9 @@ export class Ring<T> {
     return this.#length;
   }
 
-  /** Returns the item at `place`, counted from the oldest, which is 0. */
-  at(place: number): T {
-    return this.#items[(this.#first + place) & (this.#items.length - 1)] as T;
+  /** Returns the item at `index`, counted from the oldest, which is 0. */
+  at(index: number): T {
+    return this.#items[(this.#first + index) & (this.#items.length - 1)] as T;
   }
 
   push(item: T): void {
@@ -40,8 +40,8 @@ export class Ring<T> {
   }
 
   #grow(): void {
-    const room = this.#items.length;
-    const grown = new Array<T>(room * 2).fill(this.#blank);
+    const capacity = this.#items.length;
+    const grown = new Array<T>(capacity * 2).fill(this.#blank);
     for (let place = 0; place < this.#length; place += 1) grown[place] = this.at(place);
     this.#items = grown;
     this.#first = 0;

@@ -66,8 +66,8 @@ export class SortedKeys {
     const first = Math.max(0, this.#runOf(start));
     for (let at = first; at < this.#runs.length; at += 1) {
       const run = this.#run(at) ?? [];
-      for (let place = at === first ? firstNotBelow(run, start) : 0; place < run.length; place += 1) {
-        yield run[place] as string;
+      for (let index = at === first ? firstNotBelow(run, start) : 0; index < run.length; index += 1) {
+        yield run[index] as string;
       }
     }
   }

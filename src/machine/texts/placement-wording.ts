@@ -41,10 +41,10 @@ export const placementWordings = {
   "passed-over": (would: string, chosen: string) => `would have ${would}; the chosen one ${chosen}`,
   "rank-room": (memoryMib: number, vms: number) => `${memoryMib} MiB free and ${vms} other VMs`,
   "rank-turn": (turn: number) => `turn ${turn}`,
-  "rank-spread": (kin: number, label: string, value: string, room: string) =>
-    `${kin} of its kind in ${label}=${value}, ${room}`,
-  "rank-local": (label: string, room: string) => `${label}, ${room}`,
-  "rank-remote": (label: string, room: string) => `not ${label}, ${room}`,
+  "rank-spread": (kin: number, label: string, value: string, capacity: string) =>
+    `${kin} of its kind in ${label}=${value}, ${capacity}`,
+  "rank-local": (label: string, capacity: string) => `${label}, ${capacity}`,
+  "rank-remote": (label: string, capacity: string) => `not ${label}, ${capacity}`,
   "rank-unmet": (rank: string, unmet: number) => `${rank}, with ${unmet} of the soft wishes open`,
 
   // These texts follow the word "it".
@@ -55,8 +55,7 @@ export const placementWordings = {
   "moved-without-place": (why: string) => `it was to move and has no other place: ${why}`,
   "moved-without-return": (why: string, whyNotHere: string) =>
     `it was to move and has no other place: ${why}; and ${whyNotHere}`,
-  "live-move-failed": (worker: string, why: string) =>
-    `it was to move with its memory to worker ${worker} and stays: ${why}`,
+  "live-move-failed": (worker: string, why: string) => `the live migration to worker ${worker} failed: ${why}`,
   preempted: (by: string, priority: number, own: number) => `preempted by ${by} (priority ${priority} over ${own})`,
   "start-unconfirmed": (worker: string, ttlMs: number) =>
     `its start on worker ${worker} was not confirmed within ${ttlMs / 1_000} s`,

@@ -71,8 +71,8 @@ export const refusalWordings = {
   // The text does not contain the value: values may be secrets, and texts are written to logs.
   "key-value-differs": (key: string, version: number) =>
     `${key} has another value than expected, at version ${version}`,
-  "batch-refused": (place: number, count: number, why: string) =>
-    `operation ${place} of ${count}: ${why}; nothing of the batch was written`,
+  "batch-refused": (ordinal: number, count: number, why: string) =>
+    `operation ${ordinal} of ${count}: ${why}; nothing of the batch was written`,
 
   "vm-missing": (vm: string) => `there is no ${titleOf(vm)}`,
   "vm-exists": (vm: string) => `${titleOf(vm)} already exists`,

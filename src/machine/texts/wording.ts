@@ -86,6 +86,8 @@ const firstWordings: Readonly<Record<string, Wording | undefined>> = {
     bridges: string | null,
   ) =>
     `${cpus} CPUs, ${memoryMib} MiB memory, ${diskMib} MiB disk, drivers ${drivers}${labels === null ? "" : `, labels ${labels}`}${bridges === null ? "" : `, bridges ${bridges}`}`,
+  "live-move-failed": (worker: string, why: string) =>
+    `it was to move with its memory to worker ${worker} and stays: ${why}`,
   "vm-moved": (node: string) => `from ${node}`,
   "worker-failed-paused": () => "its worker failed while it was paused",
   "worker-failed-last-attempt": () => "its worker failed, and it has no attempt left",

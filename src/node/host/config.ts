@@ -77,7 +77,7 @@ export interface DaemonOptions {
   readonly historyEntries?: number;
   readonly historyMib?: number;
   /** A client that reads nothing from a stream for this time is disconnected. */
-  readonly readerPatienceMs?: number;
+  readonly readerTimeoutMs?: number;
   /** The newest cluster level that the program supports. Tests pass a level that is not released. */
   readonly newestLevel?: number;
   /** Time from the upgrade of the last member until the level of the cluster is raised. */
@@ -156,7 +156,7 @@ export interface DaemonConfig {
   readonly traceBudgetBytes: number | null;
   readonly traceFull: TraceFull;
   readonly history: HistoryLimits;
-  readonly readerPatienceMs: number;
+  readonly readerTimeoutMs: number;
   readonly newestLevel: number;
   readonly raiseLevelAfterMs: number;
 }
@@ -207,7 +207,7 @@ export function parseConfig(options: DaemonOptions): DaemonConfig {
     traceBudgetBytes: options.traceBudgetMib === undefined ? null : options.traceBudgetMib * 2 ** 20,
     traceFull: options.traceFull ?? "remove",
     history: historyLimits(options),
-    readerPatienceMs: options.readerPatienceMs ?? 10_000,
+    readerTimeoutMs: options.readerTimeoutMs ?? 10_000,
     newestLevel: options.newestLevel ?? newestLevel,
     raiseLevelAfterMs: options.raiseLevelAfterMs ?? 86_400_000,
   };

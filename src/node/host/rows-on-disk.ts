@@ -18,17 +18,17 @@ export interface RowsOnDisk {
 }
 
 /**
- * Opens a snapshot that includes index `atLeast`. Throws `TIMEOUT` if there is none after `patienceMs` or when `signal`
- * is aborted.
+ * Opens a snapshot that includes index `atLeast`. Throws `TIMEOUT` if there is none after `openTimeoutMs` or when
+ * `signal` is aborted.
  */
 export async function openRows(
   { storage, writeRowsNow }: RowsOnDisk,
   group: GroupId,
   atLeast: number,
-  patienceMs: number,
+  openTimeoutMs: number,
   signal?: AbortSignal,
 ): Promise<SnapshotReader> {
-  const deadline = monotonicClock() + patienceMs;
+  const deadline = monotonicClock() + openTimeoutMs;
   for (;;) {
     const reader = await openIfThere(storage, group);
     const index = reader?.applied.index ?? 0;

@@ -17,7 +17,7 @@ const pageBytes = 1024 * 1024;
  * Time to wait for the rows. The leader has deleted its log up to the index that the follower needs, but the rows up to
  * there may not be on disk yet.
  */
-const patienceMs = 5_000;
+const openTimeoutMs = 5_000;
 const keptMs = 15_000;
 const mostKept = 3;
 
@@ -81,7 +81,7 @@ export class SnapshotSender {
   }
 
   async #open(group: GroupId, atLeastIndex: number, snapshot: string): Promise<Kept> {
-    const reader = await openRows(this.#onDisk, group, atLeastIndex, patienceMs);
+    const reader = await openRows(this.#onDisk, group, atLeastIndex, openTimeoutMs);
     const kept: Kept = { group, reader, marks: [reader.mark()], sender: 0, timer: null };
     this.#kept.set(snapshot, kept);
     for (const [id, oldest] of this.#kept)

@@ -12,7 +12,7 @@ import type { Security } from "../../transport/security.ts";
 
 const explainMs = 10_000;
 /** A seed that restarts is back before this. */
-const seedPatienceMs = 5_000;
+const seedTimeoutMs = 5_000;
 
 /**
  * Connects to a member. With the pin in the token, this node verifies the cluster before it sends anything, and proves
@@ -87,7 +87,7 @@ export class SeedCalls {
     } catch (error) {
       if (!(error instanceof UserError)) throw error;
       if (error.code === "UNREACHABLE") {
-        if (isMember || this.#clock() - this.#seenMs < seedPatienceMs) return null;
+        if (isMember || this.#clock() - this.#seenMs < seedTimeoutMs) return null;
         throw error;
       }
       this.#seenMs = this.#clock();

@@ -28,7 +28,7 @@ export interface WebDutyParts extends WebKeyParts {
 }
 
 interface DaemonNetwork {
-  readonly server: Pick<RunningServer, "bindWebSocket">;
+  readonly server: Pick<RunningServer, "bindConsoleSocket">;
   readonly bound: string;
 }
 
@@ -154,7 +154,7 @@ export class WebDuty {
     const restriction = typeof found === "string" ? found : open;
     const own = parseAddress(bound).host;
     const host = restriction === "" ? own : "127.0.0.1";
-    const socket = await server.bindWebSocket(bound, account?.uid);
+    const socket = await server.bindConsoleSocket(bound, account?.uid);
     if (this.#network === null) return;
     if (restriction !== "" && !isLoopback(own)) log.warn("the web console serves only on loopback", { restriction });
     const process = new WebProcess(config.webCommand, { host, port, account, address: bound, socket }, log);

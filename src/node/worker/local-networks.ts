@@ -109,11 +109,11 @@ export class LocalNetworks {
   /** Resolves when the networks of a VM have their rules for it. Throws `UserError` if one does not work here. */
   async prepare(spec: VmSpec, uuid: string): Promise<void> {
     const missing = (): string | undefined =>
-      nicsOf(spec).find((nic, place) => {
+      nicsOf(spec).find((nic, index) => {
         if (!isOverlay(nic)) return false;
         const { plan, joined = null } = this.#applied.get(nic.network ?? "") ?? {};
         const isIt = ({ tap, mac }: NetworkPlan["guests"][number]): boolean =>
-          tap === tapOf(nic, uuid) && mac === macOf(nic, place, uuid);
+          tap === tapOf(nic, uuid) && mac === macOf(nic, index, uuid);
         return joined === null || plan?.guests.some(isIt) !== true;
       })?.network;
     for (const checksAll of [false, true]) if (missing() !== undefined) await this.#refresh(checksAll);

@@ -38,5 +38,5 @@ export function progressText({ totalBytes, leftBytes, pass, throttlePercent }: M
   const [left, total] = [leftBytes, totalBytes].map((bytes) => Math.round(bytes / mebibyte));
   const again = pass > 1 ? ` in pass ${pass}` : "";
   const slowed = throttlePercent > 0 ? `; the guest is slowed down by ${throttlePercent} %` : "";
-  return `sending its memory, ${left} of ${total} MiB left${again}${slowed}`;
+  return `${left} of ${total} MiB of memory left to send${again}${slowed}`;
 }

@@ -33,11 +33,11 @@ function guestsOn({ id, replica, host }: SimulatedNode): readonly Guest[] {
   return listVms(replica.machine)
     .filter(({ uuid }) => running.has(uuid))
     .flatMap((vm) =>
-      (vm.spec.nics ?? []).flatMap((nic, place) => {
+      (vm.spec.nics ?? []).flatMap((nic, index) => {
         const { network = "" } = nic;
         const plan = plans.find(({ name }) => name === network);
         return isOverlay(nic)
-          ? { vm, network, address: overlayAddress(nic), mac: macOf(nic, place, vm.uuid), plan }
+          ? { vm, network, address: overlayAddress(nic), mac: macOf(nic, index, vm.uuid), plan }
           : [];
       }),
     );
@@ -51,7 +51,7 @@ function obstacleBetween(one: Guest, other: Guest): string | null {
   if (!here.guests.some(({ mac, address }) => mac === one.mac && address === one.address)) return "drops its packets";
   if (here.names[one.network]?.[other.vm.spec.name] !== other.address) return "does not know the name";
   if (there === undefined) return null;
-  if (here.places[other.mac] !== there.self.host) return "takes the right place for an old one";
+  if (here.places[other.mac] !== there.self.host) return "has a stale host for this MAC address";
   if (here.self.node === there.self.node) return null;
   if (here.number !== there.number || here.self.address === there.self.address) return "has wrong numbers";
   return here.peers.some(({ host }) => host === there.self.host) ? null : "sends nothing to the other worker";

@@ -3,7 +3,7 @@
 import { InvariantViolation } from "../../base/assert.ts";
 import type { NodeId } from "../../raft/message.ts";
 import type { RaftOptions } from "../../raft/state.ts";
-import type { RowPatience } from "../../replica/pending-write.ts";
+import type { RowDelayLimits } from "../../replica/pending-write.ts";
 import type { BackupTarget } from "./backup-target.ts";
 import type { Chance } from "./chance.ts";
 import type { Network } from "./network.ts";
@@ -45,7 +45,7 @@ export interface World {
   readonly chance: Chance;
   readonly network: Network;
   readonly raft: RaftOptions;
-  readonly rows: RowPatience;
+  readonly rows: RowDelayLimits;
   readonly tickMs: number;
   readonly planted: PlantedBug | null;
   /** Durations of leases. Null if workers hold none and always keep their VMs. */

@@ -145,33 +145,33 @@ export class RowFilePages implements PageSource<number> {
     this.#file = file;
   }
 
-  async read(place: number): Promise<Buffer | null> {
-    if (place >= this.#file.bytes) return null;
-    const head = await this.#fill(Buffer.alloc(headBytes), place);
+  async read(offset: number): Promise<Buffer | null> {
+    if (offset >= this.#file.bytes) return null;
+    const head = await this.#fill(Buffer.alloc(headBytes), offset);
     const length = head.length < headBytes ? Infinity : head.readUInt32LE();
     // The length is wrong, so do not allocate memory for the page.
-    if (place + headBytes + length > this.#file.bytes) return Buffer.alloc(0);
+    if (offset + headBytes + length > this.#file.bytes) return Buffer.alloc(0);
     // Most pages stay in memory while the node runs. A SharedArrayBuffer avoids needless garbage collection: V8 counts
     // other memory outside of its heap as future garbage, and collects everything for each 20 MB.
     return await this.#fill(
       this.#memory?.allocate(length) ?? Buffer.from(new SharedArrayBuffer(length)),
-      place + headBytes,
+      offset + headBytes,
     );
   }
 
-  async #fill(bytes: Buffer, place: number): Promise<Buffer> {
-    const { bytesRead } = await this.#handle.read(bytes, 0, bytes.length, place);
+  async #fill(bytes: Buffer, offset: number): Promise<Buffer> {
+    const { bytesRead } = await this.#handle.read(bytes, 0, bytes.length, offset);
     return bytes.subarray(0, bytesRead);
   }
 
-  pageOf(bytes: Buffer, place: number): RowPage | undefined {
-    const page = RowPage.of(bytes, false, this.#sums.get(place));
+  pageOf(bytes: Buffer, offset: number): RowPage | undefined {
+    const page = RowPage.of(bytes, false, this.#sums.get(offset));
     const memory = this.#memory;
     if (page !== undefined && memory !== undefined) page.release = () => memory.free(bytes);
     return page;
   }
 
-  behind(place: number, page: RowPage): number {
-    return place + headBytes + page.bytes.length;
+  behind(offset: number, page: RowPage): number {
+    return offset + headBytes + page.bytes.length;
   }
 }

@@ -210,8 +210,8 @@ function compareBytes(
   otherLength: number,
 ): number {
   const common = Math.min(length, otherLength);
-  for (let place = 0; place < common; place += 1) {
-    const difference = (bytes[at + place] as number) - (others[otherAt + place] as number);
+  for (let index = 0; index < common; index += 1) {
+    const difference = (bytes[at + index] as number) - (others[otherAt + index] as number);
     if (difference !== 0) return difference;
   }
   return length - otherLength;

@@ -69,11 +69,11 @@ function compileLookup({ bound, body }: Choose, scope: Scope, set: Code, search:
 /** The index ends before the first element that has no text in this field. */
 function firstPlaces(sequence: Sequence, field: string): ReadonlyMap<Value, number> {
   const places = new Map<Value, number>();
-  for (let place = 1; place <= sequence.size; place++) {
-    const record = sequence.get(place);
+  for (let index = 1; index <= sequence.size; index++) {
+    const record = sequence.get(index);
     const text = record instanceof FunctionValue ? record.get(field) : undefined;
     if (typeof text !== "string") break;
-    if (!places.has(text)) places.set(text, place);
+    if (!places.has(text)) places.set(text, index);
   }
   return places;
 }

@@ -16,13 +16,13 @@ export function selectPart(binding: Binding, use: Apply, index: number, caller: 
   const selection = new Selection(binding, use.path[index]!, caller, use.at);
   // The arguments of the last selector are those of the whole name.
   const selectors: readonly InstanceStep[] = [...use.path.slice(index + 1), { name: use.name, args: [] }];
-  for (let place = 0; place < selectors.length; place++) {
-    const { name, args } = selectors[place]!;
+  for (let index = 0; index < selectors.length; index++) {
+    const { name, args } = selectors[index]!;
     if (name === ":") {
       if (selectors.length > 1) throw new TlaError("!: is supported only directly after a definition", use.at);
     } else if (name === "@" || name === "()") selection.body(args);
     else if (!/^(\d+|<<|>>)$/.test(name)) selection.label(name, args);
-    else if (selection.isCase) selection.arm(name, selectors[++place]?.name);
+    else if (selection.isCase) selection.arm(name, selectors[++index]?.name);
     else selection.operand(name);
   }
   return selection.binding;

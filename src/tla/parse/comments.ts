@@ -4,11 +4,11 @@ export function withoutComments(text: string): string {
   const inside = /\(\*|\*\)|[^]/y;
   let result = "";
   let depth = 0;
-  for (let place = 0; place < text.length;) {
+  for (let index = 0; index < text.length;) {
     const pattern = depth === 0 ? outside : inside;
-    pattern.lastIndex = place;
+    pattern.lastIndex = index;
     const part = pattern.exec(text)![0];
-    place += part.length;
+    index += part.length;
     if (part === "(*") depth += 1;
     else if (part === "*)" && depth > 0) depth -= 1;
     else if (part === "\n" || (depth === 0 && !part.startsWith("\\*"))) result += part;

@@ -80,13 +80,13 @@ export class Symmetry {
       const number = key[i]!;
       let least = this.#image(leading[0]!, number);
       let kept = 1;
-      for (let place = 1; place < count; place++) {
-        const image = this.#image(leading[place]!, number);
+      for (let index = 1; index < count; index++) {
+        const image = this.#image(leading[index]!, number);
         const order = image === least ? 0 : this.#fingerprints.compare(image, least);
         if (order > 0) continue;
         if (order < 0) kept = 0;
         least = image;
-        leading[kept++] = leading[place]!;
+        leading[kept++] = leading[index]!;
       }
       key[i] = least;
       count = kept;

@@ -167,13 +167,13 @@ export class ChunkedList {
       shorter.#setHead(longer.#head);
     }
     const inChunks = end - this.#offset;
-    for (let place = 0; place << bits < inChunks; place++) {
-      const mine = this.#chunks[place]!;
-      const theirs = other.#chunks[place]!;
+    for (let index = 0; index << bits < inChunks; index++) {
+      const mine = this.#chunks[index]!;
+      const theirs = other.#chunks[index]!;
       if (mine === theirs) continue;
-      const count = Math.min(chunkSize, inChunks - (place << bits));
+      const count = Math.min(chunkSize, inChunks - (index << bits));
       for (let i = 0; i < count; i++) if (!equal(mine.items[i]!, theirs.items[i]!)) return false;
-      if (count === chunkSize) this.#chunks[place] = theirs;
+      if (count === chunkSize) this.#chunks[index] = theirs;
     }
     return true;
   }

@@ -96,7 +96,7 @@ export function recordShape(names: readonly string[]): Shape {
 }
 
 function placesOf(keys: readonly Value[]): Map<Value, number> {
-  return new Map(keys.map((key, place) => [key, place]));
+  return new Map(keys.map((key, index) => [key, index]));
 }
 
 /** A function over a small domain. */

@@ -38,6 +38,6 @@ export class StrangerRules {
    */
   isLingering(isServed: boolean): boolean {
     this.#lingeredS = isServed ? 0 : this.#lingeredS + 1;
-    return this.#lingeredS > this.#limits.strangerPatienceS;
+    return this.#lingeredS > this.#limits.strangerTimeoutS;
   }
 }

@@ -21,7 +21,7 @@ export interface FollowOptions extends Omit<RunCheckOptions, "share" | "onProgre
    * Time for which a line waits for lines of other nodes. Then they count as missing, which ends the check. With a
    * `source`, it waits for members without a limit; the lines of other nodes count as lost, and the check goes on.
    */
-  readonly patienceMs?: number;
+  readonly silenceTimeoutMs?: number;
   /** Time in which lines may arrive that explain why a line was not allowed, before its cause is looked for. */
   readonly settlingMs?: number;
   /** Called regularly, and at the end if all lines were accepted, when `continuation` contains the next checkpoint. */

@@ -36,8 +36,8 @@ const defaultCheckpointEveryMs = 600_000;
 const fewestLinesBetweenCheckpoints = 256;
 /** A source says whether a node has more lines. For directories, only time can tell. */
 const defaultTimes = {
-  directories: { patienceMs: 60_000, settlingMs: 2_000 },
-  source: { patienceMs: 3_000, settlingMs: 0 },
+  directories: { silenceTimeoutMs: 60_000, settlingMs: 2_000 },
+  source: { silenceTimeoutMs: 3_000, settlingMs: 0 },
 };
 
 /** Checks lines until the first one that is not allowed, or until `signal` is aborted. */
@@ -61,7 +61,7 @@ class Follower {
   readonly #checker: StreamChecker;
   readonly #queue = new LineQueue();
   readonly #overview = new Overview();
-  readonly #patienceMs: number;
+  readonly #silenceTimeoutMs: number;
   readonly #settlingMs: number;
   #members: ReadonlyMap<string, MemberCopy> = new Map();
   #absent: readonly string[] = [];
@@ -89,7 +89,7 @@ class Follower {
     this.#examination = new Examination(options.states);
     const { paths, continuation, source } = options;
     const times = defaultTimes[source === undefined ? "directories" : "source"];
-    this.#patienceMs = options.patienceMs ?? times.patienceMs;
+    this.#silenceTimeoutMs = options.silenceTimeoutMs ?? times.silenceTimeoutMs;
     this.#settlingMs = options.settlingMs ?? times.settlingMs;
     this.#examination.from = continuation?.from;
     this.#traces = new GrowingTraces(paths, (node) => continuation?.readUpTo(node) ?? 0, source !== undefined);
@@ -188,7 +188,7 @@ class Follower {
   get #neededByShards(): readonly string[] {
     const wait = this.#shardWait;
     const isWaiting = wait !== undefined && wait.placed === this.#checker.shards.oldest;
-    return isWaiting && performance.now() - wait.sinceMs > this.#patienceMs ? this.#silent : [];
+    return isWaiting && performance.now() - wait.sinceMs > this.#silenceTimeoutMs ? this.#silent : [];
   }
 
   /** Returns the verdict on a step of shards that still waits when all lines before it are checked. */
@@ -198,7 +198,8 @@ class Follower {
     if (placed === undefined) return undefined;
     if (this.#shardWait?.placed !== placed) this.#shardWait = { placed, sinceMs: performance.now() };
     const wait = this.#shardWait;
-    if (this.#silent.length === 0 && this.#readAllMs > wait.sinceMs + this.#patienceMs) wait.readMs ??= this.#readAllMs;
+    if (this.#silent.length === 0 && this.#readAllMs > wait.sinceMs + this.#silenceTimeoutMs)
+      wait.readMs ??= this.#readAllMs;
     if (wait.readMs !== undefined && (this.#queue.oldestMs ?? Infinity) > wait.readMs) {
       const verdict = await shards.settle(lostIds);
       if (verdict === undefined || !this.#passes(verdict)) return verdict;
@@ -275,7 +276,7 @@ class Follower {
 
   /** Returns whether this was all. */
   #readTrace(trace: GrowingTrace, nowMs: number): boolean {
-    for (let room = mostWaiting - this.#queue.waiting(trace.node); room > 0; room--) {
+    for (let capacity = mostWaiting - this.#queue.waiting(trace.node); capacity > 0; capacity--) {
       const placed = trace.next();
       if (placed === undefined) return true;
       this.#overview.add(placed);
@@ -369,7 +370,7 @@ class Follower {
       neededNodes(refusal, unsure, this.#options, this.#checker.constants),
     );
     if (held.needs.length === 0) return this.#rejection(refusal);
-    if (waitedMs < this.#patienceMs) return undefined;
+    if (waitedMs < this.#silenceTimeoutMs) return undefined;
     if (source === undefined) throw new MissingEnd(held.needs, placed);
     this.#checker.lose(held.needs.filter((node) => !this.#members.has(node)));
     return undefined;
@@ -410,7 +411,7 @@ class Follower {
       return false;
     }
     if (this.#missing?.node !== node) this.#missing = { node, sinceMs: performance.now() };
-    if (performance.now() - this.#missing.sinceMs < this.#patienceMs) return true;
+    if (performance.now() - this.#missing.sinceMs < this.#silenceTimeoutMs) return true;
     if (source === undefined) throw missingTraces(node, placed);
     this.#checker.lose([node]);
     return true;

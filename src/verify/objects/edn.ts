@@ -189,13 +189,13 @@ class EdnReader {
     return new SyntaxFault(this.#lineAt(at), what);
   }
 
-  #lineAt(place: number): number {
+  #lineAt(offset: number): number {
     // An error may be about a place that was passed already.
-    const isBack = place < this.#counted;
-    const between = this.#text.slice(Math.min(place, this.#counted), Math.max(place, this.#counted));
+    const isBack = offset < this.#counted;
+    const between = this.#text.slice(Math.min(offset, this.#counted), Math.max(offset, this.#counted));
     const breaks = between.split("\n").length - 1;
     this.#line += isBack ? -breaks : breaks;
-    this.#counted = place;
+    this.#counted = offset;
     return this.#line;
   }
 }

@@ -116,7 +116,7 @@ function operationsOf(events: readonly ClientEvent[]): Unnumbered[] {
  */
 function inTime(events: readonly ClientEvent[]): readonly (ClientEvent & { readonly at: number })[] {
   const timed = events.map((event) => ({ ...event, at: event.time ?? Number.NaN }));
-  const isInOrder = timed.every(({ at }, place) => !(at < (timed[place - 1]?.at ?? at)));
+  const isInOrder = timed.every(({ at }, index) => !(at < (timed[index - 1]?.at ?? at)));
   if (isInOrder || timed.some(({ time }) => time === undefined)) return events.map((event, at) => ({ ...event, at }));
   return timed.sort((a, b) => a.at - b.at);
 }

@@ -9,7 +9,7 @@ import type { ClosedPort, NetworkPort } from "../../machine/model/network-plan.t
 import type { OpenSockets } from "./machine-sockets.ts";
 
 /** For so long a client waits for a guest that does not listen. So a restart is a delay, not an error. */
-const patienceMs = 10_000;
+const connectTimeoutMs = 10_000;
 const retryMs = 200;
 /** After a failover, the guest knows nothing of its former connections. Keep-alive packets end them. */
 const keepAliveMs = 30_000;
@@ -83,7 +83,7 @@ function serveTcp(server: Server, listener: Listener): () => void {
 }
 
 async function reachGuest({ guestAddress, guestPort }: NetworkPort, client: Socket): Promise<Socket> {
-  const endMs = performance.now() + patienceMs;
+  const endMs = performance.now() + connectTimeoutMs;
   for (;;) {
     try {
       return await connectWithin(guestAddress, guestPort, endMs - performance.now());

@@ -112,8 +112,8 @@ export class BackupBitmaps {
       const reader = await NbdReader.open(socket, shown, `qemu:dirty-bitmap:${shown}`);
       for await (const { position, length } of reader.markedRanges()) {
         markedBytes += length;
-        for (let place = Math.floor(position / chunkBytes); place * chunkBytes < position + length; place += 1)
-          bits[place >> 3] = (bits[place >> 3] ?? 0) | (1 << (place & 7));
+        for (let index = Math.floor(position / chunkBytes); index * chunkBytes < position + length; index += 1)
+          bits[index >> 3] = (bits[index >> 3] ?? 0) | (1 << (index & 7));
       }
     } finally {
       socket.destroy();

@@ -63,9 +63,9 @@ export class DiskMirror {
       await this.#removeJobs();
       await releaseFormerHold(this.#dir, this.#qmp); // if QEMU has refused that before
       await this.#connect(target, signal);
-      for (const [place, device] of (await this.#devices()).entries()) {
+      for (const [index, device] of (await this.#devices()).entries()) {
         signal.throwIfAborted();
-        await this.#copy(device, place);
+        await this.#copy(device, index);
       }
       await this.#untilEqual(signal, onProgress);
     } catch (error) {
@@ -74,14 +74,14 @@ export class DiskMirror {
     }
   }
 
-  async #copy(device: string, place: number): Promise<void> {
-    const target = `${targetPrefix}${place}`;
+  async #copy(device: string, index: number): Promise<void> {
+    const target = `${targetPrefix}${index}`;
     const node = { driver: "nbd", "node-name": target, export: exportOf(device), discard: "unmap" };
     await this.#qmp
       .withLimit(connectMs)
       .must("blockdev-add", { ...node, server: { type: "unix", path: mirrorSocket } });
     await this.#qmp.must("blockdev-mirror", {
-      "job-id": `${jobPrefix}${place}`,
+      "job-id": `${jobPrefix}${index}`,
       device,
       target,
       "filter-node-name": mirroredPrefix + exportOf(device),

@@ -128,7 +128,7 @@ export function qemuArguments(machine: QemuMachine): readonly string[] {
     "-chardev", `socket,${option({ id: "agent0", path: "agent.sock", server: "on", wait: "off" })}`,
     "-device", `virtserialport,${option({ chardev: "agent0", name: "blixard.agent.0" })}`,
     "-device", `virtio-rng-${bus}`,
-    ...(machine.nics ?? [{ mac: macOf({}, 0, uuid) }]).flatMap((nic, place) => nicArguments(bus, nic, place, machine)),
+    ...(machine.nics ?? [{ mac: macOf({}, 0, uuid) }]).flatMap((nic, index) => nicArguments(bus, nic, index, machine)),
     ...(volume === undefined ? [] : volumeArguments(diskBus, volume, machine)),
     ...(boot === undefined ? [] : [...isoArguments(machine.iso), ...(machine.seed === false ? [] : seedDisk)]),
     ...(boot === undefined ? [] : agentPort),
@@ -204,8 +204,8 @@ function escapeValue(value: string): string {
   return value.replaceAll(",", ",,");
 }
 
-function nicArguments(bus: "device" | "pci", nic: QemuNic, place: number, machine: MachineBase): readonly string[] {
-  const id = `n${place}`;
+function nicArguments(bus: "device" | "pci", nic: QemuNic, index: number, machine: MachineBase): readonly string[] {
+  const id = `n${index}`;
   const { nicModel = "virtio" } = machine.pc ?? {};
   const isVirtio = nicModel === "virtio";
   const vhost = isVirtio && machine.hasVhost === true ? ",vhost=on" : "";
@@ -354,9 +354,9 @@ const onError = { werror: "stop", rerror: "stop" } as const;
  * A machine like a PC gets and loses disks on these ports while it runs. They have fixed addresses, so other devices
  * have the same addresses as without them.
  */
-const diskPorts: readonly string[] = Array.from({ length: diskLimit - 1 }, (_, place) => {
-  const port = place + 1;
-  const addr = `${16 + (place >> 3)}.${place & 7}`;
+const diskPorts: readonly string[] = Array.from({ length: diskLimit - 1 }, (_, index) => {
+  const port = index + 1;
+  const addr = `${16 + (index >> 3)}.${index & 7}`;
   const number = { id: `${portPrefix}${port}`, chassis: String(port), slot: String(port) };
   return ["-device", `pcie-root-port,${option({ ...number, addr, multifunction: "on" })}`];
 }).flat();

@@ -239,10 +239,10 @@ async function prepareNetwork(
 ): Promise<{ readonly nics: readonly QemuNic[]; readonly group?: number }> {
   const nics = guestNics(spec, uuid);
   const taps = await makeTaps(dir, nics, titleOf(spec.name));
-  const connected = nics.map((nic, place): QemuNic => ({
+  const connected = nics.map((nic, index): QemuNic => ({
     mac: nic.mac,
     // QEMU makes the tap for a private network, so that it ends with QEMU. The daemon moves it into the network.
-    ...(isOverlay(nic) ? { tap: tapOf(nic, uuid), mtu: overlayMtu } : taps[place]),
+    ...(isOverlay(nic) ? { tap: tapOf(nic, uuid), mtu: overlayMtu } : taps[index]),
   }));
   if (!nics.some(isOnUserNetwork)) return { nics: connected };
   const access = guestAccess ? await userNetwork.open(dir.path) : { isolated: "the worker runs with --isolate-guests" };
@@ -290,15 +290,15 @@ const onUserNetwork = { addresses: [`${userAddress}/24`], gateways: ["10.0.2.2"]
  */
 function addressWords(spec: VmSpec, uuid: string): readonly string[] {
   const isIpv4 = (address: string): boolean => !address.includes(":");
-  return nicsOf(spec).flatMap((nic, place) => {
+  return nicsOf(spec).flatMap((nic, index) => {
     const { addresses = [], gateways = [] } = isOnUserNetwork(nic) ? onUserNetwork : nic;
-    const address = place === 0 ? addresses.find(isIpv4) : undefined;
-    const gateway = place === 0 ? gateways.find(isIpv4) : undefined;
+    const address = index === 0 ? addresses.find(isIpv4) : undefined;
+    const gateway = index === 0 ? gateways.find(isIpv4) : undefined;
     const others = [...addresses, ...gateways].filter((one) => one !== address && one !== gateway);
     return [
       ...(address === undefined ? [] : [`blixard.ip=${address}`]),
       ...(gateway === undefined ? [] : [`blixard.gateway=${gateway}`]),
-      ...(others.length === 0 ? [] : [`blixard.nic=${[macOf(nic, place, uuid), ...others].join(",")}`]),
+      ...(others.length === 0 ? [] : [`blixard.nic=${[macOf(nic, index, uuid), ...others].join(",")}`]),
     ];
   });
 }

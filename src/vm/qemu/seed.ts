@@ -88,16 +88,16 @@ const wayOut = { addresses: [`${userAddress}/24`], gateways: ["10.0.2.2"] };
  * found by their addresses.
  */
 function networkOf(nics: Guest["nics"]): object {
-  const ethernets = nics.map((nic, place) => {
+  const ethernets = nics.map((nic, index) => {
     const isWayOut = isOnUserNetwork(nic) && nics.some(isOverlay);
     const { mac, addresses = [], gateways = [], dns = [] } = isWayOut ? { ...nic, ...wayOut } : nic;
     const found = { match: { macaddress: mac } };
-    if (isOverlay(nic)) return [`id${place}`, { ...found, dhcp4: true, nameservers: nameServersOf(nic) }];
-    if (addresses.length === 0) return [`id${place}`, { ...found, dhcp4: true }];
+    if (isOverlay(nic)) return [`id${index}`, { ...found, dhcp4: true, nameservers: nameServersOf(nic) }];
+    if (addresses.length === 0) return [`id${index}`, { ...found, dhcp4: true }];
     // cloud-init 22.4 does not accept `to: default`.
     const routes = gateways.map((via) => ({ to: via.includes(":") ? "::/0" : "0.0.0.0/0", via }));
     const named = dns.length === 0 ? {} : { nameservers: { addresses: dns } };
-    return [`id${place}`, { ...found, addresses, ...(routes.length === 0 ? {} : { routes }), ...named }];
+    return [`id${index}`, { ...found, addresses, ...(routes.length === 0 ? {} : { routes }), ...named }];
   });
   return { version: 2, ethernets: Object.fromEntries(ethernets) };
 }

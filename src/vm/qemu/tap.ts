@@ -54,9 +54,9 @@ export async function makeTaps(
   const [{ bridge } = {}] = nics.filter((nic) => nic.bridge !== undefined);
   await writeJson(dir, recordFile, { name: names[0], bridge, names });
   try {
-    for (const [place, nic] of nics.entries()) {
-      const { tap } = taps[place] ?? {};
-      if (tap !== undefined) await connect(tap, { ...nic, mac: macOf(nic, place, uuid) }, uuid, vm);
+    for (const [index, nic] of nics.entries()) {
+      const { tap } = taps[index] ?? {};
+      if (tap !== undefined) await connect(tap, { ...nic, mac: macOf(nic, index, uuid) }, uuid, vm);
     }
   } catch (error) {
     await removeTaps(dir).catch(() => undefined);

@@ -59,11 +59,11 @@ export function resourceArguments(
   ];
   return [
     ...(folders.length === 0 ? [] : memory),
-    ...folders.flatMap((folder, place) => [
+    ...folders.flatMap((folder, index) => [
       "-chardev",
-      `socket,id=share${place},path=${socketOf(folder)}`,
+      `socket,id=share${index},path=${socketOf(folder)}`,
       "-device",
-      `vhost-user-fs-pci,chardev=share${place},tag=${folder.name}`,
+      `vhost-user-fs-pci,chardev=share${index},tag=${folder.name}`,
     ]),
     ...devices.flatMap((address) => ["-device", `vfio-pci,host=${address}`]),
   ];

@@ -108,7 +108,7 @@ test("one changed field is found within seconds", async () => {
 
 test("a line that names a node without traces waits for them; after a time they count as missing", async () => {
   for (const node of ["n1", "n2"]) cpSync(join(sample, node), join(directory, node), { recursive: true });
-  const { verdict } = await following(() => false, { patienceMs: 300 });
+  const { verdict } = await following(() => false, { silenceTimeoutMs: 300 });
   expect(verdict).toMatchObject({ kind: "rejected", code: "TRACE_GAP", what: expect.stringContaining("are missing") });
   const stop = new AbortController();
   const late = await following(() => false, {
@@ -183,7 +183,7 @@ test("no sample with a mistake is accepted", async () => {
   // Half a line at the end may still be completed.
   const rejected = readdirSync(samplePath("rejected")).filter((name) => name !== "torn-tail");
   for (const name of rejected.filter((_, at) => at % 6 === 0)) {
-    const { verdict } = await following(() => true, { paths: [samplePath("rejected", name)], patienceMs: 2_000 });
+    const { verdict } = await following(() => true, { paths: [samplePath("rejected", name)], silenceTimeoutMs: 2_000 });
     expect([name, verdict.kind]).toEqual([name, "rejected"]);
   }
 });

@@ -34,6 +34,6 @@ test.each([
   const options = { paths: [root], specDirectory: ownSpecDirectory() };
   const expected = { kind: "rejected", code, what: expect.stringContaining(what) };
   expect(await verifyTraces(options)).toMatchObject(expected);
-  const followed = await followTraces({ ...options, patienceMs: 2_000, signal: new AbortController().signal });
+  const followed = await followTraces({ ...options, silenceTimeoutMs: 2_000, signal: new AbortController().signal });
   expect(followed.verdict).toMatchObject(expected);
 });

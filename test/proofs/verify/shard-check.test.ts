@@ -171,7 +171,12 @@ test("the lines of a running cluster are checked while they are written", async 
 
 test("a check that follows rejects a step for which no cause comes", async () => {
   const paths = [rejected("batch-committed-without-a-lock")];
-  const { verdict } = await followTraces({ paths, specDirectory, signal: new AbortController().signal, patienceMs: 1 });
+  const { verdict } = await followTraces({
+    paths,
+    specDirectory,
+    signal: new AbortController().signal,
+    silenceTimeoutMs: 1,
+  });
   expect(verdict).toMatchObject({ kind: "rejected", code: "TRACE_REFUSED", event: { event: "CommitBatch" } });
 });
 
@@ -185,7 +190,7 @@ test("a step whose cause a silent member may have gets no verdict, and the check
   }));
   const source = { roundMs: 1, fetch: async () => copies };
   const { signal } = new AbortController();
-  const options = { paths: [directory], specDirectory, signal, source, once: true, patienceMs: 1 };
+  const options = { paths: [directory], specDirectory, signal, source, once: true, silenceTimeoutMs: 1 };
   const { verdict, state } = await followTraces(options);
   expect(verdict).toMatchObject({ kind: "accepted", warnings: [expect.stringContaining("wait for later lines")] });
   expect(state.waitingFor).toEqual(["n3"]);

@@ -83,7 +83,7 @@ export async function follow(
     source: { roundMs: 0, fetch },
     specDirectory,
     signal: stop.signal,
-    patienceMs: 0,
+    silenceTimeoutMs: 0,
     ...more,
     onState: (state) => {
       states.push(state);

@@ -145,7 +145,7 @@ test("a stranger may have one call at a time, small requests and a short connect
   const { path: identify } = clusterMethods.identify;
   const never = (): Promise<never> => new Promise(() => {});
   const { address, expectProgress } = await serve(
-    { strangerPatienceS: 1 },
+    { strangerTimeoutS: 1 },
     { cluster: { identify: never, addMember: never } },
   );
   next = stranger;

@@ -37,13 +37,13 @@ export interface ServerOfTest {
 export async function startServer(
   handlers: ServiceHandlers,
   address = "127.0.0.1:0",
-  readerPatienceMs = 10_000,
+  readerTimeoutMs = 10_000,
   security: Security = insecure,
   limits: Partial<Limits> = {},
 ): Promise<ServerOfTest> {
   const reports: { method: string; error: unknown }[] = [];
   const report = (method: string, error: unknown): void => void reports.push({ method, error });
-  const server = await createServer({ node: "n1", security, handlers, report, readerPatienceMs, limits });
+  const server = await createServer({ node: "n1", security, handlers, report, readerTimeoutMs, limits });
   const bound = await server.bind(address);
   let closed: Promise<void> | undefined;
   const close = (): Promise<void> => (closed ??= server.close(0));

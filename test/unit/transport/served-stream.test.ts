@@ -8,8 +8,8 @@ import { handlersOf, startServer } from "./loopback.ts";
 
 type Watch = (request: KvWatchRequest, context: CallContext) => AsyncIterable<Init<KvWatchResponse>>;
 
-async function watching(watch: Watch, patienceMs?: number) {
-  const { address, reports } = await startServer(handlersOf({ kv: { watch } }), "127.0.0.1:0", patienceMs);
+async function watching(watch: Watch, readerTimeoutMs?: number) {
+  const { address, reports } = await startServer(handlersOf({ kv: { watch } }), "127.0.0.1:0", readerTimeoutMs);
   const client = connectClient(address, { timeoutMs: 25_000 });
   onTestFinished(() => client.close());
   return { client, reports };

@@ -16,7 +16,7 @@ import type { GuestInput } from "../../../vm/driver.ts";
 const pieceBytes = 64 * 1024;
 const agentBytes = 16 * 1024;
 /** If the command does not read, the client gets a response after this time and sends the part again. */
-const patienceMs = 4_000;
+const readTimeoutMs = 4_000;
 
 /** Stdin of one command on this node. */
 export class ExecInput implements GuestInput {
@@ -43,7 +43,7 @@ export class ExecInput implements GuestInput {
   async offer(offset: number, data: Buffer, last: boolean): Promise<Init<VmFeedResponse>> {
     if (data.length > pieceBytes)
       throw new UserError("MESSAGE_TOO_LARGE", `more than ${pieceBytes} bytes of stdin at once`);
-    const late = performance.now() + patienceMs;
+    const late = performance.now() + readTimeoutMs;
     while (this.#held.length > 0 && !this.#closed && performance.now() < late)
       await this.#change(late - performance.now());
     if (offset === this.#received && this.#held.length === 0 && !this.#ended && !this.#closed) {

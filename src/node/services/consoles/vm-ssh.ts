@@ -78,7 +78,7 @@ async function waysTo(parts: VmServiceParts, vm: VmRecord, signal: AbortSignal):
   const { spec, uuid } = vm;
   const connectUserPort = (await parts.consoleOf(uuid))?.connectUserPort;
   if (connectUserPort === undefined) return [];
-  const nics = nicsOf(spec).map((nic, place) => ({ ...nic, mac: macOf(nic, place, uuid) }));
+  const nics = nicsOf(spec).map((nic, index) => ({ ...nic, mac: macOf(nic, index, uuid) }));
   const bridged = nics.filter(({ bridge }) => bridge !== undefined);
   const fixed = bridged.flatMap(({ addresses = [] }) => addresses);
   const addresses = [...new Set([...fixed, ...(vm.addresses?.found ?? [])].map(hostOf))];

@@ -42,7 +42,7 @@ export async function refuseDrainFromVolumes(parts: RefusalParts, node: NodeId):
   const names: string[] = [];
   for await (const vms of slicesOf(listVms(machine, node))) {
     const held = await Promise.all(vms.map((vm) => hasDataAtOwner(parts, vm)));
-    names.push(...vms.filter((_, place) => held[place]).map(({ spec }) => spec.name));
+    names.push(...vms.filter((_, index) => held[index]).map(({ spec }) => spec.name));
   }
   if (names.length === 0) return;
   const have = names.length === 1 ? `VM ${names[0]} has its disk` : `VMs ${names.join(", ")} have their disks`;

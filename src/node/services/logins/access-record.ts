@@ -36,8 +36,8 @@ export async function recordAccess(
   const mayFail = always || caller.kind === "local";
   if (mayFail && leader === null && role !== "Leader") return;
   const envelope = oneTimeEnvelope({ kind: "access", what, subject, node: self }, clientIdOf(caller, randomUUID()));
-  const patienceMs = Math.min(timeoutOf(context), mayFail ? optionalRecordMs : ownCommitMs);
-  await requests.execute(envelope, patienceMs).catch((error: unknown) => {
+  const commitTimeoutMs = Math.min(timeoutOf(context), mayFail ? optionalRecordMs : ownCommitMs);
+  await requests.execute(envelope, commitTimeoutMs).catch((error: unknown) => {
     if (mayFail) return;
     throw new UserError(
       "NO_LEADER",

@@ -12,18 +12,18 @@ const pauseMs = 200;
 
 /**
  * Returns what a live migration needs to know. The state refuses it if the guest is not known.
- * `patienceMs`: how long a restarted daemon may take to adopt the VM and to ask its QEMU.
+ * `adoptionTimeoutMs`: how long a restarted daemon may take to adopt the VM and to ask its QEMU.
  */
 export async function guestField(
   { replica, askOwner }: Pick<VmServiceParts, "replica" | "askOwner">,
   name: string,
-  patienceMs = 3_000,
+  adoptionTimeoutMs = 3_000,
 ): Promise<{ readonly guest?: Guest }> {
   if (levelOf(replica.machine) < processorLevel) return {};
   const vm = getVm(replica.machine, name);
   if (vm?.spec.driver !== "qemu" || vm.observed !== "running" || vm.observedGeneration !== vm.generation)
     return { guest: null };
-  const endMs = performance.now() + patienceMs;
+  const endMs = performance.now() + adoptionTimeoutMs;
   for (let attempt = 1; ; attempt++) {
     const { guest, obstacle, pid, isAdopting = false } = await askOwner(vm);
     if (guest !== undefined) return { guest: { ...guest, generation: vm.generation, obstacle } };

@@ -59,12 +59,12 @@ test("the source shows the progress of a transfer, and reports it to the worker"
   void transfers.send({ kind: "send-memory", question }, signal);
   await piece;
   expect(events).toEqual(["memory-asked", "memory-advanced", "memory-advanced"]);
-  expect(texts.at(-1)).toBe("sending its memory, 40 of 512 MiB left");
+  expect(texts.at(-1)).toBe("40 of 512 MiB of memory left to send");
 });
 
 test("the text says what is left, and by how much the guest is slowed down", () => {
   expect([at(500), at(90, 3, 20)].map(progressText)).toEqual([
-    "sending its memory, 500 of 512 MiB left",
-    "sending its memory, 90 of 512 MiB left in pass 3; the guest is slowed down by 20 %",
+    "500 of 512 MiB of memory left to send",
+    "90 of 512 MiB of memory left to send in pass 3; the guest is slowed down by 20 %",
   ]);
 });
