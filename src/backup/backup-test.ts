@@ -21,10 +21,24 @@ export interface TestedBackup {
 
 /** The settings that a guest needs to boot. All others could reach the original, or take something away from it. */
 const keptFields = [
-  ...(["driver", "cpus", "cpu", "memoryMib", "diskMib", "disks", "image", "imageDigest"] as const),
-  ...(["boot", "bootDeadlineMs", "cloudInit"] as const),
-  ...(["nvram", "firmware", "tpm", "diskBus", "hyperv", "clock"] as const),
-];
+  "driver",
+  "cpus",
+  "cpu",
+  "memoryMib",
+  "diskMib",
+  "disks",
+  "image",
+  "imageDigest",
+  "boot",
+  "bootDeadlineMs",
+  "cloudInit",
+  "nvram",
+  "firmware",
+  "tpm",
+  "diskBus",
+  "hyperv",
+  "clock",
+] as const;
 
 /** Schedules for all VMs leave out those with this label. */
 export function isolatedSpec(spec: VmSpec): VmSpec {

@@ -30,8 +30,8 @@ const mostParts = 10_000;
 const largestPartBytes = 512 * mib;
 const retryPause = { firstMs: 200, lastMs: 30_000 };
 /** How long a request is repeated. A wrong endpoint must be noticed at once, so the first contact gets less time. */
-const patienceMs = 600_000;
-const firstPatienceMs = 3_000;
+const outageMs = 600_000;
+const firstContactMs = 3_000;
 const requestMs = 600_000;
 
 /** Some servers demand one size for all parts but the last, so it must suffice for the largest possible file. */
@@ -208,9 +208,9 @@ export class S3Store implements FileStore {
       } catch (thrown) {
         const { error, isAnswer } = s3FailureOf(thrown, `cannot ${verb} ${path} at ${this.#access.endpoint}`);
         this.#hasContact ||= isAnswer && isUnattended;
-        const endMs = startMs + (this.#hasContact ? patienceMs : firstPatienceMs);
+        const endMs = startMs + (this.#hasContact ? outageMs : firstContactMs);
         if (error.code !== "UNREACHABLE" || clock.now() + pauseMs > endMs) throw error;
-        if (clock.now() - startMs > firstPatienceMs) onWait(`waiting: ${error.message}`);
+        if (clock.now() - startMs > firstContactMs) onWait(`waiting: ${error.message}`);
         await clock.sleep(pauseMs);
       }
     }

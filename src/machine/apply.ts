@@ -179,8 +179,14 @@ const timedKinds: ReadonlySet<Command["kind"]> = new Set([
   "user-add",
   "user-token",
   "user-login",
-  ...(["web-password", "web-login", "web-oidc-login", "web-move"] as const),
-  ...(["backup-schedule", "backup-run", "backup-advance", "backup-report"] as const),
+  "web-password",
+  "web-login",
+  "web-oidc-login",
+  "web-move",
+  "backup-schedule",
+  "backup-run",
+  "backup-advance",
+  "backup-report",
 ]);
 
 function isHeld({ state }: ReservationChange): boolean {

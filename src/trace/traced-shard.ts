@@ -32,6 +32,16 @@ export type TracedShardStep = { readonly index: number } & (
 );
 
 export const shardEvents: ReadonlySet<string> = new Set<TracedShardStep["event"]>([
-  ...(["ClaimShard", "PartKeys", "OpenShard", "DropKeys", "RecoverShard", "WriteKeys"] as const),
-  ...(["BeginBatch", "LockKeys", "CommitBatch", "AbortBatch", "FinishBatch", "EndBatch"] as const),
+  "ClaimShard",
+  "PartKeys",
+  "OpenShard",
+  "DropKeys",
+  "RecoverShard",
+  "WriteKeys",
+  "BeginBatch",
+  "LockKeys",
+  "CommitBatch",
+  "AbortBatch",
+  "FinishBatch",
+  "EndBatch",
 ]);

@@ -213,7 +213,8 @@ test("wait ends with each state, with the end of the VM, or with its time limit"
 
 test("clone copies the disk to the same worker and to another one, and says what it leaves out", async () => {
   const { vm } = await connected({ context: "prod" });
-  const [here, there] = [cluster.any, cluster.live.find((node) => node !== cluster.any)!];
+  const here = cluster.any;
+  const there = cluster.live.find((node) => node !== cluster.any)!;
   await there.json(["worker", "register"]);
   await here.json([
     "vm",

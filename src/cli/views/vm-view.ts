@@ -265,8 +265,24 @@ function scrubText({ scrub }: VmDetails): string | null {
 
 /** The settings for which `fieldsOf` has lines of their own. */
 const withOwnLine: readonly SettingName[] = [
-  ...(["description", "driver", "image", "program", "cpus", "cpu", "memory", "disk", "volume"] as const),
-  ...(["publish", "share", "device", "restart", "health", "boot-deadline", "label", "placement", "replicas"] as const),
+  "description",
+  "driver",
+  "image",
+  "program",
+  "cpus",
+  "cpu",
+  "memory",
+  "disk",
+  "volume",
+  "publish",
+  "share",
+  "device",
+  "restart",
+  "health",
+  "boot-deadline",
+  "label",
+  "placement",
+  "replicas",
 ];
 
 function otherSettings({ present, hidden }: ViewedSettings): readonly (readonly [string, Cell])[] {

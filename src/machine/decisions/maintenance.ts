@@ -71,11 +71,13 @@ function decideBegin({ settings: asked, machines }: Of<"maintenance-begin">, ind
 
 function stepAfter(step: RoundStep, { run, reboot }: RoundSettings): RoundStep | undefined {
   const order: readonly RoundStep[] = [
-    ...(["drain", "drained"] as const),
+    "drain",
+    "drained",
     ...(run === undefined ? [] : (["run", "running"] as const)),
     ...(run !== undefined && reboot ? (["ran"] as const) : []),
     ...(reboot ? (["reboot", "rebooting"] as const) : []),
-    ...(["resync", "return"] as const),
+    "resync",
+    "return",
   ];
   return order[order.indexOf(step) + 1];
 }

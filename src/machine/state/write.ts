@@ -99,13 +99,34 @@ export function carryOut(store: Store, write: Write, changes: RowChange[]): void
 
 /** The tables that have no view. */
 const plainTables = {
-  ...({ worker: "workers", image: "images", network: "networks", project: "projects", token: "tokens" } as const),
-  ...({ credential: "credentials", authority: "authorities", checkpoint: "checkpoints", lease: "leases" } as const),
-  ...({ web: "web", login: "logins", "former-worker": "formerWorkers", "former-disk": "formerDisks" } as const),
-  ...({ schedule: "schedules", backup: "backups", cluster: "cluster", mark: "marks", layout: "layout" } as const),
-  ...({ shard: "shards", share: "share", batch: "batches", outcome: "outcomes", lock: "locks" } as const),
-  ...({ acknowledgement: "acknowledgements", round: "rounds", target: "targets", incident: "incidents" } as const),
-};
+  worker: "workers",
+  image: "images",
+  network: "networks",
+  project: "projects",
+  token: "tokens",
+  credential: "credentials",
+  authority: "authorities",
+  checkpoint: "checkpoints",
+  lease: "leases",
+  web: "web",
+  login: "logins",
+  "former-worker": "formerWorkers",
+  "former-disk": "formerDisks",
+  schedule: "schedules",
+  backup: "backups",
+  cluster: "cluster",
+  mark: "marks",
+  layout: "layout",
+  shard: "shards",
+  share: "share",
+  batch: "batches",
+  outcome: "outcomes",
+  lock: "locks",
+  acknowledgement: "acknowledgements",
+  round: "rounds",
+  target: "targets",
+  incident: "incidents",
+} as const;
 
 /** Returns the trace line for the change of a VM from `before` to `after`, or undefined if there is no step. */
 export function vmChange(before: VmRecord | undefined, after: VmRecord | null, command: string): VmChange | undefined {

@@ -56,8 +56,12 @@ const wayBackMs = 100;
 const indexLastsMs = 10_000;
 
 const passing: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
-  ...(["UNREACHABLE", "OUTCOME_UNKNOWN", "TIMEOUT"] as const),
-  ...(["NO_LEADER", "NO_QUORUM", "CHANGE_PENDING"] as const),
+  "UNREACHABLE",
+  "OUTCOME_UNKNOWN",
+  "TIMEOUT",
+  "NO_LEADER",
+  "NO_QUORUM",
+  "CHANGE_PENDING",
 ]);
 
 /** Returns whether the same question may succeed a moment later. */

@@ -31,7 +31,12 @@ type Moment = keyof typeof moments;
 
 export const shardFaultKinds: readonly FaultKind[] = [
   ...(Object.keys(moments) as Moment[]),
-  ...(["crash-at-point", "loss", "duplicate", "reorder", "late", "slow-disk"] as const),
+  "crash-at-point",
+  "loss",
+  "duplicate",
+  "reorder",
+  "late",
+  "slow-disk",
 ];
 
 export class ShardFaults {

@@ -98,9 +98,8 @@ export class Listener {
   }
 
   #listenOn(host: string, port: number): Promise<number> {
-    const server = createListener(
-      ...([this.#security, this.#parts.limits, this.handshakes] as const),
-      (socket, caller) => this.#admit(socket, caller),
+    const server = createListener(this.#security, this.#parts.limits, this.handshakes, (socket, caller) =>
+      this.#admit(socket, caller),
     );
     server.maxConnections = mostConnections();
     server.prependListener("connection", (socket) => this.#count(socket));

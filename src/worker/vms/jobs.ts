@@ -115,7 +115,7 @@ function decide(worker: Worker, job: Job): void {
     if (job.id !== null) worker.effects.push({ kind: "grant-job", id: job.id });
     return;
   }
-  const limitOf = (first: RunningJob): number => job.askedMs + patienceMs(worker, first, job);
+  const limitOf = (first: RunningJob): number => job.askedMs + waitLimitMs(worker, first, job);
   const refusing = others.find((first) => limitOf(first) <= worker.nowMs);
   if (refusing === undefined) {
     cancelFor(worker, job.uuid, job);
@@ -127,7 +127,7 @@ function decide(worker: Worker, job: Job): void {
 }
 
 /** Returns how long `job` waits for `first` before it is refused. */
-function patienceMs(worker: Worker, first: RunningJob, job: Job): number {
+function waitLimitMs(worker: Worker, first: RunningJob, job: Job): number {
   if (job.isPatient) return Infinity;
   if (first.kind === "adopt") return adoptionWaitMs;
   if (verdictOn(worker, first, job.kind) !== "refuse") return Infinity;
