@@ -2,6 +2,7 @@
 
 import { defaultStopTimeoutMs, killText } from "../../base/stop-timeout.ts";
 import { titleOf } from "../../base/workload-name.ts";
+import { runsAsDesired } from "../model/health.ts";
 import { levelOf } from "../model/level.ts";
 import type { VmRecord } from "../model/records.ts";
 import { startWithinMs } from "../model/reservation.ts";
@@ -29,6 +30,7 @@ export interface ShutdownStatus {
   readonly warnings: readonly string[];
 }
 
+const nextStep = "its next step";
 const mostNamed = 5;
 const mostWarnings = 20;
 
@@ -41,20 +43,25 @@ export function shutdownStatus(state: MachineState): ShutdownStatus {
   if (phase === "starting") {
     const booting = bootingVms(state);
     const waitMs = sumOfGroups([...booting, ...unstarted], ({ spec }) => startWithinMs(spec));
-    return { ...status, waits: booting.length === 0 ? "the leader" : `the start of ${named(state, booting)}`, waitMs };
+    return { ...status, waits: startupWaits(state, booting), waitMs };
   }
   const warnings = endWarnings(state, sinceIndex).slice(0, mostWarnings);
   if (phase === "stopped") {
     const names = awaitedMachines(state).map(({ name }) => name);
     return {
       ...status,
-      waits: names.length === 0 ? "the leader" : `a new boot of ${names.sort().join(", ")}`,
+      waits: names.length === 0 ? nextStep : `a new boot of ${names.sort().join(", ")}`,
       warnings,
     };
   }
   const live = liveGuests(state);
-  const waits = live.length === 0 ? "the leader" : `the shutdown of ${named(state, lastGroup(live))}`;
+  const waits = live.length === 0 ? nextStep : `the shutdown of ${named(state, lastGroup(live))}`;
   return { ...status, waits, waitMs: sumOfGroups(live, (vm) => stopTimeoutOf(vm) ?? defaultStopTimeoutMs), warnings };
+}
+
+function startupWaits(state: MachineState, booting: readonly VmRecord[]): string {
+  if (booting.length === 0) return nextStep;
+  return `${booting.every((vm) => runsAsDesired(vm)) ? "the health check" : "the start"} of ${named(state, booting)}`;
 }
 
 /** The VMs of one start order take their time together, and the groups one after the other. */

@@ -127,7 +127,7 @@ test("a VM with a health check holds up the next group until it is healthy, but 
   cluster.log.accept(startup);
   lead();
   observe("running", "db");
-  expect(lead(20)).toEqual([]);
+  expect([lead(20), status().waits]).toEqual([[], "the health check of VM db on n1"]);
   const { uuid, generation } = cluster.vm("db");
   const about = { name: name("db"), uuid, node: "n1", generation };
   cluster.log.accept({ kind: "health-report", ...about, health: "healthy", detail: "" });
