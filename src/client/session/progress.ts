@@ -1,5 +1,6 @@
 /** How long work reports its progress. Each front end decides where that appears. */
 
+import { nextBackoffMs } from "../../base/backoff.ts";
 import { formatBytes } from "../values/size.ts";
 
 export interface ProgressReport {
@@ -13,15 +14,14 @@ export interface ProgressReport {
 
 export const noProgress: ProgressReport = { show() {}, done() {}, end() {} };
 
-const firstPauseMs = 2_000;
-const longestPauseMs = 30_000;
+const reportPause = { firstMs: 2_000, lastMs: 30_000 };
 
 /** For logs: lines at growing intervals, and none for a short step. */
 export class ProgressLines implements ProgressReport {
   readonly #notify: (line: string) => void;
   readonly #now: () => number;
   #shownAtMs = 0;
-  #pauseMs = firstPauseMs;
+  #pauseMs = reportPause.firstMs;
   #step = "";
 
   constructor(notify: (line: string) => void, now: () => number = () => performance.now()) {
@@ -32,11 +32,11 @@ export class ProgressLines implements ProgressReport {
   show(step: string, state: string): void {
     if (step !== this.#step) {
       this.#step = step;
-      this.#pauseMs = firstPauseMs;
+      this.#pauseMs = reportPause.firstMs;
       this.#shownAtMs = this.#now();
     }
     if (this.#now() - this.#shownAtMs < this.#pauseMs) return;
-    this.#pauseMs = Math.min(longestPauseMs, 2 * this.#pauseMs);
+    this.#pauseMs = nextBackoffMs(reportPause, this.#pauseMs);
     this.#shownAtMs = this.#now();
     this.#notify(`${step}: ${state}`);
   }

@@ -6,6 +6,7 @@
 import { stat } from "node:fs/promises";
 
 import { UserError, withAdvice } from "../../base/errors.ts";
+import { SerialQueues } from "../../base/serial-queue.ts";
 import { hangMs } from "../../base/time-limits.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { DiskFault } from "../../machine/model/volume-record.ts";
@@ -38,8 +39,8 @@ export class CopyLinks {
   readonly #options: Options;
   readonly #vms: LocalVms;
   readonly #report: (event: VmEvent) => void;
-  /** The last request for each link. A request that was cancelled must end before the next one begins. */
-  readonly #last = new WeakMap<VmLink, Promise<unknown>>();
+  /** A request that was cancelled must end before the next one for its link begins. */
+  readonly #requests = new SerialQueues<VmLink>();
   readonly #doing = new WeakMap<VmLink, string>();
 
   constructor(options: Options, vms: LocalVms, report: (event: VmEvent) => void) {
@@ -69,10 +70,9 @@ export class CopyLinks {
         peer?.close();
       }
     };
-    const done = Promise.resolve(this.#last.get(link)).then(work, work);
+    const done = this.#requests.run(link, work);
     if (request.kind === "watch-link" || request.kind === "unlink-copy")
       done.catch(() => (signal.aborted ? undefined : this.#breakFromAfar(request.uuid, link)));
-    this.#last.set(link, done);
     return done;
   }
 

@@ -196,8 +196,7 @@ function stateOf(word: string, group: Group, view: VmView, details: Details): St
   const ended = group === "failed" ? endingText(exitText(view.exit) ?? "") : "";
   const reason =
     waiting ||
-    view.doing ||
-    jobsText(view) ||
+    [jobsText(view), view.doing].filter(Boolean).join(": ") ||
     view.failure ||
     ended ||
     (moving === true ? "moves to another worker" : "");

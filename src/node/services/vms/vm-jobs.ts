@@ -1,18 +1,36 @@
 /** Who asks for a job of a VM, and what users see of the jobs. */
 
+import type { VmRecord } from "../../../machine/model/records.ts";
+import { localAdministrator } from "../../../machine/state/author.ts";
+import { eventsAfter } from "../../../machine/state/events.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
 import type { VmJob } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { jobNames, jobText } from "../../../worker/vms/job-table.ts";
 import type { JobsHere } from "../../worker/jobs-here.ts";
 
+const localUser = "a local administrator";
+
 export function jobClientOf({ caller, signal }: CallContext): { readonly user: string; readonly signal: AbortSignal } {
-  const user = caller.kind === "user" ? caller.name : caller.kind === "local" ? "a local administrator" : "";
+  const user = caller.kind === "user" ? caller.name : caller.kind === "local" ? localUser : "";
   return { user, signal };
 }
 
+/** Returns the jobs of a VM for users. A migration involves two workers, so the log knows it best, and its user. */
+export function jobViews(machine: MachineState, { migration }: VmRecord, here: JobsHere): Init<VmJob>[] {
+  const jobs = workerJobViews(here);
+  if (migration === undefined) return jobs;
+  const [event] = eventsAfter(machine, migration.sinceIndex - 1, 1).events;
+  const by = event?.index === migration.sinceIndex ? (event.by ?? "") : "";
+  const user = by === localAdministrator ? localUser : by;
+  const name = migration.live === true ? jobNames.move : "cold migration";
+  const move = { kind: "move", user, summary: user === "" ? name : `${name} by ${user}` };
+  return [...jobs.filter(({ kind }) => kind !== "move" && kind !== "send"), move];
+}
+
 /** Leaves out the guest itself, the jobs that take only a moment, and those that only a later release knows. */
-export function jobViews({ jobs = [] }: JobsHere): Init<VmJob>[] {
+export function workerJobViews({ jobs = [] }: JobsHere): Init<VmJob>[] {
   return jobs
     .filter(({ kind }) => kind in jobNames && !["run", "console", "link"].includes(kind))
     .map(({ kind, user, percent }) => {

@@ -346,5 +346,9 @@ function respond(
   const { diskFault } = here;
   const advice =
     diskFault === undefined ? volumeAdvice(replica.machine, vm) : faultAdvice(replica.machine, vm, diskFault);
-  return { index, freshness: fresh, vm: { ...view, observed, doing: here.doing, jobs: jobViews(here), advice } };
+  return {
+    index,
+    freshness: fresh,
+    vm: { ...view, observed, doing: here.doing, jobs: jobViews(replica.machine, vm, here), advice },
+  };
 }
