@@ -7,8 +7,8 @@
  */
 
 import { type LookupFunction, type Socket, isIP } from "node:net";
-import { setTimeout as delay } from "node:timers/promises";
 import { Agent, Client, type Dispatcher, ProxyAgent, buildConnector } from "undici";
+import { within } from "../base/time-limits.ts";
 import { trustingContext } from "./authorities.ts";
 import { hasPrivateHost, proxyFor } from "./proxy-choice.ts";
 
@@ -59,7 +59,7 @@ async function connectFlexibly(url: URL): Promise<Socket> {
   if (proxy === undefined || (await hasPrivateHost(url))) return connectDirectly(url);
   const decided = new AbortController();
   const tunnel = connectByTunnel(url, proxy, decided.signal);
-  const early = await Promise.race([tunnel.catch(() => null), delay(headStartMs, null, { ref: false })]);
+  const early = await within(headStartMs, tunnel, null).catch(() => null);
   if (early !== null) return early;
   const attempts = [tunnel, connectDirectly(url)];
   const socket = await Promise.any(attempts).catch(({ errors }: AggregateError) => {

@@ -2,8 +2,8 @@
 
 import { lookup } from "node:dns/promises";
 import { BlockList, isIP } from "node:net";
-import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../base/errors.ts";
+import { within } from "../base/time-limits.ts";
 
 /** Behind a proxy, the name server of a machine may never answer for foreign names. */
 const lookupMs = 2_000;
@@ -40,7 +40,8 @@ export function isPrivateAddress(address: string): boolean {
 export async function hasPrivateHost(url: URL): Promise<boolean> {
   const host = hostIn(url);
   if (isIP(host) !== 0) return isPrivateAddress(host);
-  const found = await Promise.race([lookup(host, { all: true }).catch(() => []), delay(lookupMs, [], { ref: false })]);
+  const addresses = lookup(host, { all: true }).catch(() => []);
+  const found = await within(lookupMs, addresses, []);
   return found.some(({ address }) => isPrivateAddress(address));
 }
 
