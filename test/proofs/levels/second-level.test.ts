@@ -102,7 +102,7 @@ test("at level 2 VMs and events are shown as at level 1, with some more facts", 
       text: event.text.length > 390 ? "" : withoutNewFacts(reworded(event.text)),
     }));
     return {
-      vms: vms.map((vm) => ({ ...vm, failure: withoutNewFacts(String(vm.failure)) })),
+      vms: vms.map((vm) => ({ ...vm, failure: withoutNewFacts(reworded(String(vm.failure))) })),
       events: events.filter(isNewOffer()),
     };
   };
@@ -112,8 +112,12 @@ test("at level 2 VMs and events are shown as at level 1, with some more facts", 
     const steps = atLevel(log, 2);
     for (const step of log.slice(log.length - steps.length)) first.play(step);
     for (const step of steps) second.play(step);
-    // Level 1 stores its texts, so the digest freezes their plural.
-    expect(shown(second)).toEqual(shown(first, (text) => text.replace(/^1 CPUs,/, "1 CPU,")));
+    // Level 1 stores its texts, so the digest freezes these two.
+    const reworded = (text: string): string =>
+      text
+        .replace(/^1 CPUs,/, "1 CPU,")
+        .replace(/^it was to move with its memory (to worker \S+) and stays:/, "the live migration $1 failed:");
+    expect(shown(second)).toEqual(shown(first, reworded));
   }
 });
 
