@@ -16,7 +16,7 @@ if (isMainThread && at > 0) {
   const bytes = Buffer.alloc(64);
   const usedMs = () => Number.parseInt(bytes.toString("latin1", 0, readSync(file, bytes, 0, bytes.length, 0))) / 1e6;
   let lastMs = usedMs();
-let longestMs = 0;
+  let longestMs = 0;
   const endTurn = () => {
     const nowMs = usedMs();
     longestMs = Math.max(longestMs, nowMs - lastMs);
