@@ -48,7 +48,7 @@ export interface VmGrant<Kind> extends Grant {
   readonly handle: (WatchedVm & Pick<VmHandle, Kind extends keyof Powers ? Powers[Kind] : never>) | undefined;
 }
 
-/** Who has asked for a job. */
+/** The user who requested a job, and a signal that aborts when the client disconnects. */
 export type JobClient = Pick<JobRequest, "user" | "signal">;
 const noClient: JobClient = { user: "" };
 

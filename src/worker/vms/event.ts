@@ -55,7 +55,7 @@ export interface AskedJob {
   readonly id: number;
   readonly uuid: string;
   readonly kind: WantedKind;
-  /** Who has asked; empty if no user has. */
+  /** Name of the requesting user; empty for jobs that the cluster starts. */
   readonly user: string;
 }
 

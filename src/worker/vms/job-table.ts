@@ -28,7 +28,7 @@ export type WantedKind = (typeof wantedKinds)[number];
 /** `adopt` begins with the daemon, and `run` with the end of `start` or `adopt`. */
 export type JobKind = WantedKind | "adopt" | "run";
 
-/** What happens to the second job. `cancel`: the first one is told to end, and the second one waits for that. */
+/** The decision about a requested job. With `cancel`, the worker aborts the running job and then starts this one. */
 export type Verdict = "run" | "wait" | "refuse" | "cancel";
 
 type Row<Columns = typeof wantedKinds> = { readonly [Column in keyof Columns]: Verdict };

@@ -48,7 +48,7 @@ function planted(running: JobKind, wanted: WantedKind, verdict: Verdict): JobTab
   return { ...jobTable, [running]: row };
 }
 
-/** The operations that lead to a job for which nobody asks. */
+/** No client can request `adopt` or `run`, so the test begins these pairs with a harmless operation. */
 const causes: Partial<Record<JobKind, readonly Pair["first"][]>> = { adopt: ["console"], run: ["console"] };
 
 function isFound(running: JobKind, wanted: WantedKind, verdict: Verdict): boolean {

@@ -1,4 +1,4 @@
-/** Who asks for a job of a VM, and what users see of the jobs. */
+/** Identifies the user of a job, and converts jobs to views for clients. */
 
 import type { VmRecord } from "../../../machine/model/records.ts";
 import { localAdministrator } from "../../../machine/state/author.ts";
