@@ -29,7 +29,8 @@ export default class VmResize extends DaemonCommand {
     const { index, changed, waitsFor } = resized;
     await this.print(flags, {
       json: { name, diskMib: resized.diskMib, changed, waitsFor: waitsFor || null, index },
-      notes: waitsFor === "" ? [] : [`the guest gets the new size when VM ${name} starts again: ${waitsFor}`],
+      notes:
+        waitsFor === "" ? [] : [`the guest gets the new size at the latest when VM ${name} starts again: ${waitsFor}`],
       text: () => `the disk of VM ${name} has ${formatMebibytes(resized.diskMib)}`,
     });
   }
