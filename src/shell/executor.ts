@@ -10,8 +10,8 @@ import type { MachineState } from "../machine/state/state.ts";
 import type { TracedClusterStep } from "../trace/event.ts";
 import type { Request, Result, VmEffect, VmEvent } from "../worker/vms/event.ts";
 import { countOutliving } from "../worker/vms/free-process.ts";
-import type { JobKind } from "../worker/vms/job-table.ts";
-import { runningJobs } from "../worker/vms/jobs.ts";
+import { type JobKind, jobText } from "../worker/vms/job-table.ts";
+import { awaitedJob, runningJobs } from "../worker/vms/jobs.ts";
 import { moveObstacle } from "../worker/vms/memory-source.ts";
 import { step } from "../worker/vms/step.ts";
 import { newWorker, type StepContext, type Worker } from "../worker/vms/worker.ts";
@@ -66,6 +66,8 @@ export interface JobStatus {
   readonly user: string;
   /** Null if it is not known. */
   readonly percent: number | null;
+  /** The job after which this one begins. Absent if it runs. */
+  readonly waitsFor?: string;
 }
 
 /** The maximum delay of a timer in Node. */
@@ -119,6 +121,18 @@ export class Executor {
 
   moveObstacle(vm: VmRecord): MoveObstacle | undefined {
     return moveObstacle(this.#worker, vm);
+  }
+
+  /** Returns the change of the disks that another job delays. The state already shows the new disks. */
+  delayedJobsOf(uuid: string): readonly JobStatus[] {
+    const first = awaitedJob(this.#worker, uuid, "resize");
+    if (first === undefined || first.kind === "resize") return [];
+    return [{ kind: "resize", user: "", percent: null, waitsFor: jobText(first) }];
+  }
+
+  /** Whether the machine shuts down, and the worker starts nothing any more. */
+  get isEnding(): boolean {
+    return this.#worker.shutdown.has("ending");
   }
 
   /** The functions that the lease of this worker uses (row W6). */

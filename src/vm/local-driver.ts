@@ -9,7 +9,13 @@ import { assert } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
 import type { DriverName, VmSpec } from "../machine/model/records.ts";
 import { sinceBootMs } from "./boot-clock.ts";
-import { ensureVolume, makeArrivingVolume, requireVolume, requireWholeCopy } from "./volume-file.ts";
+import {
+  ensureVolume,
+  makeArrivingVolume,
+  removeArrivingVolume,
+  requireVolume,
+  requireWholeCopy,
+} from "./volume-file.ts";
 import type { Adoption, Probe, RunDir, VmDriver, VmHandle, VmIdentity, Waits } from "./driver.ts";
 import { establishExit } from "./establish-exit.ts";
 import { guardSupport, startGuarded, type StartedVm, vmEnvironment } from "./guard.ts";
@@ -127,6 +133,7 @@ class LocalDriver implements VmDriver {
     } catch (error) {
       await watchdog.end();
       await this.#mechanism.release?.(dir).catch(() => undefined);
+      if (waits === true) await removeArrivingVolume(dir).catch(() => undefined);
       throw error;
     }
   }

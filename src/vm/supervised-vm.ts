@@ -31,6 +31,7 @@ import { whileFrozen } from "./guest-freeze.ts";
 import type { Mechanism, VmControl } from "./mechanism.ts";
 import { writeJson } from "./run-directory.ts";
 import { VmCounters } from "./vm-counters.ts";
+import { removeArrivingVolume } from "./volume-file.ts";
 import { hasSizeRecord, noteSize, requireIntactVolume } from "./volume-integrity.ts";
 import type { Evidence } from "./vm-exit.ts";
 import { isRunning, signalKnown } from "./vm-process.ts";
@@ -352,6 +353,7 @@ export class SupervisedVm implements VmHandle {
     const exit = await establishExit(this.#mechanism, this.#dir, waited, this.#asked);
     // If this fails, it is tried again when the VM starts again or is removed.
     await this.#mechanism.release?.(this.#dir).catch(() => undefined);
+    await removeArrivingVolume(this.#dir).catch(() => undefined); // the next live migration replaces it
     this.#lostGuard = exit.how === "lease-expired" && (await readFenced(this.#dir)) === null;
     this.#exit = exit;
     this.close();

@@ -50,7 +50,7 @@ export async function requireVolume(dir: RunDir, volume: Volume & PcSettings): P
 export async function requireWholeCopy(dir: RunDir, { diskMib }: Volume): Promise<void> {
   await requireIntactVolume(dir);
   if ((await stat(volumePath(dir))).size < diskMib * 1024 * 1024)
-    throw new UserError("DRIVER_FAILED", "the VM does not have its present disks yet; `vm status` says why");
+    throw new UserError("DRIVER_FAILED", "the guest does not have its changed disks yet; `vm status` says why");
 }
 
 /** Creates an empty file for the volume that a VM brings along in a live migration. */

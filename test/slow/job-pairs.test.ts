@@ -248,13 +248,7 @@ describe.skipIf(missing !== null).each(["ext4", "btrfs"])("on %s", (fileSystem) 
             file.slice(mounted.length),
           );
         });
-        // The target of a live migration that was cancelled before its first byte keeps a file without any block.
-        const isEmptyPart = (file: string) => file.endsWith("/disk.raw.part") && statSync(mounted + file).blocks === 0;
-        expect(
-          files
-            .filter((file) => !isEmptyPart(file))
-            .filter((file) => /held|mirror|memory|incoming|\.part|\.tmp|\.new|\/\./.test(file)),
-        ).toEqual([]);
+        expect(files.filter((file) => /held|mirror|memory|incoming|\.part|\.tmp|\.new|\/\./.test(file))).toEqual([]);
         return true;
       };
       await eventually(isClean, limitMs, `nothing is left of ${story}`);

@@ -130,10 +130,7 @@ export class BackupRuns {
   async #give(...words: string[]): Promise<unknown> {
     const attempt = async () => {
       const outcome = await this.#node.cli(words);
-      return (
-        !/code +(?:CONFLICT|NO_LEADER)|is busy with another job|QEMU has not ended a former/.test(outcome.stderr) &&
-        outcome
-      );
+      return !/code +(?:CONFLICT|NO_LEADER)|is busy with another job/.test(outcome.stderr) && outcome;
     };
     return succeeded(await eventually(attempt, waitMs, words.join(" ")));
   }

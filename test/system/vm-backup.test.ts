@@ -170,6 +170,32 @@ test.skipIf(missingForQemu() !== null || !hasPerl)(
   },
 );
 
+test.skipIf(missingForQemu("qemu-nbd") !== null)(
+  "a resize and a live migration during a backup name it, and succeed after it",
+  async () => {
+    const [n1] = cluster.nodes as [TestNode];
+    await n1.json(["vm", "create", "busy", "--disk", "8", "--replicas", "2", "--node", "n2", "--wait"]);
+    const job = "backup or clone by a local administrator";
+    const migrate = ["vm", "migrate", "busy", "--to", "n1", "--live", "--wait"];
+    await n1.ask(async (client) => {
+      for await (const _ of client.vm.holdDisk({ name: "busy" })) {
+        const resized = await n1.cli(["vm", "resize", "busy", "--disk", "16"]);
+        expect(resized.stderr).toMatch(new RegExp(`new size at the latest when VM busy starts again: .*${job}`));
+        const { stdout } = await n1.cli(["vm", "status", "busy"]);
+        expect(stdout).toContain(`change of the disks, waiting for the ${job}`);
+        const refused = await n1.cli(migrate);
+        expect(refused.stderr).toContain(`VM busy is busy with another job: ${job}`);
+        expect(refused.stderr).toContain("CONFLICT");
+        break;
+      }
+    });
+    const sectors = async (): Promise<number> => Number(await inGuest("busy", "cat /sys/block/vda/size"));
+    await eventually(async () => (await sectors()) === 32_768, waitMs, "the guest has its new size");
+    await n1.json(migrate);
+    await n1.json(["vm", "delete", "busy", "--wait"]);
+  },
+);
+
 test("--timeout ends commands that copy disks or follow output, and with them the work of the worker", async () => {
   const { nodes } = await run.cluster(2, steadyVms);
   const [n1, n2] = nodes as [TestNode, TestNode];

@@ -10,7 +10,7 @@ import { textOf } from "../texts/wording.ts";
 import { decideLiveMigration } from "./live-migration.ts";
 import { decideMigrate } from "./migration.ts";
 import { evaluateWorkers, needOf, placeElsewhere } from "./placement.ts";
-import { type Guest, guestFieldOf, lastingObstacle, refusalText } from "./planned-move.ts";
+import { type Guest, guestFieldOf, lastingObstacle, obstructingJob, refusalText } from "./planned-move.ts";
 
 /** An empty text means that the command would be accepted. */
 interface Refusals {
@@ -52,7 +52,7 @@ function refusalsOf(state: MachineState, vm: VmRecord, to: NodeId, guest: Guest)
   const { name } = vm.spec;
   const live = { ...(level >= volumeLevel && { disk: true as const }), ...guestFieldOf(guest) };
   const why = (decision: Decision, isLive: boolean): string => {
-    if (decision.accepted) return (isLive ? lastingObstacle(vm, guest) : null) ?? "";
+    if (decision.accepted) return (isLive ? (lastingObstacle(vm, guest) ?? obstructingJob(vm, guest)) : null) ?? "";
     const [wording, , , , reason] = decision.message;
     if (wording === "no-room-there") return textOf(reason as Phrase, level);
     return isLive ? refusalText(state, vm, decision) : textOf(decision.message, level);

@@ -30,6 +30,8 @@ export interface MoveObstacle {
   /** Whether it ends by itself. */
   readonly passes: boolean;
   readonly text: string;
+  /** The job that is in the way, such as "snapshot by alice". */
+  readonly job?: string;
 }
 
 /** What the owner says about the process of a VM. Null: it does not know yet. Undefined: it was not asked. */
@@ -45,6 +47,12 @@ export function guestFieldOf(guest: Guest): { readonly guest?: NonNullable<SeenG
 /** Returns a sentence that says why the VM cannot move live before its next start, or null. */
 export function lastingObstacle({ spec }: VmRecord, guest: Guest): string | null {
   return guest?.obstacle?.passes === false ? `${titleOf(spec.name)} ${guest.obstacle.text}` : null;
+}
+
+/** Returns a sentence that names the job which refuses a live migration now, or null. */
+export function obstructingJob({ spec }: VmRecord, guest: Guest): string | null {
+  const job = guest?.obstacle?.job;
+  return job === undefined ? null : `${titleOf(spec.name)} is busy with another job: ${job}`;
 }
 
 export interface PlannedMove {

@@ -60,7 +60,7 @@ export class LocalExecutor {
       () => this.#executor,
       (uuid) => void this.snapshotDuty.noteChange(uuid),
     );
-    this.shutdown = new VmShutdown(options, this.#vms);
+    this.shutdown = new VmShutdown(options, this.#vms, () => this.#executor);
     this.#images = new VmImages(options.images);
     this.transfers = new VolumeTransfers(options, this.#vms);
     this.heldVolumes = new HeldVolumes(options, this.#vms);
@@ -83,7 +83,7 @@ export class LocalExecutor {
       log,
       fail,
       timers,
-      mayRun: () => !this.shutdown.hasBegun && mayRun(),
+      mayRun,
       worker: { self, drivers: new Set(drivers.keys()), bootDeadlineMs, stopGraceMs, moves },
       vms: {
         perform: (request, signal) => this.#perform(request, signal),
@@ -207,7 +207,7 @@ export class LocalExecutor {
       ...(guest === undefined ? {} : { guest }),
       pid: handle?.identity.pid ?? 0,
       doing,
-      jobs: this.#executor.jobsOf(uuid),
+      jobs: [...this.#executor.jobsOf(uuid), ...this.#executor.delayedJobsOf(uuid)],
       ...(obstacle === undefined ? {} : { obstacle }),
       ...this.#vms.filesOf(uuid),
       ...(blocked === null ? {} : { blocked }),

@@ -4,6 +4,7 @@ import { SerialQueue } from "../../base/serial-queue.ts";
 import { briefMs, within } from "../../base/time-limits.ts";
 import { isMigratingLive } from "../../machine/decisions/live-migration.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
+import type { Executor } from "../../shell/executor.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms, VmGrant, WatchedVm } from "./local-vms.ts";
 import { noteStopTimeout } from "../host/concrete.ts";
@@ -23,20 +24,16 @@ interface EndOptions {
 export class VmShutdown {
   readonly #options: Options;
   readonly #vms: LocalVms;
-  #hasBegun = false;
+  readonly #worker: () => Pick<Executor, "handle" | "isEnding">;
   readonly #ending = new Set<string>();
   /** The stop timeouts that are in the run directories, and the end of their writes. */
   readonly #noted = new WeakMap<WatchedVm, number | undefined>();
   readonly #notes = new SerialQueue();
 
-  constructor(options: Options, vms: LocalVms) {
+  constructor(options: Options, vms: LocalVms, worker: () => Pick<Executor, "handle" | "isEnding">) {
     this.#options = options;
     this.#vms = vms;
-  }
-
-  /** From then on the executor starts nothing, and reports no end, so the VMs start again after the boot. */
-  get hasBegun(): boolean {
-    return this.#hasBegun;
+    this.#worker = worker;
   }
 
   /** Must be called when the applied state has changed. `node end-vms` and a retired node read these notes. */
@@ -59,7 +56,7 @@ export class VmShutdown {
 
   /** For a machine that shuts down without ending its guests. */
   begin(): void {
-    this.#hasBegun = true;
+    this.#worker().handle({ kind: "ending" });
   }
 
   /** Gives each guest its stop timeout, or else `usualMs`. */
@@ -104,7 +101,7 @@ export class VmShutdown {
   /** Otherwise the guests on other workers would wait for seconds when the network of this machine goes down. */
   async breakCopyLinks(): Promise<void> {
     const { self, machine, runs } = this.#options;
-    if (!this.#hasBegun) return;
+    if (!this.#worker().isEnding) return;
     const own = [...machine().secondCopies].filter(([, node]) => node === self);
     await Promise.allSettled(own.map(([uuid]) => runs.copyServer(runs.of(uuid)).breakLink()));
   }

@@ -98,11 +98,9 @@ export class QemuControl implements VmControl {
     this.#disks = new QemuDisks(dir, qmp, this.link, () => this.#bitmaps.forget());
     this.#tpm = new TpmWriter(dir, (write) => this.link.asGuest(write));
     this.#diskErrors = new DiskErrors(dir, qmp, () => this.memory.isSending || this.link.holdsGuest);
-    this.memory.isVolumeHeld = true; // until the opposite is known
     this.#released = qmp
       .cleanUp((patient) => releaseFormerHold(dir, patient).then(() => this.#disks.finishFormer()))
-      .catch(() => undefined) // refused: the next backup or move tries again
-      .finally(() => (this.memory.isVolumeHeld = false));
+      .catch(() => undefined); // refused: the next backup or move tries again
     this.#describe();
   }
 

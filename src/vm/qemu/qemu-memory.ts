@@ -11,6 +11,7 @@ import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 
+import { assert } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
 import { briefMs, hangMs, within } from "../../base/time-limits.ts";
 import type { MemoryProgress, OnProgress, RunDir, SendOptions, VmMemory } from "../driver.ts";
@@ -57,12 +58,14 @@ export class QemuMemory implements VmMemory {
    * guest may run elsewhere.
    */
   isSending = false;
-  /** Whether a backup or a snapshot reads the volume, or the guest gets other disks. */
-  isVolumeHeld = false;
+  /** Whether a backup or a snapshot reads the volume, or the guest gets other disks. Only assertions read it. */
+  #isVolumeHeld = false;
   readonly #disk: DiskMirror;
   readonly #link: Pick<QemuLink, "beginMove">;
   /** Resolves when QEMU has ended the last transfer that has failed. */
   #cancelled: Promise<void> = Promise.resolve();
+  /** Settles when the last mirror of the disks is complete, or QEMU has removed it after a failure. */
+  #mirrored: Promise<void> = Promise.resolve();
   /** Resolves when QEMU has ended what an earlier daemon has begun. */
   #formerEnded: Promise<void> = Promise.resolve();
   #acceptsVolume = false;
@@ -74,39 +77,45 @@ export class QemuMemory implements VmMemory {
     this.#disk = new DiskMirror(dir, qmp);
   }
 
-  /**
-   * What holds the volume is between it and the guest, so a mirror of the volume would miss data, and the other way
-   * round. The table of jobs keeps them apart. This fails only while QEMU has not confirmed the end of the former job.
-   */
-  #requireIdleDisks(): void {
-    if (this.#disk.isActive || this.isSending || this.isVolumeHeld)
-      throw new UserError("CONFLICT", "QEMU has not ended a former backup, snapshot or move of the VM yet", {
-        next: "Run the command again.",
+  /** A hold is between the volume and the guest, so a mirror of the volume would miss data, and the other way round. */
+  #assertNoHold(): void {
+    assert(!this.#isVolumeHeld, "the table of jobs admits one backup, snapshot, resize or live migration at a time");
+  }
+
+  /** The job of a cancelled live migration ends at once, so that a stop never waits. QEMU's clean-up follows it. */
+  async #beginHold(): Promise<void> {
+    await within(hangMs, Promise.allSettled([this.#mirrored, this.#cancelled, this.#formerEnded]), []);
+    if (this.#disk.isActive || this.isSending)
+      throw new UserError("CONFLICT", "QEMU has not confirmed the end of the VM's live migration", {
+        next: "See `blixard vm status`, and run the command again.",
       });
+    this.#assertNoHold();
+    this.#isVolumeHeld = true;
   }
 
   async holdVolume(hold: () => Promise<HeldVolume>): Promise<HeldVolume> {
-    this.#requireIdleDisks();
-    this.isVolumeHeld = true;
+    await this.#beginHold();
     try {
       const held = await hold();
-      return { ...held, release: () => held.release().finally(() => (this.isVolumeHeld = false)) };
+      return { ...held, release: () => held.release().finally(() => (this.#isVolumeHeld = false)) };
     } catch (error) {
-      this.isVolumeHeld = false;
+      this.#isVolumeHeld = false;
       throw error;
     }
   }
 
   async changeDisks<T>(change: () => Promise<T>): Promise<T> {
-    this.#requireIdleDisks();
-    this.isVolumeHeld = true;
-    return change().finally(() => (this.isVolumeHeld = false));
+    await this.#beginHold();
+    return change().finally(() => (this.#isVolumeHeld = false));
   }
 
-  async mirrorDisk(target: Duplex, signal: AbortSignal, onProgress: OnProgress): Promise<void> {
-    await Promise.all([this.#cancelled, this.#formerEnded]);
-    if (this.isVolumeHeld) throw new UserError("CONFLICT", "a backup or a snapshot reads the disk of the VM");
-    await this.#disk.begin(target, signal, onProgress);
+  mirrorDisk(target: Duplex, signal: AbortSignal, onProgress: OnProgress): Promise<void> {
+    const formerEnds = [this.#mirrored.catch(() => undefined), this.#cancelled, this.#formerEnded];
+    this.#mirrored = Promise.all(formerEnds).then(() => {
+      this.#assertNoHold();
+      return this.#disk.begin(target, signal, onProgress);
+    });
+    return this.#mirrored;
   }
 
   acceptVolume(): Promise<Duplex> {
@@ -152,8 +161,7 @@ export class QemuMemory implements VmMemory {
 
   async #begin(linkedSince: number | undefined): Promise<void> {
     await this.#link.beginMove(linkedSince, () => {
-      if (this.isVolumeHeld && linkedSince !== undefined)
-        throw new UserError("CONFLICT", "a backup or a snapshot reads the disk of the VM");
+      this.#assertNoHold();
       this.isSending = true;
     });
     if (!this.#disk.isActive && linkedSince === undefined && (await this.#disk.exists()))

@@ -78,8 +78,7 @@ export type VmEvent =
   /** The lease was renewed: watchdogs may let VMs run until `untilMs`. */
   | { readonly kind: "lease-renewed"; readonly untilMs: number }
   | { readonly kind: "lease-ended" }
-  /** The machine shuts down, so its guests must leave. */
-  | { readonly kind: "leaving" }
+  | { readonly kind: ShutdownPhase }
   | { readonly kind: "job-asked"; readonly job: AskedJob }
   | { readonly kind: "job-changed"; readonly uuid: string; readonly id: number; readonly stage: "ending" | "ended" }
   | { readonly kind: "memory-asked"; readonly question: MemoryQuestion }
@@ -264,3 +263,9 @@ export type VmEffect =
   /** Tell the target that it has received all of the memory. */
   | { readonly kind: "confirm-memory"; readonly question: MemoryQuestion }
   | { readonly kind: "refuse-memory"; readonly question: MemoryQuestion; readonly reason: string };
+
+/**
+ * A phase of the shutdown of the machine. With `leaving`, its guests must move away. With `ending`, the worker starts
+ * nothing and reports no end, so the remaining VMs start again after the boot.
+ */
+export type ShutdownPhase = "leaving" | "ending";

@@ -25,7 +25,7 @@ export function runningJobs(worker: Worker, uuid: string): readonly RunningJob[]
   if (unadopted === "all" || unadopted.has(uuid)) implied.push("adopt");
   if (running !== undefined) implied.push("run");
   if (running?.isSuspended === true) implied.push("move");
-  if (running !== undefined && worker.isLeaving) implied.push("leave");
+  if (running !== undefined && worker.shutdown.has("leaving")) implied.push("leave");
   return [
     ...(jobs.get(uuid) ?? []).filter(({ state }) => state === "running"),
     ...implied.map((kind) => ({ kind, id: null, user: "", isEnding: false })),
@@ -39,6 +39,13 @@ export function hasJob(worker: Worker, uuid: string, kind: JobKind): boolean {
 /** Returns the job that refuses `wanted` now. A plan asks this, and its execution meets the same table. */
 export function jobInTheWay(worker: Worker, uuid: string, wanted: WantedKind): RunningJob | undefined {
   return runningJobs(worker, uuid).find((first) => verdictOn(worker, first, wanted) === "refuse" && !first.isEnding);
+}
+
+/** Returns the job for whose end a queued job of the kind `wanted` waits. */
+export function awaitedJob(worker: Worker, uuid: string, wanted: WantedKind): RunningJob | undefined {
+  const isQueued = worker.jobs.get(uuid)?.some(({ kind, state }) => kind === wanted && state === "waiting");
+  if (isQueued !== true) return undefined;
+  return runningJobs(worker, uuid).find((first) => verdictOn(worker, first, wanted) !== "run");
 }
 
 function verdictOn(worker: Worker, first: RunningJob, wanted: WantedKind): Verdict {
@@ -98,7 +105,7 @@ export function* asJob<T>(worker: Worker, own: OwnJob, steps: Steps<T>): Steps<T
 export function reviewJobs(worker: Worker): boolean {
   let canContinue = false;
   for (const [uuid, jobs] of worker.jobs) {
-    if (worker.isLeaving && worker.processes.has(uuid)) cancelFor(worker, uuid, { kind: "leave", user: "" });
+    if (hasJob(worker, uuid, "leave")) cancelFor(worker, uuid, { kind: "leave", user: "" });
     for (const job of jobs) {
       if (job.state !== "waiting") continue;
       decide(worker, job);

@@ -100,7 +100,7 @@ export function moveObstacle(worker: Worker, { uuid, spec }: VmRecord): MoveObst
   const pending = spec.diskMib === 0 ? undefined : worker.diskWatches.get(uuid)?.pending;
   if (pending !== undefined) return { passes: false, text: pendingDisksText(pending.reason) };
   const job = jobInTheWay(worker, uuid, "move");
-  return job && { passes: true, text: `waits for the end of its ${jobText(job)}` };
+  return job && { passes: true, text: `waits for the end of its ${jobText(job)}`, job: jobText(job) };
 }
 
 /** Renews the time limit, so that a large guest or a slow network gets the time that it needs. */

@@ -18,7 +18,7 @@ import { wantsSecondCopy, type CopyRecord } from "../../machine/model/volume-rec
 import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";
 import { hasJob } from "./jobs.ts";
 import { report, traceDisk } from "./volume.ts";
-import { log, request, RequestFailed, sleep, wakeAt, workBeside } from "./work.ts";
+import { log, request, RequestFailed, sleep, wakeAt, watchOnce } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
 import { latestOf } from "../../machine/state/vm-mismatch.ts";
 import type { MachineState } from "../../machine/state/state.ts";
@@ -105,15 +105,15 @@ function exclude(worker: Worker, { spec: { name }, uuid }: VmRecord, reason: str
 export function watchSecondCopies(worker: Worker, own: readonly VmRecord[]): void {
   for (const vm of own) {
     const running = worker.processes.get(vm.uuid);
-    if (running === undefined || running.isSuspended || running.hasCopyWork) continue;
+    if (running === undefined || running.isSuspended) continue;
     // Linking stops the guest for a moment, and filling takes its disk, so a boot is left undisturbed.
     const isUp = vm.observedGeneration === vm.generation && (vm.observed === "running" || vm.observed === "paused");
-    if ((wantsSecondCopy(vm.spec) && isUp) || running.mayBeLinked) workBeside(worker, keepSecondCopy(worker, running));
+    if ((wantsSecondCopy(vm.spec) && isUp) || running.mayBeLinked)
+      watchOnce(worker, running, () => keepSecondCopy(worker, running));
   }
 }
 
 function* keepSecondCopy(worker: Worker, running: Process): Steps {
-  running.hasCopyWork = true;
   let pauseMs = pause.firstMs;
   let behindSinceMs = worker.nowMs;
   for (let vm = ownVm(worker, running); vm !== undefined; vm = ownVm(worker, running)) {
@@ -141,7 +141,6 @@ function* keepSecondCopy(worker: Worker, running: Process): Steps {
         log(worker, "warn", "the second copy of a disk is not in sync", { vm: vm.spec.name, error: error.message });
     }
   }
-  running.hasCopyWork = false;
 }
 
 /** Returns the VM of this process while it lives and belongs here. */

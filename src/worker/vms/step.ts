@@ -21,7 +21,7 @@ import type { Outcome, StepContext, Worker } from "./worker.ts";
 export function step(worker: Worker, event: VmEvent, { machine, nowMs, mayRun }: StepContext): readonly VmEffect[] {
   worker.machine = machine;
   worker.nowMs = nowMs;
-  worker.mayRun = mayRun;
+  worker.mayRun = mayRun && !worker.shutdown.has("ending");
   receive(worker, event);
   do {
     advanceWorks(worker);
@@ -55,8 +55,10 @@ function receive(worker: Worker, event: VmEvent): void {
     case "lease-ended":
       return endAll(worker);
     case "leaving":
-      worker.isLeaving = true;
-      return;
+      return void worker.shutdown.add("leaving");
+    case "ending":
+      worker.mayRun = false;
+      return void worker.shutdown.add("ending");
     case "job-asked":
       return askForJob(worker, event.job);
     case "job-changed":

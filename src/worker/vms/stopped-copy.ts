@@ -9,7 +9,7 @@ import type { VmRecord } from "../../machine/model/records.ts";
 import { type CopyRecord, isVolumeAtRest } from "../../machine/model/volume-record.ts";
 import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";
 import { include, mustMove, pause, place } from "./second-copy.ts";
-import { log, request, RequestFailed, sleep, workBeside } from "./work.ts";
+import { log, request, RequestFailed, sleep, watchOnce } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
 
 interface Lack {
@@ -18,9 +18,9 @@ interface Lack {
 }
 
 export function watchStoppedCopies(worker: Worker): void {
-  const uuids = [...worker.machine.secondCopies.keys()].filter((uuid) => !worker.stoppedCopies.has(uuid));
-  for (const uuid of uuids.filter((one) => lackOf(worker, one) !== undefined).sort())
-    workBeside(worker, keepCopy(worker, uuid));
+  const uuids = [...worker.machine.secondCopies.keys()].filter((uuid) => lackOf(worker, uuid) !== undefined);
+  // No name of a VM has a space.
+  for (const uuid of uuids.sort()) watchOnce(worker, `copy of ${uuid}`, () => keepCopy(worker, uuid));
 }
 
 /** Returns the VM and its copy if the VM is stopped here, and the copy could not take over, or must move. */
@@ -35,7 +35,6 @@ function lackOf(worker: Worker, uuid: string): Lack | undefined {
 }
 
 function* keepCopy(worker: Worker, uuid: string): Steps {
-  worker.stoppedCopies.add(uuid);
   let pauseMs = pause.firstMs;
   let lacksSinceMs = worker.nowMs;
   for (let lack = lackOf(worker, uuid); lack !== undefined; lack = lackOf(worker, uuid)) {
@@ -56,7 +55,6 @@ function* keepCopy(worker: Worker, uuid: string): Steps {
         log(worker, "warn", "the second copy of a disk is not in sync", { vm: vm.spec.name, error: error.message });
     }
   }
-  worker.stoppedCopies.delete(uuid);
 }
 
 /** One copy is filled at a time, so that a drain does not take the whole network. */

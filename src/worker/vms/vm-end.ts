@@ -100,7 +100,7 @@ export function forceStop(worker: Worker, { kind, vm }: WorkerAction): void {
   const running = worker.processes.get(vm.uuid);
   const isShuttingDown = kind === "stop" || running?.killAtMs != null;
   const isForced = kind === "delete" || (isShuttingDown && vm.forceStop);
-  if (!isForced || running === undefined || running.isForced || !worker.busy.has(vm.spec.name)) return;
+  if (!isForced || running === undefined || running.isForced || !worker.works.has(vm.spec.name)) return;
   running.isForced = true;
   const failed = (error: string): void => {
     running.isForced = false;

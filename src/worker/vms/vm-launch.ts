@@ -104,14 +104,16 @@ export function addProcess(
   running: Pick<Process, "uuid" | "name" | "generation" | "launchedMs" | "launchedMib" | "isFree">,
   isSuspended = false,
 ): Process {
-  const flags = { isFenced: false, isForced: false, mayBeLinked: false, hasCopyWork: false, isBeingRescued: false };
   const added: Process = {
     ...running,
     isSuspended,
     stillSinceMs: null,
     diskFault: null,
     killAtMs: null,
-    ...flags,
+    isFenced: false,
+    isForced: false,
+    mayBeLinked: false,
+    isBeingRescued: false,
   };
   worker.processes.set(running.uuid, added);
   worker.seen.add(running.uuid);

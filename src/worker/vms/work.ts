@@ -12,7 +12,7 @@ import { log as logEffect } from "../record-effect.ts";
 import type { LogEffect } from "../record-effect.ts";
 import type { Request, ResultOf } from "./event.ts";
 import type { WantedKind } from "./job-table.ts";
-import type { Steps, Work, Worker } from "./worker.ts";
+import type { Steps, Work, Worker, WorkSubject } from "./worker.ts";
 
 /** Minimum time between a failure and the next attempt. */
 const retryPauseMs = 500;
@@ -49,32 +49,36 @@ export function log(
 
 /** Starts work on a VM, unless other work on it is in progress. */
 export function workOn(worker: Worker, name: string, begin: () => Steps): void {
-  if (worker.busy.has(name)) return;
-  worker.busy.add(name);
-  start(worker, { vm: name, steps: begin() });
+  if (!worker.works.has(name)) start(worker, name, { vm: name, steps: begin() });
+}
+
+/** Starts a watch that runs in parallel with the work on its VM, unless `subject` has one. */
+export function watchOnce(worker: Worker, subject: WorkSubject, begin: () => Steps): void {
+  if (!worker.works.has(subject)) start(worker, subject, { vm: null, steps: begin() });
 }
 
 /** Starts work that may run in parallel with any other. */
 export function workBeside(worker: Worker, steps: Steps): void {
-  start(worker, { vm: null, steps });
+  const work: Work = { vm: null, steps };
+  start(worker, work, work);
 }
 
-function start(worker: Worker, work: Work): void {
-  worker.works.add(work);
+function start(worker: Worker, subject: WorkSubject, work: Work): void {
+  worker.works.set(subject, work);
   // If the work ends at once, nothing has changed, so the VMs need no new check.
-  advance(worker, work);
+  advance(worker, subject, work);
 }
 
 /** Continues all works after an event. */
 export function advanceWorks(worker: Worker): void {
-  for (const work of Array.from(worker.works)) if (advance(worker, work) && work.vm !== null) worker.isDue = true;
+  for (const [subject, work] of Array.from(worker.works))
+    if (advance(worker, subject, work) && work.vm !== null) worker.isDue = true;
 }
 
 /** Continues a work. Returns true if it has ended. */
-function advance(worker: Worker, work: Work): boolean {
+function advance(worker: Worker, subject: WorkSubject, work: Work): boolean {
   if (!runNextStep(worker, work)) return false;
-  worker.works.delete(work);
-  if (work.vm !== null) worker.busy.delete(work.vm);
+  worker.works.delete(subject);
   return true;
 }
 

@@ -8,7 +8,7 @@ import type { DriverName, NodeId } from "../../machine/model/records.ts";
 import type { DiskFault } from "../../machine/model/volume-record.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { KillReason } from "../../trace/traced-cause.ts";
-import type { AskedJob, ProcessEnd, Result, VmEffect } from "./event.ts";
+import type { AskedJob, ProcessEnd, Result, ShutdownPhase, VmEffect } from "./event.ts";
 import type { JobTable, Refusal } from "./job-table.ts";
 
 export interface WorkerOptions {
@@ -63,9 +63,8 @@ export interface Process {
   killAtMs: number | null;
   /** The last reason for its end that is in the trace. */
   killReason?: KillReason;
-  /** Whether the process may write a second copy of its volume, and whether a work sees to it (`second-copy.ts`). */
+  /** Whether the process may write a second copy of its volume (`second-copy.ts`). */
   mayBeLinked: boolean;
-  hasCopyWork: boolean;
   /** Why the linked guest cannot continue with its own volume, and whether its move was asked for (`rescue.ts`). */
   diskFault: DiskFault | null;
   isBeingRescued: boolean;
@@ -84,10 +83,16 @@ export interface EndedProcess extends ProcessEnd {
 export type Steps<T = void> = Generator<undefined, T, undefined>;
 
 export interface Work {
-  /** The VM that is locked for this work, or null if the work runs in parallel with others. */
+  /** The name of the VM whose record the work follows, or null. */
   readonly vm: string | null;
   steps: Steps;
 }
+
+/**
+ * A subject has at most one work. It is the name of a VM, a process whose second copy the work watches, or the key of
+ * the copy of a stopped VM. Any other work is its own subject.
+ */
+export type WorkSubject = string | Process | Work;
 
 export interface Job extends Omit<AskedJob, "id"> {
   /** Null for a job of the worker itself. */
@@ -113,8 +118,8 @@ export interface Worker extends StepContext {
   isReady: boolean;
   /** The VMs that may run although they have no process yet (row P5). `all`: the directories were not listed yet. */
   unadopted: Set<string> | "all";
-  /** Whether the machine shuts down. */
-  isLeaving: boolean;
+  /** The phases of the machine's shutdown that have begun. */
+  readonly shutdown: Set<ShutdownPhase>;
   /** The jobs that run or wait, by uuid of the VM, the oldest first. */
   readonly jobs: Map<string, readonly Job[]>;
   /** By uuid of the VM. */
@@ -128,9 +133,7 @@ export interface Worker extends StepContext {
   /** VMs that have run since this daemon started. */
   readonly seen: Set<string>;
   leaseUntilMs: number | undefined;
-  readonly works: Set<Work>;
-  /** Names of VMs with work in progress. */
-  readonly busy: Set<string>;
+  readonly works: Map<WorkSubject, Work>;
   /** The pauses after refused commands: by the name of the VM, or by the text of a report. */
   readonly refusals: GrowingPauses;
   /** Whether the applied state must be compared with what runs. */
@@ -148,8 +151,7 @@ export interface Worker extends StepContext {
   readonly watches: Map<string, ProcessWatch>;
   readonly addressWatches: Map<string, ProcessWatch>;
   readonly diskWatches: Map<string, DiskWatch>;
-  /** Stopped VMs whose second copy a work sees to, and whether one is being filled (`stopped-copy.ts`). */
-  readonly stoppedCopies: Set<string>;
+  /** Whether the second copy of a stopped VM is being filled (`stopped-copy.ts`). */
   isFillingCopy: boolean;
   /** Digests of the images that are being fetched for second copies (`copy-images.ts`). */
   readonly copyImages: Set<string>;
@@ -203,7 +205,7 @@ export function newWorker(options: WorkerOptions, context: StepContext): Worker 
     ...context,
     isReady: false,
     unadopted: "all",
-    isLeaving: false,
+    shutdown: new Set(),
     jobs: new Map(),
     processes: new Map(),
     launching: new Set(),
@@ -211,8 +213,7 @@ export function newWorker(options: WorkerOptions, context: StepContext): Worker 
     launched: new Map(),
     seen: new Set(),
     leaseUntilMs: undefined,
-    works: new Set(),
-    busy: new Set(),
+    works: new Map(),
     refusals: new GrowingPauses(500, 30_000, 5_000),
     isDue: false,
     outcomes: new Map(),
@@ -225,7 +226,6 @@ export function newWorker(options: WorkerOptions, context: StepContext): Worker 
     watches: new Map(),
     addressWatches: new Map(),
     diskWatches: new Map(),
-    stoppedCopies: new Set(),
     isFillingCopy: false,
     copyImages: new Set(),
     arriving: new Map(),

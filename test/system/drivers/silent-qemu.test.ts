@@ -11,6 +11,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Duplex, PassThrough, Transform } from "node:stream";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { InvariantViolation } from "../../../src/base/assert.ts";
 import { hangMs } from "../../../src/base/time-limits.ts";
 import type { VmSpec } from "../../../src/machine/model/records.ts";
 import { blockNodes } from "../../../src/vm/qemu/block-nodes.ts";
@@ -117,10 +118,10 @@ describe.skipIf(reason !== null)(`a silent QEMU${reason === null ? "" : `: skipp
     await vm.suspend();
     const released = held.release();
     await vm.outwait();
-    await expect(memory.mirrorDisk(new PassThrough(), signal, () => {})).rejects.toMatchObject({ code: "CONFLICT" });
+    await expect(memory.mirrorDisk(new PassThrough(), signal, () => {})).rejects.toThrow(InvariantViolation);
     vm.wake(by);
     await released;
-    expect(memory.isVolumeHeld).toBe(false);
+    expect(await memory.changeDisks(async () => "admitted")).toBe("admitted");
     if (by === "SIGCONT") expect((await vm.nodes()).filter((node) => node.startsWith("held"))).toEqual([]);
   });
 

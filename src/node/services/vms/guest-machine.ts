@@ -1,7 +1,8 @@
 /** Asks the worker of a VM which machine its guest has. Whether it can move with its memory depends on that. */
 
 import { setTimeout as delay } from "node:timers/promises";
-import type { Guest } from "../../../machine/decisions/planned-move.ts";
+import { UserError } from "../../../base/errors.ts";
+import { type Guest, guestFieldOf, lastingObstacle, obstructingJob } from "../../../machine/decisions/planned-move.ts";
 import { levelOf, processorLevel } from "../../../machine/model/level.ts";
 import { getVm } from "../../../machine/state/query.ts";
 import type { VmServiceParts } from "./vm-service-parts.ts";
@@ -9,6 +10,8 @@ import type { VmServiceParts } from "./vm-service-parts.ts";
 /** For a worker that does not answer or has no process. */
 const attempts = 5;
 const pauseMs = 200;
+/** The worker notices the end of a job's client a moment later, and the next command must not fail because of that. */
+const jobEndMs = 2_000;
 
 /**
  * Returns what a live migration needs to know. The state refuses it if the guest is not known.
@@ -30,5 +33,28 @@ export async function guestField(
     const isComing = isAdopting || pid !== 0;
     if (performance.now() >= endMs || (attempt >= attempts && !isComing)) return { guest: null };
     await delay(pauseMs);
+  }
+}
+
+/** Returns the guest's field of a live migration. Refuses what the dry run refuses, and the state cannot know. */
+export async function movableGuest(
+  parts: Pick<VmServiceParts, "replica" | "askOwner">,
+  name: string,
+  timeoutMs: number,
+): Promise<ReturnType<typeof guestFieldOf>> {
+  const endMs = performance.now() + Math.min(jobEndMs, timeoutMs);
+  for (; ; await delay(pauseMs)) {
+    const { guest } = await guestField(parts, name, timeoutMs);
+    const vm = getVm(parts.replica.machine, name);
+    if (vm === undefined) return guestFieldOf(guest);
+    const obstacle = lastingObstacle(vm, guest);
+    if (obstacle !== null)
+      throw new UserError("WRONG_STATE", obstacle, { next: "Restart the VM first, or move it without --live." });
+    const busy = obstructingJob(vm, guest);
+    if (busy === null) return guestFieldOf(guest);
+    if (performance.now() >= endMs)
+      throw new UserError("CONFLICT", busy, {
+        next: "Repeat the live migration when that has ended. `blixard vm status` shows its progress.",
+      });
   }
 }

@@ -33,8 +33,9 @@ export function jobViews(machine: MachineState, { migration }: VmRecord, here: J
 export function workerJobViews({ jobs = [] }: JobsHere): Init<VmJob>[] {
   return jobs
     .filter(({ kind }) => kind in jobNames && !["run", "console", "link"].includes(kind))
-    .map(({ kind, user, percent }) => {
+    .map(({ kind, user, percent, waitsFor }) => {
       const name = jobText({ kind, user });
+      if (waitsFor !== undefined) return { kind, user, summary: `${name}, waiting for the ${waitsFor}` };
       return percent === null
         ? { kind, user, summary: name }
         : { kind, user, percent, summary: `${name}, ${percent} %` };

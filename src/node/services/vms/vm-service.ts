@@ -35,10 +35,9 @@ import { withBoundVolume } from "./bound-vms.ts";
 import { faultAdvice, volumeAdvice } from "../disks/volume-advice.ts";
 import { refuseMigrationFromVolume } from "../disks/volume-refusals.ts";
 import { ExecInputs } from "../consoles/exec-input.ts";
-import { guestFieldOf, lastingObstacle } from "../../../machine/decisions/planned-move.ts";
 import type { JobsHere } from "../../worker/jobs-here.ts";
 import { jobViews } from "./vm-jobs.ts";
-import { guestField } from "./guest-machine.ts";
+import { guestField, movableGuest } from "./guest-machine.ts";
 import { requireResources } from "../consoles/host-access.ts";
 import { hashedEnvelope, memberTimeOf, readAs, requireCluster, requireLevel, timeoutOf } from "../service-parts.ts";
 import type { Asked } from "../service-parts.ts";
@@ -180,18 +179,9 @@ async function migrateVm(
   await refuseMigrationFromVolume(parts, name, place.to);
   const disk = levelOf(parts.replica.machine) >= volumeLevel ? { disk: true as const } : {};
   const command: VmCommand = request.live
-    ? { kind: "vm-carry", name, ...place, ...disk, ...(await movableGuest(parts, name, context)) }
+    ? { kind: "vm-carry", name, ...place, ...disk, ...(await movableGuest(parts, name, timeoutOf(context) / 2)) }
     : { kind: "vm-migrate", name, ...place };
   return changeVm(parts, request, command, context);
-}
-
-/** Refuses what the dry run refuses, and the state cannot know. */
-async function movableGuest(parts: VmServiceParts, name: Name, context: CallContext) {
-  const { guest } = await guestField(parts, name, timeoutOf(context) / 2);
-  const vm = getVm(parts.replica.machine, name);
-  const obstacle = vm === undefined ? null : lastingObstacle(vm, guest);
-  if (obstacle === null) return guestFieldOf(guest);
-  throw new UserError("WRONG_STATE", obstacle, { next: "Restart the VM first, or move it without --live." });
 }
 
 async function planCreate(parts: VmServiceParts, request: VmCreateRequest, context: CallContext) {

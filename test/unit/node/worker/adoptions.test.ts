@@ -56,7 +56,7 @@ test("a machine that shuts down at once still asks its guest to shut down", asyn
     stop: async (how: unknown) => (stops.push(how), { how: "host-stop" }),
   };
   const { vms, options, executor } = restarted(uuid, running(uuid, handle), { self, machine: () => run.log.state });
-  const ended = new VmShutdown(options, vms).endVms(1_000);
+  const ended = new VmShutdown(options, vms, () => executor).endVms(1_000);
   await delay(0);
   executor.start([uuid]);
   await ended;
@@ -76,7 +76,7 @@ test("a machine that shuts down during a launch asks that guest to shut down, to
   const { vms, options, executor } = jobWorker({ drivers, runs, machine: () => run.log.state, mayRun: () => true });
   executor.start([]);
   await expect.poll(() => finish).toBeDefined();
-  const ended = new VmShutdown(options, vms).endVms(1_000);
+  const ended = new VmShutdown(options, vms, () => executor).endVms(1_000);
   await delay(0);
   finish?.();
   await ended;
@@ -92,6 +92,7 @@ test("a machine that shuts down gives each guest its stop timeout, as far as tim
   executor.start([uuid]);
   const kills: unknown[] = [];
   const onEnd = async (_: string, killedAfterMs: number | null) => void kills.push(killedAfterMs);
-  for (const mostMs of [600_000, 60_000]) await new VmShutdown(options, vms).endVms(1_000, { mostMs, onEnd });
+  for (const mostMs of [600_000, 60_000])
+    await new VmShutdown(options, vms, () => executor).endVms(1_000, { mostMs, onEnd });
   expect(kills).toEqual([180_000, 60_000]);
 });

@@ -2,9 +2,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
+import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { afterEach, beforeEach, expect, test } from "vitest";
 
+import { InvariantViolation } from "../../../../src/base/assert.ts";
 import type { HeldVolume } from "../../../../src/vm/held-volume.ts";
 import { QemuMemory } from "../../../../src/vm/qemu/qemu-memory.ts";
 import { Qmp } from "../../../../src/vm/qemu/qmp-commands.ts";
@@ -61,7 +63,8 @@ test("a VM does not move while a backup or a snapshot reads its disk", async () 
   const disk = { release: () => Promise.resolve() } as HeldVolume;
   const held = await memory.holdVolume(() => Promise.resolve(disk));
   const move = (): Promise<void> => memory.mirrorDisk(new PassThrough(), signal, () => undefined);
-  await expect(move()).rejects.toMatchObject({ code: "CONFLICT" });
+  await expect(move()).rejects.toThrow(InvariantViolation);
+  await expect(memory.changeDisks(() => expect.unreachable())).rejects.toThrow(InvariantViolation);
   expect(asked.size).toBe(0);
   await held.release();
   await expect(move()).rejects.toMatchObject({ code: "DRIVER_FAILED" });
@@ -71,4 +74,15 @@ test("no backup and no snapshot begins while a VM moves", async () => {
   const { memory } = simulated({});
   memory.isSending = true;
   await expect(memory.holdVolume(() => expect.unreachable())).rejects.toMatchObject({ code: "CONFLICT" });
+});
+
+test("a backup right after a failed live migration waits until QEMU has removed the mirror", async () => {
+  const { memory } = simulated({});
+  const disk = { release: () => Promise.resolve() } as HeldVolume;
+  const order: string[] = [];
+  const mirror = memory.mirrorDisk(new PassThrough(), signal, () => undefined).catch(() => order.push("mirror ended"));
+  await nextTurn();
+  await memory.holdVolume(async () => (order.push("held"), disk));
+  await mirror;
+  expect(order).toEqual(["mirror ended", "held"]);
 });

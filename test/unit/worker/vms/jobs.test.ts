@@ -9,7 +9,7 @@ import { newestLevel } from "../../../../src/machine/model/level.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { Departures } from "../../../../src/worker/departures.ts";
 import { jobTable, type WantedKind, wantedKinds } from "../../../../src/worker/vms/job-table.ts";
-import { runningJobs } from "../../../../src/worker/vms/jobs.ts";
+import { awaitedJob, runningJobs } from "../../../../src/worker/vms/jobs.ts";
 import { moveObstacle } from "../../../../src/worker/vms/memory-source.ts";
 import { create, name, uuidFor } from "../../machine/machine-log.ts";
 import { planned } from "../drained-cluster.ts";
@@ -41,7 +41,9 @@ test("a resize during a backup reaches the guest when the backup has ended", () 
   expect(grow()).toEqual([]);
   expect(ask(2, "resize")).toEqual([`refuse-job: ${busy("backup or clone by alice")}`]);
   expect(run.pass(24 * 3_600_000)).toEqual([]);
+  expect(awaitedJob(run.worker, uuid, "resize")).toMatchObject({ kind: "backup", user: "alice" });
   expect(end(1)).toEqual(["fit-disks"]);
+  expect(awaitedJob(run.worker, uuid, "resize")).toBeUndefined();
 });
 
 test("a resize during a launch waits for the process, and reaches the guest also without its client", () => {
@@ -152,6 +154,12 @@ test.each(wantedKinds)("a kill, the end of the lease and the exclusion of a copy
   expect(run.succeed("watch-link", "it hangs")).toContain("submit volume-exclude");
 });
 
+test("a machine that ends its guests starts none of them again", () => {
+  createVm({ start: false });
+  run.handle({ kind: "ending" });
+  expect([...run.ask({ kind: "vm-start", name: db }), ...run.pass(60_000)]).not.toContain("launch");
+});
+
 function plans() {
   const machine = { version: "7.2.0", accelerator: "tcg", machine: "microvm", model: "qemu64", uefiBytes: 0 } as const;
   const guestOf = () => ({ ...machine, generation: vm().generation, obstacle: moveObstacle(run.worker, vm()) });
@@ -178,7 +186,8 @@ test("a drain and its dry run wait for the end of a backup, and name it", () => 
   createVm();
   ask(1, "backup");
   const waits = "VM db waits for the end of its backup or clone by alice";
-  expect(plans()).toMatchObject({ dryRun: { action: "live", waits }, commands: [] });
+  const migration = { liveRefusal: "VM db is busy with another job: backup or clone by alice", refusal: "" };
+  expect(plans()).toMatchObject({ dryRun: { action: "live", waits }, commands: [], migration });
   end(1);
   const { commands } = plans();
   expect(commands).toMatchObject([{ kind: "vm-carry" }]);
