@@ -154,7 +154,10 @@ step(
   async () => {
     await dying.start();
     await cluster.workersAreHealthy();
-    expect(await caughtUp([])).toMatchObject({ hasGaps: false, detail: "" });
+    await caughtUp([]);
+    // The check has started again, and may report the last line while it still says that it catches up.
+    const settled = await until("the check has nothing to report", ({ detail, hasGaps }) => detail === "" || hasGaps);
+    expect(settled).toMatchObject({ hasGaps: false, detail: "" });
     await nextCheckpoint();
     expect(await metrics()).toContain('blixard_verify_unchecked_members{reason="failed"} 0');
     expectRefusal(
