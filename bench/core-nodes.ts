@@ -122,7 +122,6 @@ export class CoreNodes {
     }
     const taken = replica.startWrite(this.#nowMs);
     if (taken !== undefined) this.#handleOutputs(node, replica.written(taken, this.#nowMs));
-    this.#handleOutputs(node, replica.applyCommitted(this.#nowMs));
     return messages.length > 0 || taken !== undefined;
   }
 

@@ -2,7 +2,7 @@
 
 import type { Reply } from "../machine/model/commands.ts";
 import type { Configuration } from "../raft/configuration.ts";
-import type { RaftEvent, Refusal } from "../raft/event.ts";
+import type { Refusal } from "../raft/event.ts";
 import type { NodeId, RaftMessage, Role } from "../raft/message.ts";
 
 /** Actions that the caller must carry out, in this order. It must flush the trace before messages and replies. */
@@ -30,13 +30,3 @@ export type Output =
       readonly usersChanged: boolean;
     }
   | { readonly kind: "removed"; readonly configurationIndex: number };
-
-/**
- * True when committed entries may be applied after this event. For all other events they are applied first, because the
- * result may depend on them.
- */
-export function mayApplyLater(event: RaftEvent): boolean {
-  if (event.kind === "receive")
-    return event.message.kind === "AppendEntriesRequest" || event.message.kind === "RelayRequest";
-  return event.kind === "tick" || event.kind === "persisted" || event.kind === "rows-durable";
-}

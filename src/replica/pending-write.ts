@@ -10,9 +10,6 @@ import type { PersistEffect } from "../raft/event.ts";
 import type { AppliedState, GroupWrite, HardState } from "../storage/storage.ts";
 import { ChangedRows } from "./changed-rows.ts";
 
-/** Committed entries are applied after the write in progress, unless it takes longer than this. */
-export const maxApplyDelayMs = 20;
-
 /** A write that was passed to the storage, with what becomes durable by it. */
 export interface StartedWrite {
   readonly write: GroupWrite;

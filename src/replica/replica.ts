@@ -26,7 +26,7 @@ import type { AppliedState, StoredGroup } from "../storage/storage.ts";
 import type { TraceWriter } from "../trace/writer-contract.ts";
 import { AppliedLine } from "./applied-line.ts";
 import { tracedTerms } from "./cause-lines.ts";
-import { mayApplyLater, type Output } from "./output.ts";
+import type { Output } from "./output.ts";
 import type { FetchedSnapshot, ReplicaOptions } from "./options.ts";
 import { PendingWrite } from "./pending-write.ts";
 import type { StartedWrite } from "./pending-write.ts";
@@ -71,9 +71,6 @@ export class Replica {
   #reads: { id: number; index: number }[] = [];
   #fetched: FetchedSnapshot | null = null;
   #outputs: Output[] = [];
-  /** Committed entries that a follower has not applied yet. */
-  #committed: Entry[] = [];
-  #defersApply = false;
   #usersChanged = false;
   /** Workers that should get the latest entries without waiting for their turn. */
   #concerned: ReadonlySet<string> = new Set();
@@ -114,7 +111,7 @@ export class Replica {
   #traceState(): void {
     const { files } = this.#trace;
     if (files === undefined || files === this.#filesWithState || this.#applied.index === 0) return;
-    if (levelOf(this.#machine) === 1 || this.#committed.length > 0 || !isCalm(this.raft, this.#applied.index)) return;
+    if (levelOf(this.#machine) === 1 || !isCalm(this.raft, this.#applied.index)) return;
     this.#filesWithState = files;
     // The promises behind a read lease are not in the line.
     giveUpLease(this.raft);
@@ -135,13 +132,8 @@ export class Replica {
     return this.#lag.at(this.raft, this.#applied.index, nowMs);
   }
 
-  /**
-   * Passes an event to consensus. Returns the actions that the caller must carry out; afterwards the caller must call
-   * `applyCommitted`.
-   */
+  /** Passes an event to consensus. Returns the actions that the caller must carry out. */
   handle(event: RaftEvent, nowMs: number): readonly Output[] {
-    this.#defersApply = mayApplyLater(event) && this.raft.reads.asked === null;
-    if (!this.#defersApply) this.#applyWaiting(nowMs);
     const refusal = refusedId(this.raft, this.#machine, event);
     if (refusal !== null && event.kind === "change") return [{ kind: "refused", id: event.id, refusal }];
     if (event.kind === "tick") this.raft.relaysEntries = levelOf(this.#machine) >= relayLevel;
@@ -149,16 +141,6 @@ export class Replica {
     this.#informWorkers(nowMs);
     this.#lag.note(this.raft, event, this.#applied.index);
     if (event.kind === "tick" && !this.#write.writesRows) this.#packing.tick(this.#machine, this.raft.rowsDurable);
-    return this.#drainOutputs();
-  }
-
-  /**
-   * Applies the committed entries of a follower. Leaders, and followers at which a read waits, have applied them in
-   * `handle`, because clients wait for the result. For other followers the acknowledgement to the leader is more
-   * urgent, so the caller waits with this until no write is in progress.
-   */
-  applyCommitted(nowMs: number): readonly Output[] {
-    this.#applyWaiting(nowMs);
     return this.#drainOutputs();
   }
 
@@ -189,9 +171,9 @@ export class Replica {
     return outputs;
   }
 
-  /** True when there are entries to apply, or data to write to the log. */
+  /** True when there is data to write to the log. */
   get hasWork(): boolean {
-    return this.#write.isDue || this.#committed.length > 0;
+    return this.#write.isDue;
   }
 
   /** Time of the next tick that has something to do if no other event arrives before. In the past: every tick has. */
@@ -204,9 +186,7 @@ export class Replica {
   startWrite(nowMs: number): StartedWrite | undefined {
     if (!this.#write.isDue) return undefined;
     // The rows of a snapshot are stored together with the configuration that is committed at their index.
-    if (!this.#write.replacesRows) return this.#write.startWrite(null, nowMs);
-    this.#applyWaiting(nowMs);
-    return this.#write.startWrite(this.appliedState(), nowMs);
+    return this.#write.startWrite(this.#write.replacesRows ? this.appliedState() : null, nowMs);
   }
 
   /** Writes rows to disk without delay, because a caller waits until they include the current state. */
@@ -220,7 +200,6 @@ export class Replica {
    */
   startRows(nowMs: number): StartedWrite | undefined {
     if (!this.#write.areRowsDue(nowMs)) return undefined;
-    this.#applyWaiting(nowMs);
     return this.#write.startRows(this.appliedState(), nowMs);
   }
 
@@ -261,9 +240,7 @@ export class Replica {
       case "send":
         return void this.#outputs.push({ kind: "send", message: effect.message, clock: this.#trace.clock });
       case "apply":
-        for (const entry of effect.entries) this.#committed.push(entry);
-        if (this.raft.role === "Leader" || !this.#defersApply) this.#applyWaiting(nowMs);
-        return;
+        return this.#apply(effect.entries, nowMs);
       case "accepted":
         return this.#waiters.add(effect);
       case "read-ready":
@@ -284,7 +261,6 @@ export class Replica {
   }
 
   #persist(effect: PersistEffect, nowMs: number): void {
-    if (effect.snapshot !== null) this.#applyWaiting(nowMs);
     this.#write.addPersist(effect, this.#fetched?.token ?? null);
     // Proposals whose entries were replaced by those of another leader had no effect.
     if (effect.truncateFrom !== null) this.#lose(effect.truncateFrom, Infinity, true);
@@ -316,13 +292,6 @@ export class Replica {
 
   #lose(from: number, to: number, replaced: boolean): void {
     for (const id of this.#waiters.drop(from, to)) this.#outputs.push({ kind: "lost", id, replaced });
-  }
-
-  #applyWaiting(nowMs: number): void {
-    if (this.#committed.length === 0) return;
-    const entries = this.#committed;
-    this.#committed = [];
-    this.#apply(entries, nowMs);
   }
 
   #apply(entries: readonly Entry[], nowMs: number): void {

@@ -10,7 +10,7 @@
 import type { RaftEvent } from "../raft/event.ts";
 import type { GroupId, RaftMessage } from "../raft/message.ts";
 import type { FetchedSnapshot, Output, Replica } from "../replica/replica.ts";
-import { maxApplyDelayMs, type StartedWrite } from "../replica/pending-write.ts";
+import type { StartedWrite } from "../replica/pending-write.ts";
 import type { GroupWrite } from "../storage/storage.ts";
 import type { TraceWriter } from "../trace/writer-contract.ts";
 import { DiskWatch, type StallBound } from "./disk-watch.ts";
@@ -172,25 +172,6 @@ export class Loop {
     for (const { message, clock } of messages) this.#options.send(message, clock);
     if (messages.length === 0) this.#startWrites();
     else this.#options.timers.afterSending(() => this.#guard(() => this.#startWrites()));
-    // Messages leave at the end of this turn of the event loop. Apply entries after that, so that the receivers do not
-    // wait for it.
-    if (messages.length === 0) this.#applyCommitted();
-    else this.#options.timers.nextTurn(() => this.#guard(() => this.#applyCommitted()));
-  }
-
-  /**
-   * Applies committed entries. A follower does this after its acknowledgement has been sent: while a write is in
-   * progress, the processor is reserved for it, here and on the other nodes. If the disk is slow, entries are applied
-   * after `maxApplyDelayMs` anyway. No turn is scheduled, because the trace lines can wait until something depends on
-   * them.
-   */
-  #applyCommitted(): void {
-    const { clock } = this.#options;
-    if (this.#stopped) return;
-    if (this.#writingSinceMs !== null && clock() - this.#writingSinceMs < maxApplyDelayMs) return;
-    for (const [group, replica] of this.#replicas) {
-      this.#deliver(group, replica.applyCommitted(clock()));
-    }
   }
 
   #startWrites(): void {

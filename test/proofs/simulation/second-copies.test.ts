@@ -54,7 +54,8 @@ test("deaths, cuts, moves and drains by seed lose nothing, and the copy comes ba
 });
 
 test.each(Object.entries(copyMistakes))("a planted mistake is found: %s", { timeout: 900_000 }, async (_, mistake) => {
-  for (let seed = 1; seed <= 60; seed++) {
+  // One seed in 25 shows the rarest mistake, and each change of the simulated timing draws the seeds anew.
+  for (let seed = 1; seed <= 240; seed++) {
     const { result } = bySeed(seed, mistake);
     if (!endangersData(result.problems)) continue;
     if (mistake.rejectedAt !== undefined)

@@ -58,7 +58,6 @@ class OneNode {
       this.disk.commit(taken.write);
       this.outputs.push(...this.replica.written(taken, this.nowMs));
     }
-    this.outputs.push(...this.replica.applyCommitted(this.nowMs));
   }
 
   startNext(): StartedWrite | undefined {

@@ -30,7 +30,6 @@ async function actionsAfter(outputs: readonly Output[]): Promise<readonly string
     hasWork: false,
     startWrite: () => undefined,
     startRows: () => undefined,
-    applyCommitted: () => [],
   };
   loop.add(replica as unknown as Replica);
   loop.handle("meta", { kind: "tick" });
@@ -73,7 +72,6 @@ function idleLoop(): { loop: Loop; needs: { nextTickMs: number; ticks: number } 
     hasWork: false,
     startWrite: () => undefined,
     startRows: () => undefined,
-    applyCommitted: () => [],
   };
   const loop = new Loop({
     trace: { flush: () => {} },

@@ -128,7 +128,12 @@ export class BadDay {
     const spec = { name, driver: "qemu", cpus: 2, memoryMib: 256, diskMib: 64, image: "default" as Name } as const;
     await this.#give({ kind: "vm-create", spec, uuid, start: true, node: spare.id });
     await this.#until(runsOn(spare));
-    await this.#give({ kind: "vm-migrate", name, to: owner.id });
+    // The simulator lets a few copies fail with a full disk, and the VM then continues on the spare.
+    for (let attempt = 1; attempt <= 5 && !runsOn(owner)(); attempt++) {
+      const { generation } = this.vm!;
+      await this.#give({ kind: "vm-migrate", name, to: owner.id });
+      await this.#until(() => this.vm!.generation > generation + 1 && (runsOn(owner)() || runsOn(spare)()));
+    }
     await this.#until(runsOn(owner));
     for (const { id: node } of [leader, spare]) await this.#give({ kind: "worker-admin", node, admin: "draining" });
     await this.#give({ kind: "vm-set", name, settings: { replicas: 2 } });
