@@ -198,7 +198,8 @@ export class RunningDaemon implements Daemon {
 
   /** Stops this node because the cluster has removed it. */
   leave(configurationIndex: number): void {
-    const { log, identity, keys } = this.#parts;
+    const { log, identity, keys, network } = this.#parts;
+    network.membership.changes.noteOwnRemoval(configurationIndex);
     if (identity.stored.removedAt !== undefined || this.#isLeaving) return;
     this.#isLeaving = true;
     log.warn("this node was removed from the cluster", { configurationIndex });

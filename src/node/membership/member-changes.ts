@@ -75,7 +75,7 @@ export class MemberChanges {
       await this.#guardCopies(change.leaving, deadline);
       await leaveShards(this.#options, change.leaving.map(this.#options.resolve), deadline);
     }
-    return this.#until(deadline, async (left) => {
+    const replacement = this.#until(deadline, async (left) => {
       const { configuration, index } = this.#committed;
       if (isDone(configuration, change)) return { index, complete: true };
       if (begun && !isMember(configuration, self)) return { index, complete: false };
@@ -86,6 +86,7 @@ export class MemberChanges {
       begun = true;
       return undefined;
     });
+    return change.leaving.includes(self) ? Promise.race([replacement, this.#ownRemoval]) : replacement;
   }
 
   /**

@@ -108,13 +108,7 @@ export class Membership {
 
   constructor(options: MembershipOptions) {
     this.#options = options;
-    this.#removalCheck = new RemovalCheck({
-      ...options,
-      removed: (index) => {
-        this.changes.noteOwnRemoval(index);
-        options.removed(index);
-      },
-    });
+    this.#removalCheck = new RemovalCheck(options);
     const { self, replica, requests, dialNode, clock } = options;
     this.#voters = new VoterKeeping(options);
     this.changes = new MemberChanges({

@@ -5,6 +5,7 @@ import { UserError } from "../../../../src/base/errors.ts";
 import { emptyState } from "../../../../src/machine/state/state.ts";
 import { MemberChanges } from "../../../../src/node/membership/member-changes.ts";
 import type { Requests } from "../../../../src/node/requests/requests.ts";
+import { RunningDaemon } from "../../../../src/node/running-daemon.ts";
 import type { Configuration, Member } from "../../../../src/raft/configuration.ts";
 import type { ConfigurationChange } from "../../../../src/raft/event.ts";
 import { nextConfiguration } from "../../../../src/raft/next-configuration.ts";
@@ -202,4 +203,24 @@ describe("with a leader that commits each change at once", () => {
     await expect(changes.promote("d", 250)).rejects.toThrow("d still lacks 1 entries");
     expect(time.nowMs).toBe(5_250);
   });
+});
+
+test.each([
+  ["removal", (changes: MemberChanges) => changes.remove("b", 10_000)],
+  ["replacement", (changes: MemberChanges) => changes.replace(["b"], ["d"], 10_000)],
+])("a node answers its own %s when Raft reports it, although the leader's reply is lost", async (_, leave) => {
+  const never = () => new Promise<never>(() => {});
+  const replica = { raft: leaderOf(before), machine: emptyState() } as unknown as Replica;
+  const change = () => (daemon.carryOut("meta", { kind: "removed", configurationIndex: 7 }), never());
+  const changes = changesAt(replica, { linearize: () => Promise.resolve(), change } as unknown as Requests);
+  const daemon = new RunningDaemon({
+    network: { membership: { changes } },
+    shards: { groups: { get: () => undefined, meta: { id: "meta" } } },
+    identity: { stored: {} },
+    config: { dataDir: "/nonexistent" },
+    log: { warn() {} },
+    leases: { stop() {} },
+    networks: { stop: never },
+  } as never);
+  expect(await leave(changes)).toMatchObject({ index: 7, complete: true });
 });
