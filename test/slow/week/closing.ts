@@ -2,6 +2,7 @@
 
 import { readdirSync } from "node:fs";
 import { expect } from "vitest";
+import { unexplainedIn } from "./conditions.ts";
 import { until } from "./inspection.ts";
 import type { Site } from "./site.ts";
 
@@ -21,7 +22,8 @@ export async function deleteEverything(site: Site): Promise<void> {
       expect(machine.do("ss -Hltn sport != 7100"), machine.name).toBe("");
     }
   });
-  expect(await site.give("cluster health")).toMatchObject({ health: "healthy", warnings: [] });
+  const { health, warnings } = await site.give("cluster health");
+  expect({ health, warnings: unexplainedIn(warnings) }).toEqual({ health: "healthy", warnings: [] });
 }
 
 /** The disk of the dead machine is still readable here, so this verdict is about every line of the week. */

@@ -22,6 +22,11 @@ export const leastStretch = weekKind === "usual" ? 1 : 4;
 /** Converts a time limit on an idle machine to one under the conditions of the week. */
 export const stretched = (ms: number): number => Math.ceil(Math.max(ms * leastStretch, atThisPace(ms)));
 
+/** Returns the warnings of `cluster health` that the conditions of the week do not explain. */
+export function unexplainedIn(warnings: readonly string[]): readonly string[] {
+  return warnings.filter((text) => weekKind === "usual" || !/disk.*slow|slow.*disk/.test(text));
+}
+
 export class Conditions {
   /** The environment of every daemon. */
   readonly environment: Readonly<Record<string, string>> = {};

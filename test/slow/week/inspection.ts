@@ -6,14 +6,13 @@ import { expect } from "vitest";
 import { eventually, isFinal } from "../../system/eventually.ts";
 import type { Json } from "../../system/program.ts";
 import type { SmallMachine } from "../../system/small-machine.ts";
-import { stretched, weekKind } from "./conditions.ts";
+import { stretched, unexplainedIn } from "./conditions.ts";
 import { guestsOf, pcDisk, pcDiskOffset } from "./guests.ts";
 import { type Site, waitMs } from "./site.ts";
 
 const addresses = { db: "10.100.0.2", pc: "10.100.0.3" } as const;
 /** The check has a low priority, so on a busy machine it gets little time. */
 const checkMs = 600_000;
-const slowDiskWarning = /disk.*slow|slow.*disk/;
 const vms = ["db", "pc"] as const;
 type Vm = (typeof vms)[number];
 
@@ -139,8 +138,7 @@ export class Inspection {
     const site = this.#site;
     const { status, json } = await site.outcome(`cluster health ${this.#surveyTimeout}`);
     const unwell = json.peers.filter(({ state }: Json) => state !== "formed").map(({ name }: Json) => name);
-    const unexplained = json.warnings.filter((text: string) => weekKind === "usual" || !slowDiskWarning.test(text));
-    const found = { status, health: json.health, unwell: [...new Set(unwell)], warnings: unexplained };
+    const found = { status, health: json.health, unwell: [...new Set(unwell)], warnings: unexplainedIn(json.warnings) };
     if (site.absent === null) return expect(found).toEqual({ status: 0, health: "healthy", unwell: [], warnings: [] });
     const { name } = site.absent;
     const exposed = Object.values(await this.#statuses()).filter(({ secondCopy }) => secondCopy.worker === name);
