@@ -312,7 +312,9 @@ export class Replica {
     this.#unread.add(rows, index);
     this.#unread.leave(this.raft.log.startIndex);
     this.#append(traced.line(index, configurationsIn(entries)));
-    this.#outputs.push({ kind: "applied", index, vmsChanged: traced.vmsChanged, usersChanged: this.#usersChanged });
+    // The line lacks changes of settings and disks, but a running guest may have to get them.
+    const vmsChanged = traced.vmsChanged || rows.some(({ table }) => table === "vm");
+    this.#outputs.push({ kind: "applied", index, vmsChanged, usersChanged: this.#usersChanged });
     this.#usersChanged = false;
     this.#answerReads();
   }

@@ -1,6 +1,7 @@
 import { emptyState } from "../../../src/machine/state/state.ts";
 import { describe, expect, test } from "vitest";
 import { encodeEnvelope } from "../../../src/machine/envelope.ts";
+import { newestLevel } from "../../../src/machine/model/level.ts";
 import { kvGet } from "../../../src/machine/state/query.ts";
 import { digest } from "../../../src/machine/state/state.ts";
 import { seededRandom } from "../../../src/raft/random.ts";
@@ -114,6 +115,17 @@ describe("a replica", () => {
       { kind: "replied" },
       { kind: "applied", vmsChanged: false, usersChanged: false },
     ]);
+  });
+
+  test("wakes the worker for an entry that changes only the disks of a VM", () => {
+    const node = new OneNode();
+    node.becomeLeader();
+    node.propose(1, { kind: "cluster-init", clusterId: "c", level: newestLevel });
+    node.propose(2, worker("a"));
+    node.propose(3, create("db", { diskMib: 8 }), "vm");
+    node.outputs = [];
+    node.propose(4, { kind: "volume-grow", name: "db", diskMib: 16 });
+    expect(node.outputs).toMatchObject([{ reply: { ok: true } }, { kind: "applied", vmsChanged: true }]);
   });
 
   test.each([1, 2])("removes old entries from its disk at level %i, and traces that from level 2 on", (level) => {
