@@ -451,6 +451,8 @@ export interface Happening {
   readonly node: NodeId | null;
   /** Details for people. May be empty. */
   readonly text: Text;
+  /** The workload that the event is about. Rows have it from level 7 on. */
+  readonly vmUuid?: string;
 }
 
 export interface EventRecord extends Happening {
@@ -463,6 +465,9 @@ export interface EventRecord extends Happening {
   /** The user who caused the event, and the id of the request; null if the cluster caused it. See `author.ts`. */
   readonly by: string | null;
   readonly request: string | null;
+  /** From level 7 on: the `Origin` of the request. */
+  readonly credential?: string;
+  readonly source?: string;
 }
 
 /** An action that the owner of a VM must still take (row P4). Derived from the applied state. */

@@ -46,6 +46,7 @@ import { restoreHandlers } from "./backups/restore-service.ts";
 import type { TargetReadings } from "../worker/target-readings.ts";
 import { scheduleHandlers } from "./backups/schedule-service.ts";
 import { type UsageParts, usageHandlers } from "./monitoring/usage-service.ts";
+import { readHistory } from "./monitoring/history-service.ts";
 import { userHandlers } from "./logins/user-service.ts";
 import { type LoginParts, loginHandlers } from "./logins/login-service.ts";
 import { type WebParts, webHandlers } from "./logins/web-service.ts";
@@ -134,6 +135,7 @@ export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
       ...loginHandlers({ ...parts, log: parts.log.for("web") }),
       ...projectHandlers(parts),
       ...networkHandlers(parts),
+      history: (asked, context) => readHistory(parts, asked, context),
       networkStatus: (asked, context) => networkStatus(parts, asked, context),
       tunnelKey: (asked, { caller }) => parts.encryption.answer(caller, asked),
     },

@@ -18,6 +18,7 @@ import { requestPage } from "../../../replica/request-page.ts";
 import { compacted } from "../../../shell/shards/tree-questions.ts";
 import { type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { checkStart } from "../kv/watch-service.ts";
+import { eventOf } from "./event-message.ts";
 
 const eventsPerPage = 256;
 /** Time for a shard to answer. */
@@ -46,6 +47,7 @@ export async function* readEvents(
   const wanted = { kinds, by, hasKeys: mayReadKeys && (kinds.has("key") || (by !== "" && kinds.size === 0)) };
   if (wanted.hasKeys) checkCursors(replica.machine, cursors, position !== "");
   const epoch = parts.epoch();
+  const shown = (event: ShownEvent): ClusterEvent => eventOf(event, context.caller);
   let needsShards = false;
   const feed: Feed<Init<EventsResponse>> = {
     page(after) {
@@ -55,7 +57,7 @@ export async function* readEvents(
       const floor = eventFloor(replica.machine);
       if (after < floor) throw compacted(replica, "events", after, floor, "Older ones were deleted.");
       const { entries, reached, more } = pageOfMeta(replica, after, wanted);
-      const messages = entries.map((events) => ({ index: events[0]?.index ?? 0, epoch, events: events.map(eventOf) }));
+      const messages = entries.map((events) => ({ index: events[0]?.index ?? 0, epoch, events: events.map(shown) }));
       return { messages, reached, more };
     },
     marker: (index) => ({ index, epoch }),
@@ -64,7 +66,7 @@ export async function* readEvents(
   if (!needsShards) return;
   const logs = logsOf(parts, wanted, Math.min(timeoutOf(context), pageWithinMs));
   for await (const merged of followers.counted(mergedEvents(logs, cursors, follow, context.signal)))
-    yield { ...merged, epoch, events: merged.events.map(eventOf) };
+    yield { ...merged, epoch, events: merged.events.map(shown) };
 }
 
 /** Throws if the cursors do not say where each shard continues. */
@@ -146,8 +148,4 @@ function byEntry(events: readonly ShownEvent[]): EventPage["entries"] {
     else others.push(event);
   }
   return [...entries].sort(([one], [other]) => one - other).map(([, ofEntry]) => ofEntry);
-}
-
-function eventOf({ index, place, timeMs, kind, what, subject, node, text, by, request }: ShownEvent): ClusterEvent {
-  return { index, place, timeMs, kind, what, subject, text, nodeId: node ?? "", by: by ?? "", request: request ?? "" };
 }

@@ -1,0 +1,30 @@
+/** Events as callers get them. Every call that sends events converts them here, so that only admins see addresses. */
+
+import type { ShownEvent } from "../../../machine/state/events.ts";
+import type { Caller } from "../../../transport/caller.ts";
+import type { ClusterEvent } from "../../../transport/messages.generated.ts";
+
+/** A node that asks for a client names that client, which is the caller then. */
+export function maySeeSources(caller: Caller): boolean {
+  return caller.kind === "node" || ("role" in caller && caller.role === "admin");
+}
+
+export function eventOf(event: ShownEvent, caller: Caller): ClusterEvent {
+  const { index, place, timeMs, kind, what, subject, node, text, by, request } = event;
+  const { credential = "", source = "", vmUuid = "" } = event;
+  return {
+    index,
+    place,
+    timeMs,
+    kind,
+    what,
+    subject,
+    nodeId: node ?? "",
+    text,
+    by: by ?? "",
+    request: request ?? "",
+    credential,
+    source: maySeeSources(caller) ? source : "",
+    vmUuid,
+  };
+}
