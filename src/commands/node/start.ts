@@ -23,6 +23,8 @@ const duration = (description: string) =>
 
 const traceFileBounds = { least: 1, most: 64 * 1024 };
 const traceBudgetBounds = { least: 8, most: 1024 ** 3 };
+const eventBudgetBounds = { least: 1, most: 1024 ** 3 };
+const longestRetentionMs = 36_500 * 86_400_000;
 
 export default class NodeStart extends LocalCommand {
   static override summary = "Run the daemon of this machine.";
@@ -165,6 +167,15 @@ export default class NodeStart extends LocalCommand {
       description:
         "At the maximum size, remove the oldest files, or keep all and stop when the disk is full. [default: remove]",
     }),
+    "audit-retention": Flags.custom<number>({ parse: async (text) => parseDuration(text, longestRetentionMs) })({
+      description:
+        "How long the history of events and checked traces are kept, while their budgets allow. [default: 400d]",
+      helpValue: "TIME",
+    }),
+    "event-budget": Flags.custom<number>({ parse: async (text) => parseMebibytes(text, eventBudgetBounds) })({
+      description: "Maximum size of the files with the history of events. [default: 1GiB]",
+      helpValue: "SIZE",
+    }),
     verify: Flags.boolean({
       description:
         "Check the traces of all nodes on this one, whichever member the cluster has chosen for that. `node status` shows the result.",
@@ -272,6 +283,8 @@ interface GivenFlags {
   readonly "log-format"?: "json" | "text" | undefined;
   readonly "trace-budget"?: number | undefined;
   readonly "trace-full"?: "remove" | "stop" | undefined;
+  readonly "audit-retention"?: number | undefined;
+  readonly "event-budget"?: number | undefined;
 }
 
 /** Returns the flags that the user gave. The daemon has defaults for the others. */
@@ -302,6 +315,8 @@ function givenOptions(flags: GivenFlags): Partial<DaemonOptions> {
     logFormat: flags["log-format"],
     traceBudgetMib: flags["trace-budget"],
     traceFull: flags["trace-full"],
+    auditRetentionMs: flags["audit-retention"],
+    eventBudgetMib: flags["event-budget"],
   };
   return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
 }

@@ -102,6 +102,10 @@ export interface DaemonOptions {
   readonly traceBudgetMib?: number;
   /** What happens at this size; with `stop` nothing is removed, and the node stops when the disk is full. */
   readonly traceFull?: TraceFull;
+  /** How long the history of events and checked traces are kept, while their budgets allow. Default: 400 days. */
+  readonly auditRetentionMs?: number;
+  /** Size in MiB of the files of the history of events at which the oldest are removed. Default: 1,024. */
+  readonly eventBudgetMib?: number;
 }
 
 export type TraceFull = "remove" | "stop";
@@ -155,6 +159,8 @@ export interface DaemonConfig {
   /** Null: a tenth of the file system. */
   readonly traceBudgetBytes: number | null;
   readonly traceFull: TraceFull;
+  readonly auditRetentionMs: number;
+  readonly eventBudgetBytes: number;
   readonly history: HistoryLimits;
   readonly readerTimeoutMs: number;
   readonly newestLevel: number;
@@ -206,6 +212,8 @@ export function parseConfig(options: DaemonOptions): DaemonConfig {
     traceRotateBytes: (options.traceFileMib ?? 64) * 2 ** 20,
     traceBudgetBytes: options.traceBudgetMib === undefined ? null : options.traceBudgetMib * 2 ** 20,
     traceFull: options.traceFull ?? "remove",
+    auditRetentionMs: options.auditRetentionMs ?? 400 * 86_400_000,
+    eventBudgetBytes: (options.eventBudgetMib ?? 1024) * 2 ** 20,
     history: historyLimits(options),
     readerTimeoutMs: options.readerTimeoutMs ?? 10_000,
     newestLevel: options.newestLevel ?? newestLevel,

@@ -22,6 +22,7 @@ export interface SettingChange {
 
 const yesOrNo = (is: boolean): string => (is ? "yes" : "no");
 const duration = (ms: number): string => (ms % 1000 === 0 ? `${ms / 1000}s` : `${ms}ms`);
+const days = (ms: number): string => (ms % 86_400_000 === 0 ? `${ms / 86_400_000}d` : duration(ms));
 const mebibytes = (bytes: number): string => `${bytes / 2 ** 20}MiB`;
 
 function bandwidth(bytesPerSecond: number): string {
@@ -62,6 +63,8 @@ const values: Readonly<Record<string, (config: DaemonConfig) => string>> = {
   "trace-file-size": ({ traceRotateBytes }) => mebibytes(traceRotateBytes),
   "trace-budget": ({ traceBudgetBytes }) => (traceBudgetBytes === null ? "" : mebibytes(traceBudgetBytes)),
   "trace-full": ({ traceFull }) => traceFull,
+  "audit-retention": ({ auditRetentionMs }) => days(auditRetentionMs),
+  "event-budget": ({ eventBudgetBytes }) => mebibytes(eventBudgetBytes),
   verify: ({ traceCheck }) => yesOrNo(traceCheck !== null),
 };
 
@@ -75,6 +78,8 @@ const changeable = new Set([
   "trace-file-size",
   "trace-budget",
   "trace-full",
+  "audit-retention",
+  "event-budget",
   "maintenance-run",
   "reboot-command",
   "drain-on-shutdown",
@@ -114,6 +119,8 @@ export function takenOver(former: DaemonConfig, next: DaemonConfig): DaemonConfi
     traceRotateBytes,
     traceBudgetBytes,
     traceFull,
+    auditRetentionMs: next.auditRetentionMs,
+    eventBudgetBytes: next.eventBudgetBytes,
     maintenanceRun,
     rebootCommand,
     drainOnShutdown,

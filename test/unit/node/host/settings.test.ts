@@ -40,6 +40,8 @@ test("every flag of a daemon is a setting, and its value is one that the configu
     "clock-drift-bound": 1_000,
     "trace-file-size": 64,
     "trace-budget": 4_096,
+    "audit-retention": 400 * 86_400_000,
+    "event-budget": 1_024,
     "history-memory": 14,
     "worker-lease": 20_000,
   });
