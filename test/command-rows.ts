@@ -172,6 +172,11 @@ export const commandRows: Readonly<Record<string, CommandRow>> = {
   "vm:delete": { badDay: played },
   "vm:exec": { badDay: harmless },
   "vm:export": { badDay: harmless },
+  "vm:history": {
+    badDay: harmless,
+    notInWeek: "It only reads events. `system/history.test.ts` asks it after failures, removals and a recovery.",
+    example: { line: "vm history web", json: { vm: { names: ["web"] }, gaps: [] }, isNew: true },
+  },
   "vm:import": { badDay: creates },
   "vm:inspect": { badDay: harmless, example: { line: "vm inspect web", json: { vm: { name: "web" } } } },
   "vm:kill": { badDay: harmless },

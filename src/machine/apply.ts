@@ -17,6 +17,7 @@ import type { UserCommand } from "./model/credential-record.ts";
 import { accept, refuse, type Decision, type Write } from "./model/decision.ts";
 import { commandMessage, openEnvelope } from "./envelope.ts";
 import { authorOf, eventsOfRequest } from "./state/author.ts";
+import { withVmUuid } from "./state/event-subject.ts";
 import { eventsOf, keepEvents, recordEvent } from "./state/events.ts";
 import type { Passage } from "./tables/packed-bytes.ts";
 import type { Happening } from "./model/records.ts";
@@ -229,7 +230,8 @@ function writeAll(
     carryOut(store, write, changes);
     if (write.table === "vm") changed.reservationChanges.push(...writeReservation(store, write, moment, changes));
   }
-  if (happened.length === 0 && author !== null) happened.push(...eventsOfRequest(envelope.command, decision, author));
+  if (happened.length === 0 && author !== null)
+    happened.push(...eventsOfRequest(envelope.command, decision, author).map((event) => withVmUuid(store, event)));
   if (happened.length > 0) keepEvents(store, happened, moment, changes, author);
   return { ...changed, volumeChanges: volumeChanges() };
 }

@@ -38,6 +38,7 @@ import { isLabels, isRegion } from "./model/labels.ts";
 import { isKnownAt, lastLevel, laterFields, overlayLevel, patchLevel } from "./model/level.ts";
 import { isSeenGuest, isWorkerQemu } from "./model/qemu-record.ts";
 import { exitReasons } from "./model/records.ts";
+import { isRequestOrigin } from "./model/request-origin.ts";
 import { requestHashes } from "./tables/request-hash.ts";
 import { isDeviceName, isFoundAddresses } from "./model/vm-network.ts";
 import { isDiskName, isNewDisks, isRevivedDisks } from "./model/vm-disks.ts";
@@ -378,7 +379,7 @@ export const envelopeShapes: readonly Shape[] = Array.from({ length: lastLevel +
         acknowledged: isCount(0),
         command: (value) => commandProblem(value, level),
       },
-      { opened: isCount(0), request: isCount(1, requestHashes - 1) },
+      { opened: isCount(0), request: isCount(1, requestHashes - 1), origin: isRequestOrigin },
     ),
   ),
 );

@@ -55,6 +55,7 @@ import { Monitoring } from "./monitoring.ts";
 import type { Requests } from "./requests/requests.ts";
 import { startRetired } from "./retired-daemon.ts";
 import { RunningDaemon, type Daemon } from "./running-daemon.ts";
+import { HistoryKeeper } from "./services/monitoring/history-keeper.ts";
 import { TraceReading } from "./services/traces/trace-reading.ts";
 import { BackupDuty } from "./worker/backup-duty.ts";
 import { BroughtDisks } from "./worker/brought-disks.ts";
@@ -183,7 +184,14 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const reload = new Reload({ ...node, inForce, readOptions, log });
   const usage = new UsageKeeper({ ...node, ...networking, executor, requests, log: log.for("samples") });
   const brought = new BroughtDisks({ ...node, requests, runs, images, log: log.for("disks") }, node.broughtFile);
-  const own = { ...node, ...cluster, shards, log, monitoring, reload, usage, brought };
+  const historyKeeper: HistoryKeeper = await HistoryKeeper.open({
+    ...node,
+    inForce,
+    epoch: () => node.identity.epoch,
+    isConnected: (member) => network.transport.connected(member),
+    log: log.for("history"),
+  });
+  const own = { ...node, ...cluster, shards, log, monitoring, reload, usage, brought, historyKeeper };
   const parts = { ...own, ...networking, loop, attempts, requests, images, qemu, probes, runs, executor, leases };
   const maintenance = new Maintenance({ ...parts, inForce, transport: () => network.transport });
   const network: Network = await openNetwork({ ...parts, maintenance, fail, ...endingsOf(() => daemon) });
@@ -218,6 +226,7 @@ async function loadNode(config: DaemonConfig, log: Log, storage: FencedStorage) 
   const loaded = await loadGroup(storage, group);
   const { trace, notices } = openTraceWithUpkeep(config, stored, log.for("trace"));
   const replica = openReplica(group, loaded, config, stored.nodeId, trace);
+  replica.dateOwnEntries(wallClock);
   const identity = new OwnIdentity(storage, trace, stored);
   const keys = await openKeys(config.dataDir, stored.nodeId);
   const introduced: IntroducedKeys = new Map();

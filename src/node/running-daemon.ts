@@ -31,6 +31,7 @@ import type { Monitoring } from "./monitoring.ts";
 import type { Network } from "./network.ts";
 import type { Notifier } from "./notifier.ts";
 import { fetchSnapshot } from "./peers.ts";
+import type { HistoryKeeper } from "./services/monitoring/history-keeper.ts";
 import type { TraceReading } from "./services/traces/trace-reading.ts";
 import type { BackupDuty } from "./worker/backup-duty.ts";
 import type { BroughtDisks } from "./worker/brought-disks.ts";
@@ -84,6 +85,7 @@ export interface RunningParts {
   readonly leases: Leases;
   readonly network: Network;
   readonly traceReading: TraceReading;
+  readonly historyKeeper: HistoryKeeper;
   readonly checkDuty: CheckDuty;
   readonly webDuty: WebDuty;
   readonly backupDuty: BackupDuty;
@@ -158,6 +160,7 @@ export class RunningDaemon implements Daemon {
       this.#parts.notifier.maintain();
       executor.snapshotDuty.maintain();
       this.#parts.usage.maintain();
+      this.#parts.historyKeeper.maintain();
       qemu.maintain();
       overlay.maintain();
       networks.maintain();
@@ -278,6 +281,7 @@ export class RunningDaemon implements Daemon {
     await this.#close("the last writes", new Promise<void>((idle) => loop.stop(idle)), executor.completeLaunches());
     await this.#close("the networks of VMs", this.#parts.networks.stop());
     await this.#close("the samples for graphs", this.#parts.usage.stop());
+    await this.#close("the history of events", this.#parts.historyKeeper.stop());
     trace.close();
     await this.#close("the storage", storage.close());
     this.#resolveStopped(ended);
@@ -326,6 +330,7 @@ export class RunningDaemon implements Daemon {
     await this.#close("the connections to peers", network.transport.close());
     await this.#close("the connections of clients", network.server.close(0));
     await this.#close("the check of traces", traceReading.close(), checkEnded);
+    await this.#close("the history of events", this.#parts.historyKeeper.stop());
     await this.#close("the storage", storage.close()).catch(() => undefined);
     this.#resolveStopped(failed ?? ended);
   }

@@ -9,7 +9,7 @@ import type { Entry } from "../base/entry.ts";
 import { apply } from "../machine/apply.ts";
 import { applyLeader, applyMembers } from "../machine/state/group-events.ts";
 import { KeyHistory, defaultHistoryLimits } from "../machine/state/history.ts";
-import { levelOf, relayLevel } from "../machine/model/level.ts";
+import { historyLevel, levelOf, relayLevel } from "../machine/model/level.ts";
 import { Packing } from "../machine/tables/packing.ts";
 import type { RowChange } from "../machine/tables/row-change.ts";
 import { digest, emptyState, stateFromRows } from "../machine/state/state.ts";
@@ -32,6 +32,7 @@ import { PendingWrite } from "./pending-write.ts";
 import type { StartedWrite } from "./pending-write.ts";
 import { UnreadRows } from "./unread-rows.ts";
 import { refusedId } from "./used-ids.ts";
+import { levelIn } from "./entry-level.ts";
 import { leaderOf, placedMembers } from "./group-entry.ts";
 import { isCalm, resumption } from "./resumption.ts";
 import { configurationsIn, tracedLeases, tracedStep, tracedVms } from "./traced.ts";
@@ -79,6 +80,7 @@ export class Replica {
   #concerned: ReadonlySet<string> = new Set();
   /** Number of trace files when the state was traced last. */
   #filesWithState = 0;
+  #eventListener = (): void => {};
 
   constructor(options: ReplicaOptions) {
     const { group, self, stored, nowMs } = options;
@@ -124,6 +126,27 @@ export class Replica {
   /** The replicated state, for queries. Only applied entries change it (row P1). */
   get machine(): MachineState {
     return this.#machine;
+  }
+
+  /** Dates the entries that a leader appends by itself: at its election, and at the end of a joint change. */
+  dateOwnEntries(wallClock: () => number): void {
+    this.raft.ownEntryTimeMs = () => (this.#reachesLevel(historyLevel) ? wallClock() : 0);
+  }
+
+  /** Entries that are not applied count, too: after a restart, the rows may be older than the raise of the level. */
+  #reachesLevel(level: number): boolean {
+    if (levelOf(this.#machine) >= level) return true;
+    const { log } = this.raft;
+    const unapplied = log.slice(this.#applied.index + 1, log.lastIndex);
+    return unapplied.some((entry) => (levelIn(entry) ?? 1) >= level);
+  }
+
+  /**
+   * Calls `listener` after each entry that has caused events. The state keeps only the latest events, and one batch of
+   * entries can cause more.
+   */
+  onEvents(listener: () => void): void {
+    this.#eventListener = listener;
   }
 
   get appliedIndex(): number {
@@ -332,7 +355,9 @@ export class Replica {
       assert(entry.index === this.#applied.index + 1, "entries are applied in the order of the log, each once");
       this.#applied.index = entry.index;
       this.#applied.term = entry.term;
+      const firstRow = rows.length;
       const changed = this.#applyOne(entry, rows, traced);
+      if (hasEvent(rows, firstRow)) this.#eventListener();
       const last = entry === entries.at(-1);
       if (changed || last || entry.index % digestEvery === 0) traced.addDigest(entry.index, digest(this.#machine));
     }
@@ -395,6 +420,11 @@ export class Replica {
       if (read.index <= index) this.#outputs.push({ kind: "readable", id: read.id, index });
     this.#reads = this.#reads.filter((read) => read.index > index);
   }
+}
+
+function hasEvent(rows: readonly RowChange[], from: number): boolean {
+  for (let at = from; at < rows.length; at++) if (rows[at]?.table === "event") return true;
+  return false;
 }
 
 function restoredState(stored: StoredGroup) {

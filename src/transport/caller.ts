@@ -8,7 +8,13 @@ export type Caller =
    * The other side has not proved an identity. `publicKey` is the SHA-256 of its public key, if it has shown one.
    * `reason` says why it is not known, and `next` what to do.
    */
-  | { readonly kind: "stranger"; readonly publicKey?: string; readonly reason?: string; readonly next?: string }
+  | {
+      readonly kind: "stranger";
+      readonly publicKey?: string;
+      readonly reason?: string;
+      readonly next?: string;
+      readonly source?: string;
+    }
   | { readonly kind: "node"; readonly id: NodeId }
   /** A node that the cluster has removed. It may connect to learn that. */
   | { readonly kind: "former"; readonly id: NodeId }
@@ -21,14 +27,18 @@ export type Caller =
       readonly byWeb?: true;
       /** The secret of the call is an API token. */
       readonly byToken?: true;
+      /** The id of the key, token or login that the user has shown. */
+      readonly credential?: string;
+      /** The IP address of the user. */
+      readonly source?: string;
     }
   /** The process of the web console, at its socket. In its own name, it can only ask the daemon to verify logins. */
   | { readonly kind: "web" }
   /**
    * A process on this machine that administers the daemon. It needs no credentials. `mayBeNode`: daemons of this
-   * cluster connect in the same way.
+   * cluster connect in the same way. `source` is `local:NODE`.
    */
-  | { readonly kind: "local"; readonly role: "admin"; readonly mayBeNode?: true };
+  | { readonly kind: "local"; readonly role: "admin"; readonly mayBeNode?: true; readonly source?: string };
 
 export const stranger: Caller = { kind: "stranger" };
 /** The other side of a TCP connection that is not encrypted. */
@@ -50,6 +60,17 @@ export const clientField = "blixard-for";
 
 /** Header with the secret of the login for which the web process makes a call. */
 export const secretField = "blixard-secret";
+
+/** Header with the IP address of the browser or program for which the web process makes a call. */
+export const sourceField = "blixard-source";
+
+/** Adds where a client is: at `address`, or on the machine of the node with the name `node`. */
+export function withSource(caller: Caller, address: string | undefined, node: string): Caller {
+  if (caller.kind === "local") return { ...caller, source: `local:${node}` };
+  if (caller.kind === "web" || caller.kind === "node" || caller.kind === "former" || !address) return caller;
+  // An IPv6 socket shows IPv4 addresses in a form of its own.
+  return { ...caller, source: address.replace(/^::ffff:(?=\d+\.)/i, "") };
+}
 
 export const writeCaller = (caller: Caller): string => encodeURIComponent(JSON.stringify(caller));
 

@@ -15,7 +15,7 @@ import {
 import { UserError } from "../base/errors.ts";
 import { hungDaemonMs, machineSilenceMs, nextAddressAfterMs } from "../base/time-limits.ts";
 import type { NodeId } from "../raft/message.ts";
-import { type Caller, clientField, secretField, writeCaller } from "./caller.ts";
+import { type Caller, clientField, secretField, sourceField, writeCaller } from "./caller.ts";
 import { openChannel } from "./channel.ts";
 import { type Attempt, ChannelRace, type OpenChannel, type Target } from "./channel-race.ts";
 import { insecure } from "./credentials.ts";
@@ -52,7 +52,11 @@ export interface ClientOptions {
   /** The client for whom a node makes the calls. */
   readonly client?: Caller | undefined;
   /** For the web process: it uses only `socket`. `secret`: that of the login for which it makes the calls. */
-  readonly web?: { readonly secret: string | null };
+  readonly web?: {
+    readonly secret: string | null;
+    /** Returns the address of the request that causes the present call. */
+    readonly source?: () => string | undefined;
+  };
 }
 
 export interface CallOptions {
@@ -111,8 +115,14 @@ export interface Connection {
  */
 const reads: ReadonlySet<AnyMethod> = new Set<AnyMethod>([
   clusterMethods.identify,
+  clusterMethods.history,
+  clusterMethods.readHistory,
+  clusterMethods.copyHistory,
   clusterMethods.backup,
   clusterMethods.trace,
+  clusterMethods.listHeldFiles,
+  clusterMethods.readHeldFile,
+  clusterMethods.keepTraces,
   clusterMethods.readCheckpoint,
   clusterMethods.readScheduleKey,
   kvMethods.get,
@@ -203,6 +213,7 @@ class Line {
   readonly #timeoutMs: number;
   readonly #acceptMs: number | undefined;
   readonly #metadata = new Metadata();
+  readonly #source: (() => string | undefined) | undefined;
   readonly #needsOneNode: boolean;
   #race: ChannelRace;
   /** False without other addresses, after a move, and after `close`. */
@@ -218,6 +229,7 @@ class Line {
     const { timeoutMs, acceptMs, security = insecure, node, client, web } = options;
     if (client !== undefined) this.#metadata.set(clientField, writeCaller(client));
     if (web?.secret != null) this.#metadata.set(secretField, web.secret);
+    this.#source = web?.source;
     this.#timeoutMs = timeoutMs;
     this.#acceptMs = acceptMs;
     this.#needsOneNode = node !== undefined;
@@ -252,7 +264,7 @@ class Line {
         requestSerialize,
         responseDeserialize,
         request,
-        this.#metadata.clone(),
+        this.#headers(),
         { deadline },
         done,
       );
@@ -278,7 +290,7 @@ class Line {
       requestSerialize,
       responseDeserialize,
       request,
-      this.#metadata.clone(),
+      this.#headers(),
       { deadline },
     );
     // A reader that is busy with one message learns the error from the next.
@@ -299,6 +311,13 @@ class Line {
     this.#mayMove = false;
     this.#endWatch();
     this.#race.close();
+  }
+
+  #headers(): Metadata {
+    const headers = this.#metadata.clone();
+    const source = this.#source?.();
+    if (source) headers.set(sourceField, source);
+    return headers;
   }
 
   /** After a refused connection it resolves, too, and the call itself fails with the reason. */

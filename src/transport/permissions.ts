@@ -62,6 +62,11 @@ export class Permissions {
     this.#bits = new Map(methods.map(({ path, may }) => [path, may.reduce((sum, each) => sum | bits[each], 0)]));
   }
 
+  /** The name of this node. */
+  get node(): string {
+    return this.#node;
+  }
+
   /** Returns the bits of the roles that may call the method; undefined if there is no such method. */
   of(path: string): number | undefined {
     return this.#bits.get(path);

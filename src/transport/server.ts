@@ -259,9 +259,18 @@ function unaryImplementations(
 type HandleStream = (request: unknown, context: CallContext) => AsyncIterable<Init<unknown>>;
 type StreamMethod = Method<unknown, unknown, false, true>;
 
-/** The readers of these streams write backups. They fail by themselves if their target hangs for 15 minutes. */
-const backupStreams: ReadonlySet<AnyMethod> = new Set<AnyMethod>([clusterMethods.backup, imageMethods.fetch]);
-const backupReaderTimeoutMs = 16 * 60_000;
+/**
+ * The readers of these streams write files, or are people with a pager. Backups fail by themselves if their target
+ * hangs for 15 minutes.
+ */
+const slowStreams: ReadonlySet<AnyMethod> = new Set<AnyMethod>([
+  clusterMethods.backup,
+  clusterMethods.history,
+  clusterMethods.readHistory,
+  clusterMethods.exportAudit,
+  imageMethods.fetch,
+]);
+const slowReaderTimeoutMs = 16 * 60_000;
 const resumableStreams: ReadonlySet<AnyMethod> = new Set<AnyMethod>([clusterMethods.events, kvMethods.watch]);
 
 /** Creates the implementations of all methods of a service that return a stream. */
@@ -277,7 +286,7 @@ function streamImplementations(
     if (handle === undefined) continue;
     const { requestDeserialize, path } = method as unknown as StreamMethod;
     const slowReader = {
-      readerTimeoutMs: backupStreams.has(method) ? backupReaderTimeoutMs : readerTimeoutMs,
+      readerTimeoutMs: slowStreams.has(method) ? slowReaderTimeoutMs : readerTimeoutMs,
       advice: resumableStreams.has(method)
         ? "Continue with --since and the index of the last message."
         : "Check the disk or the pipe to which the command writes, then try again.",

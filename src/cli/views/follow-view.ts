@@ -80,7 +80,7 @@ async function addNames(
   for (const [id, name] of await ask()) names.set(id, name);
 }
 
-function namedEvent(event: ClusterEvent, names: NodeNames): ClusterEvent {
+export function namedEvent(event: ClusterEvent, names: NodeNames): ClusterEvent {
   const named = (text: string): string => withNodeNames(text, names);
   return { ...event, nodeId: named(event.nodeId), subject: named(event.subject), text: named(event.text) };
 }
@@ -127,12 +127,25 @@ function changeLine(index: number, { key, version, value }: KvChange): string {
     : `${index}  put  ${shortened(key, 200)}  v${version}  ${shown}`;
 }
 
-function eventJson({ place, timeMs, kind, what, subject, nodeId, text, by, request }: ClusterEvent): object {
-  const author = { by: by || null, request: request || null };
-  return { place, time: new Date(timeMs).toISOString(), kind, what, subject, nodeId: nodeId || null, text, ...author };
+export function eventJson(event: ClusterEvent): object {
+  const { place, timeMs, kind, what, subject, nodeId, text, by, request, credential, source, vmUuid } = event;
+  return {
+    place,
+    time: new Date(timeMs).toISOString(),
+    kind,
+    what,
+    subject,
+    nodeId: nodeId || null,
+    text,
+    by: by || null,
+    request: request || null,
+    credential: credential || null,
+    source: source || null,
+    vmUuid: vmUuid || null,
+  };
 }
 
-function eventLine({ index, timeMs, kind, what, subject, nodeId, text, by }: ClusterEvent): string {
+export function eventLine({ index, timeMs, kind, what, subject, nodeId, text, by }: ClusterEvent): string {
   const node = nodeId === "" || nodeId === subject ? "" : `  node ${nodeId}`;
   const details = text === "" ? "" : `  ${shortened(text, 200)}`;
   return `${index}  ${new Date(timeMs).toISOString()}  ${kind} ${shortened(subject, 80)} ${what}${node}${details}${by === "" ? "" : `  by ${by}`}`;

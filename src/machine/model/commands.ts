@@ -3,6 +3,7 @@
  * retried request is applied only once (rows P6, R6; Ongaro's dissertation, 6.3).
  */
 
+import type { RequestOrigin } from "./request-origin.ts";
 import type { GuestMachine, WorkerQemu } from "./qemu-record.ts";
 import type { NewDisk, RevivedDisk } from "./vm-disks.ts";
 import type { ErrorCode } from "../../base/errors.ts";
@@ -411,6 +412,8 @@ export interface Envelope {
    * applied.
    */
   readonly request?: number;
+  /** From level 7 on, for the events of the request. Operations on the tree have no events, and so no origin. */
+  readonly origin?: RequestOrigin;
   readonly command: Command;
 }
 

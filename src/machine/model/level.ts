@@ -261,7 +261,7 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   7: {
     summary:
-      "the cluster knows which copy of a disk is the newest, starts a VM from it after a loss, and keeps the copies that it passes over; it records damaged and replaced disks; former members bring their disks; VMs can be protected from deletion; guests have their own time to shut down; the whole cluster shuts down and starts in order; and traces have the terms of leases and the reasons of kills and refusals",
+      "the cluster knows which copy of a disk is the newest, starts a VM from it after a loss, and keeps the copies that it passes over; it records damaged and replaced disks; former members bring their disks; VMs can be protected from deletion; guests have their own time to shut down; the whole cluster shuts down and starts in order; events name the credential and the address of a request; and traces have the terms of leases and the reasons of kills and refusals",
     commands: [
       "worker-leave",
       "volume-damage",
@@ -284,6 +284,7 @@ export const levels: Readonly<Record<number, Level>> = {
       "vm-start.startup",
       "vm-set.revived",
       "worker-report.bridgeAddresses",
+      "envelope.origin",
     ],
     tables: ["former-worker", "former-disk"],
     entryKinds: [],
@@ -447,3 +448,6 @@ export const shutdownLevel = 7;
 
 /** From this level on, traces have the terms of leases, and the reason for each kill and refusal. */
 export const causeTraceLevel = 7;
+
+/** From this level on, events have the origin of their request and the uuid of their VM, and elections have a time. */
+export const historyLevel = 7;

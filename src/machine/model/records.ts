@@ -465,7 +465,7 @@ export interface EventRecord extends Happening {
   /** The user who caused the event, and the id of the request; null if the cluster caused it. See `author.ts`. */
   readonly by: string | null;
   readonly request: string | null;
-  /** From level 7 on: the `Origin` of the request. */
+  /** From level 7 on: the `RequestOrigin` of the request. */
   readonly credential?: string;
   readonly source?: string;
 }

@@ -5,12 +5,13 @@ import { auditLevel, levelOf } from "../model/level.ts";
 import type { Command, Envelope } from "../model/commands.ts";
 import type { Decision } from "../model/decision.ts";
 import type { Happening } from "../model/records.ts";
+import type { RequestOrigin } from "../model/request-origin.ts";
 import { requesterOf, withoutRequester } from "../model/requester.ts";
 import type { Text } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
 import type { MachineState } from "./state.ts";
 
-export interface Author {
+export interface Author extends RequestOrigin {
   /** Name of the user, or `localAdministrator`. */
   readonly by: string;
   /** Id of the request as the client has sent it: `CLIENT/SEQUENCE`. */
@@ -23,14 +24,19 @@ export const localAdministrator = "@local";
 /** Returns null for requests of the cluster itself, and before the level that records authors. */
 export function authorOf(
   state: MachineState,
-  { client, sequence, command }: Pick<Envelope, "client" | "sequence"> & { readonly command?: Command },
+  {
+    client,
+    sequence,
+    origin,
+    command,
+  }: Pick<Envelope, "client" | "sequence" | "origin"> & { readonly command?: Command },
 ): Author | null {
   const level = command?.kind === "cluster-init" ? (command.level ?? 1) : levelOf(state);
   if (level < auditLevel) return null;
   const requester = requesterOf(client);
   if (requester.kind === "node") return null;
   const by = requester.kind === "local" ? localAdministrator : nameOf(state, requester.number);
-  return { by, request: `${withoutRequester(client)}/${sequence}` };
+  return { by, request: `${withoutRequester(client)}/${sequence}`, ...origin };
 }
 
 /** The user may have been removed while the request was under way. */

@@ -25,8 +25,8 @@ const stepMs = 1_000;
 const toleratedMs = 10_000;
 
 /**
- * Returns the time of an entry that contains `timeMs`. The first entry of a leader's term contains 0 and has the time
- * of the previous entry.
+ * Returns the time of an entry that contains `timeMs`. Before level 7, the first entry of a leader's term and the one
+ * that ends a joint change contain 0, and have the time of the previous entry.
  */
 export function momentOf(state: MachineState, index: number, timeMs: number): Moment {
   const lastMs = state.marks.get("timeMs") ?? 0;

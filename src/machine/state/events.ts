@@ -1,19 +1,20 @@
 /**
  * Events of the cluster. They are rows like all others: `apply` derives them from entries, so they are equal on all
  * nodes, and snapshots contain them. Only the latest are kept. The mark `eventFloor` stores which ones were deleted, so
- * that a reader who asks for them gets an error.
+ * that a reader who asks for them gets an error. Voters keep older events in files (`src/history`).
  */
 
 import { present } from "../../base/assert.ts";
 import { kindOf, shortName } from "../../base/workload-name.ts";
 import { hashRow } from "../tables/hash.ts";
 import type { Write } from "../model/decision.ts";
-import { levelOf } from "../model/level.ts";
+import { historyLevel, levelOf } from "../model/level.ts";
 import { type CredentialRecord, userSubject } from "../model/credential-record.ts";
 import type { ImageRecord } from "../model/image-record.ts";
 import type { EventRecord, Happening, TokenRecord, VmRecord, WorkerRecord } from "../model/records.ts";
 import type { RowChange } from "../tables/row-change.ts";
 import type { Author } from "./author.ts";
+import { withVmUuid } from "./event-subject.ts";
 import type { MachineState, Store } from "./state.ts";
 import type { RowCodec } from "../tables/table.ts";
 import { isSameText, type Phrase, type Text } from "../texts/phrase.ts";
@@ -71,7 +72,7 @@ export function eventsOf(state: MachineState, write: Write): readonly Happening[
         ? []
         : [{ kind: "cluster", what: "initialized", subject: write.record.clusterId, node: null, text: "" }];
     case "event":
-      return [write.record];
+      return [withVmUuid(state, write.record)];
     default:
       return nothing;
   }
@@ -91,8 +92,8 @@ export function keepEvents(
   author: Author | null = null,
 ): void {
   const level = levelOf(store);
-  const { by, request } = author ?? { by: null, request: null };
-  for (const [place, { kind, what, subject, node, text }] of happened.slice(0, perEntryLimit).entries()) {
+  const { by, request, ...origin } = author ?? { by: null, request: null };
+  for (const [place, { kind, what, subject, node, text, vmUuid }] of happened.slice(0, perEntryLimit).entries()) {
     const key = eventKey(index, place);
     changes.push(
       store.events.set(key, {
@@ -106,6 +107,8 @@ export function keepEvents(
         text: shortened(storedText(text, level)),
         by,
         request,
+        ...origin,
+        ...(level >= historyLevel && vmUuid !== undefined && { vmUuid }),
       }),
     );
     store.eventKeys.add(key);
@@ -180,26 +183,33 @@ export function eventsAfter(state: MachineState, since: number, limit: number): 
   return { events, reached: events.at(-1)?.index ?? since, more: false };
 }
 
-/** The author is present from level 4 on. */
-function eventText({ timeMs, kind, what, subject, node, text, by, request }: EventRecord): string {
-  return JSON.stringify([timeMs, kind, what, subject, node, text, ...(by === null ? [] : [by, request])]);
+type EventDetails = Pick<EventRecord, "credential" | "source" | "vmUuid">;
+
+/** The author is present from level 4 on, and the details from level 7 on. */
+function eventText(event: EventRecord): string {
+  const { timeMs, kind, what, subject, node, text, by, request, credential, source, vmUuid } = event;
+  const fields = [timeMs, kind, what, subject, node, text];
+  if ((credential ?? source ?? vmUuid) !== undefined)
+    return JSON.stringify([...fields, by, request, { credential, source, vmUuid }]);
+  return JSON.stringify(by === null ? fields : [...fields, by, request]);
 }
 
 export const eventCodec: RowCodec<EventRecord> = {
   encode: eventText,
   decode: (key, stored) => {
-    const [timeMs, kind, what, subject, node, text, by = null, request = null] = JSON.parse(stored) as [
+    const [timeMs, kind, what, subject, node, text, by = null, request = null, details] = JSON.parse(stored) as [
       number,
       EventRecord["kind"],
       string,
       string,
       string | null,
       Text,
-      string?,
-      string?,
+      (string | null)?,
+      (string | null)?,
+      EventDetails?,
     ];
     const [index, place] = key.split(".").map(Number) as [number, number];
-    return { index, place, timeMs, kind, what, subject, node, text, by, request };
+    return { index, place, timeMs, kind, what, subject, node, text, by, request, ...details };
   },
   hash: (into, seed, key, record) => hashRow(into, seed, key, eventText(record)),
 };
@@ -218,6 +228,7 @@ function vmEvents(state: MachineState, before: VmRecord | undefined, after: VmRe
     subject: shortName(vm.spec.name),
     node: vm.owner || null,
     text,
+    vmUuid: vm.uuid,
   });
   if (before === undefined) return [eventOf("created", phrase("vm-placed", vm.placement.strategy, vm.desired))];
   if (after === null) return [eventOf("deleted")];

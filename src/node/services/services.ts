@@ -23,6 +23,7 @@ import { maintenanceHandlers } from "./workers/maintenance-service.ts";
 import { imageService } from "./disks/image-service.ts";
 import type { BuiltInImage, DialNode } from "../host/concrete.ts";
 import type { Reload } from "../host/reload.ts";
+import type { CheckDuty } from "../membership/check-duty.ts";
 import type { Certificates } from "../membership/certificates.ts";
 import type { DuplicateCheck } from "../membership/duplicate-check.ts";
 import type { BroughtDisks } from "../worker/brought-disks.ts";
@@ -46,7 +47,8 @@ import { restoreHandlers } from "./backups/restore-service.ts";
 import type { TargetReadings } from "../worker/target-readings.ts";
 import { scheduleHandlers } from "./backups/schedule-service.ts";
 import { type UsageParts, usageHandlers } from "./monitoring/usage-service.ts";
-import { readHistory } from "./monitoring/history-service.ts";
+import { withHandover } from "./monitoring/history-handover.ts";
+import { copyHistory, type HistoryParts, readHistory, sendHistory } from "./monitoring/history-service.ts";
 import { userHandlers } from "./logins/user-service.ts";
 import { type LoginParts, loginHandlers } from "./logins/login-service.ts";
 import { type WebParts, webHandlers } from "./logins/web-service.ts";
@@ -62,7 +64,7 @@ import type { AddressParts } from "./cluster/address-service.ts";
 import type { ClaimParts } from "./vms/node-claims.ts";
 import { shutdownHandlers } from "./cluster/shutdown-service.ts";
 
-export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimParts, AddressParts {
+export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimParts, AddressParts, HistoryParts {
   readonly self: { readonly id: NodeId; readonly name: string };
   readonly config: ClaimParts["config"] & NotifyParts["config"];
   readonly dataDir: string;
@@ -85,6 +87,7 @@ export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimPar
   readonly dialNode: DialNode;
   readonly traceReading: TraceReading;
   readonly checkpointStore: CheckpointStore;
+  readonly checkDuty: CheckDuty;
   readonly runDirectory: (uuid: string) => RunDir;
   readonly localPid: (uuid: string) => number;
   readonly consoleOf: LocalExecutor["consoleOf"];
@@ -119,9 +122,11 @@ export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
   const resolveNode = (node: string): NodeId => parts.membership().resolve(node).id;
   const vm = { ...parts, self: parts.self.id, resolveNode };
   const usage = usageHandlers(parts, resolveNode);
+  const cluster = clusterService(parts);
   return {
     cluster: {
-      ...clusterService(parts),
+      ...cluster,
+      ...withHandover(parts, cluster),
       ...scheduleHandlers(parts),
       ...restoreHandlers({ ...parts, resolveNode }),
       ...failoverHandlers(parts),
@@ -136,6 +141,8 @@ export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
       ...projectHandlers(parts),
       ...networkHandlers(parts),
       history: (asked, context) => readHistory(parts, asked, context),
+      readHistory: (asked) => sendHistory(parts, asked),
+      copyHistory: (_asked, context) => copyHistory(parts, context),
       networkStatus: (asked, context) => networkStatus(parts, asked, context),
       tunnelKey: (asked, { caller }) => parts.encryption.answer(caller, asked),
     },

@@ -139,6 +139,7 @@ export class SimulatedNode extends SimulatedProcess {
       apply: appliesOf(this),
     };
     const replica = world.planted === null ? new Replica(options) : new PlantedReplica(options, this, world.planted);
+    replica.dateOwnEntries(() => this.clock.wallMs());
     const loop = this.#newLoop(trace);
     loop.add(replica);
     const attempts = new Attempts({

@@ -11,7 +11,7 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { status } from "@grpc/grpc-js";
 import { UserError } from "../../base/errors.ts";
-import { type Caller, readClient } from "../caller.ts";
+import { type Caller, readClient, withSource } from "../caller.ts";
 import { maxMessageBytes } from "../channel.ts";
 import { type Limits, isStranger } from "../limits.ts";
 import { type Page, PageRequest, answerPage, beginsPage } from "../pages.ts";
@@ -225,7 +225,7 @@ export class Connection implements CallConnection, IncomingEvents {
     // Every call passes here, so this is the only check.
     const may = this.#parts.permissions.of(request.path);
     if (may === undefined) return this.#refuse(stream, refusalOf(request), last);
-    const sender = request.secret === undefined ? this.caller : this.#holderOf(request.secret);
+    const sender = request.secret === undefined ? this.caller : this.#holderOf(request.secret, request.source);
     if ((may & (sender === this.caller ? this.#rights : rightsOf(sender))) === 0) {
       const refusal = toStatus(this.#parts.permissions.refusal(request.path, sender));
       return this.#refuse(stream, statusBlock(refusal, false), last);
@@ -315,9 +315,10 @@ export class Connection implements CallConnection, IncomingEvents {
     this.#relay?.cancel(stream);
   }
 
-  #holderOf(secret: string): Caller {
+  /** Only the web process can pass on a secret, so nobody else can name a source. */
+  #holderOf(secret: string, source: string | undefined): Caller {
     this.#secrets ??= new WebSecrets(this.#parts.identifySecret ?? (() => undefined));
-    return this.#secrets.callerOf(this.caller, secret);
+    return withSource(this.#secrets.callerOf(this.caller, secret), source, this.#parts.permissions.node);
   }
 
   #countBytes(call: ServedCall, held: number): void {

@@ -6,7 +6,7 @@ import { chmodSync, chownSync, rmSync } from "node:fs";
 import { type AddressInfo, type Server as SocketServer, type Socket, createServer } from "node:net";
 import { isLoopback } from "../../base/loopback-address.ts";
 import type { Address } from "../address.ts";
-import { type Caller, administrator } from "../caller.ts";
+import { type Caller, administrator, withSource } from "../caller.ts";
 import { createListener, isRevoked } from "../credentials.ts";
 import { Strangers, endsOf } from "../strangers.ts";
 import { isStranger, mostConnections } from "../limits.ts";
@@ -154,7 +154,8 @@ export class Listener {
   }
 
   #serve(socket: Socket, caller: Caller): void {
-    const connection = new Connection(socket, caller, this.#parts);
+    const located = withSource(caller, socket.remoteAddress, this.#parts.permissions.node);
+    const connection = new Connection(socket, located, this.#parts);
     this.#connections.add(connection);
     socket.on("close", () => this.#connections.delete(connection));
     // The connection was accepted before the listener closed, but its caller was identified only now.

@@ -1,6 +1,6 @@
 /** Properties of a call that are read from its header fields. */
 
-import { clientField, secretField } from "../caller.ts";
+import { clientField, secretField, sourceField } from "../caller.ts";
 import type { Field } from "./header-block.ts";
 
 export interface RequestFields {
@@ -20,6 +20,8 @@ export interface RequestFields {
   readonly client: string | undefined;
   /** The secret of the login for which the web process makes this request. */
   readonly secret: string | undefined;
+  /** The address of the owner of that login. */
+  readonly source: string | undefined;
 }
 
 const timeoutForm = /^(\d{1,8})([HMSmun])$/;
@@ -35,12 +37,14 @@ export function requestIn(fields: readonly Field[]): RequestFields {
   let encoding = "identity";
   let client: string | undefined;
   let secret: string | undefined;
+  let source: string | undefined;
   for (const { name, value } of fields) {
     if (name === ":path") path = value;
     else if (name === "content-length") contentLength = Number(value);
     else if (name === ":method") isPost = value === "POST";
     else if (name === clientField) client = value;
     else if (name === secretField) secret = value;
+    else if (name === sourceField) source = value;
     else if (name === "content-type") hasGrpcType = value.startsWith("application/grpc");
     else if (name === "grpc-timeout") {
       const [, digits, unit] = timeoutForm.exec(value) ?? [];
@@ -49,5 +53,5 @@ export function requestIn(fields: readonly Field[]): RequestFields {
     } else if (name === "grpc-encoding") encoding = value;
   }
   const isGrpc = isPost && hasGrpcType;
-  return { path, deadline, contentLength, isPost, isGrpc, isWellFormed, encoding, client, secret };
+  return { path, deadline, contentLength, isPost, isGrpc, isWellFormed, encoding, client, secret, source };
 }

@@ -3,6 +3,7 @@
 import type { X509Certificate } from "node:crypto";
 import type { Role } from "../../machine/model/role.ts";
 import type { NodeId } from "../../raft/message.ts";
+import { credentialId } from "../../base/credential-id.ts";
 import { type Caller, stranger } from "../caller.ts";
 import { type Subject, hashOfKey, isIssuedBy, subjectOf, uriIn, uriOf } from "./certificate.ts";
 
@@ -45,7 +46,7 @@ export function identify(certificate: X509Certificate | undefined, known: KnownK
     // A user can sign the certificate, because only the key counts.
     const user = known.userOf(id);
     if (user?.keys.includes(publicKey) !== true) return { ...unknown, reason: `no user ${id} has this key` };
-    return { kind: "user", name: id, role: user.role, number: user.number };
+    return { kind: "user", name: id, role: user.role, number: user.number, credential: credentialId("key", publicKey) };
   }
   // The cluster has deleted the key of a removed node. Its certificate is enough to learn of the removal.
   if (known.isFormer(id)) return isCertified(certificate, subject, known) ? { kind: "former", id } : unknown;

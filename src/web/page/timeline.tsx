@@ -93,6 +93,16 @@ function Levels({
           <option value={name} />
         ))}
       </datalist>
+      {level === "events" && (
+        <label class="inline">
+          Until (UTC)
+          <input
+            type="date"
+            value={queried("until")}
+            onChange={(event) => go(timelineHref({ about, level, until: event.currentTarget.value }), true)}
+          />
+        </label>
+      )}
       <div class="choice" role="group" aria-label="Detail">
         {(["Events", "Decisions", "Messages"] as const).map((title) => {
           const one = title.toLowerCase() as Level;

@@ -3,10 +3,11 @@
 import { type Server, createServer } from "node:https";
 import type { Socket } from "node:net";
 import type { WebOrders, WebPlace } from "../../node/host/web-process.ts";
-import { bearerOf, cookieOf, foreignRequest, isAmong, plainAddress } from "./console-guard.ts";
+import { bearerOf, cookieOf, foreignRequest, isAmong, plainAddress, sourceOf } from "./console-guard.ts";
 import { consoleRoutes } from "./console-routes.ts";
 import { dispatcher } from "./dispatch.ts";
 import { PageFiles } from "./page-files.ts";
+import { withRequestSource } from "./request-source.ts";
 import { Visitors } from "./visitors.ts";
 
 /** `request-body.ts` limits the time of bodies, because an upload may take hours. */
@@ -34,7 +35,8 @@ export class ConsoleServer {
     this.server = createServer({ ...timeouts, key, cert, connectionsCheckingInterval: 1_000 }, (request, response) => {
       // Otherwise nginx holds back the lines of streams.
       response.setHeader("x-accel-buffering", "no").setHeader("cross-origin-opener-policy", "same-origin");
-      answer(request, response);
+      const source = sourceOf(request.socket.remoteAddress, request.headers, this.#orders.proxies);
+      withRequestSource(source, () => answer(request, response));
     });
     this.server.maxConnections = mostConnections.all;
     this.server.on("connection", (socket) => this.#count(socket as Socket));

@@ -93,10 +93,11 @@ async function finishAtProvider(parts: LoginParts, exchange: Exchange): Promise<
 }
 
 /** The browser forgets the login also if the cluster cannot record its end. */
-async function logOut({ visitors }: LoginParts, exchange: Exchange): Promise<void> {
+async function logOut(parts: LoginParts, exchange: Exchange): Promise<void> {
   await fieldsOf(exchange);
   setCookie(exchange.response, "login", "", 0);
-  await visitors.daemon.cluster.logout({ secret: cookieOf(exchange.request, "login") });
+  const asked = { secret: cookieOf(exchange.request, "login"), source: source(parts, exchange) };
+  await parts.visitors.daemon.cluster.logout(asked);
   sendJson(exchange.response, 200, { value: {} });
 }
 

@@ -11,9 +11,18 @@ import { kinds, mayTrace, type WebSettings } from "../views/cluster-state.ts";
 import { frameOf } from "../views/frame.ts";
 import { findPage, listPage, workersPage } from "../views/lists.ts";
 import { overviewPage, troubled } from "../views/overview.ts";
-import { decisionsPage, eventsPage, levelOf, messagesPage, type Reading } from "../views/timeline-page.ts";
+import {
+  decisionsPage,
+  eventsPage,
+  eventsWanted,
+  levelOf,
+  messagesPage,
+  needsHistory,
+  type Reading,
+} from "../views/timeline-page.ts";
 import { eventsAbout, noSnapshots, workloadPage } from "../views/workload-page.ts";
 import type { ClusterMirror } from "./cluster-mirror.ts";
+import type { HistoryReadings } from "./history-readings.ts";
 import type { TraceReadings } from "./trace-readings.ts";
 
 /** So many rows of a page get their progress and advice. */
@@ -23,11 +32,13 @@ const readingTraces: PageData = { is: "loading", text: "Reading the traces of th
 export class Pages {
   readonly #mirror: ClusterMirror;
   readonly #traces: TraceReadings;
+  readonly #history: HistoryReadings;
   readonly #settings: WebSettings;
 
-  constructor(mirror: ClusterMirror, traces: TraceReadings, settings: WebSettings) {
+  constructor(mirror: ClusterMirror, traces: TraceReadings, history: HistoryReadings, settings: WebSettings) {
     this.#mirror = mirror;
     this.#traces = traces;
+    this.#history = history;
     this.#settings = settings;
   }
 
@@ -83,7 +94,10 @@ export class Pages {
     const mirror = this.#mirror;
     const about = query.get("about") ?? "";
     const level = levelOf(mirror, query);
-    if (level === "events") return eventsPage(mirror, check, query);
+    if (level === "events") {
+      const wanted = eventsWanted(query);
+      return eventsPage(mirror, check, query, needsHistory(mirror, wanted) ? this.#history.past(wanted) : null);
+    }
     if (level === "decisions") {
       const read = this.#story(about);
       return read === null ? readingTraces : decisionsPage(mirror, check, about, read);

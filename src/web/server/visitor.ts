@@ -5,6 +5,7 @@ import type { WebSettings } from "../views/cluster-state.ts";
 import { Actions } from "./actions.ts";
 import { ClusterMirror } from "./cluster-mirror.ts";
 import type { DaemonLink } from "./daemon-link.ts";
+import { HistoryReadings } from "./history-readings.ts";
 import { Pages } from "./pages.ts";
 import { TraceReadings } from "./trace-readings.ts";
 
@@ -37,7 +38,12 @@ export class Visitor {
 
   get pages(): Pages {
     const { link, mirror, signal } = this;
-    return (this.#pages ??= new Pages(mirror, new TraceReadings(link, mirror.changed, signal), this.#settings));
+    return (this.#pages ??= new Pages(
+      mirror,
+      new TraceReadings(link, mirror.changed, signal),
+      new HistoryReadings(link, mirror.changed),
+      this.#settings,
+    ));
   }
 
   get actions(): Actions {

@@ -8,6 +8,7 @@ import type { Connection } from "../../transport/client.ts";
 import type { CallerStatus } from "../../transport/messages.generated.ts";
 import { DaemonLink } from "./daemon-link.ts";
 import { Repeater, inParallel, reportBug } from "./repeater.ts";
+import { requestSource } from "./request-source.ts";
 import type { Exchange } from "./route.ts";
 import { Visitor } from "./visitor.ts";
 
@@ -71,7 +72,8 @@ export class Visitors {
     const known = this.#visits.get(secret);
     if (known?.role === role) return known;
     if (known !== undefined) void this.#end(secret, known);
-    const connect = (member: string | null) => (member === null ? sessionOfLogin(this.#endpoint, secret) : null);
+    const connect = (member: string | null) =>
+      member === null ? sessionOfLogin(this.#endpoint, secret, requestSource) : null;
     // If the daemon does not answer, nothing is known about the login.
     const verify = (): Promise<void> => this.#check(secret, visit).catch(reportBug);
     const visitor = DaemonLink.open(connect).then((link) => new Visitor(link, settings, verify));

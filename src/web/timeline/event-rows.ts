@@ -81,14 +81,17 @@ export function eventSentence(event: ClusterEvent, nameOf: NameOf): Sentence {
   return say`${noun}${bold(subject)} ${predicate}${detail}`;
 }
 
-/** `hasDetails`: the rows can be selected. `mayTrace`: the user may read traces. */
+/**
+ * `hasDetails`: the rows can be selected. `mayTrace`: the user may read traces. `datesElections`: elections have their
+ * own time, not that of an earlier entry.
+ */
 export function eventRows(
   events: readonly ClusterEvent[],
   nameOf: NameOf,
-  { hasDetails = false, mayTrace = false } = {},
+  { hasDetails = false, mayTrace = false, datesElections = false } = {},
 ): Timeline {
   const rows = events.map((event): NodeStep => {
-    const { index, place, kind, what, nodeId, timeMs, by, text } = event;
+    const { index, place, kind, what, nodeId, timeMs, by, text, source, credential } = event;
     const isReport = by === "@local" && ["starting", "running", "stopped", "failed", "paused"].includes(what);
     const row = {
       id: `${index}.${place}`,
@@ -96,11 +99,15 @@ export function eventRows(
       isBad: bad.includes(what),
       node: nodeId || undefined,
       by: isReport ? undefined : by || undefined,
-      // An election has the time of an earlier entry.
-      timeMs: kind === "leader" || timeMs === 0 ? undefined : timeMs,
+      timeMs: (kind === "leader" && !datesElections) || timeMs === 0 ? undefined : timeMs,
     };
     if (!hasDetails) return row;
-    const why = text === "" ? [] : [["Details", text] as const];
+    const facts = [
+      ["Details", text],
+      ["Source address", source],
+      ["Credential", credential],
+    ] as const;
+    const why = facts.filter(([, value]) => value !== "");
     return { ...row, where: `entry ${index} of the log`, why, links: linksOf(event, mayTrace) };
   });
   return withLanes(rows, [], nameOf);

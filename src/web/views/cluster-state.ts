@@ -99,3 +99,8 @@ export function troubledShards(state: ClusterState) {
 }
 
 export const mayTrace = ({ own }: ClusterState): boolean => own.caller?.role !== "viewer";
+
+/** Below level 7, an election has the time of an earlier entry. */
+export function datesElections({ own }: Pick<ClusterState, "own">): boolean {
+  return (own.program?.level ?? 1) >= 7;
+}

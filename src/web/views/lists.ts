@@ -3,7 +3,7 @@
 import type { FindPage, Group, ListPage, Paging, WorkersPage } from "../page-data.ts";
 import { plainText } from "../sentence.ts";
 import { eventRows, eventSentence } from "../timeline/event-rows.ts";
-import { type ClusterState, kinds, namesIn } from "./cluster-state.ts";
+import { datesElections, type ClusterState, kinds, namesIn } from "./cluster-state.ts";
 import { workerRows } from "./worker-rows.ts";
 import type { Workload, Workloads } from "./workloads.ts";
 
@@ -61,7 +61,7 @@ export function findPage(state: ClusterState, query: URLSearchParams): FindPage 
       .filter(({ name, labels }) => matches([name, ...labels].join("\n").toLowerCase()))
       .slice(0, mostFound)
       .map(({ name }) => name),
-    events: eventRows(events.slice(-mostFound), nameOf),
+    events: eventRows(events.slice(-mostFound), nameOf, { datesElections: datesElections(state) }),
   };
 }
 

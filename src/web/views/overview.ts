@@ -4,7 +4,15 @@ import { formatMebibytes } from "../../client/values/size.ts";
 import type { Need, OverviewPage } from "../page-data.ts";
 import { asSentence, bold, counted, digits, hrefOf, listed, say } from "../sentence.ts";
 import { eventRows } from "../timeline/event-rows.ts";
-import { type ClusterState, membersOf, namesIn, silentMembers, troubledShards, votes } from "./cluster-state.ts";
+import {
+  datesElections,
+  type ClusterState,
+  membersOf,
+  namesIn,
+  silentMembers,
+  troubledShards,
+  votes,
+} from "./cluster-state.ts";
 import { healthNeeds } from "./health-needs.ts";
 import { workerRows } from "./worker-rows.ts";
 import { canStartWithoutDisk, isStuck, type Workload } from "./workloads.ts";
@@ -32,7 +40,7 @@ export function overviewPage(state: ClusterState): OverviewPage {
     needs: [...shardNeeds(state), ...nodeNeeds(state), ...workloadNeeds(state), ...healthNeeds(state, shown)],
     workers: workerRows(state, workers.length > mostWorkers ? silentFirst.slice(0, mostWorkers) : workers),
     moreWorkers: Math.max(0, workers.length - mostWorkers),
-    lately: eventRows(events.slice(-latestEvents), namesIn(state)),
+    lately: eventRows(events.slice(-latestEvents), namesIn(state), { datesElections: datesElections(state) }),
   };
 }
 

@@ -2,6 +2,8 @@
 
 import type { TraceLine } from "../../trace/event.ts";
 import { kindOf, shortName } from "../../base/workload-name.ts";
+import { parsePeriod } from "../../client/values/period.ts";
+import type { ClusterEvent, HistoryGap } from "../../transport/messages.generated.ts";
 import type { Level, TimelinePage } from "../page-data.ts";
 import { counted, listed, timelineHref } from "../sentence.ts";
 import { eventRows } from "../timeline/event-rows.ts";
@@ -10,7 +12,7 @@ import { messageRows } from "../timeline/message-rows.ts";
 import { mostRows } from "../timeline/step-context.ts";
 import { storyOf } from "../timeline/story.ts";
 import type { CheckState } from "./check-state.ts";
-import { type ClusterState, mayTrace } from "./cluster-state.ts";
+import { type ClusterState, datesElections, mayTrace } from "./cluster-state.ts";
 import { eventsAbout } from "./workload-page.ts";
 
 /** What the server has read of the traces. */
@@ -20,6 +22,25 @@ export interface Reading<Item> {
   readonly missing: ReadonlyMap<string, string>;
   /** The id of the line that was asked for. */
   readonly anchor?: string | undefined;
+}
+
+/** A limit of 0 is none. */
+export interface EventsWanted {
+  readonly about: string;
+  readonly beforeIndex: number;
+  readonly toMs: number;
+}
+
+/** What the server has read of the history of events. */
+export interface PastEvents {
+  readonly events: readonly ClusterEvent[];
+  readonly gaps: readonly HistoryGap[];
+  /** The names of present and former members, by id. */
+  readonly names: ReadonlyMap<string, string>;
+  /** The workload that the events are about, or empty. */
+  readonly vmUuid: string;
+  /** Why the history could not be read, or empty. */
+  readonly problem: string;
 }
 
 const mostSuggestions = 50;
@@ -47,23 +68,83 @@ function common(state: ClusterState, { verdict }: CheckState, about: string, lev
   };
 }
 
-export function eventsPage(state: ClusterState, check: CheckState, query: URLSearchParams): TimelinePage {
-  const about = query.get("about") ?? "";
-  const all = about === "" ? state.events : eventsAbout(state, kindOf(about), shortName(about));
-  const before = Number(query.get("before")) || Infinity;
-  const events = all.filter(({ index }) => index < before).slice(-mostRows);
+/** Returns the events that an address asks for. A day that is not valid is ignored. */
+export function eventsWanted(query: URLSearchParams): EventsWanted {
+  const before = Number(query.get("before"));
+  return {
+    about: query.get("about") ?? "",
+    beforeIndex: Number.isSafeInteger(before) && before > 0 ? before : 0,
+    toMs: endOfDay(query.get("until") ?? ""),
+  };
+}
+
+function endOfDay(day: string): number {
+  try {
+    return /^\d{4}-\d\d-\d\d$/.test(day) ? parsePeriod(undefined, day, 0).toMs : 0;
+  } catch {
+    return 0;
+  }
+}
+
+/** Returns true if the latest events, which the server follows, do not answer the question. */
+export function needsHistory(state: ClusterState, wanted: EventsWanted): boolean {
+  return wanted.about !== "" || state.events.filter((event) => isInTime(event, wanted)).length <= mostRows;
+}
+
+function isInTime({ index, timeMs }: ClusterEvent, { beforeIndex, toMs }: EventsWanted): boolean {
+  return index < (beforeIndex || Infinity) && timeMs < (toMs || Infinity);
+}
+
+/** Returns the events of the history, and those that have come since it was read. */
+function eventsOf(state: ClusterState, wanted: EventsWanted, past: PastEvents | null): readonly ClusterEvent[] {
+  const { about } = wanted;
+  const { events: read = [], vmUuid = "" } = past ?? {};
+  const named = new Set(about === "" ? state.events : eventsAbout(state, kindOf(about), shortName(about)));
+  const isNew = (event: ClusterEvent): boolean =>
+    event.index > (read.at(-1)?.index ?? -1) && (named.has(event) || (vmUuid !== "" && event.vmUuid === vmUuid));
+  return [...read, ...state.events.filter((event) => isNew(event) && isInTime(event, wanted))];
+}
+
+/** `past` is null while the history is being read, and if it is not needed. */
+export function eventsPage(
+  state: ClusterState,
+  check: CheckState,
+  query: URLSearchParams,
+  past: PastEvents | null = null,
+): TimelinePage {
+  const wanted = eventsWanted(query);
+  const { about, beforeIndex, toMs } = wanted;
+  const all = eventsOf(state, wanted, past);
+  const events = all.slice(-mostRows);
   const [first] = events;
   const href = (index: string): string => timelineHref({ about, level: "events", before: index });
+  const nameOf = (node: string): string => past?.names.get(node) ?? check.nameOf(node);
   return {
     ...common(state, check, about, "events"),
     headline: about === "" ? "What happened in the cluster" : `What happened to ${shortName(about)}`,
-    notes:
-      all.length === 0 ? [`The cluster keeps its latest 4,096 events. None of them is about ${about || "it"}.`] : [],
-    timeline: eventRows(events, check.nameOf, { hasDetails: true, mayTrace: mayTrace(state) }),
+    notes: past === null ? (all.length === 0 ? ["Reading the history…"] : []) : historyNotes(past, about, all.length),
+    timeline: eventRows(events, nameOf, {
+      hasDetails: true,
+      mayTrace: mayTrace(state),
+      datesElections: datesElections(state),
+    }),
     // The events of one entry may be cut in two.
     ...(first !== undefined && first !== all[0] ? { earlier: href(String(first.index + 1)) } : {}),
-    ...(before === Infinity ? {} : { later: href("") }),
+    ...(beforeIndex === 0 && toMs === 0 ? {} : { later: href("") }),
   };
+}
+
+function historyNotes({ gaps, problem }: PastEvents, about: string, count: number): readonly string[] {
+  if (problem !== "")
+    return [`Only the latest 4,096 events are searched, because the history cannot be read: ${problem}`];
+  const minuteOf = (timeMs: number): string => new Date(timeMs).toISOString().slice(0, 16).replace("T", " ");
+  const gapNotes = gaps.map(({ fromMs, toMs, text }) => {
+    const start = fromMs === 0 ? "" : `from ${minuteOf(fromMs)} `;
+    return `The history has a gap ${start}until ${minuteOf(toMs)} UTC: ${text}.`;
+  });
+  return count > 0
+    ? gapNotes
+    : [`The history has no event${about && ` about ${about}`} up to this point.`, ...gapNotes];
 }
 
 export function decisionsPage(

@@ -9,9 +9,16 @@ export function maySeeSources(caller: Caller): boolean {
   return caller.kind === "node" || ("role" in caller && caller.role === "admin");
 }
 
+/** Removes the source address unless the caller may see it. */
+export function visibleTo(caller: Caller, event: ShownEvent): ShownEvent {
+  if (event.source === undefined || maySeeSources(caller)) return event;
+  const { source: _, ...rest } = event;
+  return rest;
+}
+
 export function eventOf(event: ShownEvent, caller: Caller): ClusterEvent {
   const { index, place, timeMs, kind, what, subject, node, text, by, request } = event;
-  const { credential = "", source = "", vmUuid = "" } = event;
+  const { credential = "", source = "", vmUuid = "" } = visibleTo(caller, event);
   return {
     index,
     place,
@@ -24,7 +31,7 @@ export function eventOf(event: ShownEvent, caller: Caller): ClusterEvent {
     by: by ?? "",
     request: request ?? "",
     credential,
-    source: maySeeSources(caller) ? source : "",
+    source,
     vmUuid,
   };
 }

@@ -1,25 +1,179 @@
-/** The events of a period, with their gaps. */
+/** The calls about the history of events. Voters answer from their files; other members ask a voter. */
 
-import { eventFloor, eventsAfter } from "../../../machine/state/events.ts";
-import type { HistoryRequest, HistoryResponse } from "../../../transport/messages.generated.ts";
+import { UserError, withAdvice } from "../../../base/errors.ts";
+import { briefMs, hungDaemonMs, settlesWithin } from "../../../base/time-limits.ts";
+import { titleOf } from "../../../base/workload-name.ts";
+import { type Gap, gapTexts } from "../../../history/gaps.ts";
+import { type HistoryQuery, HistoryReader } from "../../../history/history-reader.ts";
+import { overlaps } from "../../../history/segment.ts";
+import type { Life } from "../../../history/vm-lives.ts";
+import { getVmByUuid } from "../../../machine/state/query.ts";
+import type {
+  CopyHistoryResponse,
+  HistoryGap,
+  HistoryPiece,
+  HistoryRequest,
+  HistoryResponse,
+  HistoryVm,
+  ReadHistoryRequest,
+} from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
-import type { ServiceParts } from "../service-parts.ts";
+import type { Init } from "../../../transport/wire.ts";
+import { type DialNode, wallClock } from "../../host/concrete.ts";
+import { memberTimeOf, requireCluster, type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { eventOf, maySeeSources } from "./event-message.ts";
+import type { HistoryKeeper } from "./history-keeper.ts";
+
+export interface HistoryParts extends ServiceParts {
+  readonly historyKeeper: HistoryKeeper;
+  readonly dialNode: DialNode;
+}
+
+const mostLatest = 10_000;
+const mostNamedVms = 20;
 
 /** Answers as `Cluster.History` does. `context.caller` decides whether the events have source addresses. */
 export async function* readHistory(
-  parts: ServiceParts,
-  { fromMs = 0, toMs = 0 }: Partial<HistoryRequest>,
-  { caller }: CallContext,
+  parts: HistoryParts,
+  request: Partial<HistoryRequest>,
+  context: CallContext,
 ): AsyncGenerator<HistoryResponse> {
-  const { machine } = parts.replica;
-  const empty = { epoch: parts.epoch(), events: [], gap: null, sourcesOmitted: !maySeeSources(caller), vms: [] };
-  const floor = eventFloor(machine);
-  const { events } = eventsAfter(machine, floor, Infinity);
-  yield empty;
-  const firstMs = events[0]?.timeMs ?? 0;
-  const gap = { reason: "missing", text: "No voter has these events.", afterIndex: 0, upToIndex: floor };
-  if (floor > 0 && fromMs <= firstMs) yield { ...empty, gap: { ...gap, fromMs: 0, toMs: firstMs } };
-  const wanted = events.filter(({ timeMs }) => timeMs >= fromMs && (toMs === 0 || timeMs < toMs));
-  yield { ...empty, events: wanted.map((event) => eventOf(event, caller)) };
+  requireCluster(parts);
+  const query = queryOf(request);
+  if (!parts.historyKeeper.isVoter) return yield* askVoter(parts, request, context);
+  const { caller } = context;
+  const reader = await openReader(parts, context);
+  const lives = request.vm ? await findLives(parts, reader, request.vm) : [];
+  const empty = { epoch: 0, events: [], gap: null, sourcesOmitted: !maySeeSources(caller), vms: [], members: [] };
+  const members = Object.entries(parts.historyKeeper.history.notes.names).map(([id, name]) => ({ id, name }));
+  yield { ...empty, epoch: parts.epoch(), vms: lives.slice(0, mostNamedVms).map(vmOf), members };
+  for await (const item of reader.read({ ...query, life: lives[0] ?? null })) {
+    if ("gap" in item) yield { ...empty, gap: gapOf(item.gap) };
+    else yield { ...empty, epoch: item.epoch, events: item.events.map((event) => eventOf(event, caller)) };
+  }
+}
+
+function queryOf(request: Partial<HistoryRequest>): Omit<HistoryQuery, "life"> {
+  const { fromMs = 0, toMs = 0, kinds = [], by = "", latest = 0, beforeIndex = 0 } = request;
+  if (!(fromMs >= 0 && toMs >= 0) || (toMs > 0 && toMs <= fromMs))
+    throw new UserError("INVALID_ARGUMENT", `the period from ${fromMs} to ${toMs} is empty or not valid`, {
+      next: "Give milliseconds since 1970, the earlier time first. 0 leaves an end open.",
+    });
+  if (latest > mostLatest)
+    throw new UserError("INVALID_ARGUMENT", `at most the latest ${mostLatest} events can be asked for`, {
+      next: "Ask for a period instead.",
+    });
+  if (kinds.includes("key"))
+    throw new UserError("INVALID_ARGUMENT", "the history has no requests about keys, because they are too many", {
+      next: "`blixard events --kind key` without a period shows the latest ones.",
+    });
+  const open = (limit: number): number => limit || Infinity;
+  return { fromMs, toMs: open(toMs), kinds: new Set(kinds), by, latest: open(latest), beforeIndex: open(beforeIndex) };
+}
+
+/** The history is needed most when the cluster is in trouble, so it also answers without a leader, and says so. */
+async function openReader({ historyKeeper: keeper, requests }: HistoryParts, context: CallContext) {
+  const waitMs = Math.min(briefMs, memberTimeOf(context));
+  const isConfirmed = await requests.linearize(waitMs).then(
+    () => true,
+    () => false,
+  );
+  keeper.record();
+  await settlesWithin(waitMs, keeper.copyIfDue());
+  return new HistoryReader(keeper.history, {
+    repair: async () => void (await settlesWithin(waitMs, keeper.copy())),
+    isCopying: () => keeper.isCopying,
+    isConfirmed,
+    nowMs: wallClock(),
+    signal: context.signal,
+  });
+}
+
+async function findLives(parts: HistoryParts, reader: HistoryReader, id: string): Promise<readonly Life[]> {
+  const lives = await reader.lives(id, (one) => {
+    const { machine } = parts.replica;
+    const vm = machine.vms.get(one) ?? getVmByUuid(machine, one);
+    return vm && { uuid: vm.uuid, name: vm.spec.name };
+  });
+  if (lives.length > 0) return lives;
+  throw new UserError("NOT_FOUND", `the history has no ${titleOf(id.slice(0, 80))}`, {
+    node: parts.replica.raft.self,
+    next: "Check the name. `blixard events --from 400d --kind vm` shows all VMs, and the gaps of the history.",
+  });
+}
+
+/** Tries the next voter only before the first message, because a second answer would repeat events. */
+async function* askVoter(
+  { historyKeeper, dialNode, replica }: HistoryParts,
+  request: Partial<HistoryRequest>,
+  { caller, signal }: CallContext,
+): AsyncGenerator<HistoryResponse> {
+  const node = replica.raft.self;
+  if (request.isForwarded === true) throw new UserError("WRONG_STATE", "this member does not vote", { node });
+  const client = caller.kind === "node" ? undefined : caller;
+  let reason = "this node knows no voter";
+  for (const id of historyKeeper.otherVoters) {
+    const voter = dialNode(id, hungDaemonMs, client);
+    if (voter === null) continue;
+    let hasAnswered = false;
+    try {
+      for await (const message of voter.cluster.history({ ...request, isForwarded: true }, { signal })) {
+        hasAnswered = true;
+        yield message;
+      }
+      return;
+    } catch (error) {
+      if (hasAnswered || signal.aborted || !(error instanceof UserError) || error.code === "NOT_FOUND") throw error;
+      reason = withAdvice(error);
+    } finally {
+      voter.close();
+    }
+  }
+  throw new UserError("UNREACHABLE", `only voters keep the history of events, and none has sent it: ${reason}`, {
+    node,
+    next: "`blixard cluster status` shows the voters. `blixard events` without a period needs none.",
+  });
+}
+
+/** Answers `Cluster.ReadHistory`. */
+export async function* sendHistory(
+  { historyKeeper }: HistoryParts,
+  { afterIndex: after, upToIndex }: ReadHistoryRequest,
+): AsyncGenerator<Init<HistoryPiece>> {
+  const { history } = historyKeeper;
+  historyKeeper.record();
+  yield { notes: Buffer.from(JSON.stringify(history.notes)) };
+  for (const segment of [...history.segments, history.tail].reverse()) {
+    if (segment.upTo === segment.after || !overlaps(segment, { after, upTo: upToIndex })) continue;
+    const file = await history.fileOf(segment);
+    if (file !== null) yield { file };
+  }
+}
+
+/** Answers `Cluster.CopyHistory`. */
+export async function copyHistory(
+  { historyKeeper: keeper, requests }: HistoryParts,
+  context: Pick<CallContext, "deadlineMs">,
+): Promise<CopyHistoryResponse> {
+  const timeoutMs = timeoutOf(context);
+  keeper.standBy();
+  // A member that is behind does not know yet what it lacks.
+  const copied = requests.linearize(timeoutMs).then(() => keeper.copy());
+  const isOver = await settlesWithin(timeoutMs, copied);
+  const isDone =
+    isOver &&
+    (await copied.then(
+      () => keeper.problem === "",
+      () => false,
+    ));
+  return { isDone, isCopying: !isOver && keeper.isCopying };
+}
+
+function vmOf({ uuid, spans, created, deleted }: Life): HistoryVm {
+  const names = spans.map(({ name }) => name);
+  return { uuid: uuid ?? "", names, createdMs: created?.timeMs ?? 0, deletedMs: deleted?.timeMs ?? 0 };
+}
+
+function gapOf({ reason, after, upTo, fromMs, toMs }: Gap): HistoryGap {
+  return { reason, text: gapTexts[reason], afterIndex: after, upToIndex: upTo, fromMs, toMs };
 }

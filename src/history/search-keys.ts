@@ -1,0 +1,44 @@
+/** The keys by which a search finds the events of a VM without reading all files. */
+
+import { shortName } from "../base/workload-name.ts";
+import { workloadOf } from "../machine/state/event-subject.ts";
+import type { ShownEvent } from "../machine/state/events.ts";
+
+export interface SearchKey {
+  /** Its form in the filter of a file. */
+  readonly key: string;
+  /** The line of each event with this key contains this text. */
+  readonly text: string;
+}
+
+const workloadKinds: ReadonlySet<string> = new Set(["vm", "service", "task"]);
+const namingEvents: ReadonlySet<string> = new Set(["created", "renamed", "deleted"]);
+
+/** Returns true if a workload gets or loses a name with this event. */
+export function isNaming({ kind, what }: ShownEvent): boolean {
+  return workloadKinds.has(kind) && namingEvents.has(what);
+}
+
+/** Returns the full name that the workload had before a naming event. The text of a rename ends with it. */
+export function formerNameIn(event: ShownEvent): string {
+  return (event.what === "renamed" ? event.text.split(" ").at(-1) : workloadOf(event)) ?? "";
+}
+
+/** Finds the events with this uuid, or those without a uuid that are about this full name. */
+export function eventKey(id: string): SearchKey {
+  return { key: id, text: `${shortName(id)}"` };
+}
+
+/** Finds the naming events of this uuid or full name. */
+export function namingKey(id: string): SearchKey {
+  return { ...eventKey(id), key: `#${id}` };
+}
+
+export function keysOf(event: ShownEvent): readonly string[] {
+  const { vmUuid } = event;
+  const name = workloadOf(event);
+  const own = vmUuid ?? name;
+  if (own === null) return [];
+  if (name === null || !isNaming(event)) return [own];
+  return [own, ...[own, name, formerNameIn(event)].map((id) => namingKey(id).key)];
+}

@@ -1,0 +1,100 @@
+/**
+ * Tells VMs apart that had the same name, and follows each through its renames. Events from before level 7 have no
+ * uuid, so a life also knows when it had which name.
+ */
+
+import { workloadOf } from "../machine/state/event-subject.ts";
+import type { ShownEvent } from "../machine/state/events.ts";
+import { formerNameIn } from "./search-keys.ts";
+
+export interface NameSpan {
+  readonly name: string;
+  /** The first and the last entry at which the VM had this name. */
+  readonly first: number;
+  last: number;
+}
+
+export interface Life {
+  uuid: string | null;
+  readonly spans: NameSpan[];
+  created: ShownEvent | null;
+  deleted: ShownEvent | null;
+}
+
+/** A VM that exists now. */
+export interface PresentVm {
+  readonly uuid: string;
+  readonly name: string;
+}
+
+/** Returns the lives of the VMs that have or had `id` as their uuid or full name, the latest first. */
+export function livesOf(id: string, namings: readonly ShownEvent[], present: readonly PresentVm[]): readonly Life[] {
+  const lives = new Lives();
+  for (const event of namings) lives.follow(event);
+  for (const { uuid, name } of present) lives.find(uuid, name, Number.MAX_SAFE_INTEGER);
+  const since = ({ uuid, spans }: Life): number =>
+    uuid === id ? Infinity : (spans.findLast(({ name }) => name === id)?.first ?? -1);
+  return lives.all.filter((life) => since(life) >= 0).sort((one, other) => since(other) - since(one));
+}
+
+export function isOfLife(event: ShownEvent, { uuid, spans }: Life): boolean {
+  if (event.vmUuid !== undefined) return event.vmUuid === uuid;
+  const subject = workloadOf(event);
+  return spans.some(({ name, first, last }) => name === subject && event.index >= first && event.index <= last);
+}
+
+class Lives {
+  readonly all: Life[] = [];
+  readonly #byUuid = new Map<string, Life>();
+  /** The latest span of each name, and its life. */
+  readonly #byName = new Map<string, { readonly life: Life; readonly span: NameSpan }>();
+
+  follow(event: ShownEvent): void {
+    const { index, what, vmUuid = null } = event;
+    const name = workloadOf(event) ?? "";
+    if (what === "created") {
+      const life = this.#begin(vmUuid);
+      life.created = event;
+      return this.#name(life, name, index);
+    }
+    const life = this.find(vmUuid, formerNameIn(event), index);
+    if (what === "renamed") return this.#name(life, name, index);
+    life.deleted = event;
+    endLastSpan(life, index);
+  }
+
+  /** Returns the VM that has `name` at the entry `index`. A gap may hide how it got the name. */
+  find(uuid: string | null, name: string, index: number): Life {
+    const { life: holder, span } = this.#byName.get(name) ?? {};
+    const isHolder = span?.last === Infinity && (uuid === null || holder?.uuid === null);
+    const life =
+      (uuid === null ? undefined : this.#byUuid.get(uuid)) ?? (isHolder ? holder : undefined) ?? this.#begin(uuid);
+    if (uuid !== null) this.#byUuid.set(uuid, life);
+    life.uuid ??= uuid;
+    if (life.spans.at(-1)?.name === name) return life;
+    const isFirst = span === undefined && life.spans.length === 0;
+    this.#name(life, name, isFirst ? 0 : Math.min(index, (span?.last ?? index) + 1));
+    return life;
+  }
+
+  #begin(uuid: string | null): Life {
+    const life: Life = { uuid, spans: [], created: null, deleted: null };
+    this.all.push(life);
+    if (uuid !== null) this.#byUuid.set(uuid, life);
+    return life;
+  }
+
+  #name(life: Life, name: string, first: number): void {
+    const former = this.#byName.get(name)?.span;
+    if (former?.last === Infinity) former.last = first - 1;
+    endLastSpan(life, first - 1);
+    const span = { name, first, last: Infinity };
+    life.spans.push(span);
+    this.#byName.set(name, { life, span });
+  }
+}
+
+function endLastSpan({ spans }: Life, index: number): void {
+  const span = spans.at(-1);
+  if (span?.last === Infinity) span.last = index;
+}

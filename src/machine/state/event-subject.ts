@@ -1,0 +1,32 @@
+/** Finds the workload that an event is about. */
+
+import { fullName } from "../../base/workload-name.ts";
+import type { Happening } from "../model/records.ts";
+import type { MachineState } from "./state.ts";
+
+/** Requests whose subject is the full name of a workload. */
+const aboutWorkload = /^(?:vm-|volume-|snapshot-|backup-restore$)/;
+
+/** Returns the full name that the workload had at the time of the event; null if it is about something else. */
+export function workloadOf({ kind, what, subject, text }: Happening): string | null {
+  switch (kind) {
+    case "vm":
+    case "service":
+    case "task":
+      return fullName(kind, subject);
+    case "access":
+      return aboutWorkload.test(what) ? subject : null;
+    case "backup":
+      // The subject of the others is a schedule.
+      return text[0] === "backup-of" ? subject : null;
+    default:
+      return null;
+  }
+}
+
+/** Adds the uuid of the workload that has the name at this moment. */
+export function withVmUuid(state: MachineState, happening: Happening): Happening {
+  const name = workloadOf(happening);
+  const vmUuid = name === null ? undefined : state.vms.peek(name)?.uuid;
+  return vmUuid === undefined ? happening : { ...happening, vmUuid };
+}

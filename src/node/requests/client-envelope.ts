@@ -1,0 +1,28 @@
+/** Adds to envelopes who has sent a request, with which credential, and from where. */
+
+import { randomUUID } from "node:crypto";
+import type { Command, Envelope } from "../../machine/model/commands.ts";
+import { historyLevel, levelOf } from "../../machine/model/level.ts";
+import { requestOrigin } from "../../machine/model/request-origin.ts";
+import type { MachineState } from "../../machine/state/state.ts";
+import type { Caller } from "../../transport/caller.ts";
+import { clientIdOf } from "./client-id.ts";
+import { oneTimeEnvelope } from "./one-time-envelope.ts";
+
+interface Sender {
+  readonly credential?: string | undefined;
+  readonly source?: string | undefined;
+}
+
+/** Adds the origin if the level of the cluster allows it. Nodes have none. */
+export function withOrigin(state: MachineState, envelope: Envelope, sender: Sender | Caller): Envelope {
+  if (levelOf(state) < historyLevel || envelope.command.kind.startsWith("kv-")) return envelope;
+  const { credential, source } = sender as Sender;
+  const origin = requestOrigin(credential, source);
+  return Object.keys(origin).length === 0 ? envelope : { ...envelope, origin };
+}
+
+/** Returns an envelope with a session of its own, for a command that `caller` has caused. */
+export function clientEnvelope(state: MachineState, command: Command, caller: Caller): Envelope {
+  return withOrigin(state, oneTimeEnvelope(command, clientIdOf(caller, randomUUID())), caller);
+}

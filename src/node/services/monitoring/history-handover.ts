@@ -1,0 +1,70 @@
+/** Before a voter leaves, a voter that stays or enters gets its history. A removed node stops, and cannot send it. */
+
+import { UserError } from "../../../base/errors.ts";
+import type { NodeId } from "../../../machine/model/records.ts";
+import { eventFloor } from "../../../machine/state/events.ts";
+import { allVoters, members } from "../../../raft/configuration.ts";
+import { configurationInForce } from "../../../raft/state.ts";
+import type { CopyHistoryResponse } from "../../../transport/messages.generated.ts";
+import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
+import { memberTimeOf } from "../service-parts.ts";
+import { copyHistory, type HistoryParts } from "./history-service.ts";
+
+type Removals = Pick<ServiceHandlers["cluster"], "removeMember" | "replaceMembers">;
+
+export function withHandover(parts: HistoryParts, handlers: Removals): Removals {
+  return {
+    removeMember: async (asked, context) =>
+      handlers.removeMember(asked, await handOver(parts, [asked.node], [], context)),
+    replaceMembers: async (asked, context) =>
+      handlers.replaceMembers(asked, await handOver(parts, asked.leaving, asked.entering, context)),
+  };
+}
+
+/**
+ * Returns the context with the time that is left. It throws only while a copy is under way: a dead member, an older
+ * release or a full disk must not block a removal. The change itself refuses wrong names.
+ */
+async function handOver(
+  parts: HistoryParts,
+  leaving: readonly string[],
+  entering: readonly string[],
+  context: CallContext,
+): Promise<CallContext> {
+  const { replica, requests } = parts;
+  const { configuration } = configurationInForce(replica.raft);
+  const named = (names: readonly string[]) =>
+    members(configuration).filter(({ id, name }) => names.includes(id) || names.includes(name));
+  const voters = allVoters(configuration);
+  const staying = voters.filter((voter) => named(leaving).every(({ id }) => id !== voter.id));
+  // Until the state deletes events, every member has all of them.
+  if (staying.length === voters.length || eventFloor(replica.machine) === 0) return context;
+  const beganMs = requests.clock();
+  const copying: string[] = [];
+  const copies = [...staying, ...named(entering)].map(async ({ id, name }) => {
+    const { isDone, isCopying } = await askToCopy(parts, id, memberTimeOf(context));
+    if (isCopying) copying.push(name);
+    if (!isDone) throw new Error(`${name} does not have the whole history`);
+  });
+  const isKept = await Promise.any(copies).then(
+    () => true,
+    () => false,
+  );
+  if (!isKept && copying.length > 0)
+    throw new UserError("CHANGE_PENDING", `the history of events is still being copied to ${copying.join(", ")}`, {
+      next: "Nothing was changed, and the copy goes on. Repeat the command in a moment.",
+    });
+  const { caller, signal, deadlineMs } = context;
+  return { caller, signal, deadlineMs: Math.max(1, deadlineMs - (requests.clock() - beganMs)) };
+}
+
+async function askToCopy(parts: HistoryParts, node: NodeId, timeoutMs: number): Promise<CopyHistoryResponse> {
+  if (node === parts.replica.raft.self) return copyHistory(parts, { deadlineMs: timeoutMs });
+  const member = parts.dialNode(node, timeoutMs);
+  if (member === null) return { isDone: false, isCopying: false };
+  try {
+    return await member.cluster.copyHistory({});
+  } finally {
+    member.close();
+  }
+}

@@ -1,0 +1,235 @@
+/** Keeps the history of events on a voter: records new events, writes and deletes files, and copies what it lacks. */
+
+import { join } from "node:path";
+import { withAdvice } from "../../../base/errors.ts";
+import { hungDaemonMs } from "../../../base/time-limits.ts";
+import { EventHistory } from "../../../history/event-history.ts";
+import { parseNotes } from "../../../history/notes.ts";
+import type { Retention } from "../../../history/retention.ts";
+import { decodeSegment } from "../../../history/segment-format.ts";
+import type { IndexRange } from "../../../history/segment.ts";
+import type { NodeId } from "../../../machine/model/records.ts";
+import { momentOf } from "../../../machine/state/clock.ts";
+import { eventsAfter } from "../../../machine/state/events.ts";
+import { allVoters } from "../../../raft/configuration.ts";
+import { configurationInForce } from "../../../raft/state.ts";
+import type { Replica } from "../../../replica/replica.ts";
+import type { Clock } from "../../../shell/ports.ts";
+import type { DialNode } from "../../host/concrete.ts";
+import type { Log } from "../../host/log.ts";
+import type { InForce } from "../../host/reload.ts";
+import { withSilenceLimit } from "../../requests/silence-limit.ts";
+
+export interface KeeperParts {
+  readonly self: NodeId;
+  readonly replica: Replica;
+  readonly inForce: InForce;
+  readonly epoch: () => number;
+  readonly dialNode: DialNode;
+  readonly isConnected: (node: NodeId) => boolean;
+  readonly clock: Clock;
+  readonly wallClock: Clock;
+  readonly log: Log;
+}
+
+const checkEveryMs = 1_000;
+const longestTailMs = 86_400_000;
+/** A learner that is about to replace a voter keeps the history for this time. */
+const standbyMs = 600_000;
+const firstRetryMs = 1_000;
+const longestRetryMs = 600_000;
+
+export class HistoryKeeper {
+  readonly history: EventHistory;
+  readonly #parts: KeeperParts;
+  readonly #stopped = new AbortController();
+  #standbyUntilMs = -Infinity;
+  #checkedMs = -Infinity;
+  #isSaving = false;
+  /** Why the last write failed; empty if it did not. */
+  #problem = "";
+  #round: Promise<void> | null = null;
+  #nextRound: Promise<void> | null = null;
+  /** The voters and the holes after the last round. If they change, another round is due. */
+  #situation: string | null = null;
+  #retry = { atMs: 0, pauseMs: firstRetryMs };
+
+  static async open(parts: KeeperParts): Promise<HistoryKeeper> {
+    const { self, replica, inForce, epoch, log } = parts;
+    // A new node in the directory of a former one must not take over entries that a recovery has lost.
+    const path = join(inForce.config.dataDir, "history", self);
+    const onDamage = (file: string, reason: string): void =>
+      log.warn("a file of the history is damaged; this node asks the other voters for a copy", { file, reason });
+    return new HistoryKeeper(parts, await EventHistory.open({ path, epoch, onDamage }, replica.machine));
+  }
+
+  private constructor(parts: KeeperParts, history: EventHistory) {
+    this.#parts = parts;
+    this.history = history;
+    parts.replica.onEvents(() => this.record());
+  }
+
+  /** The other voters, the connected ones first. */
+  get otherVoters(): readonly NodeId[] {
+    const { self, isConnected } = this.#parts;
+    const others = this.#voters.filter((id) => id !== self);
+    return others.sort((one, other) => Number(isConnected(other)) - Number(isConnected(one)));
+  }
+
+  get isVoter(): boolean {
+    return this.#voters.includes(this.#parts.self);
+  }
+
+  /** True while this node fetches events that it lacks. */
+  get isCopying(): boolean {
+    return this.#round !== null && this.#situation !== this.#situationNow();
+  }
+
+  get problem(): string {
+    return this.#problem;
+  }
+
+  record(): void {
+    const { replica } = this.#parts;
+    if (this.#isKeeping) this.history.record(replica.machine, replica.appliedIndex);
+  }
+
+  /** Keeps the history for a while, also as a learner. */
+  standBy(): void {
+    this.#standbyUntilMs = this.#parts.clock() + standbyMs;
+  }
+
+  maintain(): void {
+    const { clock, wallClock } = this.#parts;
+    if (clock() - this.#checkedMs < checkEveryMs && (this.#problem !== "" || !this.history.hasUnsaved)) return;
+    this.#checkedMs = clock();
+    // A snapshot brings events without entries.
+    this.record();
+    this.history.closeTailBefore(wallClock() - longestTailMs);
+    if (!this.#isSaving) {
+      this.#isSaving = true;
+      void this.#save().finally(() => (this.#isSaving = false));
+    }
+    if (this.#isKeeping && this.#round === null && clock() >= this.#retry.atMs) void this.copy();
+    else void this.copyIfDue();
+  }
+
+  /** Resolves when the other voters were asked for all that this node lacks now. */
+  copyIfDue(): Promise<void> {
+    if (!this.#isKeeping || this.#situation === this.#situationNow()) return Promise.resolve();
+    return this.#round ?? this.copy();
+  }
+
+  /** Asks the other voters for what this node lacks. Resolves at the end of a round that began after the call. */
+  copy(): Promise<void> {
+    if (this.#round === null) return (this.#round = this.#copyFromAll().finally(() => (this.#round = null)));
+    return (this.#nextRound ??= this.#round.then(() => {
+      this.#nextRound = null;
+      return this.#round ?? this.copy();
+    }));
+  }
+
+  async stop(): Promise<void> {
+    if (this.#stopped.signal.aborted) return;
+    const saved = this.#save();
+    this.#stopped.abort();
+    await saved;
+  }
+
+  get #voters(): readonly NodeId[] {
+    return allVoters(configurationInForce(this.#parts.replica.raft).configuration).map(({ id }) => id);
+  }
+
+  get #isKeeping(): boolean {
+    return !this.#stopped.signal.aborted && (this.isVoter || this.#parts.clock() < this.#standbyUntilMs);
+  }
+
+  /** Both this machine and the log must say that events are old, so one wrong clock does not delete every copy. */
+  get #retention(): Retention {
+    const { replica, inForce, wallClock } = this.#parts;
+    const nowMs = Math.min(wallClock(), momentOf(replica.machine, replica.appliedIndex, 0).dateMs);
+    return { sinceMs: nowMs - inForce.config.auditRetentionMs, budgetBytes: inForce.config.eventBudgetBytes };
+  }
+
+  #situationNow(): string {
+    const wanted = this.history.wanted(this.#retention);
+    return wanted.length === 0 ? "" : JSON.stringify([this.#voters, wanted, this.history.damaged.length]);
+  }
+
+  /** Returns false if the disk has refused a file. The daemon goes on, because the other voters have the events. */
+  async #save(): Promise<boolean> {
+    if (this.#stopped.signal.aborted) return false;
+    const { log } = this.#parts;
+    const problem = await this.history.save(this.#retention).then(() => "", withAdvice);
+    if (problem !== "" && this.#problem === "") log.warn("the history of events cannot be written", { error: problem });
+    if (problem === "" && this.#problem !== "") log.info("the history of events is written again");
+    this.#problem = problem;
+    return problem === "";
+  }
+
+  async #copyFromAll(): Promise<void> {
+    const { clock, log } = this.#parts;
+    this.record();
+    const before = this.#causesOfHoles();
+    let hasFailed = false;
+    let hasNotes = false;
+    for (const node of this.#holders()) {
+      const wanted = this.history.wanted(this.#retention);
+      if (this.#stopped.signal.aborted || (hasNotes && wanted.length === 0)) break;
+      try {
+        await this.#copyFrom(node, wanted);
+        hasNotes = true;
+      } catch (error) {
+        hasFailed = true;
+        log.debug("a member did not send its history", { member: node, error: withAdvice(error) });
+      }
+    }
+    const situation = this.#situationNow();
+    this.#situation = before === this.#causesOfHoles() ? situation : null;
+    const pauseMs = hasFailed && situation !== "" ? this.#retry.pauseMs : longestRetryMs;
+    const nextPauseMs = hasFailed ? Math.min(2 * this.#retry.pauseMs, longestRetryMs) : firstRetryMs;
+    this.#retry = { atMs: clock() + pauseMs, pauseMs: nextPauseMs };
+  }
+
+  /** If this changes during a round, the round may have missed a voter or a hole. */
+  #causesOfHoles(): string {
+    return JSON.stringify([this.#voters, this.history.damaged.length, this.history.skips]);
+  }
+
+  /** A learner that has voted before still has its files. */
+  #holders(): readonly NodeId[] {
+    const { replica } = this.#parts;
+    const { learners } = configurationInForce(replica.raft).configuration;
+    if (learners.length === 0) return this.otherVoters;
+    const { events } = eventsAfter(replica.machine, 0, Infinity);
+    const demoted = new Set(events.filter(({ what }) => what === "demoted").map(({ node }) => node));
+    return [
+      ...this.otherVoters,
+      ...learners.map(({ id }) => id).filter((id) => id !== this.#parts.self && demoted.has(id)),
+    ];
+  }
+
+  /** The newest events come first, so the copy can end when the budget is used up. */
+  async #copyFrom(node: NodeId, wanted: readonly IndexRange[]): Promise<void> {
+    const member = this.#parts.dialNode(node, hungDaemonMs);
+    if (member === null) return;
+    const { signal } = this.#stopped;
+    try {
+      // An empty range asks only for the notes.
+      for (const { after, upTo } of wanted.length === 0 ? [{ after: 0, upTo: 0 }] : wanted.toReversed()) {
+        const pieces = member.cluster.readHistory({ afterIndex: after, upToIndex: upTo }, { signal });
+        for await (const { notes, file } of withSilenceLimit(pieces, hungDaemonMs, signal)) {
+          const parsed = notes.length === 0 ? null : parseNotes(notes.toString());
+          if (parsed !== null) this.history.addNotes(parsed);
+          if (file.length === 0) continue;
+          const content = await decodeSegment(file);
+          this.history.addCopy(content, this.#retention);
+          if (!(await this.#save())) throw new Error(this.#problem);
+          if (this.history.wanted(this.#retention).every((hole) => hole.after >= content.after)) return;
+        }
+      }
+    } finally {
+      member.close();
+    }
+  }
+}
