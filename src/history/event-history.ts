@@ -175,9 +175,9 @@ export class EventHistory {
   async eventsOf(segment: KeptSegment, keys?: readonly SearchKey[]): Promise<readonly ShownEvent[] | null> {
     if (isLoaded(segment)) return segment.events;
     const filter = keys === undefined ? null : await this.#directory.filterOf(segment);
-    const texts = keys?.filter(({ key }) => filter === null || mayHave(filter, key)).map(({ text }) => text);
-    if (texts?.length === 0) return [];
-    return (await this.#read(segment, texts))?.events ?? null;
+    const possible = keys?.filter(({ key }) => filter === null || mayHave(filter, key));
+    if (possible?.length === 0) return [];
+    return (await this.#read(segment, possible))?.events ?? null;
   }
 
   /** Returns a segment as a file that was checked, for another member. Null: as for `eventsOf`. */
@@ -185,10 +185,10 @@ export class EventHistory {
     return isLoaded(segment) ? encodeSegment(segment) : ((await this.#read(segment, []))?.bytes ?? null);
   }
 
-  async #read(file: SegmentFile, texts?: readonly string[]): Promise<(SegmentContent & { bytes: Buffer }) | null> {
+  async #read(file: SegmentFile, keys?: readonly SearchKey[]): Promise<(SegmentContent & { bytes: Buffer }) | null> {
     try {
       const bytes = await this.#directory.read(file);
-      const content = await decodeSegment(bytes, texts);
+      const content = await decodeSegment(bytes, keys);
       if (content.after === file.after && content.upTo === file.upTo) return { ...content, bytes };
       throw new DamagedSegment("it has the events of another range");
     } catch (error) {

@@ -14,10 +14,15 @@ export function mayHave(filter: Buffer, key: string): boolean {
   return bitsOf(key, filter).every((bit) => ((filter[bit >>> 3] as number) & (1 << (bit & 7))) !== 0);
 }
 
-/** FNV-1a of the key seeds a generator. Files store the result, so this function must never change. */
+/** FNV-1a. Files depend on this function and the next one, so they must never change. */
+export function hashOfKey(key: string): number {
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), 0x01000193);
+  return hash >>> 0;
+}
+
 function bitsOf(key: string, filter: Buffer): readonly number[] {
-  let state = 0x811c9dc5;
-  for (let at = 0; at < key.length; at++) state = Math.imul(state ^ key.charCodeAt(at), 0x01000193);
+  let state = hashOfKey(key);
   const bits: number[] = [];
   for (let probe = 0; probe < probes; probe++) {
     state = (state + 0x9e3779b9) | 0;

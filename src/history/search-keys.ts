@@ -3,12 +3,21 @@
 import { shortName } from "../base/workload-name.ts";
 import { workloadOf } from "../machine/state/event-subject.ts";
 import type { ShownEvent } from "../machine/state/events.ts";
+import { hashOfKey } from "./key-filter.ts";
 
 export interface SearchKey {
   /** Its form in the filter of a file. */
   readonly key: string;
   /** The line of each event with this key contains this text. */
   readonly text: string;
+  /** The part of a file that has these events; null: any. */
+  readonly bucket: number | null;
+}
+
+export const buckets = 8;
+
+export function bucketOf(key: string): number {
+  return (hashOfKey(key) >>> 16) % buckets;
 }
 
 const workloadKinds: ReadonlySet<string> = new Set(["vm", "service", "task"]);
@@ -26,14 +35,15 @@ export function formerNameIn(event: ShownEvent): string {
 
 /** Finds the events with this uuid, or those without a uuid that are about this full name. */
 export function eventKey(id: string): SearchKey {
-  return { key: id, text: `${shortName(id)}"` };
+  return { key: id, text: `${shortName(id)}"`, bucket: bucketOf(id) };
 }
 
 /** Finds the naming events of this uuid or full name. */
 export function namingKey(id: string): SearchKey {
-  return { ...eventKey(id), key: `#${id}` };
+  return { ...eventKey(id), key: `#${id}`, bucket: null };
 }
 
+/** The first key decides the bucket. */
 export function keysOf(event: ShownEvent): readonly string[] {
   const { vmUuid } = event;
   const name = workloadOf(event);

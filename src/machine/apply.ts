@@ -232,7 +232,7 @@ function writeAll(
   }
   if (happened.length === 0 && author !== null)
     happened.push(...eventsOfRequest(envelope.command, decision, author).map((event) => withVmUuid(store, event)));
-  if (happened.length > 0) keepEvents(store, happened, moment, changes, author);
+  if (happened.length > 0) keepEvents(store, happened, moment, changes, author ?? envelope.origin);
   return { ...changed, volumeChanges: volumeChanges() };
 }
 

@@ -83,7 +83,8 @@ test("the history survives the replacement of each voter, a damaged file and a r
   await n1.ended;
   await expectAll(n2);
   const changes = (await historyAt(n2)).events.filter(({ index }) => index > events.at(-1)!.index);
-  const timeOf = (what: string): number => changes.findLast((event) => event.what === what)!.timeMs;
+  const timeOf = (what: string): number =>
+    changes.findLast((event) => event.kind !== "worker" && event.what === what)!.timeMs;
   expect(timeOf("removed")).toBeGreaterThanOrEqual(timeOf("promoted"));
   expect(timeOf("elected")).toBeGreaterThan(Math.max(replacedMs, timeOf("removed")));
 
@@ -101,7 +102,8 @@ test("the history survives the replacement of each voter, a damaged file and a r
   await expectAll(n2);
 
   await Promise.all([n2.kill9(), n3.kill9()]);
-  const { epoch } = succeeded(await run.cli(["cluster", "recover", "--data-dir", n3.dataDir, "--yes", "--json"])).json;
+  const { epoch } = succeeded(await run.cli(["cluster", "recover", "--data-dir", n3.dataDir, "--yes", "--json"])).json
+    .recovered;
   await n3.start();
   await cluster.leader();
   await expectAll(n3, ["recovered"]);
@@ -162,7 +164,8 @@ test("events name the credential and the address of each front end, and only adm
   };
 
   // None of these requests goes to the leader directly.
-  await asOlga("vm create db --driver process --no-start");
+  await node.json(words("vm create db0 --driver process --no-start"));
+  await asOlga("vm rename db0 db");
   await byApi(api.token, "vm/rename", { name: "db", newName: "db1" }, "127.0.0.71");
   await byApi(api.token, "vm/rename", { name: "db1", newName: "db2" }, "127.0.0.72");
   const inBrowser = {
@@ -179,7 +182,7 @@ test("events name the credential and the address of each front end, and only adm
     .filter(({ by }: Json) => by === "olga")
     .map(({ what, source, credential }: Json) => [what, source, credential]);
   expect(origins).toEqual([
-    ["created", "127.0.0.1", expect.stringMatching(/^key:[0-9a-f]{12}$/)],
+    ["renamed", "127.0.0.1", expect.stringMatching(/^key:[0-9a-f]{12}$/)],
     ["renamed", "127.0.0.71", `token:${api.id}`],
     ["renamed", "127.0.0.72", `token:${api.id}`],
     ["start-asked", "127.0.0.73", expect.stringMatching(/^login:[0-9a-f]{12}$/)],

@@ -81,18 +81,18 @@ export function eventsOf(state: MachineState, write: Write): readonly Happening[
 const nothing: readonly Happening[] = [];
 
 /**
- * Stores the events of the entry at `moment`, and deletes the oldest ones. Call it once for each entry. `author`: null
- * if the cluster itself has made the request.
+ * Stores the events of the entry at `moment`, and deletes the oldest ones. Call it once for each entry. `author` is
+ * empty if the cluster itself has made the request. The login that adds a user has an origin, but no user yet.
  */
 export function keepEvents(
   store: Store,
   happened: readonly Happening[],
   { index, dateMs }: Moment,
   changes: RowChange[],
-  author: Author | null = null,
+  author: Partial<Author> = {},
 ): void {
   const level = levelOf(store);
-  const { by, request, ...origin } = author ?? { by: null, request: null };
+  const { by = null, request = null, ...origin } = author;
   for (const [place, { kind, what, subject, node, text, vmUuid }] of happened.slice(0, perEntryLimit).entries()) {
     const key = eventKey(index, place);
     changes.push(

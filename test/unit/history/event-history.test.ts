@@ -50,7 +50,8 @@ test("all events outlast the state and a power cut, in files that gzip reads", a
   expect(one.log.state.events.size).toBe(eventLimit);
   expect(await one.read()).toEqual({ events: one.all, gaps: [], epochs: [1] });
   const text = gunzipSync(readFileSync(join(one.path, one.files[0]!))).toString();
-  expect(text.split("\n")[1]).toContain('"initialized"');
+  expect(text.split("\n")).toHaveLength(1_026);
+  expect(text).toContain('"initialized"');
 });
 
 test("a period includes its start and excludes its end, and `latest` counts back from there", async () => {
