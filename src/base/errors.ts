@@ -67,6 +67,9 @@ const codes = {
   INVARIANT_VIOLATED: { exit: exitStatus.verificationFailed, retrySafe: false },
   UNDECIDED: { exit: exitStatus.verificationFailed, retrySafe: false },
   NOT_EXERCISED: { exit: exitStatus.verificationFailed, retrySafe: false },
+  EXPORT_UNSIGNED: { exit: exitStatus.verificationFailed, retrySafe: false },
+  SIGNATURE_INVALID: { exit: exitStatus.verificationFailed, retrySafe: false },
+  SIGNER_UNKNOWN: { exit: exitStatus.verificationFailed, retrySafe: false },
   SPEC_INVALID: { exit: exitStatus.failed, retrySafe: false },
 } as const satisfies Record<string, { exit: ExitStatus; retrySafe: boolean }>;
 

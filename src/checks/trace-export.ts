@@ -5,7 +5,8 @@ import type { Answer } from "../cli/terminal/answer.ts";
 import { notify } from "../cli/terminal/output.ts";
 import { UserError } from "../base/errors.ts";
 import { runToExport } from "../trace/cluster-runs.ts";
-import { checkEvidence, type Evidence, writeEvidence } from "../trace/evidence.ts";
+import { readExport } from "../audit/export-reader.ts";
+import { type Evidence, writeEvidence } from "../trace/evidence.ts";
 import { openRun } from "../trace/merge.ts";
 import { Unpacking } from "../trace/unpack.ts";
 import { exportTla } from "../verify/tla-export.ts";
@@ -65,7 +66,10 @@ export function checkExport(path: string, unpack: string | undefined): Answer {
       next: "Name a file that `trace export --audit` wrote. `blixard verify` checks directories of traces.",
     });
   const unpacking = unpack === undefined ? undefined : new Unpacking(unpack);
-  const evidence = checkEvidence(path, (line) => unpacking?.add(line));
+  const { lines, hash, head } = readExport(path, {
+    onRecord: (record) => record.kind === "line" && unpacking?.add(record.body),
+  });
+  const evidence = { lines, hash, redacted: head.redacted };
   unpacking?.finish();
   const where = unpack === undefined ? "" : `; the traces are in ${unpack}, for \`blixard verify\``;
   return answerOf(

@@ -1,0 +1,138 @@
+/**
+ * The records of an export that a cluster makes, in the order of `recordKinds`. `export.schema.json` says the same in
+ * JSON Schema, and `docs/reference/exports.md` in words. All times are milliseconds since the epoch of Unix.
+ */
+
+import type { TraceLine } from "../trace/event.ts";
+import type { TracesHead } from "../trace/evidence.ts";
+
+export const clusterForm = "blixard-evidence-2";
+
+/** An export has one `head`, one `end`, at most one `signature`, and any number of the others. */
+export const recordKinds = ["head", "checkpoint", "gap", "acknowledgement", "event", "line", "end"] as const;
+
+export type ExportRecord =
+  | { readonly kind: "head"; readonly body: ClusterHead | TracesHead }
+  | { readonly kind: "checkpoint"; readonly body: CheckpointPart }
+  | { readonly kind: "gap"; readonly body: ExportGap }
+  | { readonly kind: "acknowledgement"; readonly body: ExportAcknowledgement }
+  | { readonly kind: "event"; readonly body: ExportEvent }
+  | { readonly kind: "line"; readonly body: TraceLine };
+
+export interface ClusterHead {
+  readonly form: typeof clusterForm;
+  readonly redacted: boolean;
+  /** The only group whose lines are included; null: all. */
+  readonly group: string | null;
+  readonly cluster: { readonly id: string; readonly epoch: number };
+  /** From `fromMs` up to, but without, `toMs`. `fromMs` is null if the export begins with the oldest data. */
+  readonly period: { readonly fromMs: number | null; readonly toMs: number };
+  /** `by` is the user who asked for the export, and `node` the id of the node that made it. */
+  readonly created: { readonly timeMs: number; readonly by: string; readonly node: string };
+  readonly members: readonly ExportMember[];
+  /** The release of blixard that made the export. */
+  readonly release: string;
+  /** SHA-256 of the specification of this release. */
+  readonly specification: string;
+  /** The checkpoint at which the lines begin; null if they begin with the first line, or a gap says why not. */
+  readonly checkpoint: { readonly number: number; readonly hash: string } | null;
+  /** `omitted`: the user who asked for the export may not see source addresses. */
+  readonly sourceAddresses: "included" | "omitted" | "redacted";
+  /** True if a signature follows the end. */
+  readonly signed: boolean;
+}
+
+export interface ExportMember {
+  readonly node: string;
+  readonly name: string;
+  /** The role at the time of the export. */
+  readonly role: "voter" | "learner" | "former";
+}
+
+/** The texts of all parts, joined, are the file of the checkpoint. */
+export interface CheckpointPart {
+  readonly text: string;
+}
+
+/** Something that the export lacks. `reason` is for people. */
+export type ExportGap =
+  /** Lines `fromSeq` to `toSeq` of a node, both included. `toSeq` is null if its last lines are missing. */
+  | {
+      readonly of: "lines";
+      readonly node: string;
+      readonly fromSeq: number;
+      readonly toSeq: number | null;
+      readonly reason: string;
+    }
+  /** The events of a time. A limit is null if it is not known. */
+  | { readonly of: "events"; readonly fromMs: number | null; readonly toMs: number | null; readonly reason: string }
+  | { readonly of: "checkpoint"; readonly reason: string };
+
+/** An administrator has acknowledged that these lines violate the specification. */
+export interface ExportAcknowledgement {
+  readonly timeMs: number;
+  readonly by: string;
+  readonly text: string;
+  readonly lines: readonly { readonly node: string; readonly seq: number; readonly law: string }[];
+}
+
+/** An event as `blixard events` shows it. A text that is not known, or does not apply, is empty. */
+export interface ExportEvent {
+  readonly epoch: number;
+  /** Index of the log entry, and the number of the event among those of this entry. */
+  readonly index: number;
+  readonly place: number;
+  readonly timeMs: number;
+  readonly kind: string;
+  readonly what: string;
+  readonly subject: string;
+  /** The uuid of the VM that the event is about. It stays when the VM is renamed. */
+  readonly vm: string;
+  /** Id of the node concerned. */
+  readonly node: string;
+  readonly text: string;
+  /** The user, or `@local`. Empty: the cluster itself. */
+  readonly by: string;
+  readonly credential: string;
+  /** The address from which the request came. */
+  readonly source: string;
+  readonly request: string;
+}
+
+/** The number of records of each kind. */
+export interface ExportCounts {
+  readonly lines: number;
+  readonly events: number;
+  readonly gaps: number;
+  readonly acknowledgements: number;
+}
+
+/** The body of the last line of a signed export. */
+export interface ExportSignature {
+  /** SHA-256 of all bytes before this line. */
+  readonly sha256: string;
+  /** ECDSA with P-256 and SHA-256 over `signedText(sha256)`, in DER and base64. */
+  readonly signature: string;
+  /** The certificates of the node and of its authority, in DER and base64. */
+  readonly certificate: string;
+  readonly authority: string;
+}
+
+export interface Signer {
+  /** Id of the node. */
+  readonly node: string;
+  /** `sha256:` and the hash of the public key of its certificate authority. */
+  readonly fingerprint: string;
+  /** True if the reader has given this fingerprint. Otherwise it is only a claim of the file. */
+  readonly isTrusted: boolean;
+}
+
+/** The result of reading an export whose hashes, schema and signature are right. */
+export interface CheckedExport extends ExportCounts {
+  /** An export of trace files has only a `TracesHead` and lines. */
+  readonly head: ClusterHead | TracesHead;
+  /** The last hash of the chain. */
+  readonly hash: string;
+  /** Null if the export is unsigned. */
+  readonly signer: Signer | null;
+}
