@@ -23,19 +23,16 @@ interface Schema {
  * Addresses in the form of numbers are left out. Ids and fixed words stay unchanged. The lines must satisfy the schema.
  */
 export function redaction(): (line: TraceLine) => TraceLine {
-  const redactor = new Redactor(readSchema() as Schema);
+  const redactor = new LineRedactor();
   return (line) => redactor.redact(line);
 }
 
-class Redactor {
-  readonly #schema: Schema;
-  readonly #vms = new Pseudonyms((number) => `vm-${number}`);
-  readonly #nodes = new Pseudonyms((number) => `node-${number}`);
+/** Other records of an export can use the same pseudonyms as its lines. */
+export class LineRedactor {
+  readonly #schema = readSchema() as Schema;
+  readonly vms = new Pseudonyms((number) => `vm-${number}`);
+  readonly nodes = new Pseudonyms((number) => `node-${number}`);
   readonly #addresses = new Pseudonyms((number) => `10.${number >> 16}.${(number >> 8) & 255}.${number & 255}`);
-
-  constructor(schema: Schema) {
-    this.#schema = schema;
-  }
 
   redact(line: TraceLine): TraceLine {
     return this.#value(line, this.#schema) as TraceLine;
@@ -61,9 +58,9 @@ class Redactor {
   #text(text: string, { holds, const: only, enum: choice }: Schema): string {
     switch (holds) {
       case "vm-name":
-        return this.#vms.of(text);
+        return this.vms.of(text);
       case "node-name":
-        return this.#nodes.of(text);
+        return this.nodes.of(text);
       case "address":
         // This address stands for all others, so the specification must recognize it.
         return text === "0.0.0.0" ? text : this.#addresses.of(text);
@@ -103,7 +100,7 @@ class Redactor {
   }
 }
 
-class Pseudonyms {
+export class Pseudonyms {
   readonly #numbered: (number: number) => string;
   readonly #known = new Map<string, string>();
 

@@ -1,0 +1,59 @@
+/** Turns the content of an export into its text, piece by piece. The daemon adds the signature. */
+
+import { assert } from "../base/assert.ts";
+import type { TraceLine } from "../trace/event.ts";
+import { isSelected } from "../trace/group-names.ts";
+import { ChainWriter } from "../trace/record-chain.ts";
+import { RecordRedaction } from "./record-redaction.ts";
+import type { ClusterHead, ExportAcknowledgement, ExportCounts, ExportEvent, ExportGap } from "./records.ts";
+
+/** Readers limit the length of a line, and the checkpoint of a large cluster is longer. */
+const checkpointPartLength = 1 << 20;
+const pieceLength = 1 << 16;
+
+export interface ExportContent {
+  /** If it says `redacted`, all content is redacted here. */
+  readonly head: ClusterHead;
+  /** The file of the checkpoint; empty if there is none. */
+  readonly checkpoint: string;
+  readonly gaps: readonly ExportGap[];
+  readonly acknowledgements: readonly ExportAcknowledgement[];
+  readonly events: Iterable<ExportEvent>;
+  readonly lines: Iterable<{ readonly line: TraceLine }>;
+}
+
+export function* exportText(content: ExportContent): Generator<string> {
+  const chain = new ChainWriter();
+  let piece = "";
+  for (const [kind, body] of recordsOf(content)) {
+    piece += chain.add(kind, body);
+    if (piece.length < pieceLength) continue;
+    yield piece;
+    piece = "";
+  }
+  yield piece;
+}
+
+function* recordsOf(content: ExportContent): Generator<readonly [kind: string, body: unknown]> {
+  const { head, checkpoint, gaps, acknowledgements } = content;
+  const redaction = head.redacted ? new RecordRedaction() : undefined;
+  assert(redaction === undefined || checkpoint === "", "a redacted export has no checkpoint");
+  yield ["head", redaction?.head(head) ?? head];
+  for (let at = 0; at < checkpoint.length; at += checkpointPartLength)
+    yield ["checkpoint", { text: checkpoint.slice(at, at + checkpointPartLength) }];
+  for (const gap of gaps) yield ["gap", redaction?.gap(gap) ?? gap];
+  for (const one of acknowledgements) yield ["acknowledgement", redaction?.acknowledgement(one) ?? one];
+  let events = 0;
+  for (const found of content.events) {
+    const event = head.sourceAddresses === "omitted" ? { ...found, source: "" } : found;
+    yield ["event", redaction?.event(event) ?? event];
+    events++;
+  }
+  let lines = 0;
+  for (const { line } of content.lines) {
+    if (line.event !== "Header" && !isSelected(line.group, head.group ?? undefined)) continue;
+    yield ["line", redaction?.line(line) ?? line];
+    lines++;
+  }
+  yield ["end", { lines, events, gaps: gaps.length, acknowledgements: acknowledgements.length } satisfies ExportCounts];
+}

@@ -1,0 +1,102 @@
+/** Replaces what people have entered, and what identifies them, in all records of an export. Ids stay. */
+
+import { fullName, shortName } from "../base/workload-name.ts";
+import type { TraceLine } from "../trace/event.ts";
+import { LineRedactor, Pseudonyms } from "../trace/redaction.ts";
+import type { ClusterHead, ExportAcknowledgement, ExportEvent, ExportGap } from "./records.ts";
+
+const uuid = "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}";
+const isUuid = new RegExp(`^${uuid}$`);
+const formerOwner = new RegExp(`^from (?:worker \\S+ \\()?(${uuid})\\)?$`);
+
+/** A name has the same pseudonym in all records, and in the lines. */
+export class RecordRedaction {
+  readonly #lines = new LineRedactor();
+  readonly #users = new Pseudonyms((number) => `user-${number}`);
+  readonly #credentials = new Pseudonyms(String);
+  readonly #sources = new Pseudonyms((number) => `address-${number}`);
+  readonly #others = new Pseudonyms((number) => `name-${number}`);
+
+  head(head: ClusterHead): ClusterHead {
+    return {
+      ...head,
+      redacted: true,
+      created: { ...head.created, by: this.#user(head.created.by) },
+      members: head.members.map((member) => ({ ...member, name: this.#lines.nodes.of(member.name) })),
+      sourceAddresses: head.sourceAddresses === "omitted" ? "omitted" : "redacted",
+    };
+  }
+
+  /** A reason may quote an error with names and addresses. */
+  gap(gap: ExportGap): ExportGap {
+    return { ...gap, reason: gap.reason.replace(/: .*/s, "") };
+  }
+
+  acknowledgement(acknowledgement: ExportAcknowledgement): ExportAcknowledgement {
+    const { by, text } = acknowledgement;
+    return { ...acknowledgement, by: this.#user(by), text: text && "redacted" };
+  }
+
+  /** A request id is left out, because a user can choose it. */
+  event(event: ExportEvent): ExportEvent {
+    const { epoch, index, place, timeMs, kind, what, vm, node, credential } = event;
+    return {
+      epoch,
+      index,
+      place,
+      timeMs,
+      kind,
+      what,
+      subject: this.#subject(event),
+      vm,
+      node,
+      text: this.#text(event),
+      by: this.#user(event.by),
+      credential: credential && `${credential.split(":")[0]}:${this.#credentials.of(credential)}`,
+      source: this.#sources.of(event.source),
+      request: "",
+    };
+  }
+
+  line(line: TraceLine): TraceLine {
+    return this.#lines.redact(line);
+  }
+
+  /** No user has a name that begins with `@`. */
+  #user(name: string): string {
+    return name.startsWith("@") ? name : this.#users.of(name);
+  }
+
+  #subject({ kind, what, subject, vm, node }: ExportEvent): string {
+    switch (kind) {
+      case "vm":
+      case "service":
+      case "task":
+        return this.#lines.vms.of(fullName(kind, subject));
+      case "member":
+      case "worker":
+        return subject === node ? node : this.#lines.nodes.of(subject);
+      case "user":
+        return this.#user(subject);
+      case "leader":
+        return /^term \d+$/.test(subject) ? subject : this.#others.of(subject);
+      default:
+        if (vm !== "") return this.#lines.vms.of(subject);
+        return what === "level-raised" || isUuid.test(subject) ? subject : this.#others.of(subject);
+    }
+  }
+
+  /**
+   * A text can contain any name, address or path, and nothing marks them. So only a few known sentences are kept, with
+   * pseudonyms, and all others are replaced as a whole.
+   */
+  #text({ kind, what, text }: ExportEvent): string {
+    const owner = what === "moved" ? formerOwner.exec(text)?.[1] : undefined;
+    if (owner !== undefined) return `from ${owner}`;
+    const name = what === "renamed" ? /^former name (\S+)$/.exec(text)?.[1] : undefined;
+    if (name !== undefined && (kind === "vm" || kind === "service" || kind === "task"))
+      return `former name ${this.#lines.vms.of(fullName(kind, shortName(name)))}`;
+    if (kind === "access" && text.startsWith("refused: ")) return "refused: redacted";
+    return text && "redacted";
+  }
+}
