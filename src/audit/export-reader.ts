@@ -6,6 +6,7 @@ import { readEvidenceLines, type TracesHead, tracesForm } from "../trace/evidenc
 import { LineFile } from "../trace/line-file.ts";
 import { NodeOrder } from "../trace/node-order.ts";
 import { ChainReader } from "../trace/record-chain.ts";
+import type { TraceGap } from "../trace/trace-period.ts";
 import { bodyProblem } from "./record-schema.ts";
 import {
   type CheckedExport,
@@ -63,7 +64,7 @@ function readLines(chain: ChainReader, head: TracesHead, onRecord: (record: Expo
 
 function readRecords(chain: ChainReader, head: ClusterHead, onRecord: (record: ExportRecord) => void): ExportCounts {
   const counts = { lines: 0, events: 0, gaps: 0, acknowledgements: 0 };
-  const orders = new LineOrders(chain.file);
+  const orders = new LineOrders(chain.file, head);
   let allowed = recordKinds.slice(1);
   for (;;) {
     const { kind, body } = chain.next(allowed);
@@ -74,7 +75,7 @@ function readRecords(chain: ChainReader, head: ClusterHead, onRecord: (record: E
     }
     if (kind !== allowed[0]) allowed = allowed.slice(allowed.indexOf(kind));
     const record = { kind, body } as ExportRecord;
-    if (record.kind === "gap" && record.body.of === "lines") orders.allowGap(record.body.node);
+    if (record.kind === "gap" && record.body.of === "lines") orders.addGap(record.body);
     // If the file contains only one group, the sequence numbers have gaps.
     if (record.kind === "line" && head.group === null) orders.check(record.body);
     if (kind !== "head" && kind !== "checkpoint") counts[`${kind}s`]++;
@@ -109,25 +110,30 @@ function unsignedError(path: string): UserError {
   });
 }
 
-/** The lines of a node begin with any of its files. Later files may be missing only if a gap names the node. */
+/** The lines of a node are complete after the checkpoint, except for those that a gap names. */
 class LineOrders {
   readonly #file: LineFile;
+  readonly #hasCheckpoint: boolean;
   readonly #orders = new Map<string, NodeOrder>();
-  readonly #withGaps = new Set<string>();
+  readonly #gaps: TraceGap[] = [];
 
-  constructor(file: LineFile) {
+  constructor(file: LineFile, { checkpoint }: ClusterHead) {
     this.#file = file;
+    this.#hasCheckpoint = checkpoint !== null;
   }
 
-  allowGap(node: string): void {
-    this.#withGaps.add(node);
+  addGap(gap: TraceGap): void {
+    this.#gaps.push(gap);
   }
 
   check(line: TraceLine): void {
+    const { node, seq } = line;
     const isHeader = line.event === "Header";
-    let order = this.#orders.get(line.node);
-    if (order === undefined || (isHeader && this.#withGaps.has(line.node)))
-      this.#orders.set(line.node, (order = new NodeOrder(line.node, line.seq - 1)));
+    let order = this.#orders.get(node);
+    // `verify` compares the first line with the place in the checkpoint.
+    if (order === undefined) this.#orders.set(node, (order = new NodeOrder(node, this.#hasCheckpoint ? seq - 1 : 0)));
+    const gap = isHeader ? this.#gaps.find((one) => one.node === node && one.toSeq === seq - 1) : undefined;
+    if (gap !== undefined) order.skip(gap.fromSeq, seq - 1);
     order.check(line, this.#file.path, this.#file.number, isHeader);
   }
 }

@@ -27,9 +27,9 @@ export class RecordRedaction {
     };
   }
 
-  /** A reason may quote an error with names and addresses. */
+  /** The reason of missing events may quote an error with names and addresses. Other reasons have none. */
   gap(gap: ExportGap): ExportGap {
-    return { ...gap, reason: gap.reason.replace(/: .*/s, "") };
+    return gap.of === "events" ? { ...gap, reason: gap.reason.replace(/: .*/s, "") } : gap;
   }
 
   acknowledgement(acknowledgement: ExportAcknowledgement): ExportAcknowledgement {

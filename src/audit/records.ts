@@ -35,7 +35,9 @@ export interface ClusterHead {
   /** SHA-256 of the specification of this release. */
   readonly specification: string;
   /** The checkpoint at which the lines begin; null if they begin with the first line, or a gap says why not. */
-  readonly checkpoint: { readonly number: number; readonly hash: string } | null;
+  readonly checkpoint: { readonly hash: string; readonly timeMs: number } | null;
+  /** The lines after this logical clock are left out; null if none are. */
+  readonly lastClock: number | null;
   /** `omitted`: the user who asked for the export may not see source addresses. */
   readonly sourceAddresses: "included" | "omitted" | "redacted";
   /** True if a signature follows the end. */

@@ -1,7 +1,7 @@
 /** Lets a daemon make an export, and writes its bytes to a file. */
 
-import type { CheckedExport, ClusterHead, ExportCounts, ExportSignature } from "../audit/records.ts";
 import { X509Certificate } from "node:crypto";
+import type { CheckedExport, ClusterHead, ExportCounts, ExportSignature } from "../audit/records.ts";
 import { fingerprintOf } from "../audit/signature.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { notify } from "../cli/terminal/output.ts";
@@ -53,8 +53,9 @@ class ExportEnds {
     const signature = head.signed ? recordIn<ExportSignature>(lines.pop()).body : undefined;
     const { hash, body: counts } = recordIn<ExportCounts>(lines.pop());
     if (signature === undefined) return { head, ...counts, hash, signer: null };
+    // These bytes came from the daemon itself, over a connection that the session has authenticated.
     const fingerprint = fingerprintOf(new X509Certificate(Buffer.from(signature.authority, "base64")));
-    return { head, ...counts, hash, signer: { node: head.created.node, fingerprint, isTrusted: false } };
+    return { head, ...counts, hash, signer: { node: head.created.node, fingerprint, isTrusted: true } };
   }
 }
 

@@ -1,18 +1,27 @@
-/** Runs `trace export` and `trace check-export`. */
+/** Runs `trace export`. */
 
-import { existsSync, statSync } from "node:fs";
+import { existsSync } from "node:fs";
 import type { Answer } from "../cli/terminal/answer.ts";
 import { notify } from "../cli/terminal/output.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
+import { userErrorOf } from "../client/session/user-error.ts";
 import { UserError } from "../base/errors.ts";
 import { runToExport } from "../trace/cluster-runs.ts";
-import { readExport } from "../audit/export-reader.ts";
-import { type Evidence, writeEvidence } from "../trace/evidence.ts";
+import { tracesForm, writeEvidence } from "../trace/evidence.ts";
 import { openRun } from "../trace/merge.ts";
-import { Unpacking } from "../trace/unpack.ts";
 import { exportTla } from "../verify/tla-export.ts";
-import type { FetchedTraces } from "./fetched-traces.ts";
+import { downloadExport } from "./audit-download.ts";
+import { writtenAnswer } from "./export-answers.ts";
+import { type FetchedTraces, withTraces } from "./fetched-traces.ts";
+import { Interruption } from "./interruption.ts";
 
-export interface ExportOptions extends FetchedTraces {
+export interface ExportOptions {
+  /** None: the cluster is asked. */
+  readonly paths: readonly string[];
+  readonly connect: () => DaemonSession;
+  readonly timeoutMs: number | undefined;
+  /** A limit is 0 if the period is open there. */
+  readonly period?: { readonly fromMs: number; readonly toMs: number } | undefined;
   readonly specDirectory: string;
   readonly allowTorn: boolean;
   readonly group?: string | undefined;
@@ -22,10 +31,29 @@ export interface ExportOptions extends FetchedTraces {
 }
 
 export async function exportTrace(options: ExportOptions): Promise<Answer> {
-  return options.tla === undefined ? exportEvidence(options) : exportForTlc(options, options.tla);
+  const { paths, period, tla, audit = "" } = options;
+  if (period !== undefined && (tla !== undefined || paths.length > 0))
+    throw new UserError("INVALID_ARGUMENT", "only a cluster can export a period, because lines have no time of day", {
+      next: "Use --from and --to with --audit, and without paths.",
+    });
+  if (tla !== undefined) return withTraces(paths, options, (traces) => exportForTlc({ ...options, ...traces }, tla));
+  if (existsSync(audit)) throw new UserError("ALREADY_EXISTS", `${audit} exists already`, { next: "Name a new file." });
+  if (paths.length > 0) return exportLines(options, audit, "only a cluster signs, and these lines come from files");
+  try {
+    return await exportCluster(options, audit);
+  } catch (thrown) {
+    const code = userErrorOf(thrown)?.code;
+    if (code === "NOT_INITIALIZED" && period === undefined)
+      return exportLines(options, audit, "the daemon belongs to no cluster");
+    if (code !== "NOT_IMPLEMENTED") throw thrown;
+    if (period === undefined) return exportLines(options, audit, "the daemon has a former release, which cannot sign");
+    throw new UserError("NOT_IMPLEMENTED", "the daemon has a former release, which cannot export a period", {
+      next: "Upgrade it. Without --from and --to, you get all of its lines, without events and signature.",
+    });
+  }
 }
 
-async function exportForTlc(options: ExportOptions, directory: string): Promise<Answer> {
+async function exportForTlc(options: ExportOptions & FetchedTraces, directory: string): Promise<Answer> {
   const { paths, specDirectory, allowTorn, group, lastClock = Infinity } = options;
   const groups = await exportTla({
     paths,
@@ -45,43 +73,27 @@ async function exportForTlc(options: ExportOptions, directory: string): Promise<
   };
 }
 
-function exportEvidence(options: ExportOptions): Answer {
-  const { paths, allowTorn, group, redact, audit = "", lastClock = Infinity } = options;
-  const run = runToExport(paths);
-  if (existsSync(audit)) throw new UserError("ALREADY_EXISTS", `${audit} exists already`, { next: "Name a new file." });
-  const { lines } = openRun(run, { schema: true, allowTorn, lastClock, warn: notify });
-  return answerOf(
-    writeEvidence(audit, lines, { group, redact }),
-    `written to ${audit}. Keep the hash in another place: it covers the whole file`,
-  );
+async function exportCluster(options: ExportOptions, path: string): Promise<Answer> {
+  const { period = { fromMs: 0, toMs: 0 }, redact, group = "" } = options;
+  const session = options.connect();
+  const interruption = new Interruption(options.timeoutMs);
+  try {
+    const written = await downloadExport(session, { ...period, redact, group }, path, interruption.signal);
+    return writtenAnswer(written, path, "the cluster has no keys; see `blixard cluster secure`");
+  } catch (error) {
+    throw interruption.signal.aborted ? interruption.error(`${path} was not written`) : error;
+  } finally {
+    interruption.end();
+    session.close();
+  }
 }
 
-export function checkExport(path: string, unpack: string | undefined): Answer {
-  if (!existsSync(path))
-    throw new UserError("NOT_FOUND", `there is no file ${path}`, {
-      next: "Name a file that `trace export --audit` wrote.",
-    });
-  if (statSync(path).isDirectory())
-    throw new UserError("INVALID_ARGUMENT", `${path} is a directory, not an export`, {
-      next: "Name a file that `trace export --audit` wrote. `blixard verify` checks directories of traces.",
-    });
-  const unpacking = unpack === undefined ? undefined : new Unpacking(unpack);
-  const { lines, hash, head } = readExport(path, {
-    onRecord: (record) => record.kind === "line" && unpacking?.add(record.body),
+function exportLines(options: ExportOptions, path: string, whyUnsigned: string): Promise<Answer> {
+  const { allowTorn, group, redact } = options;
+  return withTraces(options.paths, options, ({ paths, lastClock = Infinity }) => {
+    const merged = openRun(runToExport(paths), { schema: true, allowTorn, lastClock, warn: notify });
+    const { lines, hash } = writeEvidence(path, merged.lines, { group, redact });
+    const head = { form: tracesForm, redacted: redact, group: group ?? null } as const;
+    return writtenAnswer({ head, lines, events: 0, gaps: 0, acknowledgements: 0, hash, signer: null }, path, whyUnsigned);
   });
-  const evidence = { lines, hash, redacted: head.redacted };
-  unpacking?.finish();
-  const where = unpack === undefined ? "" : `; the traces are in ${unpack}, for \`blixard verify\``;
-  return answerOf(
-    evidence,
-    `every hash, every line and the count are right${where}. Compare the hash with the one that was kept elsewhere`,
-  );
-}
-
-function answerOf(evidence: Evidence, what: string): Answer {
-  const { lines, hash, redacted } = evidence;
-  return {
-    json: { ok: true, ...evidence },
-    text: () => `${lines} lines${redacted ? ", names redacted" : ""}: ${what}.\nsha256 ${hash}`,
-  };
 }

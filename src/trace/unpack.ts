@@ -1,7 +1,9 @@
-import { appendFileSync, existsSync, mkdirSync, readdirSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { gzipSync } from "node:zlib";
 import { UserError } from "../base/errors.ts";
 import type { TraceLine } from "./event.ts";
+import { compressedSuffix } from "./trace-bytes.ts";
 
 const linesAtOnce = 1000;
 
@@ -10,14 +12,16 @@ const linesAtOnce = 1000;
  */
 export class Unpacking {
   readonly #directory: string;
+  readonly #isCompressed: boolean;
   readonly #files = new Map<string, { path: string; waiting: string[] }>();
 
   /** Creates `directory` if it does not exist. Throws if it is not empty. */
-  constructor(directory: string) {
+  constructor(directory: string, { compress = false } = {}) {
     if (existsSync(directory) && readdirSync(directory).length > 0) {
       throw new UserError("ALREADY_EXISTS", `${directory} is not empty`, { next: "Name a new directory." });
     }
     this.#directory = directory;
+    this.#isCompressed = compress;
   }
 
   add(line: TraceLine): void {
@@ -26,7 +30,8 @@ export class Unpacking {
       this.#flush(file);
       const own = join(this.#directory, line.node);
       mkdirSync(own, { recursive: true });
-      file = { path: join(own, `trace-${String(line.seq).padStart(12, "0")}.jsonl`), waiting: [] };
+      const name = `trace-${String(line.seq).padStart(12, "0")}.jsonl${this.#isCompressed ? compressedSuffix : ""}`;
+      file = { path: join(own, name), waiting: [] };
       this.#files.set(line.node, file);
     }
     file.waiting.push(`${JSON.stringify(line)}\n`);
@@ -37,9 +42,15 @@ export class Unpacking {
     for (const file of this.#files.values()) this.#flush(file);
   }
 
+  /** Removes the lines that were written. */
+  discard(): void {
+    for (const node of this.#files.keys()) rmSync(join(this.#directory, node), { recursive: true, force: true });
+  }
+
   #flush(file: { path: string; waiting: string[] } | undefined): void {
-    if (file === undefined) return;
-    appendFileSync(file.path, file.waiting.join(""));
+    if (file === undefined || file.waiting.length === 0) return;
+    const text = file.waiting.join("");
+    appendFileSync(file.path, this.#isCompressed ? gzipSync(text, { level: 1 }) : text);
     file.waiting.length = 0;
   }
 }

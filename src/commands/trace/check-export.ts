@@ -2,22 +2,31 @@ import { Args, Flags } from "@oclif/core";
 import { LocalCommand } from "../../cli/session/command.ts";
 
 export default class TraceCheckExport extends LocalCommand {
-  static override summary = "Check evidence from `trace export --audit`: every hash, every line and their number.";
+  static override summary = "Check evidence from `trace export --audit`: its signature, hashes, lines and counts.";
+  static override description =
+    "Needs no cluster. Only --signer shows who has made the file: get the fingerprint from the cluster's administrator, never from the file. An unsigned export is then refused.";
   static override examples = [
     "<%= config.bin %> trace check-export evidence.jsonl",
+    `<%= config.bin %> trace check-export q3.jsonl.gz --signer sha256:${"5f1c0e7a".repeat(8)}`,
     "<%= config.bin %> trace check-export evidence.jsonl --unpack ./traces",
   ];
   static override args = { file: Args.string({ required: true, description: "The exported file." }) };
   static override flags = {
+    signer: Flags.string({
+      description: "Fingerprint of the cluster's certificate authority, as `node status` prints it. Can be repeated.",
+      helpValue: "sha256:HASH",
+      multiple: true,
+      multipleNonGreedy: true,
+    }),
     unpack: Flags.string({
-      description: "Write the traces of the run to this directory, for `verify`.",
+      description: "Write the traces with their checkpoint and gaps to this directory, for `verify`.",
       helpValue: "DIR",
     }),
   };
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(TraceCheckExport);
-    const { checkExport } = await import("../../checks/trace-export.ts");
-    await this.print(flags, checkExport(args.file, flags.unpack));
+    const { checkExport } = await import("../../checks/export-check.ts");
+    await this.print(flags, await checkExport(args.file, flags));
   }
 }

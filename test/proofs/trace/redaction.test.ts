@@ -5,7 +5,8 @@ import { afterAll, expect, test } from "vitest";
 import { simulate } from "../../../src/sim/simulate.ts";
 import { writeTraces } from "../../../src/sim/write-traces.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
-import { checkEvidence, writeEvidence } from "../../../src/trace/evidence.ts";
+import { readExport } from "../../../src/audit/export-reader.ts";
+import { writeEvidence } from "../../../src/trace/evidence.ts";
 import { openRun } from "../../../src/trace/merge.ts";
 import { redaction } from "../../../src/trace/redaction.ts";
 import { lineProblem } from "../../../src/trace/schema.ts";
@@ -88,7 +89,7 @@ test("a correct run with preemptions is still accepted after its redaction", asy
   writeEvidence(file, lines, { redact: true });
   expect(readFileSync(file, "utf8")).toMatch(/"by":"vm-\d+"/);
   const unpacking = new Unpacking(join(scratch, "unpacked"));
-  checkEvidence(file, (line) => unpacking.add(line));
+  readExport(file, { onRecord: (record) => record.kind === "line" && unpacking.add(record.body) });
   unpacking.finish();
   const verdict = await verifyTraces({ paths: [join(scratch, "unpacked")], specDirectory: ownSpecDirectory() });
   expect(verdict).toMatchObject({ kind: "accepted" });

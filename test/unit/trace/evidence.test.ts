@@ -3,7 +3,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { checkEvidence, type Evidence, writeEvidence } from "../../../src/trace/evidence.ts";
+import { readExport } from "../../../src/audit/export-reader.ts";
+import { type Evidence, writeEvidence } from "../../../src/trace/evidence.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
 import { openRun } from "../../../src/trace/merge.ts";
 import { findRuns } from "../../../src/trace/trace-files.ts";
@@ -39,7 +40,7 @@ function damaged(records: readonly string[], change: (records: string[]) => void
 test("the hashes of evidence can be computed with common tools", () => {
   const { path, evidence, records } = written();
   expect(evidence).toMatchObject({ lines: size.lines, redacted: false });
-  expect(checkEvidence(path)).toEqual(evidence);
+  expect(readExport(path)).toMatchObject({ lines: evidence.lines, hash: evidence.hash, signer: null });
   let previous = "0".repeat(64);
   for (const record of records) {
     const { prevHash, hash, kind, body } = JSON.parse(record) as {
@@ -73,12 +74,12 @@ test("changed, deleted, added, moved and truncated lines are noticed", () => {
     [(copy) => copy.push(copy[half]!), "follows the end"],
     [(copy) => (copy[half] = "{}"), "no record"],
   ];
-  for (const [change, what] of cases) expect(() => checkEvidence(damaged(records, change))).toThrow(what);
+  for (const [change, what] of cases) expect(() => readExport(damaged(records, change))).toThrow(what);
 });
 
 test("redacted evidence contains no names of VMs or nodes, and the specification still accepts it", async () => {
   const { path, records } = written({ redact: true });
-  expect(checkEvidence(path)).toMatchObject({ redacted: true, lines: size.lines });
+  expect(readExport(path)).toMatchObject({ head: { redacted: true }, lines: size.lines });
   const lines = records.slice(1, -1).map((record) => (JSON.parse(record) as { body: TraceLine }).body);
   const text = JSON.stringify(lines);
   expect(text).not.toMatch(/"vm":"web"|"name":"n1"/);
@@ -93,7 +94,7 @@ test("redacted evidence contains no names of VMs or nodes, and the specification
 
 test("evidence of one group", () => {
   const { path } = written({ group: "meta" });
-  expect(checkEvidence(path).lines).toBe(size.lines);
+  expect(readExport(path).lines).toBe(size.lines);
   const none = written({ group: "shard-9" });
-  expect(checkEvidence(none.path).lines).toBe(4);
+  expect(readExport(none.path).lines).toBe(4);
 });

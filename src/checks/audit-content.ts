@@ -1,0 +1,86 @@
+/** Gathers the content of an export from the cluster. */
+
+import { join } from "node:path";
+import type { ExportJob } from "../audit/export-job.ts";
+import type { ExportContent } from "../audit/export-writer.ts";
+import { type ClusterHead, clusterForm, type ExportGap, type ExportMember } from "../audit/records.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
+import { buildText, readBuildInfo } from "../system/build-info.ts";
+import { runToExport } from "../trace/cluster-runs.ts";
+import { openRun } from "../trace/merge.ts";
+import { specificationHash } from "../verify/continuation.ts";
+import { ownSpecDirectory } from "../verify/load-specification.ts";
+import { type FetchedEvents, fetchEvents } from "./audit-events.ts";
+import { type PeriodTraces, withPeriodTraces } from "./period-traces.ts";
+
+export interface ContentPorts {
+  readonly connect: () => DaemonSession;
+  readonly warn: (text: string) => void;
+}
+
+/** The events and lines can be read until `use` has resolved. */
+export async function withExportContent(
+  job: ExportJob,
+  { connect, warn }: ContentPorts,
+  use: (content: ExportContent) => Promise<void>,
+): Promise<void> {
+  // The events come first, so that the traces have the steps of each.
+  const session = connect();
+  const events = await fetchEvents(session, job, join(job.directory, "events.gz")).finally(() => session.close());
+  // A checkpoint has names, and hashes of the lines of all groups.
+  const withoutCheckpoint = job.redact || job.group !== null;
+  const period = { fromMs: job.fromMs ?? 0, toMs: job.toMs ?? 0 };
+  await withPeriodTraces({ connect, timeoutMs: undefined, ...period, withoutCheckpoint }, (traces) => {
+    const head = headOf(job, traces, events);
+    const gaps = [...lineGaps(traces, withoutCheckpoint), ...events.gaps];
+    for (const warning of [...traces.warnings, ...gaps.map((gap) => gapText(gap, head.members))]) warn(warning);
+    const { lines } = openRun(runToExport(traces.paths), { schema: true, allowTorn: true, allowRemoved: true, warn });
+    const checkpoint = traces.checkpoint?.text ?? "";
+    return use({ head, checkpoint, gaps, acknowledgements: job.acknowledgements, events: events.events, lines });
+  });
+}
+
+function headOf(job: ExportJob, { nodes, checkpoint, lastClock }: PeriodTraces, events: FetchedEvents): ClusterHead {
+  const former = nodes.filter(({ node }) => !job.members.some((member) => member.node === node));
+  // The clock of the leader may be ahead of this one.
+  const nowMs = Math.max(job.created.timeMs, events.lastMs + 1);
+  return {
+    form: clusterForm,
+    redacted: job.redact,
+    group: job.group,
+    cluster: job.cluster,
+    period: { fromMs: job.fromMs, toMs: job.toMs ?? nowMs },
+    created: job.created,
+    members: [...job.members, ...former.map(({ node, name }) => ({ node, name, role: "former" }) as const)],
+    release: buildText(readBuildInfo()),
+    specification: specificationHash(ownSpecDirectory(), "BlixardTrace"),
+    checkpoint: checkpoint === undefined ? null : { hash: checkpoint.hash, timeMs: checkpoint.timeMs },
+    lastClock: Number.isFinite(lastClock) ? lastClock : null,
+    sourceAddresses: job.maySeeSources ? "included" : "omitted",
+    signed: job.signed,
+  };
+}
+
+function lineGaps({ gaps }: PeriodTraces, withoutCheckpoint: boolean): readonly ExportGap[] {
+  const ofLines = gaps.map(({ node, fromSeq, toSeq, reason }): ExportGap => ({ of: "lines", node, fromSeq, toSeq, reason }));
+  const beginsLater = gaps.some(({ fromSeq, toSeq }) => fromSeq === 1 && toSeq !== null);
+  if (!withoutCheckpoint || !beginsLater) return ofLines;
+  return [{ of: "checkpoint", reason: "an export that is redacted, or of one group, cannot have it" }, ...ofLines];
+}
+
+function gapText(gap: ExportGap, members: readonly ExportMember[]): string {
+  switch (gap.of) {
+    case "checkpoint":
+      return `the export lacks a checkpoint: ${gap.reason}`;
+    case "lines": {
+      const name = members.find(({ node }) => node === gap.node)?.name || gap.node;
+      const range = gap.toSeq === null ? `any lines from ${gap.fromSeq} on` : `lines ${gap.fromSeq} to ${gap.toSeq}`;
+      return `the export lacks ${range} of ${name}: ${gap.reason}`;
+    }
+    case "events": {
+      const limit = (word: string, timeMs: number | null): string =>
+        timeMs === null ? "" : ` ${word} ${new Date(timeMs).toISOString()}`;
+      return `the export may lack events${limit("from", gap.fromMs)}${limit("until", gap.toMs)}: ${gap.reason}`;
+    }
+  }
+}
