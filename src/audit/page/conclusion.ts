@@ -1,0 +1,84 @@
+/** Decides what the page may claim. The first sentence never says more than was checked. */
+
+import { counted } from "../../web/sentence.ts";
+import { lawTable } from "../../verify/law-table.ts";
+import { lawWords } from "../../verify/law-words.ts";
+import type { Verdict } from "../../verify/verdict.ts";
+import { clusterForm } from "../records.ts";
+import type { Findings } from "./findings.ts";
+
+export interface Conclusion {
+  /** `limited`: no violation was found, but a reservation applies. */
+  readonly tone: "good" | "limited" | "bad";
+  readonly title: string;
+  readonly sentence: string;
+  readonly reservations: readonly Reservation[];
+}
+
+export interface Reservation {
+  readonly text: string;
+  /** The id of the section with the details. */
+  readonly section: string;
+  /** It limits what the page shows, and not what was checked. */
+  readonly isMinor?: true;
+}
+
+export function isViolation(verdict: Verdict): boolean {
+  return verdict.kind === "rejected" && (verdict.code === "TRACE_REFUSED" || verdict.code === "INVARIANT_VIOLATED");
+}
+
+export function conclusionOf(findings: Findings): Conclusion {
+  const { verdict, checked, summary } = findings;
+  const reservations = reservationsOf(findings);
+  const steps = counted(verdict.steps, "recorded step");
+  if (verdict.kind === "rejected") {
+    if (!isViolation(verdict)) {
+      const sentence = `The check stopped after ${steps}, because the traces in this export are incomplete or invalid.`;
+      return { tone: "bad", title: "No verdict", sentence, reservations };
+    }
+    const law = verdict.explanation?.law ?? verdict.law;
+    const which = law !== undefined && lawTable.has(law) ? `the law “${lawWords(law)}”` : "the specification";
+    const sentence = `A recorded step violates ${which}, and the steps after it were not checked.`;
+    return { tone: "bad", title: "Violation found", sentence, reservations };
+  }
+  if (summary.reportedViolations + summary.acknowledgements.total > 0) {
+    const sentence = `This check found no violation in ${steps}, but the cluster itself has reported one.`;
+    return { tone: "bad", title: "Violation reported by the cluster", sentence, reservations };
+  }
+  if (verdict.kind === "undecided") {
+    const sentence = `No violation was found in ${steps}, but other steps could not be checked.`;
+    return { tone: "limited", title: "Only partly checked", sentence, reservations };
+  }
+  if (verdict.steps === 0) {
+    const sentence = "This export has no step after its checkpoint, so nothing was checked against the specification.";
+    return { tone: "limited", title: "Nothing to check", sentence, reservations };
+  }
+  const origin = checked.signer?.isTrusted === true ? "The expected cluster has signed this export, and the" : "The";
+  const claim = `${origin} specification allows ${verdict.steps === 1 ? "the" : "all"} ${steps} that it contains`;
+  if (reservations.every(({ isMinor }) => isMinor))
+    return { tone: "good", title: "No violation found", sentence: `${claim}.`, reservations };
+  const sentence = `${claim}, with the reservations below.`;
+  return { tone: "limited", title: "No violation found, with reservations", sentence, reservations };
+}
+
+function reservationsOf({ checked, summary, verdict, specification }: Findings): readonly Reservation[] {
+  const { head, signer } = checked;
+  const reservations: Reservation[] = [];
+  const add = (section: string, text: string): void => void reservations.push({ section, text });
+  const addMinor = (text: string): void => void reservations.push({ section: "export", text, isMinor: true });
+  if (signer === null) add("export", "The export is not signed. Anyone could have written or changed it.");
+  else if (!signer.isTrusted)
+    add("export", "The signer was not checked, because --signer was not given. Anyone could have signed this export.");
+  if (summary.gaps.total > 0)
+    add("gaps", `The export has ${counted(summary.gaps.total, "gap")}. The page knows nothing of what is missing.`);
+  else if (verdict.warnings.length > 0) add("gaps", `The check gave ${counted(verdict.warnings.length, "warning")}.`);
+  if (head.group !== null) add("export", `The export has only the steps of the group ${head.group}.`);
+  if (head.form !== clusterForm)
+    add("export", "The export has only traces: it names no period and no users, and does not say what it lacks.");
+  else if (head.specification !== specification)
+    add("export", `The check used another specification than that of blixard ${head.release}, which made the export.`);
+  if (head.redacted) addMinor("The export is redacted: pseudonyms replace names and addresses, and texts are removed.");
+  if (head.form === clusterForm && head.sourceAddresses === "omitted")
+    addMinor("The export has no source addresses, because only an admin may export them.");
+  return reservations;
+}

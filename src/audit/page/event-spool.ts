@@ -1,0 +1,35 @@
+import { appendFileSync, writeFileSync } from "node:fs";
+import { LineFile } from "../../trace/line-file.ts";
+import type { ExportEvent } from "../records.ts";
+
+const eventsAtOnce = 1000;
+
+/** Keeps events in a file, so that they can be read again after the lines that follow them in an export. */
+export class EventSpool {
+  readonly #path: string;
+  #waiting: string[] = [];
+
+  constructor(path: string) {
+    this.#path = path;
+    writeFileSync(path, "");
+  }
+
+  add(event: ExportEvent): void {
+    if (this.#waiting.push(`${JSON.stringify(event)}\n`) === eventsAtOnce) this.#flush();
+  }
+
+  *read(): Generator<ExportEvent> {
+    this.#flush();
+    const file = new LineFile(this.#path);
+    try {
+      for (let text = file.next(); text !== undefined; text = file.next()) yield JSON.parse(text) as ExportEvent;
+    } finally {
+      file.close();
+    }
+  }
+
+  #flush(): void {
+    appendFileSync(this.#path, this.#waiting.join(""));
+    this.#waiting = [];
+  }
+}

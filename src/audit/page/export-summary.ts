@@ -1,0 +1,162 @@
+/** Collects from the records of an export what the page shows, in bounded memory. */
+
+import type { TraceLine } from "../../trace/event.ts";
+import { epochOf, isShard } from "../../trace/group-names.ts";
+import type { CheckpointContent } from "../../verify/checkpoint.ts";
+import type { ExportAcknowledgement, ExportEvent, ExportGap, ExportRecord } from "../records.ts";
+import { EventSpool } from "./event-spool.ts";
+import { Failovers } from "./failovers.ts";
+import { Latest } from "./latest.ts";
+import { eventsOfChange, failureOf } from "./traced-events.ts";
+import { isBefore, type LogPosition, TracedWorkloads } from "./traced-workloads.ts";
+import { type LifeLimits, VmLives } from "./vm-lives.ts";
+
+const mostRows = 500;
+const mostNodes = 5_000;
+/** The traces reach beyond the period, so they have more failures than the page shows. */
+const mostSilences = 5_000;
+
+export class ExportSummary {
+  readonly gaps = new Latest<ExportGap>(mostRows);
+  hasEventGaps = false;
+  readonly acknowledgements = new Latest<ExportAcknowledgement>(mostRows);
+  /** The events in which the cluster itself reports a violation, or its acknowledgement. */
+  readonly alarms = new Latest<ExportEvent>(mostRows);
+  /** The number of those that report one. */
+  reportedViolations = 0;
+  /** Changes of members, and requests of people that are about no workload. */
+  readonly otherChanges = new Latest<ExportEvent>(mostRows);
+  /** Logins are many, and would displace the changes. */
+  logins = 0;
+  readonly vms: VmLives;
+  readonly failovers = new Failovers();
+  /** The names of nodes by id, as the traces and the events have them. */
+  readonly names = new Map<string, string>();
+
+  readonly #spool: EventSpool;
+  readonly #traced = new TracedWorkloads();
+  #checkpointText = "";
+  #firstEvent: LogPosition | undefined;
+  #hasBegun = false;
+  /** By worker: the silence after which a leader last proposed the end of a lease. */
+  readonly #proposals = new Map<string, { readonly lease: number; readonly silentMs: number }>();
+  /** By the position of the entry that ended the lease. */
+  readonly #silences = new Map<string, number>();
+  #lastFailure: LogPosition = { epoch: 0, index: 0 };
+
+  /** `spoolPath` is a file that this class may write. */
+  constructor(spoolPath: string, limits?: LifeLimits) {
+    this.#spool = new EventSpool(spoolPath);
+    this.vms = new VmLives(limits);
+  }
+
+  /** Without events, workloads and failovers come from the traces. */
+  get hasEvents(): boolean {
+    return this.#firstEvent !== undefined;
+  }
+
+  /** False if workloads without an event may be missing. */
+  get knowsAllWorkloads(): boolean {
+    return this.#traced.isKnown;
+  }
+
+  /** Returns for how long the leader had not heard the worker when the cluster declared it failed. */
+  silenceBefore(failure: ExportEvent): number | undefined {
+    return this.#silences.get(keyOf(positionOf(failure)));
+  }
+
+  /** The records must have the order of an export. */
+  add({ kind, body }: ExportRecord): void {
+    switch (kind) {
+      case "head":
+        return;
+      case "checkpoint":
+        this.#checkpointText += body.text;
+        return;
+      case "gap":
+        this.hasEventGaps ||= body.of === "events";
+        return this.gaps.add(body);
+      case "acknowledgement":
+        return this.acknowledgements.add(body);
+      case "event":
+        // The events wait until the lines have shown which workloads exist before the first one.
+        this.#firstEvent ??= positionOf(body);
+        return this.#spool.add(body);
+      case "line":
+        return this.#addLine(body);
+    }
+  }
+
+  /** Call it once, after the last record. */
+  finish(): void {
+    this.#begin();
+    for (const event of this.#spool.read()) this.#addEvent(event);
+  }
+
+  #addLine(line: TraceLine): void {
+    this.#readCheckpoint();
+    if (line.event === "Header") this.#addName(line.node, line.name);
+    if (line.event === "ExpireLease") this.#proposals.set(line.worker, { lease: line.epoch, silentMs: line.silentMs });
+    if (line.event === "Apply" && !isShard(line.group)) this.#addFailures(line);
+    if (this.hasEvents) return this.#traced.addLine(line, this.#firstEvent);
+    this.#traced.addLine(line, undefined, (change, epoch) => {
+      this.#begin();
+      for (const event of eventsOfChange(change, epoch, this.#traced.get(change.uuid))) this.#addEvent(event);
+    });
+  }
+
+  #addFailures({ group, leaseChanges = [] }: Extract<TraceLine, { readonly event: "Apply" }>): void {
+    for (const { node, epoch: lease, held, off, index } of leaseChanges) {
+      const position = { epoch: epochOf(group), index };
+      if (held || off === true || !isBefore(this.#lastFailure, position)) continue;
+      this.#lastFailure = position;
+      const proposal = this.#proposals.get(node);
+      if (proposal?.lease === lease) this.#silences.set(keyOf(position), proposal.silentMs);
+      if (this.#silences.size > mostSilences) this.#silences.delete(this.#silences.keys().next().value ?? "");
+      if (!this.hasEvents) this.#addEvent(failureOf(node, position));
+    }
+  }
+
+  #readCheckpoint(): void {
+    if (this.#checkpointText === "") return;
+    const text = this.#checkpointText;
+    this.#checkpointText = "";
+    try {
+      this.#traced.addCheckpoint((JSON.parse(text) as { readonly body: CheckpointContent }).body);
+    } catch {
+      // The check against the specification reports a damaged checkpoint.
+    }
+  }
+
+  #begin(): void {
+    if (this.#hasBegun) return;
+    this.#hasBegun = true;
+    this.#readCheckpoint();
+    for (const workload of this.#traced.all) this.vms.begin(workload);
+  }
+
+  #addEvent(event: ExportEvent): void {
+    const { kind, what, node, subject, by } = event;
+    if (kind === "member" && what === "joined") this.#addName(node, subject);
+    this.failovers.add(event, this.vms.find(event)?.node || undefined);
+    const isOfWorkload = this.vms.add(event);
+    if (kind === "trace" || what === "ended-twice") {
+      this.alarms.add(event);
+      if (what !== "acknowledged") this.reportedViolations++;
+    } else if (kind === "user" && ["logged-in", "web-login", "web-moved", "web-logout"].includes(what)) this.logins++;
+    else if (!isOfWorkload && (by !== "" || kind === "member" || what === "recovered")) this.otherChanges.add(event);
+  }
+
+  #addName(node: string, name: string): void {
+    if (this.names.size < mostNodes) this.names.set(node, name);
+  }
+}
+
+/** An event whose epoch is not known has 0. */
+function positionOf({ epoch, index }: ExportEvent): LogPosition {
+  return { epoch: Math.max(epoch, 1), index };
+}
+
+function keyOf({ epoch, index }: LogPosition): string {
+  return `${epoch}/${index}`;
+}

@@ -1,0 +1,71 @@
+/** The section with each law, and how often the checked steps could have broken it. */
+
+import { lawTable } from "../../verify/law-table.ts";
+import { lawWords, stepWords } from "../../verify/law-words.ts";
+import type { Exercised } from "../../verify/verdict.ts";
+import { counted, digits } from "../../web/sentence.ts";
+import type { Findings } from "./findings.ts";
+import { code, type Content, type Markup, markup, paragraph, row, section, table } from "./markup.ts";
+import { quiet } from "./wording.ts";
+
+/** Each topic explains the terms that its laws use. */
+const topics = {
+  vms: [
+    "Virtual machines",
+    "Before a node starts, moves or deletes a VM, a majority of the nodes must have stored that decision as an entry " +
+      "of their log. The entry is then committed, and each node applies it.",
+  ],
+  disks: ["Disks", "A disk can have a second copy on another node. A resync makes the two copies equal."],
+  agreement: [
+    "Agreement between the nodes",
+    "The nodes elect a leader for a numbered term. The leader puts all decisions into one order, the log. A read is " +
+      "stale if it misses a decision that was already committed.",
+  ],
+  shards: ["Shards", "A cluster can divide its key-value store into shards. A batch changes several keys at once."],
+} as const;
+
+function topicOf(law: string): keyof typeof topics {
+  const { isOfShards = false, isAboutVms = false, needs } = lawTable.get(law) ?? {};
+  if (isOfShards || needs === "shardSteps") return "shards";
+  if (needs === "disks") return "disks";
+  return isAboutVms ? "vms" : "agreement";
+}
+
+export function lawSection({ verdict }: Findings): Markup {
+  const introduction = paragraph(
+    "Every node records each of its decisions as a step in its trace. The specification is a formal description of ",
+    "the steps that are allowed, and of laws that must always hold. The check has replayed the steps against it.",
+  );
+  const exercised = verdict.kind === "rejected" ? undefined : verdict.exercised;
+  if (exercised === undefined)
+    return section("laws", "Laws", introduction, paragraph("The check did not reach the end, so it confirms no law."));
+  const laws = Object.keys(exercised);
+  const held = laws.filter((law) => exercised[law] !== 0).length;
+  return section(
+    "laws",
+    "Laws",
+    introduction,
+    paragraph(
+      markup`<b>The checked steps exercised ${held} of ${counted(laws.length, "law")}.</b> `,
+      "A step exercises a law if it could have broken it. About a law that was not exercised, this export shows ",
+      "nothing. Each node counts separately, so a change that three nodes apply counts three times.",
+    ),
+    table("laws", ["Law", "Result", "Name in the specification"], topicRows(exercised)),
+  );
+}
+
+function topicRows(exercised: Exercised): Content {
+  return Object.entries(topics).map(([topic, [title, terms]]) => {
+    const laws = Object.entries(exercised).filter(([law]) => topicOf(law) === topic);
+    const rows = [...laws.filter(([, count]) => count > 0), ...laws.filter(([, count]) => count === 0)].map(lawRow);
+    const heading = markup`<tr><th colspan="3" scope="rowgroup"><h3>${title}</h3>${paragraph(terms)}</th></tr>`;
+    return laws.length > 0 && markup`<tbody>${heading}${rows}</tbody>`;
+  });
+}
+
+function lawRow([law, count]: readonly [string, number]): Markup {
+  const words = lawWords(law).replace(/^./, (first) => first.toUpperCase());
+  const [one, several] = stepWords(law);
+  if (count === 0) return row(quiet(words), quiet("not exercised"), quiet(code(law)));
+  return row(words, markup`<b class="held">held</b> in ${digits(count)} ${count === 1 ? one : several}`, quiet(code(law)));
+}

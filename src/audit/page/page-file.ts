@@ -1,0 +1,26 @@
+import { closeSync, openSync, readSync, statSync } from "node:fs";
+import { UserError } from "../../base/errors.ts";
+import { writeWhole } from "../../trace/whole-file.ts";
+import { pageBeginning } from "./report-page.ts";
+
+/** Replaces a former page, but no other file: a typo must not destroy an export. */
+export function writePageFile(path: string, page: string): void {
+  if (!isReplaceable(path))
+    throw new UserError("ALREADY_EXISTS", `${path} exists already, and is no HTML page`, {
+      next: "Name a new file with --html.",
+    });
+  writeWhole(path, (append) => append(Buffer.from(page)));
+}
+
+function isReplaceable(path: string): boolean {
+  const stats = statSync(path, { throwIfNoEntry: false });
+  if (stats === undefined) return true;
+  if (!stats.isFile()) return false;
+  const beginning = Buffer.alloc(pageBeginning.length);
+  const descriptor = openSync(path, "r");
+  try {
+    return readSync(descriptor, beginning) === 0 || beginning.toString().toLowerCase() === pageBeginning;
+  } finally {
+    closeSync(descriptor);
+  }
+}

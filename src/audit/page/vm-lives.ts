@@ -1,0 +1,204 @@
+/**
+ * Derives from the events where each workload ran and who changed it. The memory is bounded: beyond a number of
+ * workloads, further ones are only counted, and beyond a number of rows, each workload keeps only its latest ones.
+ */
+
+import { kindOf, shortName, type WorkloadKind } from "../../base/workload-name.ts";
+import type { ExportEvent } from "../records.ts";
+import { Latest } from "./latest.ts";
+import type { TracedWorkload } from "./traced-workloads.ts";
+
+export interface LifeLimits {
+  /** Each kind has its own limit, so that many short tasks cannot displace the VMs. */
+  readonly workloads: Readonly<Record<WorkloadKind, number>>;
+  /** Changes and runs of all workloads together. */
+  readonly rows: number;
+}
+
+export const lifeLimits: LifeLimits = { workloads: { vm: 10_000, service: 1_000, task: 500 }, rows: 20_000 };
+const mostRowsOfOne = 256;
+const mostNames = 8;
+
+/** The position of an event. Its time is 0 if the export has no times. */
+export type Moment = Pick<ExportEvent, "index" | "timeMs">;
+
+/** A time in which a workload ran on one node. Without `from`, it ran already; without `until`, it still runs. */
+export interface Run {
+  readonly node: string;
+  readonly from?: Moment;
+  readonly until?: Moment;
+}
+
+export interface VmLife {
+  readonly kind: WorkloadKind;
+  /** Empty in events of former releases. */
+  readonly uuid: string;
+  name: string;
+  readonly formerNames: Latest<string>;
+  /** The worker that has it, or `""`. */
+  node: string;
+  hasEvents: boolean;
+  /** These three events are kept however many others there are. */
+  created?: ExportEvent;
+  deleteRequest?: ExportEvent;
+  deleted?: ExportEvent;
+  /** The other requests of people. */
+  readonly changes: Latest<ExportEvent>;
+  readonly endedRuns: Latest<Run>;
+  openRun: Run | undefined;
+}
+
+/** After these events, the workload has no process. */
+const endings = new Set(["pending", "starting", "stopped", "failed", "interrupted", "deleted"]);
+/** Workers report these. Without TLS their reports have the author `@local`, although no person has made them. */
+const reports = new Set([...endings, "running", "stopping", "paused", "healthy", "unhealthy"]);
+/** Events of the kind `access` whose subject is the name of a VM. */
+const vmAccess = /^(?:vm-|snapshot-|backup-restore$)/;
+
+export class VmLives {
+  readonly #limits: LifeLimits;
+  readonly #lives: VmLife[] = [];
+  readonly #byUuid = new Map<string, VmLife>();
+  /** The workloads that are not deleted, by kind and name. */
+  readonly #byName = new Map<string, VmLife>();
+  readonly #counts: Record<WorkloadKind, number> = { vm: 0, service: 0, task: 0 };
+  #rows = 0;
+  #rowsOfOne = mostRowsOfOne;
+  /** The kinds of which there are more workloads than their limit. */
+  readonly overflowed = new Set<WorkloadKind>();
+
+  constructor(limits = lifeLimits) {
+    this.#limits = limits;
+  }
+
+  /** In the order of their appearance. */
+  get lives(): readonly VmLife[] {
+    return this.#lives;
+  }
+
+  /** Adds a workload that exists before the first event. */
+  begin({ name, uuid, node, isRunning }: TracedWorkload): void {
+    const life = this.#create(kindOf(name), shortName(name), uuid);
+    if (life === undefined) return;
+    life.node = node;
+    if (isRunning) life.openRun = { node };
+  }
+
+  /** Returns the workload that the event is about, as it is before the event. */
+  find(event: ExportEvent): VmLife | undefined {
+    const known = this.#byUuid.get(event.vm);
+    if (known !== undefined || event.what === "created") return known;
+    const named = this.#byName.get(nameKeyOf(event));
+    return event.vm === "" || named?.uuid === "" ? named : undefined;
+  }
+
+  /** Returns false if the event is about no workload. */
+  add(event: ExportEvent): boolean {
+    const { kind, subject, vm } = event;
+    if (kind === "access") return this.#addAccess(event);
+    if (kind !== "vm" && kind !== "service" && kind !== "task") return false;
+    const life = this.find(event) ?? this.#create(kind, subject, vm);
+    if (life === undefined) return true;
+    life.hasEvents = true;
+    if (event.what === "renamed") this.#rename(life, subject);
+    this.#followRuns(life, event);
+    this.#addChange(life, event);
+    return true;
+  }
+
+  #addAccess(event: ExportEvent): boolean {
+    const life = event.vm !== "" || vmAccess.test(event.what) ? this.find(event) : undefined;
+    if (life === undefined) return false;
+    life.hasEvents = true;
+    this.#addRow(life.changes, event);
+    return true;
+  }
+
+  #create(kind: WorkloadKind, name: string, uuid: string): VmLife | undefined {
+    if (this.#counts[kind] >= this.#limits.workloads[kind]) {
+      this.overflowed.add(kind);
+      return undefined;
+    }
+    this.#counts[kind]++;
+    const life: VmLife = {
+      kind,
+      uuid,
+      name,
+      formerNames: new Latest(mostNames),
+      node: "",
+      hasEvents: false,
+      changes: new Latest(this.#rowsOfOne),
+      endedRuns: new Latest(this.#rowsOfOne),
+      openRun: undefined,
+    };
+    this.#lives.push(life);
+    this.#byName.set(nameKey(kind, name), life);
+    if (uuid !== "") this.#byUuid.set(uuid, life);
+    return life;
+  }
+
+  #rename(life: VmLife, name: string): void {
+    if (life.name === name) return;
+    this.#byName.delete(nameKey(life.kind, life.name));
+    life.formerNames.add(life.name);
+    life.name = name;
+    this.#byName.set(nameKey(life.kind, name), life);
+  }
+
+  #followRuns(life: VmLife, { what, node, index, timeMs }: ExportEvent): void {
+    // This event names the former worker of the VM.
+    if (what === "ended-twice") return;
+    const moment = { index, timeMs };
+    const open = life.openRun;
+    life.node = node;
+    if (open === undefined) {
+      if (what === "running") life.openRun = { node, from: moment };
+      // Only a workload that runs can stop. This matters if the traces do not show its state before the first event.
+      else if (what === "stopping" && life.created === undefined && life.endedRuns.total === 0) life.openRun = { node };
+      return;
+    }
+    const hasMoved = open.node !== node;
+    if (!hasMoved && !endings.has(what)) return;
+    // A guest that moves keeps running, unless a further event of the same entry says otherwise.
+    life.openRun = hasMoved && node !== "" && !endings.has(what) ? { node, from: moment } : undefined;
+    if (open.from?.index !== index) this.#addRow(life.endedRuns, { ...open, until: moment });
+  }
+
+  #addChange(life: VmLife, event: ExportEvent): void {
+    if (event.what === "created") life.created = event;
+    else if (event.what === "delete-asked" && life.deleteRequest === undefined) life.deleteRequest = event;
+    else if (event.what === "deleted") {
+      life.deleted = event;
+      const key = nameKey(life.kind, life.name);
+      if (this.#byName.get(key) === life) this.#byName.delete(key);
+    } else if (event.what.endsWith("-asked") || (event.by !== "" && !reports.has(event.what)))
+      this.#addRow(life.changes, event);
+  }
+
+  #addRow<T>(rows: Latest<T>, item: T): void {
+    const before = rows.items.length;
+    rows.add(item);
+    this.#rows += rows.items.length - before;
+    while (this.#rows > this.#limits.rows && this.#rowsOfOne > 1) this.#halveRows();
+  }
+
+  #halveRows(): void {
+    this.#rowsOfOne /= 2;
+    this.#rows = 0;
+    for (const rows of this.#lives.flatMap(({ changes, endedRuns }) => [changes, endedRuns])) {
+      rows.lowerLimit(this.#rowsOfOne);
+      this.#rows += rows.items.length;
+    }
+  }
+}
+
+function nameKey(kind: string, name: string): string {
+  return `${kind} ${name}`;
+}
+
+/** Returns the key of the name that the workload had before the event. */
+function nameKeyOf({ kind, what, subject, text }: ExportEvent): string {
+  if (kind === "access") return nameKey(kindOf(subject), shortName(subject));
+  const former = what === "renamed" ? /^former name (.+)$/s.exec(text)?.[1] : undefined;
+  return nameKey(kind, former === undefined ? subject : shortName(former));
+}

@@ -1,0 +1,113 @@
+/** The section with each workload: where it ran, and who changed it. */
+
+import type { WorkloadKind } from "../../base/workload-name.ts";
+import { counted, listed, nouns } from "../../web/sentence.ts";
+import type { ExportEvent } from "../records.ts";
+import type { Findings } from "./findings.ts";
+import { code, type Content, joined, type Markup, markup, omission, paragraph, row, section, table } from "./markup.ts";
+import type { Run, VmLife } from "./vm-lives.ts";
+import { eventTitles, momentText, quiet, type Wording } from "./wording.ts";
+
+const kinds: readonly WorkloadKind[] = ["vm", "service", "task"];
+const collator = new Intl.Collator("en", { numeric: true });
+
+export function vmSection(findings: Findings, wording: Wording): Markup {
+  const { vms, hasEvents, hasEventGaps, knowsAllWorkloads } = findings.summary;
+  const lives = vms.lives.toSorted(
+    (one, other) => kinds.indexOf(one.kind) - kinds.indexOf(other.kind) || collator.compare(one.name, other.name),
+  );
+  const changed = lives.filter((life) => life.hasEvents);
+  const unchanged = lives.filter((life) => !life.hasEvents);
+  return section(
+    "vms",
+    "Virtual machines",
+    paragraph(countsText(lives), hasEvents && changed.length > 0 && legend),
+    !hasEvents &&
+      omission("The export has no events. This section comes from all its traces, which have no times and no users."),
+    hasEventGaps && omission(markup`Events are missing in the <a href="#gaps">gaps</a>, so this section may lack changes.`),
+    !knowsAllWorkloads && omission("The traces do not show which VMs existed at the start. Unchanged VMs may be missing."),
+    limitsText(findings, wording),
+    changed.length > 0 && table("events", eventTitles, changed.map((life) => lifeRows(life, wording))),
+    unchanged.length > 0 && unchangedTable(unchanged, wording),
+  );
+}
+
+const legend = markup` A credential is the key, the API token or the login to the web console with which the user made the
+  request. A local admin works on the machine of a node, and needs none.`;
+
+function countsText(lives: readonly VmLife[]): Markup {
+  if (lives.length === 0) return markup`The export shows no VM.`;
+  const counts = kinds.flatMap((kind) => {
+    const count = lives.filter((life) => life.kind === kind).length;
+    return count === 0 ? [] : [counted(count, nouns[kind])];
+  });
+  const created = lives.filter((life) => life.created !== undefined).length;
+  const deleted = lives.filter((life) => life.deleted !== undefined).length;
+  return markup`<b>${listed(counts)}: ${created} created and ${deleted} deleted.</b>`;
+}
+
+function limitsText({ summary: { vms, hasEvents } }: Findings, wording: Wording): Content {
+  const isCut = vms.lives.some(({ changes, endedRuns }) => changes.omitted + endedRuns.omitted > 0);
+  const overflowed = kinds.filter((kind) => vms.overflowed.has(kind)).map((kind) => `${nouns[kind]}s`);
+  if (!isCut && overflowed.length === 0) return false;
+  return omission(
+    overflowed.length > 0 && `The export has more ${listed(overflowed)} than the page can list; the later ones are left out. `,
+    isCut && "The page leaves out earlier requests and runs where it says so. ",
+    hasEvents
+      ? markup`${wording.search('"subject":"NAME"')} shows all events with one name, and
+          ${wording.search('"vm":"ID"')} all of one VM. On the cluster, use ${code("blixard vm history NAME")}.`
+      : markup`${wording.search('"vm":"NAME"')} shows all steps of one VM.`,
+  );
+}
+
+function titleOf({ kind, name }: VmLife): string {
+  return kind === "vm" ? name : `${nouns[kind]} ${name}`;
+}
+
+function lifeRows(life: VmLife, wording: Wording): Markup {
+  const { uuid, formerNames, created, changes, deleteRequest, deleted } = life;
+  const names = [...(formerNames.omitted > 0 ? ["…"] : []), ...formerNames.items];
+  const heading = [
+    markup`<h3>${titleOf(life)}</h3> `,
+    deleted !== undefined && markup`<span class="tag">deleted</span> `,
+    quiet([names.length > 0 && markup`formerly ${joined(names, ", ")} · `, code(uuid)]),
+    paragraph(runsText(life, wording)),
+  ];
+  const later = [...changes.items, deleteRequest, deleted].filter((event) => event !== undefined).sort(inOrder);
+  const omitted = `${counted(changes.omitted, "earlier request")} left out`;
+  return markup`<tbody><tr><th colspan="5" scope="rowgroup">${heading}</th></tr>${[
+    created && wording.eventRow(created),
+    changes.omitted > 0 && markup`<tr><td></td><td colspan="4">${quiet(omitted)}</td></tr>`,
+    later.map((event) => wording.eventRow(event === deleted ? completion(event, life) : event)),
+  ]}</tbody>`;
+}
+
+/** The worker completes a deletion. The user who asked for it is in the row before. */
+function completion(deleted: ExportEvent, { deleteRequest }: VmLife): ExportEvent {
+  if (deleteRequest === undefined || deleted.by !== "@local") return deleted;
+  return { ...deleted, by: "", credential: "", source: "" };
+}
+
+function inOrder(one: ExportEvent, other: ExportEvent): number {
+  return one.epoch - other.epoch || one.index - other.index || one.place - other.place;
+}
+
+function runsText({ endedRuns, openRun }: VmLife, wording: Wording): Content {
+  const runs = [...endedRuns.items, ...(openRun === undefined ? [] : [openRun])];
+  if (runs.length === 0) return "No run is recorded.";
+  const omitted = endedRuns.omitted > 0 && [quiet(`${counted(endedRuns.omitted, "earlier run")} left out`), markup`<br>`];
+  return [omitted, joined(runs.map((run) => runText(run, wording)), markup`<br>`)];
+}
+
+function runText({ node, from, until }: Run, wording: Wording): Markup {
+  const start = from === undefined ? "the start" : momentText(from);
+  return markup`Ran on <b>${wording.node(node)}</b> from ${start} until ${until === undefined ? "the end" : momentText(until)}`;
+}
+
+function unchangedTable(lives: readonly VmLife[], wording: Wording): Content {
+  const rows = lives.map((life) => {
+    const node = life.node === "" ? "no node" : wording.node(life.node);
+    return row(titleOf(life), life.openRun === undefined ? `did not run; assigned to ${node}` : `ran on ${node}`, code(life.uuid));
+  });
+  return [markup`<h3>Without a recorded change</h3>`, table("unchanged", ["Name", "From start to end", "Id"], rows)];
+}

@@ -1,0 +1,139 @@
+/** Runs `trace check-export --html`: checks an export also against the specification, and writes the page. */
+
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { readExport } from "../audit/export-reader.ts";
+import { ExportUnpacking } from "../audit/export-unpacking.ts";
+import { conclusionOf } from "../audit/page/conclusion.ts";
+import { ExportSummary } from "../audit/page/export-summary.ts";
+import type { Findings, SpecificationCheck } from "../audit/page/findings.ts";
+import { writePageFile } from "../audit/page/page-file.ts";
+import { refusalPage, reportPage, unfinishedPage } from "../audit/page/report-page.ts";
+import { checkUnpacked } from "../audit/page/specification-check.ts";
+import { type CheckedExport, clusterForm } from "../audit/records.ts";
+import { parseFingerprint } from "../audit/signature.ts";
+import { exitStatus, UserError } from "../base/errors.ts";
+import type { Answer } from "../cli/terminal/answer.ts";
+import { notify } from "../cli/terminal/output.ts";
+import { detailOf, userErrorOf } from "../client/session/user-error.ts";
+import { printable } from "../client/values/printable.ts";
+import { errorOf } from "../verify/check.ts";
+import { checkedAnswer } from "./export-answers.ts";
+import { type ExportCheckOptions, requireFile } from "./export-check.ts";
+import { Interruption } from "./interruption.ts";
+
+export interface ExportReportOptions extends ExportCheckOptions {
+  readonly html: string;
+  readonly specDirectory: string;
+  /** The release of this program. */
+  readonly release: string;
+}
+
+export interface ExportReport {
+  readonly answer: Answer;
+  readonly exit: number;
+}
+
+const secondsBetweenNotes = 10;
+
+/** Throws if the export is refused, after it has written a page that says so. */
+export async function reportExport(file: string, options: ExportReportOptions): Promise<ExportReport> {
+  const { html, unpack, release, specDirectory } = options;
+  const signers = (options.signer ?? []).map(parseFingerprint);
+  requireFile(file);
+  if (!existsSync(dirname(html)))
+    throw new UserError("NOT_FOUND", `there is no directory ${dirname(html)}`, { next: "Name another file with --html." });
+  writePageFile(html, unfinishedPage(file));
+  const temporary = mkdtempSync(join(tmpdir(), "blixard-export-"));
+  let interruption: Interruption | undefined;
+  try {
+    const traces = unpack ?? join(temporary, "traces");
+    const summary = new ExportSummary(join(temporary, "events.jsonl"));
+    const checked = readAndUnpack(file, signers, traces, summary);
+    summary.finish();
+    // Reading does not return to the event loop, so a handler of signals would only have delayed Ctrl-C until here.
+    interruption = new Interruption(undefined);
+    const check = await checkWithProgress(traces, specDirectory, interruption.signal, checked.lines);
+    const findings: Findings = { ...check, file, checked, summary, release, nowMs: Date.now() };
+    writePageFile(html, reportPage(findings));
+    return reportOf(findings, options);
+  } catch (error) {
+    if (interruption?.signal.aborted === true) return stoppedReport(interruption);
+    const refusal = userErrorOf(error);
+    if (refusal?.exit === exitStatus.verificationFailed) writePageFile(html, refusalPage(file, refusal));
+    throw error;
+  } finally {
+    interruption?.end();
+    rmSync(temporary, { recursive: true, force: true });
+  }
+}
+
+function readAndUnpack(file: string, signers: readonly string[], traces: string, summary: ExportSummary): CheckedExport {
+  const unpacking = new ExportUnpacking(traces, { compress: true });
+  try {
+    const checked = readExport(file, {
+      signers,
+      onRecord: (record) => {
+        unpacking.add(record);
+        summary.add(record);
+      },
+    });
+    unpacking.finish();
+    return checked;
+  } catch (error) {
+    unpacking.discard();
+    throw error;
+  }
+}
+
+function checkWithProgress(
+  traces: string,
+  specDirectory: string,
+  signal: AbortSignal,
+  total: number,
+): Promise<SpecificationCheck> {
+  let noted = 0;
+  return checkUnpacked(traces, {
+    specDirectory,
+    signal,
+    onProgress: ({ lines, seconds }) => {
+      if (seconds < noted + secondsBetweenNotes) return;
+      noted = seconds;
+      notify(`${lines} of ${total} lines are checked against the specification`);
+    },
+  });
+}
+
+function reportOf(findings: Findings, { html, unpack }: ExportReportOptions): ExportReport {
+  const { checked, verdict, specification } = findings;
+  const { title, sentence, reservations } = conclusionOf(findings);
+  const ofFile = checkedAnswer(checked, unpack);
+  const error = errorOf(verdict);
+  const check = {
+    kind: verdict.kind,
+    steps: verdict.steps,
+    specification,
+    isSameSpecification: checked.head.form === clusterForm ? checked.head.specification === specification : null,
+    conclusion: `${title}. ${sentence}`,
+    reservations: reservations.map(({ text }) => text),
+  };
+  const failure = error === undefined ? {} : { ok: false, error: detailOf(error) };
+  const lines = [
+    check.conclusion,
+    ...(error === undefined ? [] : [`  ${error.message} (${error.code})`]),
+    ...check.reservations.map((text) => `  ${text}`),
+    `The page is ${html}.`,
+  ];
+  const answer: Answer = {
+    json: { ...(ofFile.json as object), html, check, ...failure },
+    text: (paint) => [ofFile.text(paint), "", ...lines.map(printable)].join("\n"),
+  };
+  return { answer, exit: error?.exit ?? exitStatus.ok };
+}
+
+function stoppedReport(interruption: Interruption): ExportReport {
+  const error = interruption.error("no verdict on the export");
+  const answer = { json: { ok: false, error: detailOf(error) }, text: () => null, notes: [error.message] };
+  return { answer, exit: interruption.exit };
+}
