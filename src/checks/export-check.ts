@@ -31,7 +31,7 @@ export async function checkExport(path: string, { signer = [], unpack }: ExportC
   }
 }
 
-function requireFile(path: string): void {
+export function requireFile(path: string): void {
   if (!existsSync(path))
     throw new UserError("NOT_FOUND", `there is no file ${path}`, {
       next: "Name a file that `trace export --audit` wrote.",

@@ -1,4 +1,6 @@
+import { join } from "node:path";
 import { Args, Flags } from "@oclif/core";
+import { exitStatus } from "../../base/errors.ts";
 import { LocalCommand } from "../../cli/session/command.ts";
 
 export default class TraceCheckExport extends LocalCommand {
@@ -8,10 +10,16 @@ export default class TraceCheckExport extends LocalCommand {
   static override examples = [
     "<%= config.bin %> trace check-export evidence.jsonl",
     `<%= config.bin %> trace check-export q3.jsonl.gz --signer sha256:${"5f1c0e7a".repeat(8)}`,
+    `<%= config.bin %> trace check-export q3.jsonl --signer sha256:${"5f1c0e7a".repeat(8)} --html q3.html`,
     "<%= config.bin %> trace check-export evidence.jsonl --unpack ./traces",
   ];
   static override args = { file: Args.string({ required: true, description: "The exported file." }) };
   static override flags = {
+    html: Flags.string({
+      description:
+        "Also check the traces against the specification, and write a report to this file. The exit status is 8 unless they are accepted.",
+      helpValue: "FILE",
+    }),
     signer: Flags.string({
       description: "Fingerprint of the cluster's certificate authority, as `node status` prints it. Can be repeated.",
       helpValue: "sha256:HASH",
@@ -24,9 +32,18 @@ export default class TraceCheckExport extends LocalCommand {
     }),
   };
 
-  override async run(): Promise<void> {
+  override async run(): Promise<number> {
     const { args, flags } = await this.parse(TraceCheckExport);
+    if (flags.html !== undefined) {
+      const { reportExport } = await import("../../checks/export-report.ts");
+      const { root, version: release } = this.config;
+      const options = { ...flags, html: flags.html, specDirectory: join(root, "spec"), release };
+      const { answer, exit } = await reportExport(args.file, options);
+      await this.print(flags, answer);
+      return exit;
+    }
     const { checkExport } = await import("../../checks/export-check.ts");
     await this.print(flags, await checkExport(args.file, flags));
+    return exitStatus.ok;
   }
 }
