@@ -7,11 +7,14 @@ import { join } from "node:path";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
 import { UserError } from "../base/errors.ts";
+import { traceCopies } from "../trace/archive/held-file.ts";
 import { storedBytes } from "../trace/removal.ts";
 import { TraceCopy } from "../trace/trace-copy.ts";
 import { copiesMark } from "../trace/trace-files.ts";
 import type { MemberCopy, TraceSource } from "../verify/follow/trace-source.ts";
 import { MemberFailures } from "./cluster-failures.ts";
+import { continueCopy } from "./former-copies.ts";
+import { surveyThrough } from "./held-calls.ts";
 
 export interface CopyOptions {
   /** Connects to a daemon of the cluster. It is called again after a failure, and may then choose another one. */
@@ -109,6 +112,21 @@ export class ClusterCopies implements TraceSource {
     return this.#options.findsFailed === true ? this.#failures.marked(members, this.#session) : members;
   }
 
+  async fetchFormer(nodes: readonly string[], signal: AbortSignal): Promise<void> {
+    const survey = surveyThrough(this.#session, AbortSignal.any([signal, this.#closed.signal]));
+    const answering = this.#members.filter(({ failure }) => failure === undefined).map(({ node }) => node);
+    try {
+      const all = traceCopies((await survey.list(answering, answering)).traces);
+      for (const node of nodes) {
+        const files = all.filter(([best]) => best.node === node);
+        const name = files[0]?.[0].name;
+        if (name !== undefined) await continueCopy(this.#newMember(node, name).copy, files, survey);
+      }
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    }
+  }
+
   /** Ends all requests. A temporary directory is removed, unless it must be kept. */
   close(keeps = false): void {
     this.#closed.abort();
@@ -183,13 +201,16 @@ export class ClusterCopies implements TraceSource {
     }
   }
 
-  async #receive({ node, copy }: Member, signal: AbortSignal, onPart: () => void): Promise<boolean> {
+  async #receive(member: Member, signal: AbortSignal, onPart: () => void): Promise<boolean> {
+    const { node, copy } = member;
     const request = { node, ...copy.resume() };
     let bytes = 0;
     for await (const part of this.#session.stream((daemon, call) =>
       daemon.cluster.trace(request, { ...call, signal }),
     )) {
       signal.throwIfAborted();
+      // `fetchFormer` continues the copy of a member that was removed meanwhile.
+      if (!this.#members.includes(member)) return false;
       copy.add(part);
       onPart();
       bytes += part.data.length;

@@ -15,7 +15,7 @@ import { openRun } from "../trace/merge.ts";
 import type { PlacedLine } from "../trace/reader.ts";
 import { plainName } from "../trace/trace-bytes.ts";
 import { findRuns, runBytes } from "../trace/trace-files.ts";
-import { type VerifyProgress, type VerifyResult, errorOf, verifyRuns } from "../verify/check.ts";
+import { type VerifyProgress, type VerifyResult, checkpointOfPeriod, errorOf, verifyRuns } from "../verify/check.ts";
 import { latestCheckpoint, writeCheckpoint } from "../verify/checkpoint.ts";
 import { Continuation } from "../verify/continuation.ts";
 import { refuseUnknownLaws, unmetError, unmetLaws } from "../verify/unexercised.ts";
@@ -88,6 +88,7 @@ export async function runTraceVerification(options: VerificationOptions): Promis
     keepGoing,
     apart: options.apart ?? false,
     interpret: options.interpret ?? false,
+    fromStart: options.fromStart ?? false,
     signal: interruption.signal,
     onProgress: (progress) => watch.see(progress),
     ...(group === undefined ? {} : { group }),
@@ -107,8 +108,8 @@ export async function runTraceVerification(options: VerificationOptions): Promis
 
 function continuationOf({ paths, checkpoint, fromStart = false }: VerificationOptions): Continuation | undefined {
   if (checkpoint === undefined) return undefined;
-  onlyRun(paths, "a checkpoint is of one run of one cluster");
-  return new Continuation(fromStart ? undefined : latestCheckpoint(checkpoint));
+  const run = onlyRun(paths, "a checkpoint is of one run of one cluster");
+  return new Continuation(fromStart ? undefined : (latestCheckpoint(checkpoint) ?? (run && checkpointOfPeriod(run))));
 }
 
 /**

@@ -18,6 +18,36 @@ export const keptCheckpointFiles = 3;
 export const checkpointBeginning = (hash: string): string => `{"hash":"${hash}","body":`;
 export const checkpointEnd = "}\n";
 
+const contentPattern = /^\{"hash":"([0-9a-f]{64})","body":(.*)\}\n$/;
+
+/** The part of a checkpoint that says which lines it covers. */
+export interface CheckpointPlaces {
+  readonly hash: string;
+  /** The number and the clock of the last line of each node that was checked. */
+  readonly nodes: readonly {
+    readonly node: string;
+    readonly name: string;
+    readonly seq: number;
+    readonly clock: number;
+  }[];
+  /** The members that a line has named last. */
+  readonly members: readonly string[];
+  /** Nodes whose traces are lost, by name or id. */
+  readonly lost: readonly string[];
+}
+
+/** Parses the content of a file. Returns undefined if its hash is wrong. */
+export function checkpointOf(text: string): CheckpointPlaces | undefined {
+  const [, hash = "", body = ""] = contentPattern.exec(text) ?? [];
+  if (createHash("sha256").update(body).digest("hex") !== hash) return undefined;
+  try {
+    const parsed = JSON.parse(body) as Omit<CheckpointPlaces, "hash">;
+    return [parsed.nodes, parsed.members, parsed.lost].every(Array.isArray) ? { ...parsed, hash } : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
 export function checkpointNumber(name = ""): number {
   return Number(filePattern.exec(name)?.[1] ?? 0);
 }

@@ -3,7 +3,7 @@
  * name when it is complete and synced, and the plain file is deleted after that.
  */
 
-import { existsSync, readdirSync, rmSync, statfsSync } from "node:fs";
+import { existsSync, readdirSync, rmSync, statfsSync, statSync, utimesSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { uninterrupted } from "../system/start-thread.ts";
@@ -35,7 +35,10 @@ export function compressFile(path: string): void {
   // There may be a compressed file from a killed daemon or from a user. It is written again, because it may be
   // incomplete or not synced.
   const source = existsSync(compressed) ? fullerForm(path, compressed) : path;
+  const { atime, mtime } = statSync(source);
   writeWhole(compressed, (append) => compress(source, append));
+  // The time of the file says when its last line was written.
+  utimesSync(compressed, atime, mtime);
   pause(bothFormsMs);
   rmSync(path);
 }

@@ -17,6 +17,9 @@ import {
 /** Thrown if the compressed data is damaged or incomplete. */
 export class CompressionFault extends Error {}
 
+/** The message of the fault of a file that was cut off. */
+export const missingEnd = "its end is missing";
+
 /** Returns the next bytes of the compressed file, or none at its end. */
 export type NextBytes = () => Uint8Array;
 
@@ -70,7 +73,7 @@ export class Gunzip {
     stream.input = this.#nextBytes();
     stream.next_in = 0;
     stream.avail_in = stream.input.length;
-    if (stream.avail_in === 0 && this.#isInStream) throw new CompressionFault("its end is missing");
+    if (stream.avail_in === 0 && this.#isInStream) throw new CompressionFault(missingEnd);
     return stream.avail_in > 0;
   }
 }

@@ -1,7 +1,9 @@
+import { checkpointOf } from "./checkpoint-files.ts";
 import { commonClock, traceEnds } from "./trace-ends.ts";
 import { TraceFault } from "./fault.ts";
 import { type LineSource, NodeReader, type PlacedLine, type ReaderOptions } from "./reader.ts";
-import { damageOf, groupByNode, type NodeTrace, type TraceRun } from "./trace-files.ts";
+import { damageOf, groupByNode, type NodeTrace, periodOf, type TraceRun } from "./trace-files.ts";
+import type { TraceGap, TracePeriod } from "./trace-period.ts";
 
 /** The merged traces of all nodes of a run. */
 export interface MergedTrace {
@@ -10,15 +12,25 @@ export interface MergedTrace {
   readonly lines: Iterable<PlacedLine>;
   /** True if the last lines are left out, because nodes are still writing. */
   readonly isPartial: boolean;
+  /** The lines that the period of the run names as missing. */
+  readonly gaps: readonly TraceGap[];
   /** See `damageOf`. */
   damage(): TraceFault | undefined;
 }
 
-export interface RunOptions extends ReaderOptions {
+export interface RunOptions extends Omit<ReaderOptions, "gaps"> {
   /** Whether nodes may still be writing. Then the last lines are ignored; see `commonClock`. Default: no. */
   readonly allowGrowth?: boolean;
-  /** Returns the number of the last line of a node that was read before. Files before it are skipped. Default: 0. */
+  /**
+   * Returns the number of the last line of a node that was read before. Files before it are skipped. Default: its line
+   * in the checkpoint of the run's period, or 0.
+   */
   readonly readUpTo?: (node: string) => number;
+  /**
+   * For a reader that can use no checkpoint and get past no gap: each node of a period begins after its last gap, as if
+   * it had removed the lines before. Default: no.
+   */
+  readonly afterLastGap?: boolean;
 }
 
 /** Opens the traces of a run. Errors in single lines are thrown while `lines` is iterated. */
@@ -28,18 +40,37 @@ export function openRun(run: TraceRun, options: RunOptions): MergedTrace {
     for (const warning of run.warnings ?? []) options.warn(warning);
     const { fault } = run;
     if (fault !== undefined) throw new TraceFault("TRACE_INVALID", fault.file, fault.line, fault.what, fault.next);
-    const nodes = groupByNode(run, options.allowTorn, options.warn, options.readUpTo);
+    const period = periodOf(run);
+    const { gaps = [] } = period ?? {};
+    const found = groupByNode(run, options.allowTorn, options.warn, options.readUpTo ?? placesIn(period));
+    const isShortened = period !== undefined && options.afterLastGap === true;
+    const nodes = isShortened ? found.map((node) => afterLastGap(node, gaps)) : found;
     const writtenClock = options.allowGrowth === true ? commonClock(traceEnds(nodes)) : Infinity;
-    const lastClock = Math.min(writtenClock, options.lastClock ?? Infinity);
+    const lastClock = Math.min(writtenClock, options.lastClock ?? Infinity, period?.lastClock ?? Infinity);
     return {
       nodes,
-      lines: readLines(nodes, { ...options, lastClock }, damage),
+      lines: readLines(nodes, { ...options, lastClock, gaps }, damage),
       isPartial: lastClock < Infinity,
+      gaps,
       damage,
     };
   } catch (error) {
     throw causeOf(error, damage);
   }
+}
+
+function placesIn(period: TracePeriod | undefined): (node: string) => number {
+  const checked = period?.checkpoint === undefined ? [] : (checkpointOf(period.checkpoint)?.nodes ?? []);
+  return (id) => checked.find(({ node }) => node === id)?.seq ?? 0;
+}
+
+function afterLastGap(trace: NodeTrace, gaps: readonly TraceGap[]): NodeTrace {
+  const first = trace.files.findLastIndex(({ header }) =>
+    gaps.some(({ node, toSeq }) => node === trace.node && toSeq === header.seq - 1),
+  );
+  const files = trace.files.slice(Math.max(first, 0));
+  const removedLines = first < 0 ? trace.startsAfter : (files[0]?.header.seq ?? 1) - 1;
+  return { ...trace, files, startsAfter: 0, removedLines };
 }
 
 function* readLines(

@@ -42,6 +42,11 @@ export class NodeOrder {
     this.#clock = line.clock;
   }
 
+  /** Lets the next line follow line `toSeq`, if all lines before `fromSeq` were there. */
+  skip(fromSeq: number, toSeq: number): void {
+    if (fromSeq <= this.#seq + 1 && this.#seq < toSeq) this.#seq = toSeq;
+  }
+
   #gap(found: number, file: string, number: number): TraceFault {
     const expected = this.#seq + 1;
     const what =

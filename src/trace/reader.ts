@@ -4,6 +4,7 @@ import { LineFile } from "./line-file.ts";
 import { NodeOrder } from "./node-order.ts";
 import { parseLine } from "./parse-line.ts";
 import { type NodeTrace, tornTail } from "./trace-files.ts";
+import type { TraceGap } from "./trace-period.ts";
 
 /** A line with its position. */
 export interface PlacedLine {
@@ -25,6 +26,8 @@ export interface ReaderOptions {
   readonly allowRemoved?: boolean;
   /** Clock after which lines are ignored. Default: none. */
   readonly lastClock?: number;
+  /** Lines that are known to be missing between files. They need `allowRemoved`. Default: none. */
+  readonly gaps?: readonly TraceGap[];
 }
 
 /** Returns the lines of one node in the order in which it wrote them. */
@@ -67,6 +70,7 @@ export class NodeReader implements LineSource {
         continue;
       }
       const line = parseLine(text, file.path, file.number, schema);
+      if (file.isAtFirstLine) this.#passGap(line.seq);
       this.#order.check(line, file.path, file.number, file.isAtFirstLine);
       this.#clock = line.clock;
       if (line.clock <= lastClock) return { line, file: file.path, number: file.number, text };
@@ -78,6 +82,13 @@ export class NodeReader implements LineSource {
     this.#file?.close();
     this.#file = undefined;
     this.#nextFile = this.#trace.files.length;
+  }
+
+  /** `seq` is the number of the first line of a file. */
+  #passGap(seq: number): void {
+    const { gaps = [], allowRemoved = false } = this.#options;
+    const gap = gaps.find(({ node, toSeq }) => node === this.#trace.node && toSeq === seq - 1);
+    if (gap !== undefined && allowRemoved) this.#order.skip(gap.fromSeq, seq - 1);
   }
 
   #open(): boolean {

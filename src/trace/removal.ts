@@ -33,6 +33,8 @@ export interface RemovalRules {
   readonly mostBytes: number;
   /** Number of the last line that was checked and is not needed for the next check. */
   readonly checkedSeq: number;
+  /** Files that were checked are removed after this time, even if there is room. Default: never. */
+  readonly retentionMs?: number;
 }
 
 export interface Removal {
@@ -42,14 +44,11 @@ export interface Removal {
   readonly unchecked: number;
 }
 
-/** Files that were checked are removed after this time, even if there is room. */
-const mostAgeMs = 7 * 86_400_000;
-
 /** Removes old files before `open`, the one that is being written. */
 export function removeOldFiles(
   directory: string,
   open: TraceFileName,
-  { mostBytes, checkedSeq }: RemovalRules,
+  { mostBytes, checkedSeq, retentionMs = Infinity }: RemovalRules,
 ): Removal {
   const stored = storedFiles(directory);
   const files: string[] = [];
@@ -59,7 +58,7 @@ export function removeOldFiles(
     if (!isBefore(file.name, open)) break;
     const next = firstHeader(directory, stored.slice(at + 1));
     const isChecked = next !== undefined && next.seq - 1 <= checkedSeq;
-    const isOld = Date.now() - file.changedMs > mostAgeMs;
+    const isOld = Date.now() - file.changedMs > retentionMs;
     if (left <= mostBytes && !(isChecked && isOld)) break;
     removeFile(directory, file.name, next);
     files.push(traceFileName(file.name));

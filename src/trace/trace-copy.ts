@@ -17,9 +17,11 @@ import { firstSeq, traceFilesIn, type TracePiece, type TracePlace } from "./trac
 import { writeWhole } from "./whole-file.ts";
 
 const pieceBytes = 256 * 1024;
+/** By this time, the voters have the checked files in their archives (`archive/`). */
+const retentionMs = 7 * 86_400_000;
 
 export class TraceCopy {
-  readonly #directory: string;
+  readonly directory: string;
   readonly #node: string;
   #place: TracePlace;
   /** Size of the last file on disk, as this process has left it. */
@@ -29,7 +31,7 @@ export class TraceCopy {
 
   /** Opens or creates the copy. Lines up to `afterSeq` are not needed. */
   constructor(directory: string, node: string, afterSeq: number) {
-    this.#directory = directory;
+    this.directory = directory;
     this.#node = node;
     this.#place = { file: "", offset: 0, afterSeq };
     mkdirSync(directory, { recursive: true, mode: 0o700 });
@@ -55,12 +57,12 @@ export class TraceCopy {
     const isNext = offset === 0 || (file === this.#place.file && offset === this.#place.offset);
     if (parseTraceFileName(file) === undefined || file.endsWith(compressedSuffix) || !isNext) {
       const what = `node ${this.#node} has sent bytes from ${offset} on of ${JSON.stringify(file)}, which do not follow`;
-      throw new TraceFault("TRACE_INVALID", this.#directory, 0, what, "Copy the files of this node by hand.");
+      throw new TraceFault("TRACE_INVALID", this.directory, 0, what, "Copy the files of this node by hand.");
     }
     const path = this.#pathOf(file);
     if (offset > 0) this.#append(path, data);
     else {
-      const unfinished = join(this.#directory, `.arriving${unfinishedSuffix}`);
+      const unfinished = join(this.directory, `.arriving${unfinishedSuffix}`);
       writeFileSync(unfinished, data, { flag: this.#isInStream ? "a" : "w", mode: 0o600 });
       this.#isInStream = continues;
       if (continues) return;
@@ -73,11 +75,11 @@ export class TraceCopy {
 
   /** Removes the oldest files that end before `checkedSeq`, until the copy is no larger than `mostBytes`. */
   shrink(mostBytes: number, checkedSeq: number): void {
-    const needed = traceFilesIn(this.#directory).findLast(
+    const needed = traceFilesIn(this.directory).findLast(
       (file) => (firstSeq(this.#pathOf(file)) ?? Infinity) <= checkedSeq + 1,
     );
     const open = parseTraceFileName(needed ?? "");
-    if (open !== undefined) removeOldFiles(this.#directory, open, { mostBytes, checkedSeq });
+    if (open !== undefined) removeOldFiles(this.directory, open, { mostBytes, checkedSeq, retentionMs });
   }
 
   #append(path: string, data: Uint8Array): void {
@@ -92,13 +94,13 @@ export class TraceCopy {
 
   /** Explains why the lines before this file are missing, if the node has removed them. */
   #noteRemoval(file: string, removedSeq: number, content: string): void {
-    if (removedSeq <= (lastRemoved(this.#directory)?.lastSeq ?? 0) || removedSeq + 1 !== firstSeq(content)) return;
+    if (removedSeq <= (lastRemoved(this.directory)?.lastSeq ?? 0) || removedSeq + 1 !== firstSeq(content)) return;
     const removal = { file: `before ${file}`, node: this.#node, lastSeq: removedSeq, sha256: "" };
-    recordRemoval(this.#directory, { ...removal, removedAt: new Date().toISOString() });
+    recordRemoval(this.directory, { ...removal, removedAt: new Date().toISOString() });
   }
 
   #pathOf(file: string): string {
-    const path = join(this.#directory, file);
+    const path = join(this.directory, file);
     // A user may have decompressed the file.
     if (existsSync(path)) {
       recompress(path, path + compressedSuffix);

@@ -7,9 +7,8 @@
 import { closeSync, fstatSync, openSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { lineBefore, lineBreakBefore } from "./last-line.ts";
-import { LineFile } from "./line-file.ts";
 import { compressedSuffix, plainName } from "./trace-bytes.ts";
-import { findRuns, groupByNode, type NodeTrace } from "./trace-files.ts";
+import type { NodeTrace } from "./trace-files.ts";
 import { isBefore, parseTraceFileName } from "./trace-file-name.ts";
 
 /** The end of the trace of a node at the moment when it was looked at. */
@@ -33,19 +32,6 @@ export function traceEnds(nodes: readonly NodeTrace[]): readonly TraceEnd[] {
  */
 export function commonClock(ends: readonly TraceEnd[]): number {
   return Math.min(...ends.filter(hasGrown).map(({ clock }) => clock));
-}
-
-/** Returns the clock of the last line of each node with traces in `directory`. Reads the last file of each. */
-export function lastClocks(directory: string): ReadonlyMap<string, number> {
-  const nodes = findRuns([directory]).flatMap((run) => groupByNode(run, true, () => {}));
-  return new Map(
-    nodes.map(({ node, files }) => {
-      const lines = new LineFile(files.at(-1)?.path ?? "");
-      let last = "";
-      for (let text = lines.next(); text !== undefined; text = lines.next()) last = text;
-      return [node, clockOf(last)];
-    }),
-  );
 }
 
 function clockOf(line: string): number {

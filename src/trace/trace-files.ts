@@ -1,6 +1,6 @@
 /** Finds the files of traces under the paths that a user names, and groups them by run and by node. */
 
-import { readdirSync, realpathSync, statSync } from "node:fs";
+import { existsSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { UserError } from "../base/errors.ts";
 import type { TraceHeader, TraceLine } from "./event.ts";
@@ -13,6 +13,7 @@ import { isSystemDirectory, isSystemFile } from "./system-files.ts";
 import { compressedSuffix, inEitherForm, plainName, TraceBytes } from "./trace-bytes.ts";
 import { unfinishedSuffix } from "./trace-file-name.ts";
 import { eachOnce } from "./trace-forms.ts";
+import { periodFile, readTracePeriod, type TracePeriod } from "./trace-period.ts";
 
 /** Trace files of one run of one cluster. */
 export interface TraceRun {
@@ -20,7 +21,7 @@ export interface TraceRun {
   readonly root: string;
   /** May contain both forms of a file; see `eachOnce`. */
   readonly files: readonly string[];
-  /** True if `root` has a `verdict.json`. */
+  /** True if `root` has a `verdict.json`, or the file of a period. */
   readonly isMarked?: boolean;
   /** The reason why these files are no run. */
   readonly fault?: RunFault;
@@ -81,7 +82,7 @@ export function findFiles(paths: readonly string[]): FoundFiles {
   const runs = new Map<string | undefined, string[]>();
   const unread = new Set<string>();
   const seen = new Set<string>();
-  for (const { path, marked, isTrace } of paths.flatMap((named) => [...walk(named, undefined, true)])) {
+  for (const { path, marked, isTrace } of paths.flatMap((named) => [...walk(named, periodAround(named), true)])) {
     if (!isTrace) {
       unread.add(path);
       continue;
@@ -101,9 +102,23 @@ export function findFiles(paths: readonly string[]): FoundFiles {
   };
 }
 
+/** A shell expands `verify unpacked/*` to the content of a directory, whose period applies nevertheless. */
+function periodAround(path: string): string | undefined {
+  return existsSync(join(dirname(path), periodFile)) ? dirname(path) : undefined;
+}
+
+/** Returns the period that the directory of a run names. Throws `TraceFault` if its file is damaged. */
+export function periodOf(run: TraceRun): TracePeriod | undefined {
+  return hasPeriod(run) ? readTracePeriod(run.root) : undefined;
+}
+
+export function hasPeriod({ root, isMarked }: TraceRun): boolean {
+  return isMarked === true && existsSync(join(root, periodFile));
+}
+
 interface FoundFile {
   readonly path: string;
-  /** The nearest directory with a `verdict.json`. */
+  /** The nearest directory with a `verdict.json` or the file of a period. */
   readonly marked: string | undefined;
   readonly isTrace: boolean;
 }
@@ -111,13 +126,13 @@ interface FoundFile {
 function* walk(path: string, marked: string | undefined, isNamed: boolean): Generator<FoundFile> {
   if (!isDirectory(path)) {
     // A shell names these for `verify run/*`.
-    const isCompanion = [verdictFile, copiesMark, removedRecord].includes(basename(path));
+    const isCompanion = [verdictFile, periodFile, copiesMark, removedRecord].includes(basename(path));
     if (!isCompanion && !isSystemFile(path)) yield { path, marked, isTrace: true };
     return;
   }
   const entries = readdirSync(path, { withFileTypes: true }).sort((a, b) => (a.name < b.name ? -1 : 1));
   if (!isNamed && entries.some((entry) => entry.name === copiesMark)) return;
-  const nearest = entries.some((entry) => entry.name === verdictFile) ? path : marked;
+  const nearest = entries.some(({ name }) => name === verdictFile || name === periodFile) ? path : marked;
   for (const entry of entries) {
     const below = join(path, entry.name);
     // Links to directories are not followed, so that cycles are impossible.
@@ -276,7 +291,7 @@ function headerOf(lines: LineFile, path: string): TraceHeader {
 }
 
 /** Approximate ratio between the sizes of a trace and of its compressed form. */
-const compressionRatio = 20;
+export const compressionRatio = 20;
 
 /** Returns the number of bytes to read. It is estimated for compressed files. */
 export function runBytes(run: TraceRun): number {

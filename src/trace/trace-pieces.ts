@@ -36,7 +36,7 @@ export interface TracePiece {
   readonly removedSeq: number;
 }
 
-type Content = Omit<TracePiece, "file" | "removedSeq">;
+export type Content = Omit<TracePiece, "file" | "removedSeq">;
 
 const pieceBytes = 256 * 1024;
 const firstLines = 100;
@@ -97,7 +97,7 @@ function firstLogIndex(path: string): number {
   }
 }
 
-function contentOf(path: string, offset: number, isClosed: boolean): Iterable<Content> {
+export function contentOf(path: string, offset: number, isClosed: boolean): Iterable<Content> {
   if (existsSync(path)) return plainContent(path, offset);
   return offset === 0 && isClosed ? storedContent(path + compressedSuffix) : restOfCompressed(path, offset);
 }
@@ -121,7 +121,7 @@ function* plainContent(path: string, from: number): Generator<Content> {
 }
 
 /** Returns a compressed file as it is. */
-function* storedContent(path: string): Generator<Content> {
+export function* storedContent(path: string): Generator<Content> {
   const descriptor = openSync(path, "r");
   try {
     for (let left = fstatSync(descriptor).size; left > 0;) {
@@ -153,6 +153,6 @@ function* restOfCompressed(path: string, from: number): Generator<Content> {
   }
 }
 
-function compressed(bytes: Buffer, offset: number): Content {
+export function compressed(bytes: Buffer, offset: number): Content {
   return { data: uninterrupted(() => gzipSync(bytes)), continues: false, offset, nextOffset: offset + bytes.length };
 }

@@ -19,6 +19,10 @@ export interface RunCheckOptions {
   readonly lost?: readonly string[];
   /** Begins at a checkpoint, and collects the next one. */
   readonly continuation?: Continuation;
+  /** No later check continues after `continuation`, so no line may be left for one. */
+  readonly isLast?: boolean;
+  /** Begin with the first line, although the traces of a period come with a checkpoint. */
+  readonly fromStart?: boolean;
   /** Check only this share of the groups. All lines are read and counted nevertheless. */
   readonly share?: Share;
   readonly onProgress?: (progress: VerifyProgress) => void;

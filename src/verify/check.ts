@@ -6,7 +6,9 @@ import type { TraceLine } from "../trace/event.ts";
 import { TraceFault } from "../trace/fault.ts";
 import { MemoryLines } from "../trace/memory-lines.ts";
 import { mergeLines, openRun } from "../trace/merge.ts";
-import type { TraceRun } from "../trace/trace-files.ts";
+import { periodOf, type TraceRun } from "../trace/trace-files.ts";
+import { type Checkpoint, parseCheckpoint } from "./checkpoint.ts";
+import { Continuation } from "./continuation.ts";
 import { Examination } from "./examination.ts";
 import { checkInThreads, isDivisible } from "./threads.ts";
 import { faultVerdict, checkRun } from "./run-check.ts";
@@ -80,16 +82,29 @@ export async function verifyLines(
 }
 
 /** Checks one run that `runsByCluster` returned. */
-export function checkFiles(
+export async function checkFiles(
   run: TraceRun,
-  { allowTorn = false, ...options }: RunCheckOptions & { readonly allowTorn?: boolean },
+  { allowTorn = false, ...given }: RunCheckOptions & { readonly allowTorn?: boolean },
 ): Promise<Verdict> {
+  const from = given.continuation === undefined && given.fromStart !== true ? checkpointOfPeriod(run) : undefined;
+  const options = from === undefined ? given : { ...given, continuation: new Continuation(from), isLast: true };
   const { continuation } = options;
   const readUpTo = (node: string): number => continuation?.readUpTo(node) ?? 0;
   return checkRun(
     (warn) => openRun(run, { schema: true, allowTorn, allowRemoved: true, allowGrowth: true, readUpTo, warn }),
     options,
   );
+}
+
+/** Returns the checkpoint that comes with the traces of a period. If its file is damaged, the check reports that. */
+export function checkpointOfPeriod(run: TraceRun): Checkpoint | undefined {
+  try {
+    const text = periodOf(run)?.checkpoint;
+    return text === undefined ? undefined : parseCheckpoint(text);
+  } catch (error) {
+    if (error instanceof TraceFault) return undefined;
+    throw error;
+  }
 }
 
 async function* checkInTurn(runs: readonly TraceRun[], options: VerifyOptions): AsyncGenerator<RunVerdict> {

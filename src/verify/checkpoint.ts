@@ -11,6 +11,7 @@ import {
   checkpointEnd,
   checkpointFiles,
   checkpointNumber,
+  checkpointOf,
   keptCheckpointFiles,
 } from "../trace/checkpoint-files.ts";
 import { TraceFault } from "../trace/fault.ts";
@@ -56,8 +57,6 @@ export interface Checkpoint extends CheckpointBody {
   readonly hash: string;
 }
 
-const contentPattern = /^\{"hash":"([0-9a-f]{64})","body":(.*)\}\n$/;
-
 /** Returns the newest checkpoint in `directory`, if there is one. Throws `TraceFault` if it is damaged. */
 export function latestCheckpoint(directory: string): Checkpoint | undefined {
   const name = checkpointFiles(directory).at(-1);
@@ -65,12 +64,17 @@ export function latestCheckpoint(directory: string): Checkpoint | undefined {
 }
 
 function readCheckpoint(path: string): Checkpoint {
-  const [, hash = "", body = ""] = contentPattern.exec(readFileSync(path, "utf8")) ?? [];
-  if (hash === "" || hashOf(body) !== hash) {
+  const checkpoint = parseCheckpoint(readFileSync(path, "utf8"));
+  if (checkpoint === undefined) {
     const next = "Remove this file to continue from the checkpoint before it, or use --from-start.";
     throw new TraceFault("TRACE_INVALID", path, 0, "the checkpoint is damaged: its hash is wrong", next);
   }
-  return { ...(JSON.parse(body) as CheckpointBody), hash };
+  return checkpoint;
+}
+
+/** Returns undefined if the hash is wrong. */
+export function parseCheckpoint(text: string): Checkpoint | undefined {
+  return checkpointOf(text) as Checkpoint | undefined;
 }
 
 /** Writes a checkpoint, and removes old ones. */

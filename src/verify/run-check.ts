@@ -6,6 +6,7 @@ import { TraceFault } from "../trace/fault.ts";
 import { isLongGivenUp, isSelected } from "../trace/group-names.ts";
 import type { PlacedLine } from "../trace/reader.ts";
 import { namesById } from "../trace/render.ts";
+import { periodFile, type TraceGap } from "../trace/trace-period.ts";
 import { type Frontiers, specificationHash } from "./continuation.ts";
 import type { StepCounter } from "./coverage.ts";
 import { EpochOverlap, type Overlap, overlapAdvice } from "./epoch-overlap.ts";
@@ -13,6 +14,7 @@ import { contextLine, Examination } from "./examination.ts";
 import { explanationOf } from "./explanation.ts";
 import { type Stop, verdictOf } from "./finding.ts";
 import { GroupChecker } from "./group-checker.ts";
+import { KnownGaps } from "./known-gaps.ts";
 import { LateLines } from "./late-lines.ts";
 import { Laws } from "./laws.ts";
 import { loadTraceSpecification } from "./load-specification.ts";
@@ -40,6 +42,8 @@ export interface RunLines {
   readonly lines: Iterable<PlacedLine>;
   /** True if the last lines are left out, because nodes are still writing. */
   readonly isPartial?: boolean;
+  /** Lines that are known to be missing. */
+  readonly gaps?: readonly TraceGap[];
   /**
    * Returns the damage of compressed files, if there is any. Called before a line is rejected, because damage may be
    * the cause.
@@ -54,6 +58,7 @@ interface CheckParts {
   readonly names: SharedNames;
   readonly late: LateLines;
   readonly cut: CutTraces;
+  readonly gaps: KnownGaps;
   readonly shards: ShardCheck;
   readonly epochs: EpochOverlap;
   readonly lost: ReadonlySet<string>;
@@ -84,8 +89,12 @@ export async function checkRun(
     const named = lostNodes([...(continuation?.lost ?? []), ...(options.lost ?? [])], known);
     examination.warnings.push(...[...named].map((node) => lostText(node, known)));
     const cut = new CutTraces(nodes.filter(({ node }) => !named.has(node)));
-    const servers = new Set([...known.map(({ node }) => node), ...named]);
-    const constants = constantsFor(servers, named, cut.ids);
+    const gaps = new KnownGaps(run.gaps ?? [], known, (node) => continuation?.readUpTo(node) ?? 0);
+    examination.warnings.push(...gaps.warnings);
+    const lost = new Set([...named, ...gaps.ended]);
+    const servers = new Set([...known.map(({ node }) => node), ...lost, ...gaps.cut]);
+    const constants = constantsFor(servers, lost, [...cut.ids, ...gaps.cut]);
+    const hasNextCheck = continuation !== undefined && options.isLast !== true;
     const specification = await loadTraceSpecification(specDirectory, module, constants, options.interpret);
     const checked = (all: Iterable<PlacedLine>): Iterable<PlacedLine> =>
       named.size === 0 ? all : withoutRest(all, nodes, named);
@@ -97,9 +106,10 @@ export async function checkRun(
       names: new SharedNames(nodes, continuation?.members),
       late: new LateLines(continuation?.nodes),
       cut,
+      gaps,
       shards,
       epochs: new EpochOverlap(),
-      lost: named,
+      lost,
       countStep: examination.coverage.counterFor(specification),
     };
     const { rejection, ofShards, finish } = await checkLines(checked(lines), specification, common);
@@ -111,16 +121,16 @@ export async function checkRun(
         absence(rejection.verdict, readAgain, examination, servers) ??
         (await otherCause(rejection.stop, overviewOf(readAgain()), options, constants));
       if (fault === undefined) return { ...rejection.verdict, ...rollbackAdvice(rejection.verdict, readAgain) };
-      if (!(fault instanceof MissingEnd) || continuation === undefined || examination.steps === 0)
+      if (!(fault instanceof MissingEnd) || !hasNextCheck || examination.steps === 0)
         return faultVerdict(fault, examination);
       // The copies of the traces have different ages. The next check continues at this line.
       examination.unread(rejection.stop.placed.line);
       examination.warnings.push(waitingText(fault, known));
     }
     // Copies of different age, and files that grow, may lack the cause of a step. The next check has it.
-    const isComplete = continuation === undefined ? run.isPartial !== true : shards.oldest === waited;
+    const isComplete = hasNextCheck ? shards.oldest === waited : run.isPartial !== true;
     const isDue = isComplete && rejection === undefined && examination.steps > 0;
-    const verdict = isDue ? await shards.settle(named) : undefined;
+    const verdict = isDue ? await shards.settle(lost) : undefined;
     if (verdict !== undefined) return verdict;
     return concluded(common, finish);
   } catch (error) {
@@ -131,14 +141,15 @@ export async function checkRun(
 
 /** Returns the verdict for a run of which every line is allowed. `finish` makes the checkpoint. */
 function concluded(parts: CheckParts, finish: () => ReadonlySet<string>): Verdict {
-  const { options, examination, shards, epochs, cut } = parts;
+  const { options, examination, shards, epochs, cut, gaps } = parts;
   shards.warnOfRest();
   const overlap = epochs.find();
   if (overlap !== undefined) return overlapVerdict(overlap, examination);
   examination.warnings.push(...epochs.warnings);
   // Each share reads all lines, and the counts of the shares are added up.
   if ((options.share?.part ?? 0) === 0) examination.coverage.add("OneEpochAtATime", epochs.recoveries);
-  const removed = cut.fault(finish());
+  const unknown = finish();
+  const removed = cut.fault(unknown) ?? gaps.fault(unknown, periodFile);
   return removed === undefined ? examination.acceptance() : undecidedVerdict(removed, examination);
 }
 
@@ -185,15 +196,22 @@ async function checkLines(
   const { options, examination, shards } = common;
   const laws = new Laws(specification, specification.invariants, specification.properties);
   const { continuation, bound = defaultBound } = options;
+  // A group may have begun within a gap, so these nodes are unknown in each new group, like those of `Cut`.
+  const interrupted: string[] = [];
+  const firstStates = (): readonly State[] | undefined =>
+    interrupted.length === 0
+      ? undefined
+      : [...specification.initialStates()].map((state) => interrupted.reduce(withUnknown, state));
   const groupCheckers = new GroupCheckers(
     options,
-    (from) => new GroupChecker(specification, laws, bound, from),
+    (from) => new GroupChecker(specification, laws, bound, from ?? firstStates()),
     continuation?.begin(specification),
   );
-  for (const node of common.cut.ids) {
+  const loseTrack = (node: string): void => {
     groupCheckers.change((state) => withUnknown(state, node));
     shards.loseTrack(node);
-  }
+  };
+  for (const node of [...common.cut.ids, ...common.gaps.cut]) loseTrack(node);
   const finish = (): ReadonlySet<string> => finishAt(groupCheckers.compactFrontiers(), common);
   examination.invariants = laws.invariants;
   examination.properties = laws.properties;
@@ -222,6 +240,10 @@ async function checkLines(
       continuation?.add(placed);
       if (shards.needsLoad(placed.line)) await shards.load();
       shards.add(placed);
+      if (common.gaps.beginsAfter(placed.line)) {
+        interrupted.push(placed.line.node);
+        loseTrack(placed.line.node);
+      }
       // No cause comes so much later than its effect.
       const verdict = shards.isFull ? await shards.settle(common.lost) : undefined;
       if (verdict !== undefined) return { ofShards: verdict, finish };
@@ -232,12 +254,12 @@ async function checkLines(
   return { finish };
 }
 
-function finishAt(frontiers: Frontiers, { options, shards }: CheckParts): ReadonlySet<string> {
+function finishAt(frontiers: Frontiers, { options, shards, gaps }: CheckParts): ReadonlySet<string> {
   const unknown = unknownNodes(frontiers);
   // Continuing there would not check the lines of these nodes.
   if (unknown.size === 0) {
     const hash = (): string => specificationHash(options.specDirectory, options.module ?? "BlixardTrace");
-    options.continuation?.finish(options.lost ?? [], frontiers, hash(), shards.checkpoint());
+    options.continuation?.finish([...(options.lost ?? []), ...gaps.ended], frontiers, hash(), shards.checkpoint());
   }
   return unknown;
 }

@@ -2,7 +2,7 @@
 
 import type { Worker } from "node:worker_threads";
 import { type ErrorCode, type ErrorPlace, UserError } from "../base/errors.ts";
-import { groupsAhead, type TraceRun } from "../trace/trace-files.ts";
+import { groupsAhead, hasPeriod, type TraceRun } from "../trace/trace-files.ts";
 import { startThread } from "./start-thread.ts";
 import { firstOf, type RunVerdict } from "./sum.ts";
 import type { Verdict } from "./verdict.ts";
@@ -52,7 +52,8 @@ export function isDivisible(runs: readonly TraceRun[], options: VerifyOptions): 
 /** Divides a run into shares if there are more threads than runs and the run has several groups. */
 function sharesOf(run: TraceRun, runs: number, jobs: number, { group }: VerifyOptions): readonly (Share | undefined)[] {
   const spare = Math.floor(jobs / runs);
-  if (spare < 2 || group !== undefined) return [undefined];
+  // A checkpoint has the states of all groups, and cannot be divided.
+  if (spare < 2 || group !== undefined || hasPeriod(run)) return [undefined];
   const of = Math.min(spare, groupsAhead(run).size);
   return of < 2 ? [undefined] : Array.from({ length: of }, (_, part) => ({ part, of }));
 }
@@ -91,8 +92,8 @@ class Pool {
   }
 
   check(run: TraceRun, share: Share | undefined): Promise<Verdict> {
-    const { specDirectory, module, group, bound, states, allowTorn, lost, interpret } = this.#options;
-    const options = { specDirectory, module, group, bound, states, allowTorn, lost, interpret, share };
+    const { specDirectory, module, group, bound, states, allowTorn, lost, interpret, fromStart } = this.#options;
+    const options = { specDirectory, module, group, bound, states, allowTorn, lost, interpret, fromStart, share };
     const task = {
       run,
       options: Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)),

@@ -67,8 +67,12 @@ export function linesFooter(chunks: number): string {
   return `\nLines == ${all}\n${endLine}\n`;
 }
 
-/** Returns the module that TLC checks. `cut` contains the nodes that have removed their first lines. */
-export function rootText(module: string, cut: readonly string[]): string {
+/**
+ * Returns the module that TLC checks. `cut` contains the nodes that have removed their first lines, and `lost` those
+ * whose last lines are missing.
+ */
+export function rootText(module: string, cut: readonly string[], lost: readonly string[] = []): string {
+  const lostNodes = lost.length === 0 ? "" : `\nLostNodes == ${setText(lost)}  \\* their last lines are missing\n`;
   return `${titleLine(`${module}File`)}
 ${edge}
 ${boxed(`Each line in ${module}Lines must be a step that Step in`)}
@@ -77,7 +81,7 @@ ${edge}
 EXTENDS ${module}, ${module}Lines, Naturals, Sequences, TLC
 
 VARIABLE line  \\* how many lines are behind
-${cut.length === 0 ? "" : `\nCutNodes == ${setText(cut)}  \\* they have removed their first lines\n`}
+${cut.length === 0 ? "" : `\nCutNodes == ${setText(cut)}  \\* they have removed their first lines\n`}${lostNodes}
 -----------------------------------------------------------------------------
 FileInit == Init /\\ line = 0
 
@@ -108,7 +112,9 @@ export function configurationText(
   configuration: string,
   servers: readonly string[],
   cut: readonly string[] = [],
+  lost: readonly string[] = [],
 ): string {
+  const lostNodes = lost.length === 0 ? "" : "CONSTANT Lost <- LostNodes\n";
   const laws = configuration
     .replace(/^(?:INIT|NEXT|SPECIFICATION)\b.*\n/gm, "")
     .replace(/^\\\*.*\n/gm, "")
@@ -117,7 +123,7 @@ export function configurationText(
 NEXT FileNext
 CHECK_DEADLOCK FALSE
 POSTCONDITION AllLinesAreSteps
-${servers.length === 0 ? "" : `CONSTANT Server = ${setText(servers)}\n`}${cut.length === 0 ? "" : "CONSTANT Cut <- CutNodes\n"}${laws}
+${servers.length === 0 ? "" : `CONSTANT Server = ${setText(servers)}\n`}${cut.length === 0 ? "" : "CONSTANT Cut <- CutNodes\n"}${lostNodes}${laws}
 `;
 }
 

@@ -26,6 +26,7 @@ import { LineFile } from "../trace/line-file.ts";
 import { openRun } from "../trace/merge.ts";
 import type { TraceRun } from "../trace/trace-files.ts";
 import { Examination } from "./examination.ts";
+import { lostText } from "./lost-nodes.ts";
 import { ShardCheck, shardsModule } from "./shard-check.ts";
 import { SharedNames } from "./shared-names.ts";
 import { SmallNumbers } from "./small-numbers.ts";
@@ -104,9 +105,15 @@ async function exportGroups(
 ): Promise<readonly ExportedGroup[]> {
   const { group, allowTorn, warn } = options;
   const { lastClock = Infinity } = options;
-  const { nodes, lines } = openRun(run, { schema: true, allowTorn, allowRemoved: true, warn, lastClock });
-  const servers = nodes.map(({ node }) => node);
+  const reading = { schema: true, allowTorn, allowRemoved: true, afterLastGap: true, warn, lastClock };
+  const { nodes, lines, gaps, isPartial } = openRun(run, reading);
+  const traced = nodes.map(({ node }) => node);
+  const servers = [...new Set([...traced, ...gaps.map(({ node }) => node)])];
   const cut = nodes.flatMap(({ node, removedLines }) => (removedLines > 0 ? [node] : []));
+  const lost = servers.filter(
+    (id) => !traced.includes(id) || gaps.some((gap) => gap.node === id && gap.toSeq === null),
+  );
+  for (const node of lost) warn(lostText(node, nodes));
   const writers = new Map<string, GroupWriter>();
   const numbers = new SmallNumbers();
   const add = (name: string, module: string, line: object): void => {
@@ -129,7 +136,7 @@ async function exportGroups(
     shards.add(placed);
   }
   // A step that `verify` rejects comes last, so that TLC rejects it, too.
-  const refused = lastClock === Infinity ? (await shards.settle(new Set()))?.event : undefined;
+  const refused = isPartial ? undefined : (await shards.settle(new Set(lost)))?.event;
   if (refused !== undefined) addStep({ ...refused, group: withoutEpoch(refused.group) }, epochOf(refused.group));
   else shards.warnOfRest();
   for (const text of examination.warnings) warn(text);
@@ -138,7 +145,14 @@ async function exportGroups(
       next: "Name the directory that holds the .jsonl files of a run.",
     });
   }
-  return [...writers.values()].map((writer) => writer.finish(options.specDirectory, servers, cut, numbers));
+  return [...writers.values()].map((writer) => writer.finish(options.specDirectory, { servers, cut, lost }, numbers));
+}
+
+/** The values of the constants `Server`, `Cut` and `Lost`. */
+interface NodeSets {
+  readonly servers: readonly string[];
+  readonly cut: readonly string[];
+  readonly lost: readonly string[];
 }
 
 /** Writes the directory of one group in portions: the lines as JSON, and as TLA+ when all their numbers are known. */
@@ -164,22 +178,17 @@ class GroupWriter {
     if (this.#waiting.length === chunkSize) this.#writeJson();
   }
 
-  finish(
-    specDirectory: string,
-    nodes: readonly string[],
-    cutNodes: readonly string[],
-    numbers: SmallNumbers,
-  ): ExportedGroup {
+  finish(specDirectory: string, nodes: NodeSets, numbers: SmallNumbers): ExportedGroup {
     const module = this.#module;
     // The steps of shards name no nodes.
-    const [servers, cut] = module === shardsModule ? [[], []] : [nodes, cutNodes];
+    const { servers, cut, lost } = module === shardsModule ? { servers: [], cut: [], lost: [] } : nodes;
     this.#writeJson();
     this.#writeRecords(numbers);
-    writeFileSync(join(this.#directory, `${module}File.tla`), rootText(module, cut));
+    writeFileSync(join(this.#directory, `${module}File.tla`), rootText(module, cut, lost));
     for (const name of modulesOf(specDirectory, module))
       copyFileSync(join(specDirectory, `${name}.tla`), join(this.#directory, `${name}.tla`));
     const configuration = readFileSync(join(specDirectory, `${module}.cfg`), "utf8");
-    writeFileSync(join(this.#directory, `${module}File.cfg`), configurationText(configuration, servers, cut));
+    writeFileSync(join(this.#directory, `${module}File.cfg`), configurationText(configuration, servers, cut, lost));
     writeFileSync(join(this.#directory, "README.md"), readmeText(module, this.#group, this.#lines, numbers.hasChanged));
     return { group: this.#group, directory: this.#directory, lines: this.#lines };
   }

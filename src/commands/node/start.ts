@@ -160,12 +160,17 @@ export default class NodeStart extends LocalCommand {
       helpValue: "SIZE",
     }),
     "trace-budget": Flags.custom<number>({ parse: async (text) => parseMebibytes(text, traceBudgetBounds) })({
-      description: "Maximum size of all trace files of the node. [default: 10% of the file system]",
+      description: "Maximum size of the node's own trace files. [default: 10% of the file system]",
       helpValue: "SIZE",
     }),
     "trace-full": Flags.option({ options: ["remove", "stop"] as const })({
       description:
         "At the maximum size, remove the oldest files, or keep all and stop when the disk is full. [default: remove]",
+    }),
+    "trace-archive-budget": Flags.custom<number>({ parse: async (text) => parseMebibytes(text, traceBudgetBounds) })({
+      description:
+        "Maximum size of the copies that a voter keeps of the traces of other nodes. [default: that of --trace-budget]",
+      helpValue: "SIZE",
     }),
     "audit-retention": Flags.custom<number>({ parse: async (text) => parseDuration(text, longestRetentionMs) })({
       description:
@@ -283,6 +288,7 @@ interface GivenFlags {
   readonly "log-format"?: "json" | "text" | undefined;
   readonly "trace-budget"?: number | undefined;
   readonly "trace-full"?: "remove" | "stop" | undefined;
+  readonly "trace-archive-budget"?: number | undefined;
   readonly "audit-retention"?: number | undefined;
   readonly "event-budget"?: number | undefined;
 }
@@ -315,6 +321,7 @@ function givenOptions(flags: GivenFlags): Partial<DaemonOptions> {
     logFormat: flags["log-format"],
     traceBudgetMib: flags["trace-budget"],
     traceFull: flags["trace-full"],
+    archiveBudgetMib: flags["trace-archive-budget"],
     auditRetentionMs: flags["audit-retention"],
     eventBudgetMib: flags["event-budget"],
   };

@@ -15,6 +15,8 @@ import type { DriverName, NodeId, VmSpec } from "../../machine/model/records.ts"
 import { hasDatabase, openSqliteStorage } from "../../storage/sqlite.ts";
 import { firstFormat } from "../../storage/schema.ts";
 import type { FencedStorage, StoredIdentity } from "../../storage/storage.ts";
+import type { ArchiveLimits } from "../../trace/archive/archive-plan.ts";
+import { HeldStore } from "../../trace/archive/held-store.ts";
 import { defaultShare, type TraceSizes, traceSizes } from "../../trace/budget.ts";
 import { CheckpointStore } from "../../trace/checkpoint-files.ts";
 import { EpochTrace } from "../../trace/epoch-trace.ts";
@@ -150,6 +152,7 @@ export function openTraceWithUpkeep(
   const { dataDir, traceFull } = config;
   const { rotateBytes, mostBytes } = traceSizesOf(config);
   const notices = new TraceNotices(mostBytes, traceFull, log);
+  notices.keeping = archiveLimitsOf(config);
   const upkeep = new TraceUpkeep(
     tracesOf(dataDir),
     () => notices.rules,
@@ -160,18 +163,29 @@ export function openTraceWithUpkeep(
 }
 
 /** Returns the sizes that keep the traces of a node within their budget. */
-export function traceSizesOf({ dataDir, traceBudgetBytes, traceRotateBytes }: DaemonConfig): TraceSizes {
+export function traceSizesOf(config: DaemonConfig): TraceSizes {
+  return traceSizes(traceBudgetOf(config), config.traceRotateBytes);
+}
+
+export function archiveLimitsOf(config: DaemonConfig): ArchiveLimits {
+  return { retentionMs: config.auditRetentionMs, archiveBytes: config.archiveBudgetBytes ?? traceBudgetOf(config) };
+}
+
+function traceBudgetOf({ dataDir, traceBudgetBytes }: DaemonConfig): number {
   const { blocks, bsize } = statfsSync(dataDir);
-  return traceSizes(traceBudgetBytes ?? Math.floor(blocks * bsize * defaultShare), traceRotateBytes);
+  return traceBudgetBytes ?? Math.floor(blocks * bsize * defaultShare);
 }
 
 function tracesOf(dataDir: string): string {
   return join(dataDir, "traces");
 }
 
-/** Returns the reader that serves the trace of this node to other machines. */
-export function openPieceReader({ dataDir }: DaemonConfig): PieceReader {
-  return new PieceReader(tracesOf(dataDir));
+/** Returns the readers that serve the trace of this node, and the other files that it holds, to other machines. */
+export function openPieceReader({ dataDir }: DaemonConfig): {
+  readonly pieces: PieceReader;
+  readonly store: HeldStore;
+} {
+  return { pieces: new PieceReader(tracesOf(dataDir)), store: new HeldStore(dataDir) };
 }
 
 export function openCheckpointStore({ dataDir }: DaemonConfig): CheckpointStore {

@@ -106,6 +106,8 @@ export interface DaemonOptions {
   readonly auditRetentionMs?: number;
   /** Size in MiB of the files of the history of events at which the oldest are removed. Default: 1,024. */
   readonly eventBudgetMib?: number;
+  /** Size in MiB of the copies that a voter keeps of the traces of other nodes. Default: that of its own traces. */
+  readonly archiveBudgetMib?: number;
 }
 
 export type TraceFull = "remove" | "stop";
@@ -161,6 +163,8 @@ export interface DaemonConfig {
   readonly traceFull: TraceFull;
   readonly auditRetentionMs: number;
   readonly eventBudgetBytes: number;
+  /** Null: the budget of the traces. */
+  readonly archiveBudgetBytes: number | null;
   readonly history: HistoryLimits;
   readonly readerTimeoutMs: number;
   readonly newestLevel: number;
@@ -214,6 +218,7 @@ export function parseConfig(options: DaemonOptions): DaemonConfig {
     traceFull: options.traceFull ?? "remove",
     auditRetentionMs: options.auditRetentionMs ?? 400 * 86_400_000,
     eventBudgetBytes: (options.eventBudgetMib ?? 1024) * 2 ** 20,
+    archiveBudgetBytes: options.archiveBudgetMib === undefined ? null : options.archiveBudgetMib * 2 ** 20,
     history: historyLimits(options),
     readerTimeoutMs: options.readerTimeoutMs ?? 10_000,
     newestLevel: options.newestLevel ?? newestLevel,

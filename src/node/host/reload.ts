@@ -5,7 +5,7 @@ import { nodeSubject } from "../../machine/model/credential-record.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type { EpochTrace } from "../../trace/epoch-trace.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
-import { traceSizesOf } from "./concrete.ts";
+import { archiveLimitsOf, traceSizesOf } from "./concrete.ts";
 import { type DaemonConfig, type DaemonOptions, parseConfig } from "./config.ts";
 import type { Log } from "./log.ts";
 import { type Setting, type SettingChange, changesBetween, settingsIn, takenOver } from "./settings.ts";
@@ -59,12 +59,14 @@ export class Reload {
     const changes = changesBetween(inForce.config, next);
     const config = takenOver(inForce.config, next);
     const { rotateBytes, mostBytes } = traceSizesOf(config);
+    const keeping = archiveLimitsOf(config);
     // This is the last step that can fail, and then it changes nothing.
     const certificatesChanged = await keys.reload((hash) => known.includes(hash));
     inForce.config = config;
     replica.history.limitTo(config.history);
     trace.useFileSize(rotateBytes);
     notices.limitTo(mostBytes, config.traceFull);
+    notices.keeping = keeping;
     for (const { name: setting, needsRestart, former, value } of changes)
       if (needsRestart) log.warn("a setting changes at the next start", { setting, former, value });
       else log.info("a setting has changed", { setting, former, value });

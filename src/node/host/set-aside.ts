@@ -18,7 +18,7 @@ import { type OwnDirectory, readRecoveryState, withStorage } from "./offline.ts"
 
 /** A real guest may need minutes to shut down. */
 const graceMs = 180_000;
-const ofFormerNode = /^(?:blixard\.db.*|staging\.db.*|rows|log|mark|tls|traces|checkpoints|maintenance)$/;
+const ofFormerNode = /^(?:blixard\.db.*|staging\.db.*|rows|log|mark|tls|traces|trace-archive|checkpoints|maintenance)$/;
 
 const markerOf = (dataDir: string): string => join(dataDir, "former", "unfinished");
 

@@ -1,6 +1,7 @@
 /** Reports to the operator how full the budget of the traces is, and which files were removed. */
 
 import { unreachable } from "../../base/assert.ts";
+import type { ArchiveLimits } from "../../trace/archive/archive-plan.ts";
 import type { RemovalRules } from "../../trace/removal.ts";
 import type { UpkeepReport } from "../../trace/upkeep.ts";
 import type { TraceFull } from "./config.ts";
@@ -14,6 +15,8 @@ export class TraceNotices {
   checkedSeq = 0;
   /** The percentage that the cluster does not know yet; 100: unchecked lines were removed. */
   unreported: number | null = null;
+  /** How long checked lines are kept, and the budget of the copies of other nodes. A reload changes it. */
+  keeping: ArchiveLimits = { retentionMs: Infinity, archiveBytes: Infinity };
   #mostBytes: number;
   #whenFull: TraceFull;
   readonly #log: Log;
@@ -34,7 +37,8 @@ export class TraceNotices {
 
   /** What may be removed at present; null: nothing, also if the disk becomes full. */
   get rules(): RemovalRules | null {
-    return this.#whenFull === "remove" ? { mostBytes: this.#mostBytes, checkedSeq: this.checkedSeq } : null;
+    if (this.#whenFull === "stop") return null;
+    return { mostBytes: this.#mostBytes, checkedSeq: this.checkedSeq, retentionMs: this.keeping.retentionMs };
   }
 
   receive(report: UpkeepReport): void {

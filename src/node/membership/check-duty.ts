@@ -1,6 +1,7 @@
 /**
  * Runs the check of the traces on this node while it has the turn (`check-turn.ts`), or always with `--verify`. While
- * another member checks, it keeps a copy of the recorded checkpoint, to continue there.
+ * another member checks, it keeps a copy of the recorded checkpoint, to continue there. It also runs the archive
+ * of the traces and checkpoints (`trace-archive.ts`), even if the check is off.
  */
 
 import { isAcknowledged } from "../../machine/state/acknowledgements.ts";
@@ -18,8 +19,9 @@ import type { DaemonConfig } from "../host/config.ts";
 import type { Log } from "../host/log.ts";
 import { TraceCheck } from "../host/trace-check.ts";
 import { checkCandidates, checkTurn } from "./check-turn.ts";
+import { TraceArchive, type TraceArchiveOptions } from "./trace-archive.ts";
 
-export interface CheckDutyOptions {
+export interface CheckDutyOptions extends TraceArchiveOptions {
   readonly self: NodeId;
   readonly config: Pick<DaemonConfig, "traceCheck" | "checkCommand" | "checkAfterMs">;
   readonly replica: Replica;
@@ -37,6 +39,7 @@ const transferMs = 60_000;
 const checkpointFactor = 10;
 
 export class CheckDuty {
+  readonly archive: TraceArchive;
   readonly #options: CheckDutyOptions;
   #address = "";
   #check: TraceCheck | null = null;
@@ -51,6 +54,7 @@ export class CheckDuty {
 
   constructor(options: CheckDutyOptions) {
     this.#options = options;
+    this.archive = new TraceArchive(options);
   }
 
   /** Null: this node does not check. */
@@ -72,6 +76,7 @@ export class CheckDuty {
   maintain(): void {
     const { config, replica, clock, log } = this.#options;
     if (this.#stopped.signal.aborted) return;
+    this.archive.maintain();
     const violation = this.status?.violation ?? null;
     if (violation !== null && isAcknowledged(replica.machine, violation)) this.#check?.goOn();
     if (config.traceCheck !== null) return;
@@ -86,11 +91,11 @@ export class CheckDuty {
       });
   }
 
-  /** Resolves when the process of the check has ended. */
-  stop(): Promise<void> {
+  /** Resolves when the process of the check and the work of the archive have ended. */
+  async stop(): Promise<void> {
     this.#stopped.abort();
     this.#end();
-    return this.#ending;
+    await Promise.all([this.#ending, this.archive.stop()]);
   }
 
   async #look(): Promise<void> {

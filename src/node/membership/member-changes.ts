@@ -25,6 +25,7 @@ import { silentVoters } from "../../raft/change-guard.ts";
 import type { DialNode } from "../host/concrete.ts";
 import { guardCopies } from "./guarded-copies.ts";
 import { callRoll } from "./roll-call.ts";
+import type { TraceArchive } from "./trace-archive.ts";
 
 export interface MemberChangesOptions {
   readonly self: NodeId;
@@ -43,6 +44,8 @@ export interface Changed {
 }
 
 type Replacement = Extract<ConfigurationChange, { kind: "replace" }>;
+
+type Archive = Pick<TraceArchive, "beforeRemoval">;
 
 const pauseMs = 100;
 
@@ -63,13 +66,21 @@ export class MemberChanges {
    * caught up and the change is complete. If a name is wrong, a leaving member still has VMs, or a guard objects,
    * it throws before anything is changed.
    */
-  async replace(leaving: readonly string[], entering: readonly string[], timeoutMs: number): Promise<Changed> {
+  async replace(
+    leaving: readonly string[],
+    entering: readonly string[],
+    timeoutMs: number,
+    archive?: Archive,
+  ): Promise<Changed> {
     const { requests, self } = this.#options;
     const deadline = this.#options.clock() + timeoutMs;
     await requests.linearize(timeoutMs);
     const change = this.#replacement(leaving, entering);
     let begun = isUnderWay(this.#inForce.configuration, change);
     if (!begun) {
+      this.#check(change);
+      await archive?.beforeRemoval(change.leaving, change.entering, deadline - this.#options.clock());
+      // The state may have changed meanwhile.
       this.#check(change);
       await this.#guardQuorum(change, deadline);
       await this.#guardCopies(change.leaving, deadline);
@@ -92,7 +103,12 @@ export class MemberChanges {
    * Removes a member by id or name. Throws if the member still has VMs, or a guard objects. With `keepsDisks`, the
    * record of a failed worker stays while it has VMs, which wait until its machine brings their disks back.
    */
-  async remove(node: string, timeoutMs: number, keepsDisks = false): Promise<Changed & { readonly id: NodeId }> {
+  async remove(
+    node: string,
+    timeoutMs: number,
+    keepsDisks = false,
+    archive?: Archive,
+  ): Promise<Changed & { readonly id: NodeId }> {
     const { requests, replica, clock, resolve } = this.#options;
     const deadline = clock() + timeoutMs;
     await requests.linearize(timeoutMs);
@@ -104,8 +120,11 @@ export class MemberChanges {
         next: "Let another node join first.",
       });
     }
-    if (keepsDisks) requireFailed(replica.machine, { id, name });
-    else refuseOccupied(replica.machine, { id, name });
+    const checkWorker = keepsDisks ? requireFailed : refuseOccupied;
+    checkWorker(replica.machine, { id, name });
+    // This may take seconds, so it comes before the guards, whose answers must be fresh.
+    await archive?.beforeRemoval([id], [], deadline - clock());
+    checkWorker(replica.machine, { id, name });
     await this.#guardQuorum({ kind: "remove", id }, deadline);
     if (!keepsDisks) await this.#guardCopies([id], deadline);
     await leaveShards(this.#options, [{ id, name }], deadline);

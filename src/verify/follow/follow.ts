@@ -64,6 +64,7 @@ class Follower {
   readonly #silenceTimeoutMs: number;
   readonly #settlingMs: number;
   #members: ReadonlyMap<string, MemberCopy> = new Map();
+  readonly #fetchedFormer = new Set<string>();
   #absent: readonly string[] = [];
   /** Nodes of which the files have more lines than were read. */
   readonly #unread = new Set<string>();
@@ -233,12 +234,25 @@ class Follower {
 
   /** Finds new traces and files. A node is asked for more only when its copy was read, so the copies grow no faster. */
   async #findTraces(): Promise<void> {
-    const { source, signal } = this.#options;
+    const { source, signal, continuation } = this.#options;
     const members = (await source?.fetch((node) => !this.#unread.has(node), signal)) ?? [];
     if (signal.aborted) return;
+    const before = this.#members.size === 0 ? (continuation?.members ?? []) : [...this.#members.keys()];
     this.#members = new Map(members.map((member) => [member.node, member]));
+    await this.#fetchFormer(this.#missing === undefined ? before : [...before, this.#missing.node]);
+    if (signal.aborted) return;
     this.#absent = this.#traces.find();
     await this.#include();
+  }
+
+  /** Asks once for each of `nodes` that is no member. The lines of a lost node do not fit what was believed of it. */
+  async #fetchFormer(nodes: readonly string[]): Promise<void> {
+    const { source, signal, continuation } = this.#options;
+    const isLost = (node: string): boolean =>
+      continuation?.lost.includes(node) === true || (this.#checker.isLost(node) && !this.#checker.without.has(node));
+    const former = nodes.filter((node) => !this.#members.has(node) && !this.#fetchedFormer.has(node) && !isLost(node));
+    for (const node of former) this.#fetchedFormer.add(node);
+    if (former.length > 0) await source?.fetchFormer?.([...new Set(former)], signal);
   }
 
   #include(): Promise<void> {

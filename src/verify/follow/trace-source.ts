@@ -7,6 +7,8 @@ export interface TraceSource {
   readonly isFull?: boolean;
   /** Asks the members for their new lines, except those for which `isWanted` is false. */
   fetch(isWanted: (node: string) => boolean, signal: AbortSignal): Promise<readonly MemberCopy[]>;
+  /** Brings what the cluster has kept of the traces of these nodes, which are no members. */
+  fetchFormer?(nodes: readonly string[], signal: AbortSignal): Promise<void>;
 }
 
 export interface MemberCopy {

@@ -19,6 +19,7 @@ import type { Init } from "../../../transport/wire.ts";
 import { type DialNode, monotonicClock } from "../../host/concrete.ts";
 import type { Reload } from "../../host/reload.ts";
 import type { Certificates } from "../../membership/certificates.ts";
+import type { CheckDuty } from "../../membership/check-duty.ts";
 import type { DuplicateCheck } from "../../membership/duplicate-check.ts";
 import type { Levels } from "../../membership/levels.ts";
 import type { Membership } from "../../membership/membership.ts";
@@ -32,6 +33,7 @@ import { backUp } from "../backups/backup-service.ts";
 import type { BackupParts } from "../backups/backup-service.ts";
 import { joinCluster, type JoinParts } from "./join-service.ts";
 import { StopNotice } from "./stop-notice.ts";
+import { heldFileHandlers } from "../traces/held-file-service.ts";
 import type { TraceReading } from "../traces/trace-reading.ts";
 import { readCheckpoint, recordCheckpoint, setCheck } from "../traces/trace-service.ts";
 import type { FailoverHandlers } from "../workers/failover-service.ts";
@@ -64,6 +66,7 @@ export interface ClusterServiceParts extends BackupParts, AddressParts, JoinPart
   readonly dialNode: DialNode;
   readonly traceReading: TraceReading;
   readonly checkpointStore: CheckpointStore;
+  readonly checkDuty: Pick<CheckDuty, "archive">;
   readonly nodeStatus: () => Init<NodeStatusResponse>;
   readonly machineUse: () => Promise<MachineUse>;
   readonly reload: Reload;
@@ -136,7 +139,8 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
       requireCluster(parts);
       if (keepDisks) requireLevel(parts, formerDiskLevel, "a removed node can bring its disks back");
       await recordAccess(parts, context, "cluster-remove", node);
-      const { id, index } = await parts.membership().changes.remove(node, timeoutOf(context), keepDisks);
+      const { changes } = parts.membership();
+      const { id, index } = await changes.remove(node, timeoutOf(context), keepDisks, parts.checkDuty.archive);
       return { nodeId: id, configurationIndex: index };
     },
     ...memberChanges(parts),
@@ -150,6 +154,7 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
     },
 
     ...traceChecks(parts),
+    ...heldFileHandlers(parts),
     ...clusterStreams(parts),
   };
 }
@@ -339,7 +344,8 @@ function memberChanges(
       if (leaving.length === 0 || entering.length === 0)
         throw new UserError("INVALID_ARGUMENT", "say who leaves and who takes their place");
       await recordAccess(parts, context, "cluster-replace", `${leaving.join(", ")} by ${entering.join(", ")}`);
-      const { index, complete } = await parts.membership().changes.replace(leaving, entering, timeoutOf(context));
+      const { changes } = parts.membership();
+      const { index, complete } = await changes.replace(leaving, entering, timeoutOf(context), parts.checkDuty.archive);
       return { configurationIndex: index, complete };
     },
     async promoteMember({ node }, context) {

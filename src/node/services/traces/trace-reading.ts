@@ -1,9 +1,12 @@
-/** Answers `Cluster.Trace`: with the trace of this node, or with what another member sends. */
+/** Reads traces and the files that members hold: from the disk of this node, or from another member. */
 
 import { UserError } from "../../../base/errors.ts";
 import { hungDaemonMs } from "../../../base/time-limits.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
+import type { HeldStore } from "../../../trace/archive/held-store.ts";
+import type { HeldCalls } from "../../../trace/archive/held-survey.ts";
 import type { PieceReader } from "../../../trace/piece-reader.ts";
+import type { TracePiece } from "../../../trace/trace-pieces.ts";
 import type { Connection } from "../../../transport/client.ts";
 import type { TracePart, TraceRequest } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";
@@ -18,38 +21,55 @@ interface KeptConnection {
   idle?: NodeJS.Timeout;
 }
 
+/** The readers of the disk of this node. */
+export interface OwnReaders {
+  readonly pieces: PieceReader;
+  readonly store: HeldStore;
+}
+
 export class TraceReading {
+  readonly store: HeldStore;
+  /** The `holder` of a request must be an id. */
+  readonly held: HeldCalls = {
+    list: (request, signal) =>
+      request.holder === this.#self
+        ? this.store.list(request.closedOnly)
+        : this.#fromMember(request.holder, ({ cluster }) => cluster.listHeldFiles(request, { signal })),
+    read: (request, signal) =>
+      request.holder === this.#self
+        ? this.store.read(request.path, request.offset)
+        : this.#fromMember(request.holder, ({ cluster }) => cluster.readHeldFile(request, { signal })),
+  };
   readonly #self: NodeId;
   readonly #own: PieceReader;
   readonly #dialNode: DialNode;
   readonly #kept = new Map<NodeId, KeptConnection>();
 
-  constructor(self: NodeId, own: PieceReader, dialNode: DialNode) {
+  constructor(self: NodeId, { pieces, store }: OwnReaders, dialNode: DialNode) {
     this.#self = self;
-    this.#own = own;
+    this.#own = pieces;
+    this.store = store;
     this.#dialNode = dialNode;
   }
 
   /** `request.node` must be an id. */
-  async *read(request: TraceRequest, signal: AbortSignal): AsyncIterable<Init<TracePart>> {
-    if (request.node !== this.#self) return yield* this.#readMember(request, signal);
-    for await (const { data, ...piece } of this.#own.read(request))
-      yield { ...piece, data: Buffer.from(data.buffer, data.byteOffset, data.length) };
+  read(request: TraceRequest, signal: AbortSignal): AsyncIterable<Init<TracePart>> {
+    if (request.node === this.#self) return asParts(this.#own.read(request));
+    return this.#fromMember(request.node, ({ cluster }) => cluster.trace(request, { signal }));
   }
 
   async close(): Promise<void> {
     for (const [node, kept] of this.#kept) this.#drop(node, kept);
-    await this.#own.close();
+    await Promise.all([this.#own.close(), this.store.close()]);
   }
 
-  async *#readMember(request: TraceRequest, signal: AbortSignal): AsyncIterable<TracePart> {
-    const { node } = request;
+  async *#fromMember<Part>(node: NodeId, call: (member: Connection) => AsyncIterable<Part>): AsyncIterable<Part> {
     const kept = this.#kept.get(node) ?? this.#connect(node);
     clearTimeout(kept.idle);
     kept.readers++;
     let hasFailed = false;
     try {
-      yield* kept.connection.cluster.trace(request, { signal });
+      yield* call(kept.connection);
     } catch (error) {
       // The member may have another address now, and a new connection does not wait between its attempts.
       hasFailed = true;
@@ -76,4 +96,9 @@ export class TraceReading {
     connection.close();
     this.#kept.delete(node);
   }
+}
+
+export async function* asParts(pieces: AsyncIterable<TracePiece>): AsyncIterable<Init<TracePart>> {
+  for await (const { data, ...piece } of pieces)
+    yield { ...piece, data: Buffer.from(data.buffer, data.byteOffset, data.length) };
 }

@@ -21,6 +21,7 @@ test("every flag of a daemon is a setting, and its value is one that the configu
     rebootCommand: "systemctl reboot",
     clockDriftPpm: 1_000,
     traceBudgetMib: 4_096,
+    archiveBudgetMib: 512,
     heartbeatMs: 1_000,
     electionTimeoutMs: 2_500,
   });
@@ -41,6 +42,7 @@ test("every flag of a daemon is a setting, and its value is one that the configu
     "trace-file-size": 64,
     "trace-budget": 4_096,
     "audit-retention": 400 * 86_400_000,
+    "trace-archive-budget": 512,
     "event-budget": 1_024,
     "history-memory": 14,
     "worker-lease": 20_000,

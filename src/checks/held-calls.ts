@@ -1,0 +1,20 @@
+/** Lets a command ask the members for the files that they hold, through one daemon. */
+
+import type { DaemonSession } from "../client/session/daemon-session.ts";
+import { HeldSurvey } from "../trace/archive/held-survey.ts";
+
+/** A member may have to read a whole file before it can send anything. */
+const silenceMs = 15_000;
+
+export function surveyThrough(session: DaemonSession, end: AbortSignal): HeldSurvey {
+  return new HeldSurvey(
+    {
+      list: (request, signal) =>
+        session.stream(({ cluster }, call) => cluster.listHeldFiles(request, { ...call, signal })),
+      read: (request, signal) =>
+        session.stream(({ cluster }, call) => cluster.readHeldFile(request, { ...call, signal })),
+    },
+    silenceMs,
+    end,
+  );
+}

@@ -1,0 +1,208 @@
+/**
+ * Keeps copies of the traces of all other nodes on each voter, with a checkpoint for each day. So the lines of a member
+ * outlive it, and a new voter gets them from the others. Each round asks all members what they hold, and fetches what
+ * `trace/archive/archive-plan.ts` chooses. Before a member is removed, the voters also fetch the file that it is writing.
+ */
+
+import { SerialQueue } from "../../base/serial-queue.ts";
+import { hungDaemonMs, within } from "../../base/time-limits.ts";
+import { allVoters, type Configuration, isVoter, members } from "../../raft/configuration.ts";
+import type { NodeId } from "../../raft/message.ts";
+import { committedConfiguration } from "../../raft/state.ts";
+import type { Replica } from "../../replica/replica.ts";
+import type { Clock } from "../../shell/ports.ts";
+import { type ArchiveRules, missingFiles, surplusFiles, type WantedFile } from "../../trace/archive/archive-plan.ts";
+import type { Offers } from "../../trace/archive/held-file.ts";
+import { type HeldStore, StoreError } from "../../trace/archive/held-store.ts";
+import { type HeldCalls, HeldSurvey } from "../../trace/archive/held-survey.ts";
+import type { DialNode } from "../host/concrete.ts";
+import type { DaemonConfig } from "../host/config.ts";
+import type { Log } from "../host/log.ts";
+import type { TraceNotices } from "../host/trace-notices.ts";
+
+export interface TraceArchiveOptions {
+  readonly self: NodeId;
+  readonly config: Pick<DaemonConfig, "checkAfterMs">;
+  readonly replica: Replica;
+  readonly notices: Pick<TraceNotices, "keeping">;
+  readonly traceReading: { readonly store: HeldStore; readonly held: HeldCalls };
+  readonly dialNode: DialNode;
+  readonly clock: Clock;
+  readonly wallClock: Clock;
+  readonly log: Log;
+}
+
+/** The time between rounds, as a multiple of `checkAfterMs`: by default an hour. */
+const roundFactor = 60;
+/** A removal waits at most this long for the copies, and at most this part of its own time. */
+const longestWaitMs = 10_000;
+const waitShare = 0.25;
+/** During a round, the archive may exceed its budget by this part. */
+const excessShare = 1 / 8;
+
+export class TraceArchive {
+  readonly #options: TraceArchiveOptions;
+  readonly #queue = new SerialQueue();
+  readonly #stopped = new AbortController();
+  /** Ends the regular round. Undefined if there is none. */
+  #round: AbortController | undefined;
+  #nextRoundMs: number;
+  /** The number of former members for which this node has had a round as a voter. */
+  #former: number;
+
+  constructor(options: TraceArchiveOptions) {
+    this.#options = options;
+    this.#nextRoundMs = options.clock() + options.config.checkAfterMs;
+    this.#former = options.replica.machine.former.size;
+  }
+
+  /** Must be called periodically. */
+  maintain(): void {
+    const { self, config, replica, clock } = this.#options;
+    if (this.#round !== undefined || this.#stopped.signal.aborted) return;
+    const isDue = clock() >= this.#nextRoundMs;
+    const former = replica.machine.former.size;
+    if (!isDue && former === this.#former) return;
+    const isKeeper = isVoter(this.#configuration, self);
+    if (!isDue && !isKeeper) return;
+    if (isKeeper) this.#former = former;
+    this.#nextRoundMs = clock() + config.checkAfterMs * roundFactor;
+    const round = (this.#round = new AbortController());
+    void this.#run(round.signal, (survey) => this.#keepAll(survey, isKeeper)).then(() => (this.#round = undefined));
+  }
+
+  /**
+   * Lets the nodes that will vote copy what the `leaving` members hold. It never fails, and takes only a part of
+   * `timeoutMs`: lines that are not copied by then become a gap that exports name.
+   */
+  async beforeRemoval(leaving: readonly NodeId[], entering: readonly NodeId[], timeoutMs: number): Promise<void> {
+    const { self, dialNode, log } = this.#options;
+    const waitMs = Math.ceil(Math.min(longestWaitMs, timeoutMs * waitShare));
+    const voters = allVoters(this.#configuration).map(({ id }) => id);
+    const ask = async (node: NodeId): Promise<void> => {
+      if (node === self) return this.keep(leaving);
+      const member = dialNode(node, waitMs);
+      await member?.cluster.keepTraces({ leaving: [...leaving] }).finally(() => member.close());
+    };
+    const asked = [...new Set([...voters, ...entering])].filter((node) => !leaving.includes(node)).map(ask);
+    if ((await within(waitMs, Promise.allSettled(asked), null)) === null)
+      log.warn("not all voters have copied the traces of the members that leave", { leaving, waitMs });
+  }
+
+  /** Copies what the `leaving` members hold, their own last lines first. */
+  keep(leaving: readonly NodeId[]): Promise<void> {
+    if (this.#round !== undefined) this.#nextRoundMs = 0;
+    this.#round?.abort();
+    const { self, traceReading } = this.#options;
+    const all = this.#members;
+    const holders = all.filter((node) => node !== self && leaving.includes(node));
+    const staying = all.filter((node) => !holders.includes(node));
+    return this.#run(new AbortController().signal, async (survey) => {
+      // The second pass takes the unfinished copies that the check of a leaving member has made of the others.
+      for (const closedOnly of [staying, holders]) {
+        const offered = await survey.list(holders, closedOnly);
+        if (offered.silent.size === holders.length) return;
+        const own = await this.#archived(traceReading.store);
+        const traces = [...own.traces, ...offered.traces];
+        await this.#fetch(survey, { traces, checkpoints: [...own.checkpoints, ...offered.checkpoints] });
+      }
+    });
+  }
+
+  /** Resolves when no work is left. */
+  stop(): Promise<void> {
+    this.#stopped.abort();
+    return this.#queue.settled();
+  }
+
+  get #configuration(): Configuration {
+    return committedConfiguration(this.#options.replica.raft).configuration;
+  }
+
+  get #members(): readonly NodeId[] {
+    return members(this.#configuration).map(({ id }) => id);
+  }
+
+  get #rules(): ArchiveRules {
+    const { self, notices, wallClock } = this.#options;
+    return { self, nowMs: wallClock(), ...notices.keeping };
+  }
+
+  #run(end: AbortSignal, work: (survey: HeldSurvey) => Promise<void>): Promise<void> {
+    const { traceReading, log } = this.#options;
+    const signal = AbortSignal.any([end, this.#stopped.signal]);
+    return this.#queue
+      .run(() => work(new HeldSurvey(traceReading.held, hungDaemonMs, signal)))
+      .catch((error: unknown) => {
+        if (!signal.aborted) log.warn("the traces of other members were not copied", { error: String(error) });
+      });
+  }
+
+  /** A node that does not vote any more fetches nothing, but its copies expire like those of a voter. */
+  async #keepAll(survey: HeldSurvey, isKeeper: boolean): Promise<void> {
+    const { self, traceReading } = this.#options;
+    if (traceReading.store.hasArchive) await this.#prune();
+    if (!isKeeper) return;
+    const all = this.#members;
+    let offers = await survey.list(all, all);
+    // The last lines of a member that does not answer may exist only in the copies of the check.
+    const answering = all.filter((node) => !offers.silent.has(node));
+    if (answering.length < all.length) offers = await survey.list(answering, answering);
+    // Without the list of its own archive, this node would fetch everything again.
+    if (answering.includes(self) && !offers.silent.has(self)) await this.#fetch(survey, offers);
+  }
+
+  async #fetch(survey: HeldSurvey, offers: Offers): Promise<void> {
+    const rules = this.#rules;
+    const failed = new Set<NodeId>();
+    let bytes = 0;
+    for (const copies of missingFiles(offers, rules)) {
+      await this.#fetchFile(survey, copies, failed);
+      bytes += copies[0].bytes;
+      if (bytes <= rules.archiveBytes * excessShare) continue;
+      await this.#prune();
+      bytes = 0;
+    }
+    if (bytes > 0) await this.#prune();
+  }
+
+  /** Tries one copy after the other. `failed` has the members that have fallen silent, and are not asked again. */
+  async #fetchFile(survey: HeldSurvey, copies: WantedFile, failed: Set<NodeId>): Promise<void> {
+    const { traceReading, log } = this.#options;
+    for (const copy of copies.filter(({ holder }) => !failed.has(holder))) {
+      const { holder: member, path } = copy;
+      try {
+        if (await traceReading.store.add(copy, survey.read(copy))) return;
+        log.warn("a member has sent a damaged or incomplete trace file", { member, path });
+      } catch (error) {
+        if (error instanceof StoreError) throw error;
+        log.debug("a trace file was not copied", { member, path, reason: survey.reasonOf(error) });
+        if ((error as StoreError).code !== "DISK_FAILED") failed.add(member);
+      }
+    }
+  }
+
+  async #prune(): Promise<void> {
+    const { traceReading, log } = this.#options;
+    const rules = this.#rules;
+    const own = await this.#archived(traceReading.store);
+    const surplus = surplusFiles(own, rules);
+    const early = surplus.length - surplusFiles(own, { ...rules, archiveBytes: Infinity }).length;
+    if (early > 0)
+      log.warn("the oldest copies of traces are removed, because their budget is used up", { files: early });
+    const paths = surplus.map(({ path }) => path);
+    this.#stopped.signal.throwIfAborted();
+    await traceReading.store.remove(paths, this.#members);
+  }
+
+  async #archived(store: HeldStore): Promise<Offers> {
+    this.#stopped.signal.throwIfAborted();
+    const holder = this.#options.self;
+    const parts = [];
+    for await (const part of store.listArchive()) parts.push(part);
+    return {
+      traces: parts.flatMap(({ traces }) => traces.map((file) => ({ ...file, holder }))),
+      checkpoints: parts.flatMap(({ checkpoints }) => checkpoints.map((file) => ({ ...file, holder }))),
+    };
+  }
+}

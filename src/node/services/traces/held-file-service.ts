@@ -1,0 +1,29 @@
+/** The calls with which voters and commands collect the traces of former members, and the checkpoints. */
+
+import type { ServiceHandlers } from "../../../transport/service.ts";
+import type { CheckDuty } from "../../membership/check-duty.ts";
+import { asParts, type TraceReading } from "./trace-reading.ts";
+
+interface HeldFileParts {
+  readonly self: { readonly id: string };
+  readonly traceReading: TraceReading;
+  readonly checkDuty: Pick<CheckDuty, "archive">;
+}
+
+export function heldFileHandlers(
+  parts: HeldFileParts,
+): Pick<ServiceHandlers["cluster"], "listHeldFiles" | "readHeldFile" | "keepTraces"> {
+  const { self, traceReading, checkDuty } = parts;
+  return {
+    async *listHeldFiles({ holder, closedOnly }, { signal }) {
+      yield* traceReading.held.list({ holder: holder || self.id, closedOnly: [...closedOnly] }, signal);
+    },
+    async *readHeldFile({ holder, path, offset }, { signal }) {
+      yield* asParts(traceReading.held.read({ holder: holder || self.id, path, offset }, signal));
+    },
+    async keepTraces({ leaving }) {
+      await checkDuty.archive.keep(leaving);
+      return {};
+    },
+  };
+}

@@ -1,0 +1,30 @@
+/** Cuts a file that a member holds into compressed pieces, for a reader on another machine. Blocks the thread. */
+
+import { basename, join } from "node:path";
+import { compressedSuffix } from "../trace-bytes.ts";
+import { compressed, type Content, contentOf, storedContent, type TracePiece } from "../trace-pieces.ts";
+import { checkCopies, parseArchivedTrace } from "./archive-paths.ts";
+import { completeLines } from "./complete-lines.ts";
+
+/** Returns the complete lines of the file after the first `offset` bytes. A checkpoint is one line. */
+export function* heldPieces(dataDir: string, path: string, offset: number): Generator<TracePiece, void, undefined> {
+  const file = parseArchivedTrace(basename(path))?.file ?? basename(path);
+  for (const content of heldContent(dataDir, path, offset)) yield { file, removedSeq: 0, ...content };
+}
+
+function heldContent(dataDir: string, path: string, offset: number): Iterable<Content> {
+  const place = join(dataDir, path);
+  // The check appends to its copies, so they may end anywhere.
+  if (path.startsWith(`${checkCopies}/`)) return linesAfter(place, offset);
+  if (!path.endsWith(compressedSuffix)) return contentOf(place, offset, true);
+  return offset === 0 ? storedContent(place) : linesAfter(place, offset);
+}
+
+function* linesAfter(path: string, from: number): Generator<Content> {
+  let offset = 0;
+  for (const lines of completeLines(path)) {
+    const known = Math.max(0, from - offset);
+    if (known < lines.length) yield compressed(lines.subarray(known), offset + known);
+    offset += lines.length;
+  }
+}
