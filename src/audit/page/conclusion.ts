@@ -27,6 +27,11 @@ export function isViolation(verdict: Verdict): boolean {
   return verdict.kind === "rejected" && (verdict.code === "TRACE_REFUSED" || verdict.code === "INVARIANT_VIOLATED");
 }
 
+/** An export has all acknowledgements that the cluster keeps, also those of other times. */
+export function isInPeriod(timeMs: number, { checked: { head } }: Findings): boolean {
+  return head.form !== clusterForm || (timeMs >= (head.period.fromMs ?? 0) && timeMs < head.period.toMs);
+}
+
 export function conclusionOf(findings: Findings): Conclusion {
   const { verdict, checked, summary } = findings;
   const reservations = reservationsOf(findings);
@@ -41,7 +46,8 @@ export function conclusionOf(findings: Findings): Conclusion {
     const sentence = `A recorded step violates ${which}, and the steps after it were not checked.`;
     return { tone: "bad", title: "Violation found", sentence, reservations };
   }
-  if (summary.reportedViolations + summary.acknowledgements.total > 0) {
+  const isAcknowledged = summary.acknowledgements.items.some(({ timeMs }) => isInPeriod(timeMs, findings));
+  if (summary.reportedViolations > 0 || isAcknowledged) {
     const sentence = `This check found no violation in ${steps}, but the cluster itself has reported one.`;
     return { tone: "bad", title: "Violation reported by the cluster", sentence, reservations };
   }
@@ -54,7 +60,8 @@ export function conclusionOf(findings: Findings): Conclusion {
     return { tone: "limited", title: "Nothing to check", sentence, reservations };
   }
   const origin = checked.signer?.isTrusted === true ? "The expected cluster has signed this export, and the" : "The";
-  const claim = `${origin} specification allows ${verdict.steps === 1 ? "the" : "all"} ${steps} that it contains`;
+  const which = verdict.from === undefined ? "in the export" : "after the export's checkpoint";
+  const claim = `${origin} specification allows ${verdict.steps === 1 ? "the" : "all"} ${steps} ${which}`;
   if (reservations.every(({ isMinor }) => isMinor))
     return { tone: "good", title: "No violation found", sentence: `${claim}.`, reservations };
   const sentence = `${claim}, with the reservations below.`;

@@ -105,8 +105,8 @@ function limitSection({ verdict, summary, checked }: Findings): Markup {
         "A signature shows that a node of the cluster made the file, and that nobody has changed it since. Whoever " +
           "controls a node or the cluster's authority can sign a false export.",
       verdict.from !== undefined &&
-        `The check began at checkpoint ${verdict.from.number}, which an earlier check has written. It trusts the state ` +
-          "in this checkpoint, and has not seen the steps before it.",
+        "The check began at a checkpoint: the state of the cluster that an earlier check has written down. It trusts " +
+          "this state, and has not checked the steps before it.",
       summary.hasEvents &&
         "Only the traces were checked against the specification. Users, addresses and times come from the events, " +
           "and the times depend on the clock of the leader. Steps have no time, so the checked ones can reach " +

@@ -6,10 +6,10 @@ import { findingSummary } from "../../verify/report/report.ts";
 import type { RejectedVerdict } from "../../verify/verdict.ts";
 import { counted } from "../../web/sentence.ts";
 import type { ExportAcknowledgement, ExportEvent } from "../records.ts";
-import { isViolation } from "./conclusion.ts";
+import { isInPeriod, isViolation } from "./conclusion.ts";
 import type { Findings } from "./findings.ts";
 import { code, type Content, joined, type Markup, markup, omission, paragraph, row, section, table } from "./markup.ts";
-import { momentText, timeText, type Wording } from "./wording.ts";
+import { momentText, quiet, timeText, type Wording } from "./wording.ts";
 
 const mostLinesOfOne = 5;
 
@@ -74,7 +74,8 @@ function alarmsTable({ summary: { alarms } }: Findings, wording: Wording): Conte
   ];
 }
 
-function acknowledgementsTable({ summary: { acknowledgements } }: Findings, wording: Wording): Content {
+function acknowledgementsTable(findings: Findings, wording: Wording): Content {
+  const { acknowledgements } = findings.summary;
   const linesText = ({ lines }: ExportAcknowledgement): Content => {
     const shown = lines
       .slice(0, mostLinesOfOne)
@@ -82,7 +83,10 @@ function acknowledgementsTable({ summary: { acknowledgements } }: Findings, word
     const rest = lines.length - shown.length;
     return joined(rest === 0 ? shown : [...shown, `and ${rest} more`], markup`<br>`);
   };
-  const rows = acknowledgements.items.map((one) => row(timeText(one.timeMs), wording.user(one), linesText(one), one.text));
+  const rows = acknowledgements.items.map((one) => {
+    const outside = !isInPeriod(one.timeMs, findings) && markup`<br>${quiet("outside of the period")}`;
+    return row([timeText(one.timeMs), outside], wording.user(one), linesText(one), one.text);
+  });
   const isCut = acknowledgements.omitted > 0 || acknowledgements.items.some(({ lines }) => lines.length > mostLinesOfOne);
   return [
     markup`<h3>Acknowledged by an admin</h3>`,
