@@ -8,6 +8,7 @@ import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { buildText, readBuildInfo } from "../system/build-info.ts";
 import { runToExport } from "../trace/cluster-runs.ts";
 import { openRun } from "../trace/merge.ts";
+import { findRuns } from "../trace/trace-files.ts";
 import { specificationHash } from "../verify/continuation.ts";
 import { ownSpecDirectory } from "../verify/load-specification.ts";
 import { type FetchedEvents, fetchEvents } from "./audit-events.ts";
@@ -34,10 +35,16 @@ export async function withExportContent(
     const head = headOf(job, traces, events);
     const gaps = [...lineGaps(traces, withoutCheckpoint), ...events.gaps];
     for (const warning of [...traces.warnings, ...gaps.map((gap) => gapText(gap, head.members))]) warn(warning);
-    const { lines } = openRun(runToExport(traces.paths), { schema: true, allowTorn: true, allowRemoved: true, warn });
+    const lines = linesOf(traces, warn);
     const checkpoint = traces.checkpoint?.text ?? "";
     return use({ head, checkpoint, gaps, acknowledgements: job.acknowledgements, events: events.events, lines });
   });
+}
+
+/** All lines of an old period may be gone. Its gaps say so, and its events are still of use. */
+function linesOf({ paths }: PeriodTraces, warn: ContentPorts["warn"]): ExportContent["lines"] {
+  if (findRuns(paths).every(({ files }) => files.length === 0)) return [];
+  return openRun(runToExport(paths), { schema: true, allowTorn: true, allowRemoved: true, warn }).lines;
 }
 
 function headOf(job: ExportJob, { nodes, checkpoint, lastClock }: PeriodTraces, events: FetchedEvents): ClusterHead {
@@ -62,7 +69,13 @@ function headOf(job: ExportJob, { nodes, checkpoint, lastClock }: PeriodTraces, 
 }
 
 function lineGaps({ gaps }: PeriodTraces, withoutCheckpoint: boolean): readonly ExportGap[] {
-  const ofLines = gaps.map(({ node, fromSeq, toSeq, reason }): ExportGap => ({ of: "lines", node, fromSeq, toSeq, reason }));
+  const ofLines = gaps.map(({ node, fromSeq, toSeq, reason }): ExportGap => ({
+    of: "lines",
+    node,
+    fromSeq,
+    toSeq,
+    reason,
+  }));
   const beginsLater = gaps.some(({ fromSeq, toSeq }) => fromSeq === 1 && toSeq !== null);
   if (!withoutCheckpoint || !beginsLater) return ofLines;
   return [{ of: "checkpoint", reason: "an export that is redacted, or of one group, cannot have it" }, ...ofLines];

@@ -24,7 +24,9 @@ export async function fetchEvents(
   let lastMs = 0;
   const file = new ExportFile(path);
   try {
-    for await (const { epoch, events, gap } of session.stream((daemon, call) => daemon.cluster.history(request, call))) {
+    for await (const { epoch, events, gap } of session.stream((daemon, call) =>
+      daemon.cluster.history(request, call),
+    )) {
       if (gap !== null) gaps.push(gapOf(gap));
       for (const event of events) {
         file.write(`${JSON.stringify(eventOf(event, epoch))}\n`);

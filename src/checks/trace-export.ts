@@ -8,7 +8,7 @@ import { userErrorOf } from "../client/session/user-error.ts";
 import { UserError } from "../base/errors.ts";
 import { runToExport } from "../trace/cluster-runs.ts";
 import { tracesForm, writeEvidence } from "../trace/evidence.ts";
-import { openRun } from "../trace/merge.ts";
+import { type MergedTrace, openRun } from "../trace/merge.ts";
 import { exportTla } from "../verify/tla-export.ts";
 import { downloadExport } from "./audit-download.ts";
 import { writtenAnswer } from "./export-answers.ts";
@@ -92,8 +92,23 @@ function exportLines(options: ExportOptions, path: string, whyUnsigned: string):
   const { allowTorn, group, redact } = options;
   return withTraces(options.paths, options, ({ paths, lastClock = Infinity }) => {
     const merged = openRun(runToExport(paths), { schema: true, allowTorn, lastClock, warn: notify });
+    requireComplete(merged);
     const { lines, hash } = writeEvidence(path, merged.lines, { group, redact });
     const head = { form: tracesForm, redacted: redact, group: group ?? null } as const;
-    return writtenAnswer({ head, lines, events: 0, gaps: 0, acknowledgements: 0, hash, signer: null }, path, whyUnsigned);
+    return writtenAnswer(
+      { head, lines, events: 0, gaps: 0, acknowledgements: 0, hash, signer: null },
+      path,
+      whyUnsigned,
+    );
+  });
+}
+
+/** This form of an export has neither a checkpoint nor gaps. */
+function requireComplete({ nodes, gaps }: MergedTrace): void {
+  const hasGap = (id: string): boolean => gaps.some(({ node, toSeq }) => node === id && toSeq !== null);
+  const incomplete = nodes.find(({ node, startsAfter }) => startsAfter > 0 || hasGap(node));
+  if (incomplete === undefined) return;
+  throw new UserError("TRACE_GAP", `lines of ${incomplete.name} are missing, and an export of lines cannot say so`, {
+    next: "Let a cluster of this release make the export: name it with --addr or --context, and give no paths.",
   });
 }

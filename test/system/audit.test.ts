@@ -98,7 +98,12 @@ beforeAll(async () => {
 }, 400_000);
 
 test("the history and the export say who has deleted the VM and from where, thousands of events later", async () => {
-  const deletion = { what: "delete-asked", by: "alice", credential: expect.stringMatching(/^key:/), source: "127.0.0.1" };
+  const deletion = {
+    what: "delete-asked",
+    by: "alice",
+    credential: expect.stringMatching(/^key:/),
+    source: "127.0.0.1",
+  };
   const events = bodiesIn(whole, "event");
   const at = events.findIndex(({ what, vm }) => what === deletion.what && vm === uuid);
   expect(events[at]).toMatchObject(deletion);
@@ -116,7 +121,9 @@ test("the export names its cluster, has the lines of the removed member, and lac
   ]);
   const lines = bodiesIn(whole, "line").filter(({ node }) => node === removed.id);
   expect(lines[0]).toMatchObject({ seq: 1 });
-  expect(bodiesIn(whole, "gap")).toMatchObject([{ of: "lines", node: removed.id, fromSeq: lines.length + 1, toSeq: null }]);
+  expect(bodiesIn(whole, "gap")).toMatchObject([
+    { of: "lines", node: removed.id, fromSeq: lines.length + 1, toSeq: null },
+  ]);
   expect(linesOutsideSchema(whole)).toEqual([]);
 });
 
@@ -127,7 +134,9 @@ test("one command checks signature and specification, and writes the page", asyn
 
 test("an export from before the rotation passes only with the fingerprint of its time, and only unchanged", async () => {
   expect(formerSigner).not.toBe(signer);
-  expect(await json(`trace check-export before.jsonl --signer ${formerSigner}`)).toMatchObject({ signer: formerSigner });
+  expect(await json(`trace check-export before.jsonl --signer ${formerSigner}`)).toMatchObject({
+    signer: formerSigner,
+  });
   expectRefusal(await cli(`trace check-export before.jsonl --signer ${signer}`), 8, "SIGNER_UNKNOWN");
   const { stdout } = succeeded(await cli("trace check-export before.jsonl"));
   expect(stdout).toContain("Nobody vouches for this file");

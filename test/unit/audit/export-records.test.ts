@@ -8,6 +8,7 @@ import { readExport } from "../../../src/audit/export-reader.ts";
 import { type ExportContent, exportText } from "../../../src/audit/export-writer.ts";
 import type { ExportEvent, ExportGap } from "../../../src/audit/records.ts";
 import { checkExport } from "../../../src/checks/export-check.ts";
+import { exportTrace } from "../../../src/checks/trace-export.ts";
 import { writeEvidence } from "../../../src/trace/evidence.ts";
 import { ExportFile } from "../../../src/trace/export-file.ts";
 import { verifyTraces } from "../../../src/verify/check.ts";
@@ -47,7 +48,11 @@ function bodiesIn(text: string, kind: string): readonly any[] {
 }
 
 test("the published schema covers every line of both forms, and no unknown field", () => {
-  const gaps: ExportGap[] = [lastLines, { of: "checkpoint", reason: "" }, { of: "events", fromMs: 1, toMs: null, reason: "" }];
+  const gaps: ExportGap[] = [
+    lastLines,
+    { of: "checkpoint", reason: "" },
+    { of: "events", fromMs: 1, toMs: null, reason: "" },
+  ];
   const ofCluster = signed(sampleText({ checkpoint: "{}\n", gaps }), new SampleAuthority().issue());
   const ofFiles = newPath();
   writeEvidence(ofFiles, sampleLines, { redact: false });
@@ -59,7 +64,8 @@ test("the published schema covers every line of both forms, and no unknown field
 });
 
 test("a record that does not fit the schema, or stands in the wrong place, is refused", () => {
-  const refusalOf = (change: Parameters<typeof hashedAgain>[1]) => () => readExport(saved(hashedAgain(unsigned(), change)));
+  const refusalOf = (change: Parameters<typeof hashedAgain>[1]) => () =>
+    readExport(saved(hashedAgain(unsigned(), change)));
   expect(refusalOf(([first]) => delete first!.body.release)).toThrow("head record does not fit the schema");
   expect(refusalOf(([first]) => (first!.body = null))).toThrow("the form is undefined");
   expect(refusalOf((all) => (all[3]!.body.more = 1))).toThrow('unknown field "more"');
@@ -68,17 +74,41 @@ test("a record that does not fit the schema, or stands in the wrong place, is re
   expect(refusalOf((all) => all.splice(2, 1))).toThrow("1 acknowledgements, and 0 are there");
 });
 
-test("lines may be missing only where a gap says so", () => {
+/** Returns the lines without the end of a file after which its node has restarted. */
+function linesWithGap() {
   const second = sampleLines.find(({ line }) => line.event === "Header" && line.seq > 1)!.line;
   const lines = sampleLines.filter(({ line }) => line.node !== second.node || line.seq <= 3 || line.seq >= second.seq);
-  const gap: ExportGap = { of: "lines", node: second.node, fromSeq: 4, toSeq: second.seq - 1, reason: "damaged" };
+  return {
+    lines,
+    gap: { of: "lines", node: second.node, fromSeq: 4, toSeq: second.seq - 1, reason: "damaged" } as const,
+  };
+}
+
+test("lines may be missing only where a gap says so", () => {
+  const { lines, gap } = linesWithGap();
   expect(readExport(saved(unsigned({ lines, gaps: [gap] }))).lines).toBe(lines.length);
   for (const gaps of [[], [{ ...gap, fromSeq: 5 }]])
     expect(() => readExport(saved(unsigned({ lines, gaps })))).toThrow("lines are missing");
 });
 
+test("unpacked traces with a gap are not exported in the form that would hide it", async () => {
+  const { lines, gap } = linesWithGap();
+  const unpack = newPath();
+  await checkExport(saved(unsigned({ lines, gaps: [gap] })), { unpack });
+  const connect = (): never => expect.unreachable("files need no daemon");
+  const options = { connect, timeoutMs: undefined, specDirectory: "", allowTorn: false, redact: false };
+  await expect(exportTrace({ ...options, paths: [unpack], audit: newPath() })).rejects.toMatchObject({
+    code: "TRACE_GAP",
+  });
+});
+
 test("any text of an event comes back as it was", () => {
-  const texts = fc.string({ unit: fc.oneof(fc.constantFrom(...'\u2028\u2029\r\n"\\}\ufeff', "\ud800"), fc.string({ unit: "binary" })) });
+  const texts = fc.string({
+    unit: fc.oneof(
+      fc.constantFrom(...'\u2028\u2029\r\n"\\}\ufeff', "\ud800"),
+      fc.integer({ min: 0, max: 0xffff }).map((code) => String.fromCharCode(code)),
+    ),
+  });
   const comesBack = (text: string): void => {
     const events = [{ ...sampleEvent, text, subject: text }];
     expect(bodiesIn(unsigned({ events, lines: [] }), "event")).toEqual(events);

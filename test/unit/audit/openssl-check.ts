@@ -5,7 +5,10 @@ import { join } from "node:path";
 import { blocksIn } from "../../manual.ts";
 
 /** Runs the commands of the manual that check an export with OpenSSL alone. */
-export function checkWithOpenssl(path: string, signer: string): { readonly isAccepted: boolean; readonly output: string } {
+export function checkWithOpenssl(
+  path: string,
+  signer: string,
+): { readonly isAccepted: boolean; readonly output: string } {
   const script = blocksIn("docs/reference/exports.md", "sh").join("\n");
   const cwd = mkdtempSync(join(tmpdir(), "blixard-openssl-"));
   try {

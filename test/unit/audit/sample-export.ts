@@ -26,7 +26,11 @@ export class SampleAuthority {
   issue(uri = uriOf(clusterId, { kind: "node", id: signingNode }), issuedMs = signedMs): SigningKey {
     const { publicKey, privateKey } = createKeyPair();
     const issuer = { certificate: this.certificate, privateKey: this.#keys.privateKey };
-    return { privateKey, certificate: certifySubject(uri, publicKey, issuer, issuedMs, 365), authority: this.certificate };
+    return {
+      privateKey,
+      certificate: certifySubject(uri, publicKey, issuer, issuedMs, 365),
+      authority: this.certificate,
+    };
   }
 }
 

@@ -62,7 +62,11 @@ test("without a fingerprint, no signer is trusted", () => {
   expect(readExport(saved(signed(text, other.issue()))).signer).toMatchObject({ isTrusted: false });
 });
 
-const withoutLast = (content: string, lines: number): string => `${content.split("\n").slice(0, -1 - lines).join("\n")}\n`;
+const withoutLast = (content: string, lines: number): string =>
+  `${content
+    .split("\n")
+    .slice(0, -1 - lines)
+    .join("\n")}\n`;
 const eventAt = (records: ParsedRecord[]): number => records.findIndex(({ kind }) => kind === "event");
 const changedUser = hashedAgain(good, (records) => (records[eventAt(records)]!.body.by = "bob"));
 const sha256 = (content: string): string => createHash("sha256").update(content).digest("hex");
@@ -178,7 +182,7 @@ test("a damaged signature never changes the signer, and causes only errors for u
       return error instanceof UserError ? signer : error;
     }
   };
-  const letters = fc.constantFrom(..."AQgw/+09\"{");
+  const letters = fc.constantFrom(...'AQgw/+09"{');
   fc.assert(
     fc.property(places, letters, (at, letter) => void expect(outcomeOf(at, letter)).toEqual(signer)),
     { numRuns: 200 },

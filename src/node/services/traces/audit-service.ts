@@ -57,7 +57,10 @@ function checkRequest({ fromMs, toMs, group }: ExportAuditRequest, nowMs: number
     refuse("a limit of the period is no time", "Give milliseconds since 1970, or 0 for an open end.");
   if (toMs !== 0 && toMs <= fromMs) refuse("the period ends before it begins", "Give an earlier beginning.");
   if (fromMs > nowMs)
-    refuse(`the period has not begun: it is ${new Date(nowMs).toISOString()} on this node`, "Give an earlier beginning.");
+    refuse(
+      `the period has not begun: it is ${new Date(nowMs).toISOString()} on this node`,
+      "Give an earlier beginning.",
+    );
   if (group !== "" && !groupPattern.test(group))
     refuse(`${JSON.stringify(group.slice(0, 80))} is no name of a group`, "Give one such as `meta` or `shard-2`.");
 }

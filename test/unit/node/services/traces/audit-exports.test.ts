@@ -12,7 +12,17 @@ afterAll(() => rmSync(dataDir, { recursive: true, force: true }));
 
 const key = new SampleAuthority().issue();
 const { cluster, created, members } = sampleHead;
-const job = { cluster, created, members, group: null, fromMs: null, toMs: null, redact: false, maySeeSources: true, acknowledgements: [] };
+const job = {
+  cluster,
+  created,
+  members,
+  group: null,
+  fromMs: null,
+  toMs: null,
+  redact: false,
+  maySeeSources: true,
+  acknowledgements: [],
+};
 
 const exportsOf = (script: string): AuditExports => new AuditExports(() => ["sh", "-c", script], dataDir);
 const begin = (exports: AuditExports, signal = new AbortController().signal) => exports.make(job, key, signal);

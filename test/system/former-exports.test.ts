@@ -1,0 +1,39 @@
+/** Exports of former releases, and of clusters that cannot sign. */
+
+import { expect, test } from "vitest";
+import { formerBuild, level1Commit, level6Commit } from "../upgrade/former-build.ts";
+import { expectRefusal, type Outcome, succeeded } from "./program.ts";
+import { useRunWithClusterPerTest } from "./run.ts";
+
+const run = useRunWithClusterPerTest();
+const first = await formerBuild(level1Commit);
+const sixth = await formerBuild(level6Commit);
+const cli = (line: string, program?: string): Promise<Outcome> =>
+  run.cli(line.split(" "), program === undefined ? {} : { program });
+const anySigner = `--signer sha256:${"0".repeat(64)}`;
+
+test("a former daemon gives an unsigned export, and both releases check the files of the other", async ({ skip }) => {
+  skip(sixth.missing !== undefined, sixth.missing);
+  const { address, traces } = (await run.cluster(1, { program: sixth.directory ?? "" })).any;
+  const { stdout } = succeeded(await cli(`trace export --audit new.jsonl --addr ${address}`));
+  expect(stdout).toContain("The export is not signed: the daemon has a former release");
+  succeeded(await cli("trace check-export new.jsonl", sixth.directory));
+  const withPeriod = await cli(`trace export --audit none.jsonl --from 2026-01-01 --addr ${address}`);
+  expectRefusal(withPeriod, 1, "NOT_IMPLEMENTED", /cannot export a period/);
+
+  const written = succeeded(await cli(`trace export --audit old.jsonl --allow-torn ${traces} --json`, sixth.directory));
+  const checked = succeeded(await cli("trace check-export old.jsonl --json"));
+  expect(checked.json).toEqual({ ...written.json, signed: false });
+  expectRefusal(await cli(`trace check-export old.jsonl ${anySigner}`), 8, "EXPORT_UNSIGNED");
+});
+
+test("a cluster without keys exports its events, and says that it cannot sign", async ({ skip }) => {
+  skip(first.missing !== undefined, first.missing);
+  const node = (await run.cluster(1, { program: first.directory ?? "" })).any;
+  node.launchOptions = {};
+  await node.restart();
+  const { stdout } = succeeded(await cli(`trace export --audit plain.jsonl --addr ${node.address}`));
+  expect(stdout).toMatch(/: [1-9]\d* events.*\nThe export is not signed: the cluster has no keys/);
+  expect(succeeded(await cli("trace check-export plain.jsonl")).stdout).toContain("Nobody vouches for this file");
+  expectRefusal(await cli(`trace check-export plain.jsonl ${anySigner}`), 8, "EXPORT_UNSIGNED");
+});
