@@ -150,7 +150,8 @@ function concluded(parts: CheckParts, finish: () => ReadonlySet<string>): Verdic
   if ((options.share?.part ?? 0) === 0) examination.coverage.add("OneEpochAtATime", epochs.recoveries);
   const unknown = finish();
   const removed = cut.fault(unknown) ?? gaps.fault(unknown, periodFile);
-  return removed === undefined ? examination.acceptance() : undecidedVerdict(removed, examination);
+  if (removed === undefined) return examination.acceptance();
+  return { ...undecidedVerdict(removed, examination), exercised: examination.coverage.exercised };
 }
 
 function waitingText({ nodes, file, line }: MissingEnd, known: readonly TracedNode[]): string {

@@ -37,7 +37,8 @@ export function summed(runs: readonly RunVerdict[], seconds: number): Verdict {
     warnings: verdicts.flatMap(({ warnings }) => warnings),
     seconds,
   };
-  if (last !== undefined && last.kind !== "accepted") return { ...last, ...examined };
+  if (last !== undefined && last.kind !== "accepted")
+    return { ...last, ...examined, ...("exercised" in last && { exercised: exercisedBy(verdicts) }) };
   return { kind: "accepted", ...last, ...examined, exercised: exercisedBy(verdicts) };
 }
 
@@ -51,11 +52,11 @@ export function firstOf(shares: readonly Verdict[]): Verdict {
   if (first === undefined) throw new Error("a run is checked by a thread");
   const evaluations = shares.reduce((total, verdict) => total + verdict.evaluations, 0);
   const common = { evaluations, widest: Math.max(...shares.map(({ widest }) => widest)) };
-  return first.kind === "accepted" ? { ...first, ...common, exercised: exercisedBy(shares) } : { ...first, ...common };
+  return "exercised" in first ? { ...first, ...common, exercised: exercisedBy(shares) } : { ...first, ...common };
 }
 
 function exercisedBy(verdicts: readonly Verdict[]): Exercised {
-  return counts(verdicts.flatMap((verdict) => (verdict.kind === "accepted" ? [verdict.exercised] : [])));
+  return counts(verdicts.flatMap((verdict) => (verdict.kind === "rejected" ? [] : [verdict.exercised ?? {}])));
 }
 
 function stopsBefore(verdict: Verdict, other: Verdict): boolean {

@@ -37,6 +37,8 @@ export interface RejectedVerdict extends Examined, Finding {
 /** The trace has more possible explanations than the checker follows. */
 export interface UndecidedVerdict extends Examined, Finding {
   readonly kind: "undecided";
+  /** Present if the check has reached the last line, and only missing lines leave it undecided. */
+  readonly exercised?: Exercised;
 }
 
 export type RejectionCode = Extract<
