@@ -43,7 +43,9 @@ export async function reportExport(file: string, options: ExportReportOptions): 
   const signers = (options.signer ?? []).map(parseFingerprint);
   requireFile(file);
   if (!existsSync(dirname(html)))
-    throw new UserError("NOT_FOUND", `there is no directory ${dirname(html)}`, { next: "Name another file with --html." });
+    throw new UserError("NOT_FOUND", `there is no directory ${dirname(html)}`, {
+      next: "Name another file with --html.",
+    });
   writePageFile(html, unfinishedPage(file));
   const temporary = mkdtempSync(join(tmpdir(), "blixard-export-"));
   let interruption: Interruption | undefined;
@@ -69,7 +71,12 @@ export async function reportExport(file: string, options: ExportReportOptions): 
   }
 }
 
-function readAndUnpack(file: string, signers: readonly string[], traces: string, summary: ExportSummary): CheckedExport {
+function readAndUnpack(
+  file: string,
+  signers: readonly string[],
+  traces: string,
+  summary: ExportSummary,
+): CheckedExport {
   const unpacking = new ExportUnpacking(traces, { compress: true });
   try {
     const checked = readExport(file, {

@@ -23,7 +23,9 @@ export function gapSection(findings: Findings, wording: Wording): Markup {
     "Gaps",
     gaps.total === 0 && paragraph(none),
     gaps.omitted > 0 &&
-      omission(markup`The page leaves out ${counted(gaps.omitted, "gap")}. ${wording.search('"kind":"gap"')} shows all.`),
+      omission(
+        markup`The page leaves out ${counted(gaps.omitted, "gap")}. ${wording.search('"kind":"gap"')} shows all.`,
+      ),
     gaps.total > 0 && table("gaps", ["Missing", "Reason"], rows),
     checkText(findings, wording),
   );

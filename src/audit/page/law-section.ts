@@ -67,5 +67,9 @@ function lawRow([law, count]: readonly [string, number]): Markup {
   const words = lawWords(law).replace(/^./, (first) => first.toUpperCase());
   const [one, several] = stepWords(law);
   if (count === 0) return row(quiet(words), quiet("not exercised"), quiet(code(law)));
-  return row(words, markup`<b class="held">held</b> in ${digits(count)} ${count === 1 ? one : several}`, quiet(code(law)));
+  return row(
+    words,
+    markup`<b class="held">held</b> in ${digits(count)} ${count === 1 ? one : several}`,
+    quiet(code(law)),
+  );
 }

@@ -90,8 +90,15 @@ function changeSection({ summary }: Findings, wording: Wording): Markup {
         : "These are the changes of members, and the requests of users that are about no VM above.",
     ),
     omitted.length > 0 &&
-      omission(markup`The page leaves out ${omitted.join(" and ")}. ${wording.search('"kind":"event"')} shows all events.`),
-    otherChanges.total > 0 && table("events", eventTitles, otherChanges.items.map((event) => wording.eventRow(event))),
+      omission(
+        markup`The page leaves out ${omitted.join(" and ")}. ${wording.search('"kind":"event"')} shows all events.`,
+      ),
+    otherChanges.total > 0 &&
+      table(
+        "events",
+        eventTitles,
+        otherChanges.items.map((event) => wording.eventRow(event)),
+      ),
   );
 }
 

@@ -87,14 +87,16 @@ function acknowledgementsTable(findings: Findings, wording: Wording): Content {
     const outside = !isInPeriod(one.timeMs, findings) && markup`<br>${quiet("outside of the period")}`;
     return row([timeText(one.timeMs), outside], wording.user(one), linesText(one), one.text);
   });
-  const isCut = acknowledgements.omitted > 0 || acknowledgements.items.some(({ lines }) => lines.length > mostLinesOfOne);
+  const isCut =
+    acknowledgements.omitted > 0 || acknowledgements.items.some(({ lines }) => lines.length > mostLinesOfOne);
   return [
     markup`<h3>Acknowledged by an admin</h3>`,
     paragraph(
       "An acknowledgement does not undo a violation. It lets the cluster's own check continue, and that check skips ",
       "the steps between the violation and the acknowledgement.",
     ),
-    isCut && omission(markup`The page does not have all details. ${wording.search('"kind":"acknowledgement"')} shows them.`),
+    isCut &&
+      omission(markup`The page does not have all details. ${wording.search('"kind":"acknowledgement"')} shows them.`),
     table("acknowledgements", ["Time (UTC)", "User", "Violation", "Explanation by the user"], rows),
   ];
 }

@@ -24,10 +24,17 @@ export function vmSection(findings: Findings, wording: Wording): Markup {
     paragraph(countsText(lives), hasEvents && changed.length > 0 && legend),
     !hasEvents &&
       omission("The export has no events. This section comes from all its traces, which have no times and no users."),
-    hasEventGaps && omission(markup`Events are missing in the <a href="#gaps">gaps</a>, so this section may lack changes.`),
-    !knowsAllWorkloads && omission("The traces do not show which VMs existed at the start. Unchanged VMs may be missing."),
+    hasEventGaps &&
+      omission(markup`Events are missing in the <a href="#gaps">gaps</a>, so this section may lack changes.`),
+    !knowsAllWorkloads &&
+      omission("The traces do not show which VMs existed at the start. Unchanged VMs may be missing."),
     limitsText(findings, wording),
-    changed.length > 0 && table("events", eventTitles, changed.map((life) => lifeRows(life, wording))),
+    changed.length > 0 &&
+      table(
+        "events",
+        eventTitles,
+        changed.map((life) => lifeRows(life, wording)),
+      ),
     unchanged.length > 0 && unchangedTable(unchanged, wording),
   );
 }
@@ -51,7 +58,8 @@ function limitsText({ summary: { vms, hasEvents } }: Findings, wording: Wording)
   const overflowed = kinds.filter((kind) => vms.overflowed.has(kind)).map((kind) => `${nouns[kind]}s`);
   if (!isCut && overflowed.length === 0) return false;
   return omission(
-    overflowed.length > 0 && `The export has more ${listed(overflowed)} than the page can list; the later ones are left out. `,
+    overflowed.length > 0 &&
+      `The export has more ${listed(overflowed)} than the page can list; the later ones are left out. `,
     isCut && "The page leaves out earlier requests and runs where it says so. ",
     hasEvents
       ? markup`${wording.search('"subject":"NAME"')} shows all events with one name, and
@@ -95,8 +103,17 @@ function inOrder(one: ExportEvent, other: ExportEvent): number {
 function runsText({ endedRuns, openRun }: VmLife, wording: Wording): Content {
   const runs = [...endedRuns.items, ...(openRun === undefined ? [] : [openRun])];
   if (runs.length === 0) return "No run is recorded.";
-  const omitted = endedRuns.omitted > 0 && [quiet(`${counted(endedRuns.omitted, "earlier run")} left out`), markup`<br>`];
-  return [omitted, joined(runs.map((run) => runText(run, wording)), markup`<br>`)];
+  const omitted = endedRuns.omitted > 0 && [
+    quiet(`${counted(endedRuns.omitted, "earlier run")} left out`),
+    markup`<br>`,
+  ];
+  return [
+    omitted,
+    joined(
+      runs.map((run) => runText(run, wording)),
+      markup`<br>`,
+    ),
+  ];
 }
 
 function runText({ node, from, until }: Run, wording: Wording): Markup {
@@ -107,7 +124,11 @@ function runText({ node, from, until }: Run, wording: Wording): Markup {
 function unchangedTable(lives: readonly VmLife[], wording: Wording): Content {
   const rows = lives.map((life) => {
     const node = life.node === "" ? "no node" : wording.node(life.node);
-    return row(titleOf(life), life.openRun === undefined ? `did not run; assigned to ${node}` : `ran on ${node}`, code(life.uuid));
+    return row(
+      titleOf(life),
+      life.openRun === undefined ? `did not run; assigned to ${node}` : `ran on ${node}`,
+      code(life.uuid),
+    );
   });
   return [markup`<h3>Without a recorded change</h3>`, table("unchanged", ["Name", "From start to end", "Id"], rows)];
 }

@@ -1,0 +1,249 @@
+/** `trace check-export --html` with exports of sample traces. */
+
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import type { ExportContent } from "../../../../src/audit/export-writer.ts";
+import type { ClusterHead } from "../../../../src/audit/records.ts";
+import { openRun } from "../../../../src/trace/merge.ts";
+import { findRuns } from "../../../../src/trace/trace-files.ts";
+import { specificationHash } from "../../../../src/verify/continuation.ts";
+import { samplePath } from "../../../samples/sample-path.ts";
+import { blixard, root } from "../../cli/captured.ts";
+import { SampleAuthority, sampleHead, sampleLines, sampleText, signed, signedMs } from "../sample-export.ts";
+import { alice, bob, n1, n2, SampleEvents, startMs, uuidOf } from "./sample-events.ts";
+
+const authority = new SampleAuthority();
+const head: ClusterHead = { ...sampleHead, specification: specificationHash(join(root, "spec"), "BlixardTrace") };
+const { events } = new SampleEvents()
+  .start()
+  .fail(n1)
+  .entry("moved pending", { node: n2 })
+  .entry("running", { node: n2 })
+  .entry("delete-asked", { node: n2, ...bob })
+  .entry("deleted", { node: n2 });
+const nameOf = (id: string): string => head.members.find(({ node }) => node === id)!.name;
+
+let directory: string;
+let file: string;
+let out: string;
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), "blixard-report-"));
+  file = join(directory, "export.jsonl");
+  out = join(directory, "report.html");
+  mkdirSync(join(directory, "tmp"));
+  vi.stubEnv("TMPDIR", join(directory, "tmp"));
+});
+afterEach(() => {
+  vi.unstubAllEnvs();
+  const left = readdirSync(join(directory, "tmp"));
+  rmSync(directory, { recursive: true });
+  expect(left).toEqual([]);
+});
+
+function exportOf(changes: Partial<ExportContent> = {}): string {
+  const text = sampleText({ head, gaps: [], acknowledgements: [], events, ...changes });
+  return (changes.head ?? head).signed ? signed(text, authority.issue()) : text;
+}
+
+const trusting = ["--signer", authority.fingerprint];
+
+/** Runs the command on `file`. `text` is what a reader sees, with a space for each tag. */
+async function check(...flags: readonly string[]) {
+  const result = await blixard("trace", "check-export", file, "--html", out, ...flags);
+  const html = readFileSync(out, "utf8");
+  const text = html
+    .replace(/<head>.*<\/head>/s, "")
+    .replaceAll(/<[^>]*>/g, " ")
+    .replaceAll(/\s+/g, " ");
+  return { ...result, html, text, title: /<h1>(.*?)<\/h1>/.exec(html)?.[1] };
+}
+
+function checkText(text: string, flags: readonly string[] = trusting): ReturnType<typeof check> {
+  writeFileSync(file, text);
+  return check(...flags);
+}
+
+describe("an export that the specification accepts", () => {
+  test("gets a page with the signer, the laws, the life of each VM and the failover", async () => {
+    const { exit, title, text, stdout } = await checkText(exportOf());
+    expect({ exit, title }).toEqual({ exit: 0, title: "No violation found" });
+    const steps = sampleLines.filter(({ line }) => line.event !== "Header").length;
+    const sentence = `The expected cluster has signed this export, and the specification allows all ${steps} recorded steps`;
+    expect(stdout).toContain(sentence);
+    for (const part of [
+      sentence,
+      authority.fingerprint,
+      "until 2021-10-01 00:00:00 UTC",
+      "One leader per term held in 2 elections",
+      "No guest starts from a stale disk not exercised",
+      `Ran on ${nameOf(n1)} from 2021-09-30 00:00:02 until 2021-09-30 00:00:04`,
+      "2021-09-30 00:00:06 db is to be deleted bob token:0f0e0d0c 2001:db8::5",
+      `db on ${nameOf(n2)} 2 s`,
+    ])
+      expect(text).toContain(part);
+  });
+
+  test.each<[string, Partial<ExportContent>, readonly string[], string]>([
+    ["no --signer", {}, [], "Anyone could have signed this export"],
+    ["no signature", { head: { ...head, signed: false } }, [], "The export is not signed"],
+    ["another specification", { head: sampleHead }, trusting, "The check used another specification"],
+    [
+      "a gap in its events",
+      { gaps: [{ of: "events", fromMs: null, toMs: startMs, reason: "They have expired." }] },
+      trusting,
+      "from an unknown time until 2021-09-30 00:00:00 (UTC) They have expired.",
+    ],
+  ])("has a reservation with %s", async (_title, changes, flags, reservation) => {
+    const { exit, title, text } = await checkText(exportOf(changes), flags);
+    expect({ exit, title }).toEqual({ exit: 0, title: "No violation found, with reservations" });
+    expect(text).toContain(reservation);
+    expect(text.includes("The expected cluster has signed")).toBe(flags.length > 0);
+    expect(text.includes(authority.fingerprint)).toBe(flags.length > 0);
+  });
+
+  test("says that it is redacted, and has no name", async () => {
+    const { exit, text } = await checkText(exportOf({ head: { ...head, redacted: true } }));
+    expect(exit).toBe(0);
+    expect(text).toContain("The export is redacted");
+    expect(text).toMatch(/vm-\d is to be deleted user-\d token:\d address-\d/);
+    expect(text).not.toMatch(/\b(?:alice|bob|db|n1)\b/);
+  });
+
+  test("says that source addresses are omitted", async () => {
+    const { text } = await checkText(exportOf({ head: { ...head, sourceAddresses: "omitted" } }));
+    expect(text).toContain("only an admin may export them");
+    expect(text).toContain("bob token:0f0e0d0c omitted");
+  });
+
+  test.each([
+    [startMs + 1, "Violation reported by the cluster"],
+    [startMs - 1, "No violation found"],
+  ])("with an acknowledgement at %i is called: %s", async (timeMs, expected) => {
+    const lines = [{ node: n1, seq: 9_000, law: "AssertionsWereTrue" }];
+    const acknowledgements = [{ timeMs, by: "alice", text: "n1 was only cut off", lines }];
+    const period = { fromMs: startMs, toMs: signedMs };
+    const { title, text } = await checkText(exportOf({ head: { ...head, period }, acknowledgements }));
+    expect(title).toBe(expected);
+    expect(text).toContain(
+      `“a machine that was declared dead runs no VM” in line 9000 of ${nameOf(n1)} n1 was only cut off`,
+    );
+  });
+
+  test("in the former format gets its VMs from the traces, and claims no period", async () => {
+    await blixard("trace", "export", "--audit", file, samplePath("accepted/second-copy"));
+    const { exit, title, text } = await check();
+    expect({ exit, title }).toEqual({ exit: 0, title: "No violation found, with reservations" });
+    expect(text).toContain("it names no period and no users");
+    expect(text).toMatch(/Ran on n\d from log entry \d+ until log entry \d+/);
+    expect(text).not.toContain("1970");
+  });
+});
+
+describe("the exit code is 8", () => {
+  test("for a step that the specification rejects, and the page confirms no law", async () => {
+    const run = findRuns([samplePath("rejected/leader-without-votes")])[0]!;
+    const { lines } = openRun(run, { schema: true, allowTorn: false, warn: () => {} });
+    const { exit, title, text, stdout } = await checkText(exportOf({ lines }), [...trusting, "--json"]);
+    expect({ exit, title }).toEqual({ exit: 8, title: "Violation found" });
+    expect(JSON.parse(stdout)).toMatchObject({
+      ok: false,
+      check: { kind: "rejected" },
+      error: { code: "TRACE_REFUSED" },
+    });
+    expect(text).toContain("violates the law “one leader per term”");
+    expect(text).toContain("n3 leads term 3 with the votes of n3 only");
+    expect(text).not.toContain("held in");
+  });
+
+  test("if the trace of a member is missing, which is no violation", async () => {
+    const { exit, title, text } = await checkText(
+      exportOf({ lines: sampleLines.filter(({ line }) => line.node !== n1) }),
+    );
+    expect({ exit, title }).toEqual({ exit: 8, title: "No verdict" });
+    expect(text).not.toContain("blixard-export-");
+  });
+
+  test("if a gap leaves steps undecided, and the page counts the laws of the others", async () => {
+    const restart = sampleLines.find(({ line }) => line.event === "Header" && line.seq > 1)!.line;
+    const lines = sampleLines.filter(({ line }) => line.node !== restart.node || line.seq >= restart.seq);
+    const gaps = [{ of: "lines", node: restart.node, fromSeq: 1, toSeq: restart.seq - 1, reason: "No room." } as const];
+    const { exit, title, text } = await checkText(exportOf({ lines, gaps }));
+    expect({ exit, title }).toEqual({ exit: 8, title: "Only partly checked" });
+    expect(text).toContain(`steps of ${nameOf(restart.node)} from line 1 to ${restart.seq - 1} No room.`);
+    expect(text).toContain("Committed entries never change held in");
+  });
+
+  test.each<[string, () => string, readonly string[]]>([
+    ["TRACE_INVALID", () => exportOf().replace('"by":"bob"', '"by":"eve"'), trusting],
+    ["TRACE_TORN_TAIL", () => exportOf().slice(0, -2000), trusting],
+    ["EXPORT_UNSIGNED", () => exportOf({ head: { ...head, signed: false } }), trusting],
+    ["SIGNER_UNKNOWN", exportOf, ["--signer", new SampleAuthority().fingerprint]],
+  ])("for %s, and a page without the content replaces the former one", async (code, textOf, flags) => {
+    writeFileSync(out, "<!doctype html><h1>No violation found</h1>");
+    const { exit, title, text } = await checkText(textOf(), flags);
+    expect({ exit, title }).toEqual({ exit: 8, title: "Export refused" });
+    expect(text).toContain(code);
+    expect(text).not.toMatch(/alice|sha256:/);
+  });
+});
+
+test("users' texts stay text, and the page loads nothing", async () => {
+  const hostile = `</td><img src=x onerror=alert(1)><script>alert("&")</script>\u202e'`;
+  const all = { subject: hostile, text: hostile, by: hostile, credential: hostile, source: hostile };
+  const story = new SampleEvents()
+    .start(all)
+    .entry("failed", { ...all, kind: "worker" })
+    .entry("moved pending running renamed constructor", { ...all, node: n2, subject: `${hostile}2` })
+    .entry("violation acknowledged", { ...all, kind: "trace" })
+    .entry("added", { ...all, kind: "user", vm: "" });
+  file = join(directory, "<img src=y>.jsonl");
+  const members = head.members.map((member) => ({ ...member, name: hostile }));
+  const { html, stdout } = await checkText(
+    exportOf({
+      head: {
+        ...head,
+        members,
+        release: hostile,
+        specification: "1".repeat(64),
+        created: { ...head.created, by: hostile },
+      },
+      events: story.events,
+      gaps: [{ of: "events", fromMs: null, toMs: null, reason: hostile }],
+      acknowledgements: [{ timeMs: startMs, by: hostile, text: hostile, lines: [{ node: n1, seq: 1, law: hostile }] }],
+    }),
+  );
+  expect(html).toContain("&lt;/td&gt;&lt;img src=x onerror=alert(1)&gt;&lt;script&gt;alert(&quot;&amp;&quot;)");
+  expect(html).not.toMatch(/<(?:img|script|link|iframe)|href="[^#]|url\(/);
+  expect(html + stdout).not.toContain("\u202e");
+});
+
+test("with more VMs and events than fit, the page stays small and says what it leaves out", async () => {
+  const story = new SampleEvents();
+  const vmOf = (number: number) => ({ subject: `vm-${number}`, vm: uuidOf(number), ...alice });
+  for (let number = 0; number < 10_050; number++) story.entry("created", vmOf(number));
+  for (let number = 0; number < 21_000; number++) story.entry("changed", vmOf(number % 100));
+  for (let number = 0; number < 510; number++) story.fail(n1).entry("added", { kind: "user", vm: "", ...bob });
+  const { text, html } = await checkText(exportOf({ events: story.events }));
+  expect(html.length).toBeLessThan(8 << 20);
+  for (const part of [
+    "more VMs than the page can list",
+    "82 earlier requests left out",
+    "the first 10 failures",
+    "the first 10 changes",
+  ])
+    expect(text).toContain(part);
+  expect(text).toContain(`zgrep -F &#39;&quot;vm&quot;:&quot;ID&quot;&#39; ${file}`);
+});
+
+test("--html never replaces a file that is no page, and fails before the check if it cannot write", async () => {
+  const text = exportOf();
+  writeFileSync(file, text);
+  const exitWith = async (html: string) => (await blixard("trace", "check-export", file, "--html", html)).exit;
+  expect(await exitWith(file)).toBe(6);
+  expect(await exitWith(directory)).toBe(6);
+  expect(await exitWith(join(directory, "absent", "report.html"))).toBe(3);
+  expect(readFileSync(file, "utf8")).toBe(text);
+  expect(existsSync(out)).toBe(false);
+});
