@@ -27,6 +27,11 @@ export function isViolation(verdict: Verdict): boolean {
   return verdict.kind === "rejected" && (verdict.code === "TRACE_REFUSED" || verdict.code === "INVARIANT_VIOLATED");
 }
 
+/** After a gap, the specification allows any step of a node until it knows its state. One law counts all other steps. */
+export function checkedSteps(verdict: Verdict): number {
+  return (verdict.kind === "undecided" ? verdict.exercised?.["StepsAreSound"] : undefined) ?? verdict.steps;
+}
+
 /** An export has all acknowledgements that the cluster keeps, also those of other times. */
 export function isInPeriod(timeMs: number, { checked: { head } }: Findings): boolean {
   return head.form !== clusterForm || (timeMs >= (head.period.fromMs ?? 0) && timeMs < head.period.toMs);
@@ -35,7 +40,7 @@ export function isInPeriod(timeMs: number, { checked: { head } }: Findings): boo
 export function conclusionOf(findings: Findings): Conclusion {
   const { verdict, checked, summary } = findings;
   const reservations = reservationsOf(findings);
-  const steps = counted(verdict.steps, "recorded step");
+  const steps = counted(checkedSteps(verdict), "recorded step");
   if (verdict.kind === "rejected") {
     if (!isViolation(verdict)) {
       const sentence = `The check stopped after ${steps}, because the traces in this export are incomplete or invalid.`;

@@ -6,7 +6,7 @@ import { findingSummary } from "../../verify/report/report.ts";
 import type { RejectedVerdict } from "../../verify/verdict.ts";
 import { counted } from "../../web/sentence.ts";
 import type { ExportAcknowledgement, ExportEvent } from "../records.ts";
-import { isInPeriod, isViolation } from "./conclusion.ts";
+import { checkedSteps, isInPeriod, isViolation } from "./conclusion.ts";
 import type { Findings } from "./findings.ts";
 import { code, type Content, joined, type Markup, markup, omission, paragraph, row, section, table } from "./markup.ts";
 import { momentText, quiet, timeText, type Wording } from "./wording.ts";
@@ -24,7 +24,7 @@ export function violationSection(findings: Findings, wording: Wording): Markup {
     "Violations",
     verdict.kind === "rejected" && isViolation(verdict)
       ? foundText(verdict, findings, wording)
-      : paragraph(`This check found none in the ${counted(verdict.steps, "step")} that it checked.`),
+      : paragraph(`This check found none in the ${counted(checkedSteps(verdict), "step")} that it checked.`),
     alarms.total + acknowledgements.total === 0 && paragraph(none),
     alarms.total > 0 && alarmsTable(findings, wording),
     acknowledgements.total > 0 && acknowledgementsTable(findings, wording),

@@ -10,7 +10,7 @@ const livesOf = ({ events }: SampleEvents): readonly VmLife[] => summaryOf(event
 const failoversOf = ({ events }: SampleEvents) => summaryOf(events).failovers.all.items;
 
 /** Returns the node and the entries of each run. */
-function runsOf({ endedRuns, openRun: open }: VmLife): unknown[] {
+function runsOf({ endedRuns, openRun: open }: VmLife): unknown[][] {
   return [...endedRuns.items, ...(open ? [open] : [])].map(({ node, from, until }) => [
     node,
     from?.index,
@@ -140,9 +140,8 @@ describe("the traces", () => {
     );
     const once = [...new Map(starts.map(({ index, owner }) => [index, owner]))];
     expect(once.length).toBeGreaterThan(1);
-    expect(vms.lives.flatMap(runsOf)).toEqual(
-      once.map(([index, owner]) => [owner, index, expect.toBeOneOf([undefined, expect.any(Number)])]),
-    );
+    const runs = vms.lives.flatMap(runsOf).map(([node, from]) => [from, node]);
+    expect(runs).toEqual(once);
     expect(failovers.all.items.map(({ restarts }) => restarts.total)).toContain(1);
   });
 });
