@@ -41,7 +41,7 @@ function* recordsOf(content: ExportContent): Generator<readonly [kind: string, b
   yield ["head", redaction?.head(head) ?? head];
   for (let at = 0; at < checkpoint.length; at += checkpointPartLength)
     yield ["checkpoint", { text: checkpoint.slice(at, at + checkpointPartLength) }];
-  for (const gap of gaps) yield ["gap", redaction?.gap(gap) ?? gap];
+  for (const gap of gaps) yield ["gap", gap];
   for (const one of acknowledgements) yield ["acknowledgement", redaction?.acknowledgement(one) ?? one];
   let events = 0;
   for (const found of content.events) {

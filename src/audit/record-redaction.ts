@@ -1,9 +1,9 @@
-/** Replaces what people have entered, and what identifies them, in all records of an export. Ids stay. */
+/** Replaces what people have entered, and what identifies them, in an export. Ids stay. Gaps have no names. */
 
 import { fullName, shortName } from "../base/workload-name.ts";
 import type { TraceLine } from "../trace/event.ts";
 import { LineRedactor, Pseudonyms } from "../trace/redaction.ts";
-import type { ClusterHead, ExportAcknowledgement, ExportEvent, ExportGap } from "./records.ts";
+import type { ClusterHead, ExportAcknowledgement, ExportEvent } from "./records.ts";
 
 const uuid = "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}";
 const isUuid = new RegExp(`^${uuid}$`);
@@ -25,11 +25,6 @@ export class RecordRedaction {
       members: head.members.map((member) => ({ ...member, name: this.#lines.nodes.of(member.name) })),
       sourceAddresses: head.sourceAddresses === "omitted" ? "omitted" : "redacted",
     };
-  }
-
-  /** The reason of missing events may quote an error with names and addresses. Other reasons have none. */
-  gap(gap: ExportGap): ExportGap {
-    return gap.of === "events" ? { ...gap, reason: gap.reason.replace(/: .*/s, "") } : gap;
   }
 
   acknowledgement(acknowledgement: ExportAcknowledgement): ExportAcknowledgement {

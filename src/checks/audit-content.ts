@@ -48,7 +48,6 @@ function linesOf({ paths }: PeriodTraces, warn: ContentPorts["warn"]): ExportCon
 }
 
 function headOf(job: ExportJob, { nodes, checkpoint, lastClock }: PeriodTraces, events: FetchedEvents): ClusterHead {
-  const former = nodes.filter(({ node }) => !job.members.some((member) => member.node === node));
   // The clock of the leader may be ahead of this one.
   const nowMs = Math.max(job.created.timeMs, events.lastMs + 1);
   return {
@@ -58,7 +57,7 @@ function headOf(job: ExportJob, { nodes, checkpoint, lastClock }: PeriodTraces, 
     cluster: job.cluster,
     period: { fromMs: job.fromMs, toMs: job.toMs ?? nowMs },
     created: job.created,
-    members: [...job.members, ...former.map(({ node, name }) => ({ node, name, role: "former" }) as const)],
+    members: [...job.members, ...formerMembers(job, nodes, events)],
     release: buildText(readBuildInfo()),
     specification: specificationHash(ownSpecDirectory(), "BlixardTrace"),
     checkpoint: checkpoint === undefined ? null : { hash: checkpoint.hash, timeMs: checkpoint.timeMs },
@@ -66,6 +65,14 @@ function headOf(job: ExportJob, { nodes, checkpoint, lastClock }: PeriodTraces, 
     sourceAddresses: job.maySeeSources ? "included" : "omitted",
     signed: job.signed,
   };
+}
+
+/** If all lines of a former member are lost, only the events have its name. */
+function formerMembers(job: ExportJob, nodes: PeriodTraces["nodes"], events: FetchedEvents): readonly ExportMember[] {
+  const names = new Map(events.members);
+  for (const { node, name } of nodes) if (name !== "" || !names.has(node)) names.set(node, name);
+  for (const { node } of job.members) names.delete(node);
+  return [...names].map(([node, name]) => ({ node, name, role: "former" }));
 }
 
 function lineGaps({ gaps }: PeriodTraces, withoutCheckpoint: boolean): readonly ExportGap[] {

@@ -12,6 +12,8 @@ export interface FetchedEvents {
   readonly gaps: readonly ExportGap[];
   /** The time of the latest event, or 0. */
   readonly lastMs: number;
+  /** By id: the names of the nodes that joined, left or changed their role. */
+  readonly members: ReadonlyMap<string, string>;
 }
 
 export async function fetchEvents(
@@ -21,6 +23,7 @@ export async function fetchEvents(
 ): Promise<FetchedEvents> {
   const request = { fromMs: period.fromMs ?? 0, toMs: period.toMs ?? 0 };
   const gaps: ExportGap[] = [];
+  const members = new Map<string, string>();
   let lastMs = 0;
   const file = new ExportFile(path);
   try {
@@ -30,6 +33,7 @@ export async function fetchEvents(
       if (gap !== null) gaps.push(gapOf(gap));
       for (const event of events) {
         file.write(`${JSON.stringify(eventOf(event, epoch))}\n`);
+        if (event.kind === "member" && event.nodeId !== "") members.set(event.nodeId, event.subject);
         lastMs = Math.max(lastMs, event.timeMs);
       }
     }
@@ -37,7 +41,7 @@ export async function fetchEvents(
   } finally {
     file.close();
   }
-  return { events: eventsIn(path), gaps, lastMs };
+  return { events: eventsIn(path), gaps, lastMs, members };
 }
 
 function* eventsIn(path: string): Generator<ExportEvent> {

@@ -34,10 +34,22 @@ let beforeDeletionMs: number;
 /** The export of an admin, of the whole life. */
 let whole: string;
 
+/** Returns a follower whose first lines another member has checked, so that they outlive it. */
+function checkedFollower(): Promise<TestNode> {
+  const find = async (): Promise<TestNode | undefined> => {
+    const followers = await cluster.followers();
+    const checks = await Promise.all(followers.map(async (node) => (await node.json(["node", "status"])).traceCheck));
+    const idle = followers.find((_, at) => checks[at] === null);
+    const checked: Json[] = checks.flatMap((check) => check?.nodes ?? []);
+    return checked.some(({ node, seq }) => node === idle?.id && seq > 0) ? idle : undefined;
+  };
+  return eventually(find, 120_000, "one follower has checked lines of the other");
+}
+
 async function failOver(): Promise<void> {
-  [removed] = (await cluster.followers()) as [TestNode];
+  removed = await checkedFollower();
   await cluster.work();
-  ({ uuid } = (await json(`vm create payroll --driver process --node ${removed.name} --wait --context olga`)).vm);
+  ({ uuid } = (await json(`vm create payroll --driver process --node ${removed.name} --wait --context alice`)).vm);
   await removed.kill9();
   const runsElsewhere = async (): Promise<boolean> => {
     const { observed, ownerId } = await cluster.vm("payroll");
@@ -155,7 +167,7 @@ test("the OpenSSL commands of the manual accept it", (context) => {
 
 test("the export of an operator omits source addresses, and says so", async () => {
   const text = textOf("before.jsonl");
-  expect(bodiesIn(text, "event")).toContainEqual(expect.objectContaining({ what: "created", by: "olga" }));
+  expect(bodiesIn(text, "event")).toContainEqual(expect.objectContaining({ what: "created", by: "alice" }));
   expect(bodiesIn(text, "event").filter(({ source }) => source !== "")).toEqual([]);
   expect(succeeded(await cli("trace check-export before.jsonl")).stdout).toContain("Source addresses are omitted");
 });
