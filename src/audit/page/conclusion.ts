@@ -81,8 +81,10 @@ function reservationsOf({ checked, summary, verdict, specification }: Findings):
   if (signer === null) add("export", "The export is not signed. Anyone could have written or changed it.");
   else if (!signer.isTrusted)
     add("export", "The signer was not checked, because --signer was not given. Anyone could have signed this export.");
-  if (summary.gaps.total > 0)
-    add("gaps", `The export has ${counted(summary.gaps.total, "gap")}. The page knows nothing of what is missing.`);
+  const traceGaps = summary.gaps.total - summary.eventGaps;
+  if (summary.eventGaps > 0)
+    add("gaps", `The events have ${counted(summary.eventGaps, "gap")}, so the page may lack changes and failovers.`);
+  if (traceGaps > 0) add("gaps", `The traces have ${counted(traceGaps, "gap")}. The missing steps were not checked.`);
   else if (verdict.warnings.length > 0) add("gaps", `The check gave ${counted(verdict.warnings.length, "warning")}.`);
   if (head.group !== null) add("export", `The export has only the steps of the group ${head.group}.`);
   if (head.form !== clusterForm)

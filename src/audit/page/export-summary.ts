@@ -18,7 +18,8 @@ const mostSilences = 5_000;
 
 export class ExportSummary {
   readonly gaps = new Latest<ExportGap>(mostRows);
-  hasEventGaps = false;
+  /** The number of gaps among the events. The others are in the traces. */
+  eventGaps = 0;
   readonly acknowledgements = new Latest<ExportAcknowledgement>(mostRows);
   /** The events in which the cluster itself reports a violation, or its acknowledgement. */
   readonly alarms = new Latest<ExportEvent>(mostRows);
@@ -74,7 +75,7 @@ export class ExportSummary {
         this.#checkpointText += body.text;
         return;
       case "gap":
-        this.hasEventGaps ||= body.of === "events";
+        if (body.of === "events") this.eventGaps++;
         return this.gaps.add(body);
       case "acknowledgement":
         return this.acknowledgements.add(body);
@@ -138,8 +139,9 @@ export class ExportSummary {
   #addEvent(event: ExportEvent): void {
     const { kind, what, node, subject, by } = event;
     if (kind === "member" && what === "joined") this.#addName(node, subject);
-    this.failovers.add(event, this.vms.find(event)?.node || undefined);
-    const isOfWorkload = this.vms.add(event);
+    const formerNode = this.vms.find(event)?.node || undefined;
+    const isOfWorkload = this.vms.add(event, this.failovers.failureOf(formerNode));
+    this.failovers.add(event, formerNode);
     if (kind === "trace" || what === "ended-twice") {
       this.alarms.add(event);
       if (what !== "acknowledged") this.reportedViolations++;

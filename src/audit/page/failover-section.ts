@@ -7,7 +7,7 @@ import type { Findings } from "./findings.ts";
 import { type Content, joined, type Markup, markup, omission, paragraph, row, section, table } from "./markup.ts";
 import { momentText, quiet, type Wording } from "./wording.ts";
 
-const titles = ["Declared failed (UTC)", "Node", "Silent before", "Restarted elsewhere", "Duration"];
+const titles = ["Declared at (UTC)", "Node", "Silent before", "Restarted elsewhere", "Duration"];
 
 export function failoverSection({ summary }: Findings, wording: Wording): Markup {
   const { all, longestMs } = summary.failovers;
@@ -27,10 +27,10 @@ export function failoverSection({ summary }: Findings, wording: Wording): Markup
     "failovers",
     "Failovers",
     paragraph(
-      markup`<b>The cluster declared a node failed ${all.total === 1 ? "once" : counted(all.total, "time")}.</b> `,
-      "It does so when the node has been silent for long enough to have stopped its VMs, and then restarts them on ",
-      "other nodes. The duration is the time from this declaration until the last of them ran again. The outage ",
-      "began earlier, with the silence.",
+      markup`<b>${counted(all.total, "failure")} of a node.</b> `,
+      "The cluster declares a node failed when it has been silent for long enough to have stopped its VMs, and then ",
+      "restarts them on other nodes. The duration is the time from this declaration until the last of them ran again. ",
+      "The outage began earlier, with the silence.",
       all.total > 1 && longestMs !== undefined && ` The longest duration was ${formatDuration(longestMs)}.`,
     ),
     all.omitted > 0 &&

@@ -28,6 +28,11 @@ export class Failovers {
   readonly #waiting = new Map<string, Failover>();
   #lastMove: { readonly key: string; readonly index: number; readonly failover: Failover } | undefined;
 
+  /** Returns the failure of a worker that has not shown since then that it is back. */
+  failureOf(node: string | undefined): ExportEvent | undefined {
+    return this.#failed.get(node ?? "")?.failure;
+  }
+
   /** `formerNode` is the worker that had the workload before this event, if that is known. */
   add(event: ExportEvent, formerNode: string | undefined): void {
     const { kind, what, node } = event;

@@ -13,7 +13,8 @@ const topics = {
   vms: [
     "Virtual machines",
     "Before a node starts, moves or deletes a VM, a majority of the nodes must have stored that decision as an entry " +
-      "of their log. The entry is then committed, and each node applies it.",
+      "of their log. The entry is then committed, and each node applies it. After its restart, a node " +
+      "is in doubt whether the process of a VM still runs.",
   ],
   disks: ["Disks", "A disk can have a second copy on another node. A resync makes the two copies equal."],
   agreement: [
@@ -32,19 +33,14 @@ function topicOf(law: string): keyof typeof topics {
 }
 
 export function lawSection({ verdict }: Findings): Markup {
-  const introduction = paragraph(
-    "Every node records each of its decisions as a step in its trace. The specification is a formal description of ",
-    "the steps that are allowed, and of laws that must always hold. The check has replayed the steps against it.",
-  );
   const exercised = verdict.kind === "rejected" ? undefined : verdict.exercised;
   if (exercised === undefined)
-    return section("laws", "Laws", introduction, paragraph("The check did not reach the end, so it confirms no law."));
+    return section("laws", "Laws", paragraph("The check did not reach the end, so it confirms no law."));
   const laws = Object.keys(exercised);
   const held = laws.filter((law) => exercised[law] !== 0).length;
   return section(
     "laws",
     "Laws",
-    introduction,
     paragraph(
       markup`<b>The checked steps exercised ${held} of ${counted(laws.length, "law")}.</b> `,
       "A step exercises a law if it could have broken it. About a law that was not exercised, this export shows ",

@@ -22,23 +22,29 @@ const contents = [
   ["violations", "Violations"],
   ["failovers", "Failovers"],
   ["laws", "Laws"],
+  ["limits", "What this page does not prove"],
   ["vms", "Virtual machines"],
   ["changes", "Other changes"],
-  ["limits", "What this page does not prove"],
 ] as const;
+
+const terms = markup`<p>The cluster runs virtual machines (VMs) on several computers, its <i>nodes</i>. Each node records
+  its decisions as <i>steps</i>, one in each line of its <i>trace</i>. The <i>specification</i> says formally which steps
+  are allowed, and which <i>laws</i> must always hold. The check has replayed the steps against it. The cluster also
+  records <i>events</i>, which say what happened when, and at whose request.</p>`;
 
 export function reportPage(findings: Findings): string {
   const wording = new Wording(findings);
   return pageOf(findings.file, conclusionOf(findings), [
+    terms,
     markup`<nav>${contents.map(([id, title]) => markup`<a href="#${id}">${title}</a> `)}</nav>`,
     exportSection(findings, wording),
     gapSection(findings, wording),
     violationSection(findings, wording),
     failoverSection(findings, wording),
     lawSection(findings),
+    limitSection(findings),
     vmSection(findings, wording),
     changeSection(findings, wording),
-    limitSection(findings),
   ]);
 }
 

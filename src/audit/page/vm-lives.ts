@@ -27,6 +27,8 @@ export interface Run {
   readonly node: string;
   readonly from?: Moment;
   readonly until?: Moment;
+  /** Present if the workload ended with its node, at an unknown time before `until`. */
+  readonly end?: "node-failed" | "interrupted";
 }
 
 export interface VmLife {
@@ -92,8 +94,8 @@ export class VmLives {
     return event.vm === "" || named?.uuid === "" ? named : undefined;
   }
 
-  /** Returns false if the event is about no workload. */
-  add(event: ExportEvent): boolean {
+  /** Returns false if the event is about no workload. `failure` is that of the workload's node, if it is not back. */
+  add(event: ExportEvent, failure: Moment | undefined): boolean {
     const { kind, subject, vm } = event;
     if (kind === "access") return this.#addAccess(event);
     if (kind !== "vm" && kind !== "service" && kind !== "task") return false;
@@ -101,7 +103,7 @@ export class VmLives {
     if (life === undefined) return true;
     life.hasEvents = true;
     if (event.what === "renamed") this.#rename(life, subject);
-    this.#followRuns(life, event);
+    this.#followRuns(life, event, failure);
     this.#addChange(life, event);
     return true;
   }
@@ -145,7 +147,7 @@ export class VmLives {
     this.#byName.set(nameKey(life.kind, name), life);
   }
 
-  #followRuns(life: VmLife, { what, node, index, timeMs }: ExportEvent): void {
+  #followRuns(life: VmLife, { what, node, index, timeMs }: ExportEvent, failure: Moment | undefined): void {
     // This event names the former worker of the VM.
     if (what === "ended-twice") return;
     const moment = { index, timeMs };
@@ -159,9 +161,14 @@ export class VmLives {
     }
     const hasMoved = open.node !== node;
     if (!hasMoved && !endings.has(what)) return;
+    if (hasMoved && failure !== undefined) {
+      life.openRun = undefined;
+      return this.#addRow(life.endedRuns, { ...open, until: failure, end: "node-failed" });
+    }
     // A guest that moves keeps running, unless a further event of the same entry says otherwise.
     life.openRun = hasMoved && node !== "" && !endings.has(what) ? { node, from: moment } : undefined;
-    if (open.from?.index !== index) this.#addRow(life.endedRuns, { ...open, until: moment });
+    if (open.from?.index === index) return;
+    this.#addRow(life.endedRuns, { ...open, until: moment, ...(what === "interrupted" && { end: what }) });
   }
 
   #addChange(life: VmLife, event: ExportEvent): void {

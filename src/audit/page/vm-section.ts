@@ -9,10 +9,11 @@ import type { Run, VmLife } from "./vm-lives.ts";
 import { eventTitles, momentText, quiet, type Wording } from "./wording.ts";
 
 const kinds: readonly WorkloadKind[] = ["vm", "service", "task"];
+const runEnds = { "node-failed": "the node failed", interrupted: "it was interrupted" } as const;
 const collator = new Intl.Collator("en", { numeric: true });
 
 export function vmSection(findings: Findings, wording: Wording): Markup {
-  const { vms, hasEvents, hasEventGaps, knowsAllWorkloads } = findings.summary;
+  const { vms, hasEvents, eventGaps, knowsAllWorkloads } = findings.summary;
   const lives = vms.lives.toSorted(
     (one, other) => kinds.indexOf(one.kind) - kinds.indexOf(other.kind) || collator.compare(one.name, other.name),
   );
@@ -24,7 +25,7 @@ export function vmSection(findings: Findings, wording: Wording): Markup {
     paragraph(countsText(lives), hasEvents && changed.length > 0 && legend),
     !hasEvents &&
       omission("The export has no events. This section comes from all its traces, which have no times and no users."),
-    hasEventGaps &&
+    eventGaps > 0 &&
       omission(markup`Events are missing in the <a href="#gaps">gaps</a>, so this section may lack changes.`),
     !knowsAllWorkloads &&
       omission("The traces do not show which VMs existed at the start. Unchanged VMs may be missing."),
@@ -77,23 +78,19 @@ function lifeRows(life: VmLife, wording: Wording): Markup {
   const names = [...(formerNames.omitted > 0 ? ["…"] : []), ...formerNames.items];
   const heading = [
     markup`<h3>${titleOf(life)}</h3> `,
-    deleted !== undefined && markup`<span class="tag">deleted</span> `,
     quiet([names.length > 0 && markup`formerly ${joined(names, ", ")} · `, code(uuid)]),
     paragraph(runsText(life, wording)),
+    deletionText(life, wording),
   ];
-  const later = [...changes.items, deleteRequest, deleted].filter((event) => event !== undefined).sort(inOrder);
+  const later = [...changes.items, deleteRequest ?? (deleted?.by === "" ? undefined : deleted)]
+    .filter((event) => event !== undefined)
+    .sort(inOrder);
   const omitted = `${counted(changes.omitted, "earlier request")} left out`;
   return markup`<tbody><tr><th colspan="5" scope="rowgroup">${heading}</th></tr>${[
     created && wording.eventRow(created),
     changes.omitted > 0 && markup`<tr><td></td><td colspan="4">${quiet(omitted)}</td></tr>`,
-    later.map((event) => wording.eventRow(event === deleted ? completion(event, life) : event)),
+    later.map((event) => wording.eventRow(event)),
   ]}</tbody>`;
-}
-
-/** The worker completes a deletion. The user who asked for it is in the row before. */
-function completion(deleted: ExportEvent, { deleteRequest }: VmLife): ExportEvent {
-  if (deleteRequest === undefined || deleted.by !== "@local") return deleted;
-  return { ...deleted, by: "", credential: "", source: "" };
 }
 
 function inOrder(one: ExportEvent, other: ExportEvent): number {
@@ -116,9 +113,24 @@ function runsText({ endedRuns, openRun }: VmLife, wording: Wording): Content {
   ];
 }
 
-function runText({ node, from, until }: Run, wording: Wording): Markup {
+function runText({ node, from, until, end }: Run, wording: Wording): Markup {
   const start = from === undefined ? "the start" : momentText(from);
-  return markup`Ran on <b>${wording.node(node)}</b> from ${start} until ${until === undefined ? "the end" : momentText(until)}`;
+  const stop = until === undefined ? "the end" : momentText(until);
+  const cause = end === undefined ? "" : ` at the latest, because ${runEnds[end]}`;
+  return markup`Ran on <b>${wording.node(node)}</b> from ${start} until ${stop}${cause}`;
+}
+
+/** Answers who has deleted the workload. The event of the deletion itself is that of its worker. */
+function deletionText({ deleteRequest, deleted }: VmLife, wording: Wording): Content {
+  if (deleted === undefined) return false;
+  const request = deleteRequest ?? deleted;
+  const { by, source } = request;
+  const origin = source !== "" && markup`, ${source.startsWith("local:") ? "" : "from "}${wording.source(request)}`;
+  const who =
+    by === ""
+      ? "; the export does not show a user who asked for it"
+      : markup` at the request of <b>${wording.user(request)}</b>${origin}`;
+  return markup`<p><span class="tag">Deleted</span> at ${momentText(deleted)}${who}</p>`;
 }
 
 function unchangedTable(lives: readonly VmLife[], wording: Wording): Content {

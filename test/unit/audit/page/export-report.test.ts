@@ -78,7 +78,8 @@ describe("an export that the specification accepts", () => {
       "until 2021-10-01 00:00:00 UTC",
       "One leader per term held in 2 elections",
       "No guest starts from a stale disk not exercised",
-      `Ran on ${nameOf(n1)} from 2021-09-30 00:00:02 until 2021-09-30 00:00:04`,
+      `Ran on ${nameOf(n1)} from 2021-09-30 00:00:02 until 2021-09-30 00:00:03 at the latest, because the node failed`,
+      "Deleted at 2021-09-30 00:00:07 at the request of bob , from 2001:db8::5",
       "2021-09-30 00:00:06 db is to be deleted bob token:0f0e0d0c 2001:db8::5",
       `db on ${nameOf(n2)} 2 s`,
     ])

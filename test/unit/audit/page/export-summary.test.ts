@@ -37,7 +37,7 @@ describe("the life of a VM", () => {
     const [life] = livesOf(story);
     expect(runsOf(life!)).toEqual([
       [n1, 2, 3],
-      [n2, 3, 5],
+      [n2, 3, 4],
       [n3, 6, 8],
     ]);
     expect(life!.changes.items).toMatchObject([{ what: "stop-asked", ...bob }]);
