@@ -42,6 +42,7 @@ import type { Membership } from "../membership/membership.ts";
 import type { BackupParts } from "./backups/backup-service.ts";
 import { serviceService, taskService } from "./vms/program-service.ts";
 import type { VmHere } from "../peers.ts";
+import { type AuditParts, exportAudit } from "./traces/audit-service.ts";
 import type { TraceReading } from "./traces/trace-reading.ts";
 import { restoreHandlers } from "./backups/restore-service.ts";
 import type { TargetReadings } from "../worker/target-readings.ts";
@@ -99,6 +100,7 @@ export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimPar
   /** A section of the volume of a VM that moves from here. */
   readonly sendVolume: (request: VmDiskRequest) => AsyncIterable<Init<VmDiskPiece>>;
   readonly targetReadings: TargetReadings;
+  readonly auditExports: AuditParts["auditExports"];
   readonly usage: UsageParts["usage"];
   readonly heldVolumes: HeldVolumes;
   readonly incomingVolumes: IncomingVolumes;
@@ -144,6 +146,7 @@ export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
       readHistory: (asked) => sendHistory(parts, asked),
       copyHistory: (_asked, context) => copyHistory(parts, context),
       networkStatus: (asked, context) => networkStatus(parts, asked, context),
+      exportAudit: (asked, context) => exportAudit(parts, asked, context),
       tunnelKey: (asked, { caller }) => parts.encryption.answer(caller, asked),
     },
     kv: kvService(parts),
