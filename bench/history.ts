@@ -7,7 +7,7 @@
 import { execFileSync, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -33,7 +33,12 @@ async function startDaemon(listen: string) {
   const { address, nodeId } = JSON.parse(line.toString()) as { address: string; nodeId: string };
   const run = (...words: readonly string[]): string =>
     execFileSync(program, [...words, "--addr", address], { encoding: "utf8", stdio: "pipe", maxBuffer: 2 ** 30 });
-  return { address, nodeId, run, stop: () => (daemon.kill(), once(daemon, "exit")) };
+  // Fields 14 and 15 of `stat` count hundredths of a second.
+  const cpuSeconds = (): number => {
+    const fields = readFileSync(`/proc/${daemon.pid}/stat`, "utf8").split(") ")[1]!.split(" ");
+    return (Number(fields[11]) + Number(fields[12])) / 100;
+  };
+  return { address, nodeId, run, cpuSeconds, stop: () => (daemon.kill(), once(daemon, "exit")) };
 }
 
 /** The log must be as long as the history says. */
@@ -87,9 +92,12 @@ try {
     "node status",
   ];
   for (const command of commands) {
+    const cpuBefore = daemon.cpuSeconds();
     const beganMs = performance.now();
     const lines = daemon.run(...command.split(" ")).split("\n").length - 1;
-    console.log(`${command}: ${lines} lines in ${((performance.now() - beganMs) / 1000).toFixed(2)} s`);
+    const seconds = ((performance.now() - beganMs) / 1000).toFixed(2);
+    const cpu = (daemon.cpuSeconds() - cpuBefore).toFixed(2);
+    console.log(`${command}: ${lines} lines in ${seconds} s; CPU time of the daemon ${cpu} s`);
   }
 } finally {
   await daemon.stop();

@@ -68,15 +68,29 @@ export class HistoryDirectory {
     return this.#writeDurably(notesName, JSON.stringify(notes));
   }
 
-  read({ name }: SegmentFile): Promise<Buffer> {
-    return readFile(join(this.path, name));
+  /** Reads the first bytes of a file, by default all. The size is known, which saves a job of the thread pool. */
+  async read({ name, bytes }: SegmentFile, mostBytes = bytes): Promise<Buffer> {
+    const handle = await open(join(this.path, name));
+    try {
+      const buffer = Buffer.allocUnsafe(Math.min(bytes, mostBytes));
+      let length = 0;
+      while (length < buffer.length) {
+        const { bytesRead } = await handle.read(buffer, length, buffer.length - length, length);
+        if (bytesRead === 0) break;
+        length += bytesRead;
+      }
+      return buffer.subarray(0, length);
+    } finally {
+      // Nothing was written, so the reader need not wait for this.
+      handle.close().catch(() => undefined);
+    }
   }
 
   /** Returns null if the filter cannot be read. Then the file may have any key. */
   async filterOf(file: SegmentFile): Promise<Buffer | null> {
     const cached = this.#filters.get(file.name);
     if (cached !== undefined) return cached;
-    const filter = await this.#readHead(file).then(filterIn, () => null);
+    const filter = await this.read(file, longestHeadBytes).then(filterIn, () => null);
     if (filter === null || this.#filters.has(file.name) || this.#filterBytes >= mostCachedFilterBytes) return filter;
     this.#filters.set(file.name, filter);
     this.#filterBytes += filter.length;
@@ -91,16 +105,6 @@ export class HistoryDirectory {
   async setAside({ name }: SegmentFile, reason: "damaged" | "lost"): Promise<void> {
     this.#forgetFilter(name);
     await rename(join(this.path, name), join(this.path, `${name}.${reason}`)).catch(ifAbsent(undefined));
-  }
-
-  async #readHead({ name, bytes }: SegmentFile): Promise<Buffer> {
-    const handle = await open(join(this.path, name));
-    try {
-      const { buffer, bytesRead } = await handle.read(Buffer.allocUnsafe(Math.min(bytes, longestHeadBytes)));
-      return buffer.subarray(0, bytesRead);
-    } finally {
-      await handle.close();
-    }
   }
 
   #forgetFilter(name: string): void {

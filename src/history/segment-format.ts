@@ -13,7 +13,7 @@
 
 import { createHash } from "node:crypto";
 import { promisify } from "node:util";
-import { gunzip, gzip } from "node:zlib";
+import { gunzip, gunzipSync, gzip } from "node:zlib";
 import type { ShownEvent } from "../machine/state/events.ts";
 import { buildFilter } from "./key-filter.ts";
 import { bucketOf, buckets, keysOf, type SearchKey } from "./search-keys.ts";
@@ -35,6 +35,8 @@ export const longestHeadBytes = 20 * 1024;
 const longestTextBytes = 64 * 1024 * 1024;
 /** With enough space for the text of a bucket, one job of the thread pool does all the work. */
 const usualBucketBytes = 32 * 1024;
+/** To inflate so many bytes takes about 0.2 ms, which is less than the way through the thread pool. */
+const mostInlineBytes = 16 * 1024;
 const newline = 10;
 const allBuckets = Array.from({ length: buckets }, (_, bucket) => bucket);
 
@@ -92,7 +94,8 @@ export async function decodeSegment(file: Buffer, keys?: readonly SearchKey[]): 
   try {
     const { packed, read } = bucketsFor(file, keys ?? []);
     const limits = { chunkSize: usualBucketBytes * read.length, maxOutputLength: longestTextBytes };
-    const text = await promisify(gunzip)(packed, limits);
+    const text =
+      packed.length <= mostInlineBytes ? gunzipSync(packed, limits) : await promisify(gunzip)(packed, limits);
     const body = text.subarray(text.indexOf(newline) + 1);
     const { after, upTo, counts } = headIn(text.toString("utf8", 0, text.length - body.length));
     if (countLines(body) !== read.reduce((sum, bucket) => sum + (counts[bucket] ?? NaN), 0))

@@ -115,7 +115,7 @@ test("the history survives the replacement of each voter, a damaged file and a r
   expect(old.events.at(-1)).toMatchObject({ what: "deleted", subject: "db-old" });
   expect(await n3.json(["vm", "history", old.vm.uuid])).toEqual(old);
   const { stdout: text } = succeeded(await n3.cli(words("vm history db")));
-  expect(text).toMatch(/delete-asked +n1 +@local +local:n1\n/);
+  expect(text).toMatch(/delete-asked +n1 +@local +local:n1 /);
   expect(text).toContain(`VM db-old: uuid ${old.vm.uuid}; formerly db; created `);
   expectRefusal(await n3.cli(words("vm history nobody")), 3, "NOT_FOUND");
 

@@ -5,6 +5,7 @@
 
 const startsProgram = "starts a program on a worker";
 const opensWorker = "gives the guest access to its worker";
+const readsDataDirectory = "reads trace files in the data directory of a node; an audit export has their lines";
 const makesCredential = "creates a credential that could start programs on the workers, and would outlive the token";
 
 /** By `Service.Call`: why the call is not offered. */
@@ -20,6 +21,8 @@ export const withheldCalls: Readonly<Record<string, string>> = {
   "Cluster.SetWeb": "decides who can log in, and names files on the nodes",
   "Cluster.CreateToken": makesCredential,
   "Cluster.CreateUserToken": makesCredential,
+  "Cluster.ListHeldFiles": readsDataDirectory,
+  "Cluster.ReadHeldFile": readsDataDirectory,
 };
 
 interface WithheldValue {

@@ -66,6 +66,7 @@ function pastIn(messages: readonly HistoryResponse[], problem: string): PastEven
     gaps: messages.flatMap(({ gap }) => gap ?? []),
     names: new Map(members.map(({ id, name }) => [id, name])),
     vmUuid: vms[0]?.uuid ?? "",
+    earlierUuids: vms.slice(1).flatMap(({ uuid }) => uuid || []),
     problem,
   };
 }

@@ -39,6 +39,8 @@ export interface PastEvents {
   readonly names: ReadonlyMap<string, string>;
   /** The workload that the events are about, or empty. */
   readonly vmUuid: string;
+  /** Other workloads that had its name before. */
+  readonly earlierUuids: readonly string[];
   /** Why the history could not be read, or empty. */
   readonly problem: string;
 }
@@ -134,7 +136,7 @@ export function eventsPage(
   };
 }
 
-function historyNotes({ gaps, problem }: PastEvents, about: string, count: number): readonly string[] {
+function historyNotes({ gaps, earlierUuids, problem }: PastEvents, about: string, count: number): readonly string[] {
   if (problem !== "")
     return [`Only the latest 4,096 events are searched, because the history cannot be read: ${problem}`];
   const minuteOf = (timeMs: number): string => new Date(timeMs).toISOString().slice(0, 16).replace("T", " ");
@@ -142,9 +144,12 @@ function historyNotes({ gaps, problem }: PastEvents, about: string, count: numbe
     const start = fromMs === 0 ? "" : `from ${minuteOf(fromMs)} `;
     return `The history has a gap ${start}until ${minuteOf(toMs)} UTC: ${text}.`;
   });
-  return count > 0
-    ? gapNotes
-    : [`The history has no event${about && ` about ${about}`} up to this point.`, ...gapNotes];
+  const others = `Others had the name ${about} before. To see one, enter its uuid: ${earlierUuids.join(", ")}.`;
+  return [
+    ...(count > 0 ? [] : [`The history has no event${about && ` about ${about}`} up to this point.`]),
+    ...gapNotes,
+    ...(earlierUuids.length === 0 ? [] : [others]),
+  ];
 }
 
 export function decisionsPage(

@@ -33,7 +33,7 @@ test("a command uses the Unix socket, which only its owner can open, and a daemo
   expect(statSync(socket).mode & 0o777).toBe(0o600);
   expect(statSync(dirname(socket)).mode & 0o022).toBe(0);
   await command(address).kv.get({ key: "/k" });
-  expect(callers).toEqual([{ kind: "local", role: "admin" }]);
+  expect(callers).toEqual([{ kind: "local", role: "admin", source: "local:n1" }]);
   await close();
   expect(existsSync(socket)).toBe(false);
 });

@@ -5,6 +5,8 @@ import {
   type Caller,
   administrator,
   callerField,
+  secretField,
+  sourceField,
   local,
   readCaller,
   readClient,
@@ -18,6 +20,8 @@ import { createUserKeys, securityOfUser } from "../../../src/transport/tls/user-
 import { clusterId, errorOf, handlersOf, startServer } from "./loopback.ts";
 import { createAuthority, keysOf } from "./tls/test-keys.ts";
 import type { Security } from "../../../src/transport/security.ts";
+
+const localAtN1 = { ...local, source: "local:n1" };
 
 test.each<Caller>([
   stranger,
@@ -49,7 +53,24 @@ test("handlers get the caller of each call, also of calls that grpc-js serves", 
   onTestFinished(() => client.close());
   await client.kv.get({ key: "k" });
   for await (const change of client.kv.watch({ prefix: "" })) expect(change).toBeUndefined();
-  expect(callers).toEqual([local, local]);
+  expect(callers).toEqual([localAtN1, localAtN1]);
+});
+
+test("a client cannot name its address, or that of a login", async () => {
+  const callers: Caller[] = [];
+  const get = (_request: unknown, { caller }: { caller: Caller }) => (callers.push(caller), Promise.resolve({}));
+  const { address } = await startServer(handlersOf({ kv: { get } }));
+  const client = new Client(address, credentials.createInsecure());
+  onTestFinished(() => client.close());
+  const metadata = new Metadata();
+  metadata.set(sourceField, "192.0.2.7");
+  const { path, requestSerialize, responseDeserialize } = kvMethods.get;
+  const call = () =>
+    new Promise((done) => client.makeUnaryRequest(path, requestSerialize, responseDeserialize, {}, metadata, done));
+  expect(await call()).toBeNull();
+  metadata.set(secretField, "secret");
+  expect(await call()).not.toBeNull();
+  expect(callers).toEqual([localAtN1]);
 });
 
 test("a client cannot choose its identity by this header", async () => {
@@ -71,7 +92,7 @@ test("a client cannot choose its identity by this header", async () => {
   const { path, requestSerialize, responseDeserialize } = kvMethods.watch;
   const answers = client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, {}, metadata);
   for await (const change of answers) expect(change).toBeUndefined();
-  expect(callers).toEqual([local]);
+  expect(callers).toEqual([localAtN1]);
 });
 
 test("a node names only users and local programs as its clients", () => {
