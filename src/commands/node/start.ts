@@ -23,6 +23,8 @@ const duration = (description: string) =>
 
 const traceFileBounds = { least: 1, most: 64 * 1024 };
 const traceBudgetBounds = { least: 8, most: 1024 ** 3 };
+const eventBudgetBounds = { least: 1, most: 1024 ** 3 };
+const longestRetentionMs = 36_500 * 86_400_000;
 
 export default class NodeStart extends LocalCommand {
   static override summary = "Run the daemon of this machine.";
@@ -158,12 +160,26 @@ export default class NodeStart extends LocalCommand {
       helpValue: "SIZE",
     }),
     "trace-budget": Flags.custom<number>({ parse: async (text) => parseMebibytes(text, traceBudgetBounds) })({
-      description: "Maximum size of all trace files of the node. [default: 10% of the file system]",
+      description: "Maximum size of the node's own trace files. [default: 10% of the file system]",
       helpValue: "SIZE",
     }),
     "trace-full": Flags.option({ options: ["remove", "stop"] as const })({
       description:
         "At the maximum size, remove the oldest files, or keep all and stop when the disk is full. [default: remove]",
+    }),
+    "trace-archive-budget": Flags.custom<number>({ parse: async (text) => parseMebibytes(text, traceBudgetBounds) })({
+      description:
+        "Maximum size of the copies that a voter keeps of the traces of other nodes. [default: that of --trace-budget]",
+      helpValue: "SIZE",
+    }),
+    "audit-retention": Flags.custom<number>({ parse: async (text) => parseDuration(text, longestRetentionMs) })({
+      description:
+        "How long the history of events and checked traces are kept, while their budgets allow. [default: 400d]",
+      helpValue: "TIME",
+    }),
+    "event-budget": Flags.custom<number>({ parse: async (text) => parseMebibytes(text, eventBudgetBounds) })({
+      description: "Maximum size of the files with the history of events. [default: 1GiB]",
+      helpValue: "SIZE",
     }),
     verify: Flags.boolean({
       description:
@@ -272,6 +288,9 @@ interface GivenFlags {
   readonly "log-format"?: "json" | "text" | undefined;
   readonly "trace-budget"?: number | undefined;
   readonly "trace-full"?: "remove" | "stop" | undefined;
+  readonly "trace-archive-budget"?: number | undefined;
+  readonly "audit-retention"?: number | undefined;
+  readonly "event-budget"?: number | undefined;
 }
 
 /** Returns the flags that the user gave. The daemon has defaults for the others. */
@@ -302,6 +321,9 @@ function givenOptions(flags: GivenFlags): Partial<DaemonOptions> {
     logFormat: flags["log-format"],
     traceBudgetMib: flags["trace-budget"],
     traceFull: flags["trace-full"],
+    archiveBudgetMib: flags["trace-archive-budget"],
+    auditRetentionMs: flags["audit-retention"],
+    eventBudgetMib: flags["event-budget"],
   };
   return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
 }

@@ -102,6 +102,12 @@ export interface DaemonOptions {
   readonly traceBudgetMib?: number;
   /** What happens at this size; with `stop` nothing is removed, and the node stops when the disk is full. */
   readonly traceFull?: TraceFull;
+  /** How long the history of events and checked traces are kept, while their budgets allow. Default: 400 days. */
+  readonly auditRetentionMs?: number;
+  /** Size in MiB of the files of the history of events at which the oldest are removed. Default: 1,024. */
+  readonly eventBudgetMib?: number;
+  /** Size in MiB of the copies that a voter keeps of the traces of other nodes. Default: that of its own traces. */
+  readonly archiveBudgetMib?: number;
 }
 
 export type TraceFull = "remove" | "stop";
@@ -155,6 +161,10 @@ export interface DaemonConfig {
   /** Null: a tenth of the file system. */
   readonly traceBudgetBytes: number | null;
   readonly traceFull: TraceFull;
+  readonly auditRetentionMs: number;
+  readonly eventBudgetBytes: number;
+  /** Null: the budget of the traces. */
+  readonly archiveBudgetBytes: number | null;
   readonly history: HistoryLimits;
   readonly readerTimeoutMs: number;
   readonly newestLevel: number;
@@ -206,6 +216,9 @@ export function parseConfig(options: DaemonOptions): DaemonConfig {
     traceRotateBytes: (options.traceFileMib ?? 64) * 2 ** 20,
     traceBudgetBytes: options.traceBudgetMib === undefined ? null : options.traceBudgetMib * 2 ** 20,
     traceFull: options.traceFull ?? "remove",
+    auditRetentionMs: options.auditRetentionMs ?? 400 * 86_400_000,
+    eventBudgetBytes: (options.eventBudgetMib ?? 1024) * 2 ** 20,
+    archiveBudgetBytes: options.archiveBudgetMib === undefined ? null : options.archiveBudgetMib * 2 ** 20,
     history: historyLimits(options),
     readerTimeoutMs: options.readerTimeoutMs ?? 10_000,
     newestLevel: options.newestLevel ?? newestLevel,
