@@ -55,7 +55,10 @@ export interface SignedExport {
   readonly sha256: string;
 }
 
-/** Throws unless the node that the head names has signed the export. `trusted`: if not empty, its possible authorities. */
+/**
+ * Throws unless the node that the head names has signed the export. If `trusted` has fingerprints, its authority must
+ * have one of them.
+ */
 export function checkSignature(found: ExportSignature, file: SignedExport, trusted: readonly string[]): Signer {
   const { path, head, sha256 } = file;
   const refuse = (why: string): never => {

@@ -1,6 +1,6 @@
 /**
- * The program that writes one export for a daemon (`node/services/traces/audit-process.ts`). Its argument is the address.
- * `audit/export-job.ts` describes its input and output.
+ * The program that writes one export for a daemon (`node/services/traces/audit-process.ts`). Its argument is the
+ * address. `audit/export-job.ts` describes its input and output.
  */
 
 import { once } from "node:events";
@@ -17,7 +17,7 @@ import { formatBytes } from "../client/values/size.ts";
 import { withExportContent } from "./audit-content.ts";
 import { attachToDaemon } from "./daemon-check.ts";
 
-/** A daemon stops when its disk is full. So the copies leave this share of it free, but need not leave more than this. */
+/** A daemon stops when its disk is full. So the copies leave this share of the disk free, up to `mostBytes`. */
 const reserve = { share: 0.05, mostBytes: 2 ** 30 };
 const spaceCheckMs = 100;
 
