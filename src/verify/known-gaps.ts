@@ -14,6 +14,8 @@ export class KnownGaps {
   readonly ended: readonly string[];
   /** The nodes whose first lines are missing. */
   readonly cut: readonly string[];
+  /** The nodes with any gap. */
+  readonly nodes: readonly string[];
   readonly #ends: readonly TraceGap[];
   readonly #ranges: readonly TraceGap[];
   readonly #names: ReadonlyMap<string, string>;
@@ -23,6 +25,7 @@ export class KnownGaps {
     this.#ends = gaps.filter(({ toSeq }) => toSeq === null);
     this.#ranges = gaps.filter(({ node, toSeq }) => toSeq !== null && toSeq > readUpTo(node));
     this.#names = namesById(nodes);
+    this.nodes = [...this.#ends, ...this.#ranges].map(({ node }) => node);
     this.ended = this.#ends.map(({ node }) => node);
     this.cut = this.#ranges.filter(({ node, fromSeq }) => fromSeq <= readUpTo(node) + 1).map(({ node }) => node);
   }

@@ -1,5 +1,5 @@
-import type { State } from "../tla/search/state.ts";
-import { FunctionValue, type SetValue, type Value } from "../tla/values/values.ts";
+import { State } from "../tla/search/state.ts";
+import { functionFrom, FunctionValue, setOf, type SetValue, type Value } from "../tla/values/values.ts";
 import type { TraceLine } from "../trace/event.ts";
 import { TraceFault } from "../trace/fault.ts";
 import { epochOf, isShard, laterFoundings } from "../trace/group-names.ts";
@@ -73,9 +73,33 @@ function unknownMembers(state: State): readonly string[] {
   return unknown.filter((node) => sets.some((set) => set.contains(node)));
 }
 
-/** Returns the state after the action `LoseTrack(node)` of the specification. */
+/** The variables that are sets or functions of processes, each with the field of a process that has its node. */
+const processVariables: ReadonlyMap<string, string | number> = new Map<string, string | number>([
+  ["running", "server"],
+  ["ready", "server"],
+  ["doubtful", "server"],
+  ["standing", "server"],
+  ["free", "server"],
+  ["launches", 2],
+]);
+
+/**
+ * Returns the state after the action `LoseTrack(node)` of the specification, without the processes of the node. They
+ * may end in the missing lines. Its line `Resume` says which ones it may have then, as for a node of `Cut`.
+ */
 export function withUnknown(state: State, node: string): State {
-  return withOfNode(state, "role", node, "Unknown");
+  const values = state.values.map((value, at) => {
+    const field = processVariables.get(state.variables[at] ?? "");
+    return field === undefined ? value : filtered(value, (process) => (process as FunctionValue).get(field) !== node);
+  });
+  return withOfNode(new State(state.table, values), "role", node, "Unknown");
+}
+
+/** Filters the elements of a set, or the keys of a function. */
+function filtered(value: Value, isKept: (element: Value) => boolean): Value {
+  if (!(value instanceof FunctionValue)) return setOf((value as SetValue).elements().filter(isKept));
+  const keys = value.keys().filter(isKept);
+  return functionFrom(keys.map((key) => [key, value.get(key) as Value]));
 }
 
 /**

@@ -61,7 +61,8 @@ interface CheckParts {
   readonly gaps: KnownGaps;
   readonly shards: ShardCheck;
   readonly epochs: EpochOverlap;
-  readonly lost: ReadonlySet<string>;
+  /** The nodes in whose missing lines a step of shards may have its cause. */
+  readonly incomplete: ReadonlySet<string>;
   readonly countStep: StepCounter;
 }
 
@@ -109,7 +110,7 @@ export async function checkRun(
       gaps,
       shards,
       epochs: new EpochOverlap(),
-      lost,
+      incomplete: new Set([...named, ...gaps.nodes]),
       countStep: examination.coverage.counterFor(specification),
     };
     const { rejection, ofShards, finish } = await checkLines(checked(lines), specification, common);
@@ -130,7 +131,7 @@ export async function checkRun(
     // Copies of different age, and files that grow, may lack the cause of a step. The next check has it.
     const isComplete = hasNextCheck ? shards.oldest === waited : run.isPartial !== true;
     const isDue = isComplete && rejection === undefined && examination.steps > 0;
-    const verdict = isDue ? await shards.settle(lost) : undefined;
+    const verdict = isDue ? await shards.settle(common.incomplete) : undefined;
     if (verdict !== undefined) return verdict;
     return concluded(common, finish);
   } catch (error) {
@@ -246,7 +247,7 @@ async function checkLines(
         loseTrack(placed.line.node);
       }
       // No cause comes so much later than its effect.
-      const verdict = shards.isFull ? await shards.settle(common.lost) : undefined;
+      const verdict = shards.isFull ? await shards.settle(common.incomplete) : undefined;
       if (verdict !== undefined) return { ofShards: verdict, finish };
     }
   } finally {

@@ -136,7 +136,7 @@ async function exportGroups(
     shards.add(placed);
   }
   // A step that `verify` rejects comes last, so that TLC rejects it, too.
-  const refused = isPartial ? undefined : (await shards.settle(new Set(lost)))?.event;
+  const refused = isPartial ? undefined : (await shards.settle(new Set(gaps.map(({ node }) => node))))?.event;
   if (refused !== undefined) addStep({ ...refused, group: withoutEpoch(refused.group) }, epochOf(refused.group));
   else shards.warnOfRest();
   for (const text of examination.warnings) warn(text);
