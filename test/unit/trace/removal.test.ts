@@ -132,13 +132,17 @@ test("a removal is recorded although all later files are damaged", () => {
   expect(lastRemoved(directory)).toMatchObject({ file: "trace-000001-0002.jsonl", node: "n1", lastSeq: lines });
 });
 
-test("files that were checked are removed after a week, others only if there is no room", () => {
+test("files that were checked are removed after the retention, others only if there is no room", () => {
   write(12);
   const all = names();
-  const rules = { mostBytes: storedBytes(directory), checkedSeq: 7 };
+  const rules = { mostBytes: storedBytes(directory), checkedSeq: 7, retentionMs: 400 * 86_400_000 };
+  const age = (days: number): void => {
+    const time = Date.now() / 1000 - days * 86_400;
+    for (const part of [1, 2, 3]) utimesSync(path(part), time, time);
+  };
+  age(399);
   expect(removeOldFiles(directory, open, rules)).toEqual({ files: [], unchecked: 0 });
-  const old = Date.now() / 1000 - 8 * 86_400;
-  for (const part of [1, 2, 3]) utimesSync(path(part), old, old);
+  age(401);
   // The second file ends with line 8.
   expect(removeOldFiles(directory, open, rules)).toEqual({ files: all.slice(0, 1), unchecked: 0 });
   expect(removeOldFiles(directory, open, { mostBytes: 0, checkedSeq: 8 })).toEqual({

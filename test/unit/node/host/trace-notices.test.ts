@@ -41,12 +41,13 @@ test("with --trace-full stop nothing may be removed", () => {
       makeLog("n1", "error", () => {}),
     );
     notices.checkedSeq = 7;
+    notices.keeping = { retentionMs: 9, archiveBytes: 1 };
     return notices;
   };
   const notices = rules("remove");
   const kept = rules("stop");
-  expect([notices.rules, kept.rules]).toEqual([{ mostBytes: 1000, checkedSeq: 7 }, null]);
+  expect([notices.rules, kept.rules]).toEqual([{ mostBytes: 1000, checkedSeq: 7, retentionMs: 9 }, null]);
   notices.limitTo(500, "stop");
   kept.limitTo(500, "remove");
-  expect([notices.rules, kept.rules]).toEqual([null, { mostBytes: 500, checkedSeq: 7 }]);
+  expect([notices.rules, kept.rules]).toEqual([null, { mostBytes: 500, checkedSeq: 7, retentionMs: 9 }]);
 });
