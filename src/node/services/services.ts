@@ -23,6 +23,7 @@ import { maintenanceHandlers } from "./workers/maintenance-service.ts";
 import { imageService } from "./disks/image-service.ts";
 import type { BuiltInImage, DialNode } from "../host/concrete.ts";
 import type { Reload } from "../host/reload.ts";
+import type { CheckDuty } from "../membership/check-duty.ts";
 import type { Certificates } from "../membership/certificates.ts";
 import type { DuplicateCheck } from "../membership/duplicate-check.ts";
 import type { BroughtDisks } from "../worker/brought-disks.ts";
@@ -41,12 +42,14 @@ import type { Membership } from "../membership/membership.ts";
 import type { BackupParts } from "./backups/backup-service.ts";
 import { serviceService, taskService } from "./vms/program-service.ts";
 import type { VmHere } from "../peers.ts";
+import { type AuditParts, exportAudit } from "./traces/audit-service.ts";
 import type { TraceReading } from "./traces/trace-reading.ts";
 import { restoreHandlers } from "./backups/restore-service.ts";
 import type { TargetReadings } from "../worker/target-readings.ts";
 import { scheduleHandlers } from "./backups/schedule-service.ts";
 import { type UsageParts, usageHandlers } from "./monitoring/usage-service.ts";
-import { readHistory } from "./monitoring/history-service.ts";
+import { withHandover } from "./monitoring/history-handover.ts";
+import { copyHistory, type HistoryParts, readHistory, sendHistory } from "./monitoring/history-service.ts";
 import { userHandlers } from "./logins/user-service.ts";
 import { type LoginParts, loginHandlers } from "./logins/login-service.ts";
 import { type WebParts, webHandlers } from "./logins/web-service.ts";
@@ -62,7 +65,7 @@ import type { AddressParts } from "./cluster/address-service.ts";
 import type { ClaimParts } from "./vms/node-claims.ts";
 import { shutdownHandlers } from "./cluster/shutdown-service.ts";
 
-export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimParts, AddressParts {
+export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimParts, AddressParts, HistoryParts {
   readonly self: { readonly id: NodeId; readonly name: string };
   readonly config: ClaimParts["config"] & NotifyParts["config"];
   readonly dataDir: string;
@@ -85,6 +88,7 @@ export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimPar
   readonly dialNode: DialNode;
   readonly traceReading: TraceReading;
   readonly checkpointStore: CheckpointStore;
+  readonly checkDuty: CheckDuty;
   readonly runDirectory: (uuid: string) => RunDir;
   readonly localPid: (uuid: string) => number;
   readonly consoleOf: LocalExecutor["consoleOf"];
@@ -96,6 +100,7 @@ export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimPar
   /** A section of the volume of a VM that moves from here. */
   readonly sendVolume: (request: VmDiskRequest) => AsyncIterable<Init<VmDiskPiece>>;
   readonly targetReadings: TargetReadings;
+  readonly auditExports: AuditParts["auditExports"];
   readonly usage: UsageParts["usage"];
   readonly heldVolumes: HeldVolumes;
   readonly incomingVolumes: IncomingVolumes;
@@ -119,9 +124,11 @@ export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
   const resolveNode = (node: string): NodeId => parts.membership().resolve(node).id;
   const vm = { ...parts, self: parts.self.id, resolveNode };
   const usage = usageHandlers(parts, resolveNode);
+  const cluster = clusterService(parts);
   return {
     cluster: {
-      ...clusterService(parts),
+      ...cluster,
+      ...withHandover(parts, cluster),
       ...scheduleHandlers(parts),
       ...restoreHandlers({ ...parts, resolveNode }),
       ...failoverHandlers(parts),
@@ -136,7 +143,10 @@ export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
       ...projectHandlers(parts),
       ...networkHandlers(parts),
       history: (asked, context) => readHistory(parts, asked, context),
+      readHistory: (asked) => sendHistory(parts, asked),
+      copyHistory: (_asked, context) => copyHistory(parts, context),
       networkStatus: (asked, context) => networkStatus(parts, asked, context),
+      exportAudit: (asked, context) => exportAudit(parts, asked, context),
       tunnelKey: (asked, { caller }) => parts.encryption.answer(caller, asked),
     },
     kv: kvService(parts),
