@@ -244,6 +244,7 @@ export default class NodeStart extends LocalCommand {
       checkCommand,
       backupCommand: programCommand(import.meta.url, "../../backup/backup-program"),
       targetCommand: programCommand(import.meta.url, "../../backup/target-program"),
+      auditCommand: programCommand(import.meta.url, "../../checks/audit-program"),
       notifyCommand: programCommand(import.meta.url, "../../notify/notify-program"),
       webCommand: programCommand(import.meta.url, "../../web/server/console-program"),
       ...(flags.verify ? { traceCheck: checkCommand } : {}),

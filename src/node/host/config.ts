@@ -92,6 +92,8 @@ export interface DaemonOptions {
   readonly backupCommand?: readonly string[];
   /** The command that reads the target of a schedule. Default: none, so that fails. */
   readonly targetCommand?: readonly string[];
+  /** The command that writes an export for an auditor. Default: none, so exports fail. */
+  readonly auditCommand?: readonly string[];
   /** The command that delivers a notification. Default: none, so deliveries fail. */
   readonly notifyCommand?: readonly string[];
   /** The command that serves the web console. Default: none, so it fails. */
@@ -155,6 +157,7 @@ export interface DaemonConfig {
   readonly checkAfterMs: number;
   readonly backupCommand: readonly string[];
   readonly targetCommand: readonly string[];
+  readonly auditCommand: readonly string[];
   readonly notifyCommand: readonly string[];
   readonly webCommand: readonly string[];
   readonly traceRotateBytes: number;
@@ -210,6 +213,7 @@ export function parseConfig(options: DaemonOptions): DaemonConfig {
     checkCommand: options.checkCommand ?? null,
     backupCommand: options.backupCommand ?? ["false"],
     targetCommand: options.targetCommand ?? ["false"],
+    auditCommand: options.auditCommand ?? ["false"],
     notifyCommand: options.notifyCommand ?? ["false"],
     webCommand: options.webCommand ?? ["false"],
     checkAfterMs: options.checkAfterMs ?? 60_000,

@@ -70,7 +70,8 @@ export class HeldSurvey {
   /** Returns the text of an error that says that a member cannot be read. Throws all others. */
   reasonOf(error: unknown): string {
     this.#signal.throwIfAborted();
-    if (error instanceof UserError) return error.message;
+    // The session of a command comes from a bundle, which has its own copy of the class.
+    if (error instanceof Error && error.name === "UserError") return error.message;
     throw error;
   }
 

@@ -91,6 +91,10 @@ type ClusterHandlers = Omit<
   | keyof LoginHandlers
   | keyof ProjectHandlers
   | keyof NetworkHandlers
+  | "history"
+  | "readHistory"
+  | "copyHistory"
+  | "exportAudit"
   | "networkStatus"
   | "tunnelKey"
 >;

@@ -1,6 +1,7 @@
 /** Status of this node for `NodeStatus`. */
 
 import type { X509Certificate } from "node:crypto";
+import { fingerprintOf } from "../../../audit/signature.ts";
 import { hasNoProcess } from "../../../machine/decisions/vm-patch.ts";
 import type { DriverName, NodeId } from "../../../machine/model/records.ts";
 import { copyInSync, getVmByUuid } from "../../../machine/state/query.ts";
@@ -74,6 +75,7 @@ export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
     diskLatencyMs: Math.floor(parts.loop.diskLatencyMs),
     traceCheck: parts.checkDuty.status,
     certificates: certificatesOf(parts.keys, parts.webDuty.expiresMs),
+    authorities: parts.keys.authorities.map(fingerprintOf),
     tree: treeSizeOf(replica.machine, ...shards.map(({ machine }) => machine)),
     secondCopies: secondCopiesOf(replica.machine, nodeId),
     ...parts.maintenance.status,
