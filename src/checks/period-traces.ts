@@ -193,6 +193,8 @@ function finish(
   // A new member receives old entries, which name nodes that had left before the checkpoint.
   const joined = [...files.named].filter((node) => placeOf(node, places).seq === 0 && !isLost(node, places));
   const ids = new Set([...(places?.members ?? []), ...joined, ...files.names.keys()]);
+  // The first files may name nodes that had left before the checkpoint, which only the checkpoint explains.
+  if (withoutCheckpoint) for (const node of [...names.keys(), ...(places?.lost ?? [])]) ids.add(node);
   if (endClock === Infinity) for (const node of present.keys()) ids.add(node);
   const gaps = [...ids].flatMap((node) => {
     const state = isLost(node, places) ? "lost" : (present.get(node)?.state ?? "former");

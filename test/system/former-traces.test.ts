@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { expect } from "vitest";
 import { type PeriodOptions, type PeriodTraces, withPeriodTraces } from "../../src/checks/period-traces.ts";
 import { DaemonSession } from "../../src/client/session/daemon-session.ts";
+import { latestCheckpoint } from "../../src/verify/checkpoint.ts";
 import { type Cluster, steadyLeader } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { traceLines } from "./evidence.ts";
@@ -140,6 +141,18 @@ const archiveOf = ({ dataDir }: TestNode, ...below: string[]): string => join(da
     expect(verdict).toMatchObject({ kind: "accepted", from: { hash: checkpoint!.hash } });
     const without = await gathered(leader, { fromMs, withoutCheckpoint: true });
     expect(without).toMatchObject({ checkpoint: undefined, verdict: { kind: "undecided" } });
+  });
+
+  step("a period after the removal needs no lines of the dead member, with a checkpoint or without", async () => {
+    const beginsAfterRemoval = async (): Promise<boolean> => {
+      await leader.json(["kv", "put", "/a", "2"]);
+      const { members } = latestCheckpoint(join(checker.dataDir, "checkpoints"))!;
+      return !members.includes(dying.id);
+    };
+    await eventually(beginsAfterRemoval, checkMs, "a checkpoint covers the removal");
+    const later = { fromMs: Date.now() + 1 };
+    expect(await gathered(leader, later)).toMatchObject({ gaps: [], verdict: { kind: "accepted" } });
+    expect((await gathered(leader, { ...later, withoutCheckpoint: true })).verdict.kind).toBe("undecided");
   });
 
   step("the lines of the dead member outlive the member that has read them", async () => {
