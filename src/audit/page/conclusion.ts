@@ -65,7 +65,7 @@ export function conclusionOf(findings: Findings): Conclusion {
     return { tone: "limited", title: "Nothing to check", sentence, reservations };
   }
   const origin = checked.signer?.isTrusted === true ? "The expected cluster has signed this export, and the" : "The";
-  const which = verdict.from === undefined ? "in the export" : "after the export's checkpoint";
+  const which = verdict.from === undefined ? "in the file" : "after the file's checkpoint";
   const claim = `${origin} specification allows ${verdict.steps === 1 ? "the" : "all"} ${steps} ${which}`;
   if (reservations.every(({ isMinor }) => isMinor))
     return { tone: "good", title: "No violation found", sentence: `${claim}.`, reservations };

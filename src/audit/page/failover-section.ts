@@ -7,7 +7,7 @@ import type { Findings } from "./findings.ts";
 import { type Content, joined, type Markup, markup, omission, paragraph, row, section, table } from "./markup.ts";
 import { momentText, quiet, type Wording } from "./wording.ts";
 
-const titles = ["Declared at (UTC)", "Node", "Silent before", "Restarted elsewhere", "Duration"];
+const titles = ["Declared at (UTC)", "Node", "Restarted elsewhere", "Silence", "Restart", "Duration"];
 
 export function failoverSection({ summary }: Findings, wording: Wording): Markup {
   const { all, longestMs } = summary.failovers;
@@ -18,9 +18,9 @@ export function failoverSection({ summary }: Findings, wording: Wording): Markup
     return row(
       momentText(failure),
       markup`<b>${wording.node(failure.node)}</b>${failure.text !== "" && [markup`<br>`, quiet(wording.text(failure.text))]}`,
-      silentMs === undefined ? quiet("not recorded") : formatDuration(silentMs),
       restartsText(failover, wording),
-      durationText(failover),
+      silentMs === undefined ? quiet("unknown") : formatDuration(silentMs),
+      ...durationTexts(failover, silentMs),
     );
   });
   return section(
@@ -29,9 +29,9 @@ export function failoverSection({ summary }: Findings, wording: Wording): Markup
     paragraph(
       markup`<b>${counted(all.total, "failure")} of a node.</b> `,
       "The cluster declares a node failed when it has been silent for long enough to have stopped its VMs, and then ",
-      "restarts them on other nodes. The duration is the time from this declaration until the last of them ran again. ",
-      "The outage began earlier, with the silence.",
-      all.total > 1 && longestMs !== undefined && ` The longest duration was ${formatDuration(longestMs)}.`,
+      "restarts them on other nodes. The restart lasts until the last of them runs again. The duration is the sum of ",
+      "silence and restart; the boot of the guests comes after it.",
+      all.total > 1 && longestMs !== undefined && ` The longest restart took ${formatDuration(longestMs)}.`,
     ),
     all.omitted > 0 &&
       omission(
@@ -52,10 +52,13 @@ function restartsText({ moved, restarts }: Failover, wording: Wording): Content 
   return joined(lines, markup`<br>`);
 }
 
-function durationText({ failure, moved, restarts }: Failover): Content {
+/** Returns the time of the restart, and that of the whole failover. */
+function durationTexts({ failure, moved, restarts }: Failover, silentMs: number | undefined): [Content, Content] {
   const last = restarts.items.at(-1);
-  if (last === undefined) return moved > 0 && quiet("not finished");
-  if (failure.timeMs === 0) return quiet("not recorded");
-  const duration = formatDuration(Math.max(0, last.timeMs - failure.timeMs));
-  return markup`<b>${moved > restarts.total && "at least "}${duration}</b>`;
+  if (last === undefined) return [moved > 0 && quiet("unfinished"), false];
+  if (failure.timeMs === 0) return [quiet("unknown"), quiet("unknown")];
+  const restartMs = Math.max(0, last.timeMs - failure.timeMs);
+  const isPartial = silentMs === undefined || moved > restarts.total;
+  const duration = formatDuration((silentMs ?? 0) + restartMs);
+  return [formatDuration(restartMs), markup`<b>${isPartial && "over "}${duration}</b>`];
 }

@@ -17,7 +17,7 @@ export function gapSection(findings: Findings, wording: Wording): Markup {
     checked.head.form === clusterForm
       ? "The export names no gap in its events or traces."
       : "An export of trace files does not name its gaps. The last steps of a node may be missing unnoticed.";
-  const rows = gaps.items.map((gap) => row(missingText(gap, wording), wording.text(gap.reason)));
+  const rows = gaps.items.map((gap) => row(missingText(gap, wording), asSentence(wording.text(gap.reason))));
   return section(
     "gaps",
     "Gaps",
@@ -34,6 +34,7 @@ export function gapSection(findings: Findings, wording: Wording): Markup {
 function missingText(gap: ExportGap, wording: Wording): Content {
   switch (gap.of) {
     case "lines": {
+      if (gap.fromSeq === 1 && gap.toSeq === null) return markup`<b>All steps of ${wording.node(gap.node)}</b>`;
       const end = gap.toSeq === null ? "on, if there are any" : `to ${digits(gap.toSeq)}`;
       return markup`The <b>steps of ${wording.node(gap.node)}</b> from line ${gap.fromSeq} ${end}`;
     }

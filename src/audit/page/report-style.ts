@@ -34,10 +34,10 @@ tbody th h3 { display: inline; }
 tbody th p { margin: .15rem 0 0; }
 .events, .failovers, .alarms, .acknowledgements { --first: 12.5em; }
 thead th:first-child { width: var(--first, auto); }
-.events thead th:nth-child(3), .acknowledgements thead th:nth-child(2), .alarms thead th:nth-child(2) { width: 12%; }
-.events thead th:nth-child(4) { width: 19%; }
-.events thead th:nth-child(5) { width: 15%; }
-.failovers thead th:nth-child(3), .failovers thead th:nth-child(5) { width: 13%; }
+.events thead th:nth-child(3), .acknowledgements thead th:nth-child(2), .alarms thead th:nth-child(2) { width: 14%; }
+.events thead th:nth-child(4) { width: 18%; }
+.events thead th:nth-child(5) { width: 16%; }
+.failovers thead th:nth-child(n + 4) { width: 11.5%; }
 .members thead th:nth-child(3), .unchanged thead th:nth-child(3) { width: 38%; }
 .members :is(th, td):nth-child(4) { width: 12%; text-align: right; }
 .laws { --first: 42%; }
@@ -50,7 +50,7 @@ thead th:first-child { width: var(--first, auto); }
   .wide { overflow: visible; }
   table { min-width: 0; }
   tbody th { border-top: 1px solid var(--quiet); }
-  h2, h3, tr:has(> th) { break-after: avoid; }
+  h2, h3, p:has(+ .wide), tr:has(> th) { break-after: avoid; }
   header, tr, li, dl, blockquote { break-inside: avoid; }
 }
 `;

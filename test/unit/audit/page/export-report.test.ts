@@ -6,13 +6,13 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { ExportContent } from "../../../../src/audit/export-writer.ts";
 import type { ClusterHead } from "../../../../src/audit/records.ts";
-import { openRun } from "../../../../src/trace/merge.ts";
-import { findRuns } from "../../../../src/trace/trace-files.ts";
+import { formatDuration } from "../../../../src/client/values/duration.ts";
 import { specificationHash } from "../../../../src/verify/continuation.ts";
 import { samplePath } from "../../../samples/sample-path.ts";
 import { blixard, root } from "../../cli/captured.ts";
 import { SampleAuthority, sampleHead, sampleLines, sampleText, signed, signedMs } from "../sample-export.ts";
 import { alice, bob, n1, n2, SampleEvents, startMs, uuidOf } from "./sample-events.ts";
+import { checkpointAfter, linesOf } from "./sample-traces.ts";
 
 const authority = new SampleAuthority();
 const head: ClusterHead = { ...sampleHead, specification: specificationHash(join(root, "spec"), "BlixardTrace") };
@@ -81,7 +81,7 @@ describe("an export that the specification accepts", () => {
       `Ran on ${nameOf(n1)} from 2021-09-30 00:00:02 until 2021-09-30 00:00:03 at the latest, because the node failed`,
       "Deleted at 2021-09-30 00:00:07 at the request of bob , from 2001:db8::5",
       "2021-09-30 00:00:06 db is to be deleted bob token:0f0e0d0c 2001:db8::5",
-      `db on ${nameOf(n2)} 2 s`,
+      `db on ${nameOf(n2)} unknown 2 s over 2 s`,
     ])
       expect(text).toContain(part);
   });
@@ -102,6 +102,29 @@ describe("an export that the specification accepts", () => {
     expect(text).toContain(reservation);
     expect(text.includes("The expected cluster has signed")).toBe(flags.length > 0);
     expect(text.includes(authority.fingerprint)).toBe(flags.length > 0);
+  });
+
+  test("is checked from its checkpoint on, and the page says that it trusts it", async () => {
+    const before = sampleLines.slice(0, 400).map(({ line }) => line);
+    const { text: checkpoint, hash } = await checkpointAfter(before);
+    const { exit, text } = await checkText(
+      exportOf({ head: { ...head, checkpoint: { hash, timeMs: startMs } }, checkpoint }),
+    );
+    const steps = sampleLines.slice(before.length).filter(({ line }) => line.event !== "Header").length;
+    expect(exit).toBe(0);
+    expect(text).toContain(`allows all ${steps} recorded steps after the file&#39;s checkpoint`);
+    expect(text).toContain("It trusts this state");
+  });
+
+  test("gives a failover the duration of the silence and the restart together", async () => {
+    const lines = linesOf("accepted/second-copy");
+    const { worker, silentMs } = lines.find((line) => line.event === "ExpireLease")!;
+    const applied = lines.filter((line) => line.event === "Apply");
+    const { index } = applied.flatMap(({ leaseChanges = [] }) => leaseChanges).find(({ held }) => !held)!;
+    const story = new SampleEvents(index - 1).fail(worker).entry("moved pending", { text: `from ${worker}` });
+    const content = { events: story.entry("running").events, lines: lines.map((line) => ({ line })) };
+    const { text } = await checkText(exportOf(content));
+    expect(text).toContain(`${formatDuration(silentMs)} 2 s ${formatDuration(silentMs + 2_000)}`);
   });
 
   test("says that it is redacted, and has no name", async () => {
@@ -144,8 +167,7 @@ describe("an export that the specification accepts", () => {
 
 describe("the exit code is 8", () => {
   test("for a step that the specification rejects, and the page confirms no law", async () => {
-    const run = findRuns([samplePath("rejected/leader-without-votes")])[0]!;
-    const { lines } = openRun(run, { schema: true, allowTorn: false, warn: () => {} });
+    const lines = linesOf("rejected/leader-without-votes").map((line) => ({ line }));
     const { exit, title, text, stdout } = await checkText(exportOf({ lines }), [...trusting, "--json"]);
     expect({ exit, title }).toEqual({ exit: 8, title: "Violation found" });
     expect(JSON.parse(stdout)).toMatchObject({

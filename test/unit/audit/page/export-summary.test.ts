@@ -1,10 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { VmLife } from "../../../../src/audit/page/vm-lives.ts";
-import type { TraceLine } from "../../../../src/trace/event.ts";
-import { openRun } from "../../../../src/trace/merge.ts";
-import { findRuns } from "../../../../src/trace/trace-files.ts";
-import { samplePath } from "../../../samples/sample-path.ts";
 import { alice, bob, n1, n2, n3, SampleEvents, summaryOf, uuidOf } from "./sample-events.ts";
+import { checkpointAfter, linesOf } from "./sample-traces.ts";
 
 const livesOf = ({ events }: SampleEvents): readonly VmLife[] => summaryOf(events).vms.lives;
 const failoversOf = ({ events }: SampleEvents) => summaryOf(events).failovers.all.items;
@@ -16,11 +13,6 @@ function runsOf({ endedRuns, openRun: open }: VmLife): unknown[][] {
     from?.index,
     until?.index,
   ]);
-}
-
-function linesOf(path: string): TraceLine[] {
-  const { lines } = openRun(findRuns([path])[0]!, { schema: true, allowTorn: false, warn: () => {} });
-  return [...lines].map(({ line }) => line);
 }
 
 describe("the life of a VM", () => {
@@ -111,7 +103,7 @@ describe("a failover", () => {
 });
 
 describe("the traces", () => {
-  const lines = linesOf(samplePath("accepted/second-copy"));
+  const lines = linesOf("accepted/second-copy");
   const applied = lines.filter((line) => line.event === "Apply");
   const changes = applied.flatMap(({ vmChanges }) => vmChanges);
   const running = changes.find(({ toObserved }) => toObserved === "running")!;
@@ -124,6 +116,15 @@ describe("the traces", () => {
       { uuid: running.uuid, hasEvents: false, openRun: { node: running.owner } },
     ]);
     expect(livesAfter(changes[0]!.index - 1)).toEqual([]);
+  });
+
+  test("show a VM that only the checkpoint has", async () => {
+    const at = lines.findIndex((line) => line.event === "Apply" && line.vmChanges.includes(running));
+    const { text: checkpoint } = await checkpointAfter(lines.slice(0, at + 1));
+    const { events } = new SampleEvents(running.index).entry("added", other);
+    expect(summaryOf(events, [], { checkpoint }).vms.lives).toMatchObject([
+      { name: running.vm, uuid: running.uuid, openRun: { node: running.owner } },
+    ]);
   });
 
   test("say for how long a failed worker was silent", () => {
@@ -156,7 +157,7 @@ describe("the limits", () => {
     story.entry("delete-asked", bob);
     for (let round = 0; round < 50; round++)
       story.entry("vm-start", { ...alice, kind: "access", text: `refused ${round}` });
-    const [busy, quiet] = summaryOf(story.events, [], limits).vms.lives;
+    const [busy, quiet] = summaryOf(story.events, [], { limits }).vms.lives;
     expect(busy).toMatchObject({ created: alice, deleteRequest: bob, changes: { total: 100, omitted: 92 } });
     expect(busy!.changes.items.at(-1)!.text).toBe("refused 49");
     expect(quiet!.changes).toMatchObject({ items: [bob], omitted: 0 });
@@ -165,7 +166,7 @@ describe("the limits", () => {
   test("do not let tasks displace VMs", () => {
     const story = new SampleEvents();
     for (let task = 0; task < 5; task++) story.start({ kind: "task", subject: `job-${task}`, vm: uuidOf(10 + task) });
-    const { vms } = summaryOf(story.start().events, [], limits);
+    const { vms } = summaryOf(story.start().events, [], { limits });
     expect(vms.lives.map(({ name }) => name)).toEqual(["job-0", "db"]);
     expect([...vms.overflowed]).toEqual(["task"]);
   });

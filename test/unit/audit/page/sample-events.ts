@@ -47,11 +47,12 @@ export class SampleEvents {
 export function summaryOf(
   events: Iterable<ExportEvent>,
   lines: Iterable<TraceLine> = [],
-  limits?: LifeLimits,
+  { limits, checkpoint }: { readonly limits?: LifeLimits; readonly checkpoint?: string } = {},
 ): ExportSummary {
   const directory = mkdtempSync(join(tmpdir(), "blixard-summary-"));
   try {
     const summary = new ExportSummary(join(directory, "events.jsonl"), limits);
+    if (checkpoint !== undefined) summary.add({ kind: "checkpoint", body: { text: checkpoint } });
     for (const body of events) summary.add({ kind: "event", body });
     for (const body of lines) summary.add({ kind: "line", body });
     summary.finish();
