@@ -1,6 +1,9 @@
 /** Exports of former releases, and of clusters that cannot sign. */
 
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "vitest";
+import { linesOutsideSchema } from "../unit/audit/export-schema.ts";
 import { formerBuild, level1Commit, level6Commit } from "../upgrade/former-build.ts";
 import { expectRefusal, type Outcome, succeeded } from "./program.ts";
 import { useRunWithClusterPerTest } from "./run.ts";
@@ -23,7 +26,9 @@ test("a former daemon gives an unsigned export, and both releases check the file
 
   const written = succeeded(await cli(`trace export --audit old.jsonl --allow-torn ${traces} --json`, sixth.directory));
   const checked = succeeded(await cli("trace check-export old.jsonl --json"));
-  expect(checked.json).toEqual({ ...written.json, signed: false });
+  expect(checked.json).toEqual({ ...written.json, redacted: false, signed: false });
+  for (const file of ["old.jsonl", "new.jsonl"])
+    expect(linesOutsideSchema(readFileSync(join(run.directory, file), "utf8"))).toEqual([]);
   expectRefusal(await cli(`trace check-export old.jsonl ${anySigner}`), 8, "EXPORT_UNSIGNED");
 });
 

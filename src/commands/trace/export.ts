@@ -50,6 +50,7 @@ export default class TraceExport extends TraceCommand {
       paths: argv as string[],
       period: hasPeriod ? parsePeriod(flags.from, flags.to, Date.now()) : undefined,
       specDirectory: flags.spec ?? join(this.config.root, "spec"),
+      redact: flags.redact === true,
       allowTorn: flags["allow-torn"],
       connect: () => this.connect(flags.addr),
       timeoutMs: flags.timeout,

@@ -13,6 +13,7 @@ import { writeEvidence } from "../../../src/trace/evidence.ts";
 import { ExportFile } from "../../../src/trace/export-file.ts";
 import { verifyTraces } from "../../../src/verify/check.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import type { Json } from "../../system/program.ts";
 import { linesOutsideSchema } from "./export-schema.ts";
 import {
   hashedAgain,
@@ -41,7 +42,7 @@ const head = { ...sampleHead, signed: false };
 const unsigned = (changes: Partial<ExportContent> = {}): string => sampleText({ head, ...changes });
 const lastLines: ExportGap = { of: "lines", node: signingNode, fromSeq: 9_000, toSeq: null, reason: "it was removed" };
 
-function bodiesIn(text: string, kind: string): readonly any[] {
+function bodiesIn(text: string, kind: string): readonly Json[] {
   const bodies: unknown[] = [];
   readExport(saved(text), { onRecord: (record) => record.kind === kind && bodies.push(record.body) });
   return bodies;

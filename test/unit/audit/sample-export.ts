@@ -9,6 +9,7 @@ import { openRun } from "../../../src/trace/merge.ts";
 import { ChainWriter } from "../../../src/trace/record-chain.ts";
 import { findRuns } from "../../../src/trace/trace-files.ts";
 import { certifyAuthority, certifySubject, createKeyPair, uriOf } from "../../../src/transport/tls/certificate.ts";
+import type { Json } from "../../system/program.ts";
 
 const sample = resolve(import.meta.dirname, "../../../traces/accepted/leader-killed");
 const run = openRun(findRuns([sample])[0]!, { schema: true, allowTorn: false, warn: () => {} });
@@ -89,7 +90,7 @@ export function signed(text: string, key: SigningKey): string {
 
 export interface ParsedRecord {
   kind: string;
-  body: any;
+  body: Json;
 }
 
 export function recordsIn(text: string): ParsedRecord[] {
