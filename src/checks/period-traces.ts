@@ -24,7 +24,7 @@ export interface PeriodOptions {
   /** Connects to a daemon of the cluster. */
   readonly connect: () => DaemonSession;
   readonly timeoutMs: number | undefined;
-  /** The period in wall-clock time. Undefined or 0: open. The traces begin earlier and end later, by up to some days. */
+  /** The period in wall-clock time. Undefined or 0: open. The traces may begin days earlier and end days later. */
   readonly fromMs?: number | undefined;
   readonly toMs?: number | undefined;
   /** For a reader that cannot use a checkpoint. The traces begin with the same files; the lines before are gaps. */

@@ -43,8 +43,8 @@ export class KnownGaps {
   }
 
   /**
-   * Returns the reason why a part of the run is undecided, if it is. `unknown` contains the nodes that have not resumed.
-   * `file` names the gaps.
+   * Returns the reason why a part of the run is undecided, if it is. `unknown` contains the nodes that have not
+   * resumed. `file` names the gaps.
    */
   fault(unknown: ReadonlySet<string>, file: string): TraceFault | undefined {
     if (this.#ranges.length === 0) return undefined;

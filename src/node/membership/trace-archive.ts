@@ -1,7 +1,7 @@
 /**
  * Keeps copies of the traces of all other nodes on each voter, with a checkpoint for each day. So the lines of a member
  * outlive it, and a new voter gets them from the others. Each round asks all members what they hold, and fetches what
- * `trace/archive/archive-plan.ts` chooses. Before a member is removed, the voters also fetch the file that it is writing.
+ * `trace/archive/archive-plan.ts` chooses. Before a member is removed, the voters also fetch its open file.
  */
 
 import { SerialQueue } from "../../base/serial-queue.ts";
@@ -11,11 +11,11 @@ import type { NodeId } from "../../raft/message.ts";
 import { committedConfiguration } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type { Clock } from "../../shell/ports.ts";
-import { type ArchiveRules, missingFiles, surplusFiles, type WantedFile } from "../../trace/archive/archive-plan.ts";
+import type { ArchiveRules, WantedFile } from "../../trace/archive/archive-plan.ts";
 import type { Offers } from "../../trace/archive/held-file.ts";
-import { type HeldStore, StoreError } from "../../trace/archive/held-store.ts";
-import { type HeldCalls, HeldSurvey } from "../../trace/archive/held-survey.ts";
-import type { DialNode } from "../host/concrete.ts";
+import type { HeldStore } from "../../trace/archive/held-store.ts";
+import type { HeldCalls } from "../../trace/archive/held-survey.ts";
+import { type DialNode, HeldSurvey, missingFiles, StoreError, surplusFiles } from "../host/concrete.ts";
 import type { DaemonConfig } from "../host/config.ts";
 import type { Log } from "../host/log.ts";
 import type { TraceNotices } from "../host/trace-notices.ts";

@@ -11,8 +11,8 @@ export function checkpointsBefore({ checkpoints }: Offers, fromMs: number): read
 }
 
 /**
- * Returns a clock that no line from before `toMs` exceeds, or infinity. For each node, that is the beginning of the file
- * after the first one that ends at `toMs` or later. `offers` must include the files that are being written.
+ * Returns a clock that no line from before `toMs` exceeds, or infinity. For each node, that is the beginning of the
+ * file after the first one that ends at `toMs` or later. `offers` must include the files that are being written.
  */
 export function clockAfter({ traces }: Offers, toMs: number, members: readonly string[]): number {
   const files = traceCopies(traces).map(([best]) => best);
