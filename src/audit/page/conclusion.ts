@@ -27,7 +27,9 @@ export function isViolation(verdict: Verdict): boolean {
   return verdict.kind === "rejected" && (verdict.code === "TRACE_REFUSED" || verdict.code === "INVARIANT_VIOLATED");
 }
 
-/** After a gap, the specification allows any step of a node until it knows its state. One law counts all other steps. */
+/**
+ * After a gap, the specification allows any step of a node until it knows its state. One law counts all other steps.
+ */
 export function checkedSteps(verdict: Verdict): number {
   return (verdict.kind === "undecided" ? verdict.exercised?.["StepsAreSound"] : undefined) ?? verdict.steps;
 }
@@ -43,7 +45,11 @@ export function conclusionOf(findings: Findings): Conclusion {
   const steps = counted(checkedSteps(verdict), "recorded step");
   if (verdict.kind === "rejected") {
     if (!isViolation(verdict)) {
-      const sentence = `The check stopped after ${steps}, because the traces in this export are incomplete or invalid.`;
+      const why =
+        checked.head.group !== null && verdict.code === "TRACE_GAP"
+          ? "it needs the lines of all groups, and this export has only those of one"
+          : "the traces in this export are incomplete or invalid";
+      const sentence = `The check stopped after ${steps}, because ${why}.`;
       return { tone: "bad", title: "No verdict", sentence, reservations };
     }
     const law = verdict.explanation?.law ?? verdict.law;

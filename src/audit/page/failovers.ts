@@ -53,7 +53,7 @@ export class Failovers {
       const failover = this.#failed.get(from ?? "");
       this.#lastMove = failover && { key, index, failover };
     } else if (what === "pending" && this.#lastMove?.key === key && this.#lastMove.index === index) {
-      // A stopped workload moves, too, but without this event. If its new worker fails as well, the first failure counts.
+      // A stopped workload moves, too, but without this event. After two failures in a row, the first one counts.
       if (waiting !== undefined) return;
       this.#lastMove.failover.moved++;
       this.#waiting.set(key, this.#lastMove.failover);

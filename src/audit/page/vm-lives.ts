@@ -15,7 +15,7 @@ export interface LifeLimits {
   readonly rows: number;
 }
 
-export const lifeLimits: LifeLimits = { workloads: { vm: 10_000, service: 1_000, task: 500 }, rows: 20_000 };
+const lifeLimits: LifeLimits = { workloads: { vm: 10_000, service: 1_000, task: 500 }, rows: 20_000 };
 const mostRowsOfOne = 256;
 const mostNames = 8;
 

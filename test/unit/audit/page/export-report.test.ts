@@ -188,6 +188,13 @@ describe("the exit code is 8", () => {
     expect(text).not.toContain("blixard-export-");
   });
 
+  test("for one of several groups, and the page says why", async () => {
+    await blixard("trace", "export", "--audit", file, "--group", "meta", samplePath("accepted/shards"));
+    const { exit, title, text } = await check();
+    expect({ exit, title }).toEqual({ exit: 8, title: "No verdict" });
+    expect(text).toContain("it needs the lines of all groups");
+  });
+
   test("if a gap leaves steps undecided, and the page counts the laws of the others", async () => {
     const restart = sampleLines.find(({ line }) => line.event === "Header" && line.seq > 1)!.line;
     const lines = sampleLines.filter(({ line }) => line.node !== restart.node || line.seq >= restart.seq);
