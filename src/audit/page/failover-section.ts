@@ -17,7 +17,7 @@ export function failoverSection({ summary }: Findings, wording: Wording): Markup
     const silentMs = summary.silenceBefore(failure);
     return row(
       momentText(failure),
-      markup`<b>${wording.node(failure.node)}</b>${failure.text !== "" && [markup`<br>`, quiet(wording.text(failure.text))]}`,
+      markup`<b>${wording.node(failure.node)}</b><br>${quiet(wording.text(failure.text))}`,
       restartsText(failover, wording),
       silentMs === undefined ? quiet("unknown") : formatDuration(silentMs),
       ...durationTexts(failover, silentMs),

@@ -1,6 +1,7 @@
 /** Style sheet of the audit report, for screens and paper. No meaning depends on colour alone. */
 export const reportStyle = `
-:root { --ink: #1d2430; --quiet: #596273; --rule: #d9dde4; --shade: #f2f3f6; --good: #1a7036; --limited: #8a5a00; --bad: #b3222b; }
+:root { --ink: #1d2430; --quiet: #596273; --rule: #d9dde4; --shade: #f2f3f6;
+  --good: #1a7036; --limited: #8a5a00; --bad: #b3222b; }
 * { box-sizing: border-box; }
 body { max-width: 62rem; margin: 0 auto; padding: 1rem 1.25rem 3rem; background: #fff; color: var(--ink);
   font: 15px/1.45 system-ui, sans-serif; overflow-wrap: anywhere; }
@@ -21,7 +22,8 @@ time { white-space: nowrap; font-variant-numeric: tabular-nums; }
 dl { display: grid; grid-template-columns: 8em minmax(0, 1fr); gap: .3rem .5rem; margin: .6rem 0 1rem; }
 dt, .quiet { color: var(--quiet); }
 dd { margin: 0; }
-blockquote, .omission { margin: .6rem 0; padding: .4rem .8rem; border-left: 3px solid var(--limited); background: var(--shade); }
+blockquote, .omission { margin: .6rem 0; padding: .4rem .8rem; border-left: 3px solid var(--limited);
+  background: var(--shade); }
 blockquote { border-color: var(--bad); }
 .held { color: var(--good); }
 .tag { padding: 0 .4em; border: 1px solid; border-radius: 3px; color: var(--bad); font-weight: 600; }
@@ -42,7 +44,8 @@ thead th:first-child { width: var(--first, auto); }
 .members :is(th, td):nth-child(4) { width: 12%; text-align: right; }
 .laws { --first: 42%; }
 .laws thead th:nth-child(3) { width: 26%; }
-@page { margin: 16mm 14mm; @bottom-right { content: "Page " counter(page) " of " counter(pages); font: 8pt sans-serif; } }
+@page { margin: 16mm 14mm;
+  @bottom-right { content: "Page " counter(page) " of " counter(pages); font: 8pt sans-serif; } }
 @media print {
   body { max-width: none; padding: 0; font-size: 9pt; }
   nav, header a { display: none; }

@@ -46,8 +46,9 @@ function foundText(verdict: RejectedVerdict, { summary }: Findings, wording: Wor
       acknowledgement === undefined
         ? "The export has no acknowledgement of this line."
         : markup`It was acknowledged by ${wording.user(acknowledgement)} at ${timeText(acknowledgement.timeMs)} UTC.`,
-      markup` For the technical report, run ${wording.command("blixard", "trace", "check-export", "FILE", "--unpack", "DIR")}
-        and ${code("blixard verify DIR")}.`,
+      markup` For the technical report, run
+        ${wording.command("blixard", "trace", "check-export", "FILE", "--unpack", "DIR")} and
+        ${code("blixard verify DIR")}.`,
     ),
   ];
 }

@@ -48,6 +48,15 @@ export interface VmLife {
   readonly changes: Latest<ExportEvent>;
   readonly endedRuns: Latest<Run>;
   openRun: Run | undefined;
+  /** The users of all changes and the nodes of all ended runs, also of omitted ones. */
+  readonly users: Distinct;
+  readonly nodes: Distinct;
+}
+
+/** The first few different values. */
+export interface Distinct {
+  readonly values: string[];
+  hasMore: boolean;
 }
 
 /** After these events, the workload has no process. */
@@ -112,7 +121,7 @@ export class VmLives {
     const life = event.vm !== "" || vmAccess.test(event.what) ? this.find(event) : undefined;
     if (life === undefined) return false;
     life.hasEvents = true;
-    this.#addRow(life.changes, event);
+    this.#addRequest(life, event);
     return true;
   }
 
@@ -132,6 +141,8 @@ export class VmLives {
       changes: new Latest(this.#rowsOfOne),
       endedRuns: new Latest(this.#rowsOfOne),
       openRun: undefined,
+      users: { values: [], hasMore: false },
+      nodes: { values: [], hasMore: false },
     };
     this.#lives.push(life);
     this.#byName.set(nameKey(kind, name), life);
@@ -163,12 +174,12 @@ export class VmLives {
     if (!hasMoved && !endings.has(what)) return;
     if (hasMoved && failure !== undefined) {
       life.openRun = undefined;
-      return this.#addRow(life.endedRuns, { ...open, until: failure, end: "node-failed" });
+      return this.#addRun(life, { ...open, until: failure, end: "node-failed" });
     }
     // A guest that moves keeps running, unless a further event of the same entry says otherwise.
     life.openRun = hasMoved && node !== "" && !endings.has(what) ? { node, from: moment } : undefined;
     if (open.from?.index === index) return;
-    this.#addRow(life.endedRuns, { ...open, until: moment, ...(what === "interrupted" && { end: what }) });
+    this.#addRun(life, { ...open, until: moment, ...(what === "interrupted" && { end: what }) });
   }
 
   #addChange(life: VmLife, event: ExportEvent): void {
@@ -179,7 +190,17 @@ export class VmLives {
       const key = nameKey(life.kind, life.name);
       if (this.#byName.get(key) === life) this.#byName.delete(key);
     } else if (event.what.endsWith("-asked") || (event.by !== "" && !reports.has(event.what)))
-      this.#addRow(life.changes, event);
+      this.#addRequest(life, event);
+  }
+
+  #addRequest(life: VmLife, event: ExportEvent): void {
+    addDistinct(life.users, event.by);
+    this.#addRow(life.changes, event);
+  }
+
+  #addRun(life: VmLife, run: Run): void {
+    addDistinct(life.nodes, run.node);
+    this.#addRow(life.endedRuns, run);
   }
 
   #addRow<T>(rows: Latest<T>, item: T): void {
@@ -197,6 +218,12 @@ export class VmLives {
       this.#rows += rows.items.length;
     }
   }
+}
+
+function addDistinct(distinct: Distinct, value: string): void {
+  if (distinct.values.includes(value)) return;
+  if (distinct.values.length < mostNames) distinct.values.push(value);
+  else distinct.hasMore = true;
 }
 
 function nameKey(kind: string, name: string): string {

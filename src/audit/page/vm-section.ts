@@ -5,7 +5,7 @@ import { counted, listed, nouns } from "../../web/sentence.ts";
 import type { ExportEvent } from "../records.ts";
 import type { Findings } from "./findings.ts";
 import { code, type Content, joined, type Markup, markup, omission, paragraph, row, section, table } from "./markup.ts";
-import type { Run, VmLife } from "./vm-lives.ts";
+import type { Distinct, Run, VmLife } from "./vm-lives.ts";
 import { eventTitles, momentText, quiet, type Wording } from "./wording.ts";
 
 const kinds: readonly WorkloadKind[] = ["vm", "service", "task"];
@@ -40,8 +40,8 @@ export function vmSection(findings: Findings, wording: Wording): Markup {
   );
 }
 
-const legend = markup` A credential is the key, the API token or the login to the web console with which the user made the
-  request. A local admin works on the machine of a node, and needs none.`;
+const legend = markup` A credential is the key, the API token or the login to the web console with which the user
+  made the request. A local admin works on the machine of a node, and needs none.`;
 
 function countsText(lives: readonly VmLife[]): Markup {
   if (lives.length === 0) return markup`The export shows no VM.`;
@@ -85,7 +85,8 @@ function lifeRows(life: VmLife, wording: Wording): Markup {
   const later = [...changes.items, deleteRequest ?? (deleted?.by === "" ? undefined : deleted)]
     .filter((event) => event !== undefined)
     .sort(inOrder);
-  const omitted = `${counted(changes.omitted, "earlier request")} left out`;
+  const users = distinctText(life.users, (by) => wording.user({ by }));
+  const omitted = markup`${counted(changes.omitted, "earlier request")} left out. Users of all requests: ${users}`;
   return markup`<tbody><tr><th colspan="5" scope="rowgroup">${heading}</th></tr>${[
     created && wording.eventRow(created),
     changes.omitted > 0 && markup`<tr><td></td><td colspan="4">${quiet(omitted)}</td></tr>`,
@@ -93,17 +94,20 @@ function lifeRows(life: VmLife, wording: Wording): Markup {
   ]}</tbody>`;
 }
 
+function distinctText({ values, hasMore }: Distinct, textOf: (value: string) => Content): Markup {
+  return markup`${joined(values.map(textOf), ", ")}${hasMore && " and others"}`;
+}
+
 function inOrder(one: ExportEvent, other: ExportEvent): number {
   return one.epoch - other.epoch || one.index - other.index || one.place - other.place;
 }
 
-function runsText({ endedRuns, openRun }: VmLife, wording: Wording): Content {
+function runsText({ endedRuns, openRun, nodes }: VmLife, wording: Wording): Content {
   const runs = [...endedRuns.items, ...(openRun === undefined ? [] : [openRun])];
   if (runs.length === 0) return "No run is recorded.";
-  const omitted = endedRuns.omitted > 0 && [
-    quiet(`${counted(endedRuns.omitted, "earlier run")} left out`),
-    markup`<br>`,
-  ];
+  const all = distinctText(nodes, (node) => wording.node(node));
+  const note = markup`${counted(endedRuns.omitted, "earlier run")} left out. Nodes of all ended runs: ${all}`;
+  const omitted = endedRuns.omitted > 0 && markup`${quiet(note)}<br>`;
   return [
     omitted,
     joined(

@@ -259,7 +259,7 @@ test("with more VMs and events than fit, the page stays small and says what it l
   expect(html.length).toBeLessThan(8 << 20);
   for (const part of [
     "more VMs than the page can list",
-    "82 earlier requests left out",
+    "82 earlier requests left out. Users of all requests: alice",
     "the first 10 failures",
     "the first 10 changes",
   ])

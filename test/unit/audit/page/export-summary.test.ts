@@ -153,12 +153,14 @@ describe("the limits", () => {
   test("keep the creation, the deletion and the latest requests of each VM", () => {
     const story = new SampleEvents().start().start({ subject: "quiet", vm: uuidOf(2) });
     story.entry("changed", { subject: "quiet", vm: uuidOf(2), ...bob });
-    for (let round = 0; round < 50; round++) story.entry("changed", { ...alice, text: `round ${round}` });
+    story.entry("changed", { by: "carol" });
+    for (let round = 1; round < 50; round++) story.entry("changed", { ...alice, text: `round ${round}` });
     story.entry("delete-asked", bob);
     for (let round = 0; round < 50; round++)
       story.entry("vm-start", { ...alice, kind: "access", text: `refused ${round}` });
     const [busy, quiet] = summaryOf(story.events, [], { limits }).vms.lives;
     expect(busy).toMatchObject({ created: alice, deleteRequest: bob, changes: { total: 100, omitted: 92 } });
+    expect(busy!.users).toEqual({ values: ["carol", "alice"], hasMore: false });
     expect(busy!.changes.items.at(-1)!.text).toBe("refused 49");
     expect(quiet!.changes).toMatchObject({ items: [bob], omitted: 0 });
   });
