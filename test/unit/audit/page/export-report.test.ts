@@ -188,6 +188,13 @@ describe("the exit code is 8", () => {
     expect(text).not.toContain("blixard-export-");
   });
 
+  test("for one of several groups, and the page says why", async () => {
+    await blixard("trace", "export", "--audit", file, "--group", "meta", samplePath("accepted/shards"));
+    const { exit, title, text } = await check();
+    expect({ exit, title }).toEqual({ exit: 8, title: "No verdict" });
+    expect(text).toContain("it needs the lines of all groups");
+  });
+
   test("if a gap leaves steps undecided, and the page counts the laws of the others", async () => {
     const restart = sampleLines.find(({ line }) => line.event === "Header" && line.seq > 1)!.line;
     const lines = sampleLines.filter(({ line }) => line.node !== restart.node || line.seq >= restart.seq);
@@ -252,7 +259,7 @@ test("with more VMs and events than fit, the page stays small and says what it l
   expect(html.length).toBeLessThan(8 << 20);
   for (const part of [
     "more VMs than the page can list",
-    "82 earlier requests left out",
+    "82 earlier requests left out. Users of all requests: alice",
     "the first 10 failures",
     "the first 10 changes",
   ])
