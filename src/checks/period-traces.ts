@@ -24,7 +24,7 @@ export interface PeriodOptions {
   /** Connects to a daemon of the cluster. */
   readonly connect: () => DaemonSession;
   readonly timeoutMs: number | undefined;
-  /** The period in wall-clock time. Undefined or 0: open. The traces begin earlier and end later, by up to some days. */
+  /** The period in wall-clock time. Undefined or 0: open. The traces may begin days earlier and end days later. */
   readonly fromMs?: number | undefined;
   readonly toMs?: number | undefined;
   /** For a reader that cannot use a checkpoint. The traces begin with the same files; the lines before are gaps. */
@@ -193,6 +193,8 @@ function finish(
   // A new member receives old entries, which name nodes that had left before the checkpoint.
   const joined = [...files.named].filter((node) => placeOf(node, places).seq === 0 && !isLost(node, places));
   const ids = new Set([...(places?.members ?? []), ...joined, ...files.names.keys()]);
+  // The first files may name nodes that had left before the checkpoint, which only the checkpoint explains.
+  if (withoutCheckpoint) for (const node of [...names.keys(), ...(places?.lost ?? [])]) ids.add(node);
   if (endClock === Infinity) for (const node of present.keys()) ids.add(node);
   const gaps = [...ids].flatMap((node) => {
     const state = isLost(node, places) ? "lost" : (present.get(node)?.state ?? "former");
