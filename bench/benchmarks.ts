@@ -27,6 +27,7 @@ export const benchmarks: ReadonlyMap<string, Benchmark> = new Map([
   ["copy", { file: "second-copy.ts", about: "what a second copy of a disk costs a guest" }],
   ["sampling", { file: "sampling.ts", about: "what the samples for graphs cost a worker" }],
   ["web", { file: "web-page.ts", about: "the time until a browser paints the overview" }],
+  ["history", { file: "history.ts", about: "the history of one VM among a million events" }],
   ["verify", { file: "verify.ts", about: "the speed of `verify` and `model`" }],
   ["simulate", { file: "simulate.ts", about: "the speed of the simulator" }],
 ]);

@@ -41,6 +41,7 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
   tla: { uses: [], types: [] },
   schedule: { uses: [], types: ["machine"] },
   usage: { uses: [], types: ["machine"] },
+  history: { uses: ["machine"], types: [] },
   notify: { uses: [], types: ["machine"] },
   worker: { uses: ["machine"], types: ["raft", "trace"] },
   replica: { uses: ["raft", "machine"], types: ["storage", "trace"] },
@@ -56,6 +57,7 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
   },
   node: {
     uses: [
+      "audit",
       "raft",
       "machine",
       "worker",
@@ -69,6 +71,7 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
       "schedule",
       "notify",
       "usage",
+      "history",
     ],
     types: [],
   },
@@ -82,7 +85,8 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
     uses: ["client", "backup", "forms", "importers", "apply", "transport", "metrics", "schedule", "usage"],
     types: ["machine", "node"],
   },
-  checks: { uses: ["cli", "client", "backup", "verify", "sim", "trace"], types: ["machine"] },
+  audit: { uses: ["trace", "transport", "verify", "tla", "client", "web"], types: [] },
+  checks: { uses: ["cli", "client", "backup", "verify", "sim", "trace", "audit"], types: ["machine", "transport"] },
   commands: {
     uses: [...withoutCommandLine, "cli", "checks", "verify", "sim", "node", "trace", "transport"],
     types: ["machine"],

@@ -53,6 +53,7 @@ import { nodeStatus, type StatusParts } from "./services/cluster/node-status.ts"
 import { paceTransfers } from "./services/disks/paced-transfers.ts";
 import { serviceHandlers, type DaemonParts } from "./services/services.ts";
 import { limitWeb, webCallerOf } from "./services/logins/web-limits.ts";
+import { AuditExports } from "./services/traces/audit-exports.ts";
 import type { TraceReading } from "./services/traces/trace-reading.ts";
 import type { BroughtDisks } from "./worker/brought-disks.ts";
 import type { Encryption } from "./worker/encryption.ts";
@@ -97,6 +98,7 @@ export interface NetworkParts {
   readonly leases: Leases;
   readonly dialNode: DialNode;
   readonly traceReading: TraceReading;
+  readonly historyKeeper: DaemonParts["historyKeeper"];
   readonly checkpointStore: CheckpointStore;
   readonly checkDuty: CheckDuty;
   readonly webDuty: WebDuty;
@@ -241,6 +243,7 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
     mirrorDisk: (move, disk) => executor.memory.connectVolume(move, disk),
     sendVolume: (request) => executor.transfers.serve(request),
     targetReadings: new TargetReadings(() => [...config.targetCommand, network().bound]),
+    auditExports: new AuditExports(() => [...config.auditCommand, network().bound], config.dataDir),
     heldVolumes: executor.heldVolumes,
     incomingVolumes: executor.incomingVolumes,
     snapshots: executor.snapshots,

@@ -131,6 +131,7 @@ export const registry: Readonly<Record<string, LoadCommand>> = {
   "vm:delete": () => import("../commands/vm/delete.ts"),
   "vm:exec": () => import("../commands/vm/exec.ts"),
   "vm:export": () => import("../commands/vm/export.ts"),
+  "vm:history": () => import("../commands/vm/history.ts"),
   "vm:import": () => import("../commands/vm/import.ts"),
   "vm:inspect": () => import("../commands/vm/inspect.ts"),
   "vm:kill": () => import("../commands/vm/kill.ts"),

@@ -88,7 +88,7 @@ export function leaveJoint(state: RaftState): void {
   if (!isJoint(configuration) || index > state.commitIndex) return;
   if (state.log.termAt(state.commitIndex) !== state.currentTerm) return;
   const { voters, learners } = configuration;
-  appendAndSend(state, { voters, learners }, { event: "LeaveJoint" }, 0);
+  appendAndSend(state, { voters, learners }, { event: "LeaveJoint" }, state.ownEntryTimeMs());
 }
 
 function appendAndSend(

@@ -116,7 +116,8 @@ function becomeLeader(state: RaftState): void {
   state.termStartIndex = state.log.lastIndex + 1;
   state.uncommittedBytes = 0;
   for (const entry of state.log.slice(state.commitIndex + 1, state.log.lastIndex)) state.uncommittedBytes += entry.size;
-  const entries = appendAsLeader(state, [{ kind: "noop", payload: new TextEncoder().encode(state.self) }], 0);
+  const payload = new TextEncoder().encode(state.self);
+  const entries = appendAsLeader(state, [{ kind: "noop", payload }], state.ownEntryTimeMs());
   trace(state, { event: "BecomeLeader" });
   persist(state, { hardState: false, entries });
   announceRole(state);

@@ -126,6 +126,8 @@ export interface RaftState {
   relaysEntries: boolean;
   /** Nodes that a committed configuration has removed. The caller reads them from the replicated state. */
   formerMembers: Pick<ReadonlySet<NodeId>, "has">;
+  /** Returns the wall time for entries that no event asks for; 0: they get none. The caller sets it. */
+  ownEntryTimeMs: () => number;
   /** Average duration of this node's writes to disk. */
   writeMs: number;
   writePeak: LatencyPeak;
@@ -213,6 +215,7 @@ export function restoreRaft(
     learnerTurn: 0,
     relaysEntries: false,
     formerMembers: new Set(),
+    ownEntryTimeMs: () => 0,
     writeMs: 0,
     writePeak: noLatency,
     isDiskStalled: false,

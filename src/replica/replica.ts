@@ -259,7 +259,7 @@ export class Replica {
       case "trace":
         return this.#append(tracedStep(effect.event));
       case "persist":
-        return this.#persist(effect, nowMs);
+        return this.#persist(effect);
       case "send":
         return void this.#outputs.push({ kind: "send", message: effect.message, clock: this.#trace.clock });
       case "apply":
@@ -283,7 +283,7 @@ export class Replica {
     }
   }
 
-  #persist(effect: PersistEffect, nowMs: number): void {
+  #persist(effect: PersistEffect): void {
     this.#write.addPersist(effect, this.#fetched?.token ?? null);
     // Proposals whose entries were replaced by those of another leader had no effect.
     if (effect.truncateFrom !== null) this.#lose(effect.truncateFrom, Infinity, true);

@@ -115,6 +115,12 @@ async function statusCalls({ row, name, node, client: { cluster } }: Round): Pro
     }),
   );
   await row("Cluster.Events", () => fromOldest((since) => cluster.events({ since, kinds: ["node", "worker"] })));
+  await row("Cluster.History", () => all(cluster.history({ fromMs: 1 })));
+  await row("Cluster.ReadHistory", () => all(cluster.readHistory({ upToIndex: 2 ** 40 })));
+  const [held] = await row("Cluster.ListHeldFiles", () => all(cluster.listHeldFiles({})));
+  await row("Cluster.ReadHeldFile", () => all(cluster.readHeldFile({ path: held?.traces[0]?.path ?? "" })));
+  await row("Cluster.KeepTraces", () => cluster.keepTraces({ leaving: [] }));
+  await row("Cluster.ExportAudit", () => all(cluster.exportAudit({ fromMs: Date.now() - 1_000 })));
   await row("Cluster.Trace", () => all(cluster.trace({})));
   await row("Cluster.Backup", () => all(cluster.backup({ read })));
 }

@@ -148,6 +148,7 @@ function fieldsOf(status: NodeStatusResponse): readonly (readonly [string, Cell]
     ["name", status.name],
     ["address", status.address],
     ["cluster", status.clusterId || "none: `blixard cluster init` or `blixard cluster join`"],
+    ...status.authorities.map((fingerprint) => ["authority", fingerprint] as const),
     ["pid", status.pid],
     ["up", `${formatDuration(status.uptimeSeconds * 1000)}, start ${status.incarnation}`],
     ["version", buildText(status)],

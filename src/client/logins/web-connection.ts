@@ -17,12 +17,16 @@ export function connectForLogins({ address, socket }: DaemonEndpoint): Connectio
   return connectClient(address, { timeoutMs: loginMs, socket, web: { secret: null } });
 }
 
-/** The daemon takes each call for one of the user who has `secret`. */
-export function sessionOfLogin({ address, socket }: DaemonEndpoint, secret: string): DaemonSession {
+/** The daemon takes each call for one of the user who has `secret`, at the address that `source` returns. */
+export function sessionOfLogin(
+  { address, socket }: DaemonEndpoint,
+  secret: string,
+  source = (): string | undefined => undefined,
+): DaemonSession {
   return new DaemonSession({
     address,
     timeoutMs: null,
     notify: () => {},
-    connect: (_address, { timeoutMs }) => connectClient(address, { timeoutMs, socket, web: { secret } }),
+    connect: (_address, { timeoutMs }) => connectClient(address, { timeoutMs, socket, web: { secret, source } }),
   });
 }

@@ -6,7 +6,7 @@ import { latestCheckpoint } from "../../verify/checkpoint.ts";
 export default class TraceCheckpoint extends DaemonCommand {
   static override summary = "Record the latest checkpoint of `verify --checkpoint` in the cluster.";
   static override description =
-    "The cluster keeps the hashes of the last two checkpoints. Nodes may remove trace files that end before the older one: after 7 days, or earlier to stay within their budget. Without a directory, prints the recorded hashes.";
+    "The cluster keeps the hashes of the last two checkpoints. Nodes may remove trace files that end before the older one: after their --audit-retention, or earlier to stay within their budget. Without a directory, prints the recorded hashes.";
   static override examples = ["<%= config.bin %> trace checkpoint ./checked", "<%= config.bin %> trace checkpoint"];
   static override args = {
     directory: Args.string({ description: "Directory of the checkpoints." }),

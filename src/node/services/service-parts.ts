@@ -11,6 +11,7 @@ import { messageText } from "./message-text.ts";
 import type { CallContext } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { Caller } from "../../transport/caller.ts";
+import { withOrigin } from "../requests/client-envelope.ts";
 import { clientIdOf } from "../requests/client-id.ts";
 import type { Attempts } from "../../shell/attempts.ts";
 import type { Followers } from "../requests/followers.ts";
@@ -54,7 +55,7 @@ export function hashedEnvelope(
   command: Command,
   { caller }: Pick<CallContext, "caller">,
 ): Envelope {
-  const envelope = envelopeOf(request, command, caller);
+  const envelope = withOrigin(replica.machine, envelopeOf(request, command, caller), caller);
   if (levelOf(replica.machine) < 3) return envelope;
   const subject = "spec" in command ? command.spec.name : "name" in command ? command.name : "";
   return { ...envelope, request: hashRequest(`${command.kind} ${subject} ${messageText(asked)}`) };

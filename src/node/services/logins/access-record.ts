@@ -1,14 +1,12 @@
 /** Writes important calls to the log that would otherwise leave no entry there, before they are carried out. */
 
-import { randomUUID } from "node:crypto";
 import { UserError, withAdvice } from "../../../base/errors.ts";
 import { ownCommitMs } from "../../../base/time-limits.ts";
 import { auditLevel, levelOf } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
 import type { Caller } from "../../../transport/caller.ts";
 import type { CallContext } from "../../../transport/service.ts";
-import { clientIdOf } from "../../requests/client-id.ts";
-import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
+import { clientEnvelope } from "../../requests/client-envelope.ts";
 import { type ServiceParts, timeoutOf } from "../service-parts.ts";
 
 type RecordedCall = Pick<CallContext, "caller" | "deadlineMs">;
@@ -35,7 +33,7 @@ export async function recordAccess(
   const { leader, role, self } = replica.raft;
   const mayFail = always || caller.kind === "local";
   if (mayFail && leader === null && role !== "Leader") return;
-  const envelope = oneTimeEnvelope({ kind: "access", what, subject, node: self }, clientIdOf(caller, randomUUID()));
+  const envelope = clientEnvelope(replica.machine, { kind: "access", what, subject, node: self }, caller);
   const commitTimeoutMs = Math.min(timeoutOf(context), mayFail ? optionalRecordMs : ownCommitMs);
   await requests.execute(envelope, commitTimeoutMs).catch((error: unknown) => {
     if (mayFail) return;

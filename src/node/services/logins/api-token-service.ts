@@ -1,6 +1,5 @@
 /** Handlers that create and revoke tokens for the HTTP API. Only the answer contains a token; the log has its hash. */
 
-import { randomUUID } from "node:crypto";
 import { formatApiToken } from "../../../base/api-token-form.ts";
 import { UserError } from "../../../base/errors.ts";
 import { type ApiToken, apiTokenInfo, longestApiTokenMs } from "../../../machine/model/api-token.ts";
@@ -10,8 +9,7 @@ import { parseName } from "../../../machine/model/names.ts";
 import type { CreateApiTokenRequest, CreateApiTokenResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import { createSecret, hashOfSecret } from "../../host/concrete.ts";
-import { clientIdOf } from "../../requests/client-id.ts";
-import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
+import { clientEnvelope } from "../../requests/client-envelope.ts";
 import { type ServiceParts, hashedEnvelope, requireLevel, timeoutOf } from "../service-parts.ts";
 import { roleOf } from "./user-service.ts";
 
@@ -59,7 +57,7 @@ async function createToken(
   if (first.value.sha256 === command.sha256) return { token, info: apiTokenInfo(first.value) };
   // This is a repeated request, whose first response was lost together with the token.
   const another = { ...command, replaces: first.value.sha256 };
-  const envelope = oneTimeEnvelope(another, clientIdOf(context.caller, randomUUID()));
+  const envelope = clientEnvelope(parts.replica.machine, another, context.caller);
   const { value } = await requests.execute<ApiToken>(envelope, timeoutOf(context));
   return { token, info: apiTokenInfo(value) };
 }

@@ -1,6 +1,7 @@
 /** Handlers for the web process. It passes on what browsers send; only the daemon decides who they are. */
 
 import { randomUUID } from "node:crypto";
+import { credentialId } from "../../../base/credential-id.ts";
 import { UserError } from "../../../base/errors.ts";
 import { validateCommand } from "../../../machine/apply.ts";
 import { type Name, isName } from "../../../machine/model/names.ts";
@@ -20,6 +21,7 @@ import type { NodeKeys } from "../../../transport/tls/node-keys.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { type DialNode, createSecret, hashOfSecret, monotonicClock, wallClock } from "../../host/concrete.ts";
 import type { Log } from "../../host/log.ts";
+import { withOrigin } from "../../requests/client-envelope.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import { GuessLimit, type Guesser } from "./guess-limit.ts";
 import { LoginQueue } from "./login-queue.ts";
@@ -72,12 +74,12 @@ export function loginHandlers(parts: LoginParts): LoginHandlers {
       return { ticket: isValid ? ticketOf(login, replica.raft.self, sealKey) : "" };
     },
     moveLogin: (asked, context) => logins.byTicket(asked, context),
-    async logout({ secret }, context) {
+    async logout({ secret, source }, context) {
       const user = holder(secret);
       const login = hashOfSecret(secret);
       if (user === undefined || !replica.machine.logins.has(login)) return {};
       const envelope = oneTimeEnvelope({ kind: "web-logout", login }, clientOfUser(user.number, randomUUID()));
-      await requests.execute(envelope, timeoutOf(context));
+      await requests.execute(withOrigin(replica.machine, envelope, { ...user, source }), timeoutOf(context));
       await requests.linearize(timeoutOf(context));
       return {};
     },
@@ -195,10 +197,12 @@ class Logins {
     source: string,
     context: CallContext,
   ): Promise<Init<WebLogin>> {
-    const { requests, log } = this.#parts;
+    const { replica, requests, log } = this.#parts;
     const secret = createSecret();
     const client = number === undefined ? undefined : clientOfUser(number, randomUUID());
-    const envelope = oneTimeEnvelope(commandWith(hashOfSecret(secret)), client);
+    const login = hashOfSecret(secret);
+    const sender = { credential: credentialId("login", login), source };
+    const envelope = withOrigin(replica.machine, oneTimeEnvelope(commandWith(login), client), sender);
     const { value } = await requests.execute<LoginOpened>(envelope, timeoutOf(context));
     await requests.linearize(timeoutOf(context));
     log.info("a user has logged in", { user: value.name, source });

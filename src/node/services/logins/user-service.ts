@@ -1,6 +1,7 @@
 /** Handlers for users: administrators manage them, and users register their keys. */
 
 import { randomUUID } from "node:crypto";
+import { credentialId } from "../../../base/credential-id.ts";
 import { UserError } from "../../../base/errors.ts";
 import { validateCommand } from "../../../machine/apply.ts";
 import { apiTokenInfo } from "../../../machine/model/api-token.ts";
@@ -22,7 +23,7 @@ import type { CallContext, ServiceHandlers } from "../../../transport/service.ts
 import type { Init } from "../../../transport/wire.ts";
 import { createSecret, formatToken, hashOfSecret } from "../../host/concrete.ts";
 import { type Asked, type ServiceParts, hashedEnvelope, readAs, requireCluster, timeoutOf } from "../service-parts.ts";
-import { clientIdOf } from "../../requests/client-id.ts";
+import { clientEnvelope, withOrigin } from "../../requests/client-envelope.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import { type WebParts, welcomeLink } from "./web-service.ts";
 
@@ -116,7 +117,7 @@ async function issueToken(
   if (value.sha256 === sha256) return { token, link, expiresAtMs: value.expiresAtMs };
   // This is a repeated request, whose first response was lost together with the secret.
   const another: Command = { kind: "user-token", name: parseName(asked.name), sha256, ttlMs };
-  const envelope = oneTimeEnvelope(another, clientIdOf(context.caller, randomUUID()));
+  const envelope = clientEnvelope(replica.machine, another, context.caller);
   const { expiresAtMs } = (await requests.execute<TokenIssued>(envelope, timeoutOf(context))).value;
   return { token, link, expiresAtMs };
 }
@@ -141,7 +142,9 @@ async function login(
     const refusal = validateCommand(replica.machine, command, 0);
     if (refusal !== undefined) throw new UserError(refusal.code, refusal.message, { node: replica.raft.self });
     const { number = 0 } = getUser(replica.machine, name)?.user ?? {};
-    await requests.execute(oneTimeEnvelope(command, clientOfUser(number, randomUUID())), timeoutOf(context));
+    const envelope = oneTimeEnvelope(command, clientOfUser(number, randomUUID()));
+    const sender = { ...caller, credential: credentialId("key", publicKey) };
+    await requests.execute(withOrigin(replica.machine, envelope, sender), timeoutOf(context));
   }
   return { role: getUser(replica.machine, name)?.user.role ?? "", contacts: contactsOf(parts) };
 }

@@ -1,6 +1,7 @@
 /** No call that comes through the web process can name a program for a worker, whatever the role of its user. */
 
 import { userOfApiToken } from "../../../base/api-token-form.ts";
+import { credentialId } from "../../../base/credential-id.ts";
 import { UserError } from "../../../base/errors.ts";
 import { holderOfApiToken } from "../../../machine/state/api-tokens.ts";
 import { holderOf } from "../../../machine/state/logins.ts";
@@ -17,7 +18,8 @@ export function webCallerOf(state: MachineState, secret: string): ReturnType<Ide
   const holder = owner === undefined ? holderOf(state, sha256, nowMs) : holderOfApiToken(state, owner, sha256, nowMs);
   if (holder === undefined) return undefined;
   const { name, role, number } = holder;
-  return { kind: "user", name, role, number, byWeb: true, ...(owner !== undefined && { byToken: true }) };
+  const credential = credentialId(owner === undefined ? "login" : "token", sha256);
+  return { kind: "user", name, role, number, credential, byWeb: true, ...(owner !== undefined && { byToken: true }) };
 }
 
 export function limitWeb(handlers: ServiceHandlers): ServiceHandlers {

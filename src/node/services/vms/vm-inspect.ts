@@ -9,6 +9,7 @@ import type { VmInspectResponse, VmNameRequest } from "../../../transport/messag
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { inspectRun } from "../../host/concrete.ts";
+import { visibleTo } from "../monitoring/event-message.ts";
 import { timeoutOf } from "../service-parts.ts";
 import { vmView, workerNames } from "../views.ts";
 import { silences } from "../workers/worker-health.ts";
@@ -34,7 +35,7 @@ export async function inspectVm(
     freshness: freshness(parts.replica, false),
     vm: vmView(machine, vm, workerNames(machine).get(vm.owner) ?? "", knownHere(parts, vm, silenceOf)),
     record: JSON.stringify(vmInWords(vm, levelOf(machine))),
-    history: JSON.stringify(history.slice(-historyLimit)),
+    history: JSON.stringify(history.slice(-historyLimit).map((event) => visibleTo(context.caller, event))),
   };
   try {
     return { ...answer, ...(await runOf(parts, vm, context)) };

@@ -1,6 +1,5 @@
 /** Handlers of the gRPC service `Worker`. */
 
-import { randomUUID } from "node:crypto";
 import { availableParallelism, totalmem } from "node:os";
 import { statfsSync } from "node:fs";
 import { UserError } from "../../../base/errors.ts";
@@ -27,8 +26,7 @@ import { kindOf, shortName } from "../../../base/workload-name.ts";
 import { bridgesHere } from "../../host/concrete.ts";
 import { releaseBoundVms } from "../vms/bound-vms.ts";
 import { awaitedWorker } from "../disks/brought-view.ts";
-import { clientIdOf } from "../../requests/client-id.ts";
-import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
+import { clientEnvelope } from "../../requests/client-envelope.ts";
 import { balanceView, drainView, movePlanView, planned } from "./move-plans.ts";
 import { refuseDrainFromVolumes } from "../disks/volume-refusals.ts";
 import { refuseOccupied, refuseSnapshotLoss } from "../../membership/occupied-worker.ts";
@@ -232,8 +230,8 @@ async function drainDead(
   const isWorker = parts.replica.machine.workers.has(former);
   const drained = isWorker ? await drainDeadWorker(parts, former, asked, context) : {};
   const command: Command = { kind: "former-dead", former, ...(asked.releasesBound && { isConfirmed: true }) };
-  const client = clientIdOf(context.caller, randomUUID());
-  const { index } = await parts.requests.execute(oneTimeEnvelope(command, client), timeoutOf(context));
+  const envelope = clientEnvelope(parts.replica.machine, command, context.caller);
+  const { index } = await parts.requests.execute(envelope, timeoutOf(context));
   return { index, ...drained };
 }
 

@@ -78,6 +78,8 @@ function startDaemon(node: SimulatedNode) {
   const parts = {
     ...common,
     clusterId: () => "simulated",
+    // Simulated traces have no files, and so no archive.
+    checkDuty: {},
     membership: () => ({ changes, resolve }),
     resolveNode: (wanted: string) => resolve(wanted).id,
     health: () => ({ health: "healthy", silentMs: 0 }),
