@@ -174,7 +174,6 @@ export const commandRows: Readonly<Record<string, CommandRow>> = {
   "vm:export": { badDay: harmless },
   "vm:history": {
     badDay: harmless,
-    notInWeek: "It only reads events. `system/history.test.ts` asks it after failures, removals and a recovery.",
     example: { line: "vm history web", json: { vm: { names: ["web"] }, gaps: [] }, isNew: true },
   },
   "vm:import": { badDay: creates },

@@ -1,6 +1,6 @@
 /** The end of the week: everything is deleted, and an auditor gets the traces. */
 
-import { readdirSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { expect } from "vitest";
 import { unexplainedIn } from "./conditions.ts";
 import { until } from "./inspection.ts";
@@ -26,11 +26,24 @@ export async function deleteEverything(site: Site): Promise<void> {
   expect({ health, warnings: unexplainedIn(warnings) }).toEqual({ health: "healthy", warnings: [] });
 }
 
+/** The cluster itself has the deleted VMs, and the lines of the machines that are gone. */
+async function exportWeek(site: Site): Promise<void> {
+  const { events, gaps } = await site.give("vm history db");
+  expect(gaps).toEqual([]);
+  const deletion = { what: "delete-asked", credential: expect.stringMatching(/^key:/), source: expect.any(String) };
+  for (const event of [{ what: "created" }, { what: "moved" }, deletion])
+    expect(events).toContainEqual(expect.objectContaining(event));
+  const { signer } = await site.give("trace export --audit week.jsonl.gz");
+  await site.give(`trace check-export week.jsonl.gz --signer ${signer} --html week.html`);
+  expect(readFileSync(site.path("week.html"), "utf8")).toContain("No violation found");
+}
+
 /** The disk of the dead machine is still readable here, so this verdict is about every line of the week. */
 export async function audit(site: Site): Promise<void> {
   expect(await site.give("trace checkpoint")).toMatchObject({
     checkpoints: expect.arrayContaining([expect.anything()]),
   });
+  await exportWeek(site);
   await Promise.all(site.members.map((machine) => site.switchOff(machine)));
   const traces = site.machines.map(({ name }) => site.path(name, "traces")).join(" ");
   expect(await site.give(`trace show ${traces} --event LaunchVm --limit 1`)).toMatchObject({ event: "LaunchVm" });
