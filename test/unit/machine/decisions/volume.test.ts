@@ -399,10 +399,9 @@ function drawVolume(state: MachineLog["state"], chance: Chance): Command | null 
   }
 }
 
-/** How many VMs with data have moved in all random logs. */
-let moved = 0;
-
-test.each([1, 2, 3, 4, 5, 6])("random log %i: a VM keeps all data that it wrote after any move", (seed) => {
+/** Returns how many VMs with data have moved. */
+function playRandomLog(seed: number): number {
+  let moved = 0;
   const chance = new Chance(seed);
   const disks = new Disks();
   log = new MachineLog(emptyState(), volumeLevel);
@@ -422,11 +421,13 @@ test.each([1, 2, 3, 4, 5, 6])("random log %i: a VM keeps all data that it wrote 
       disks.accept(after);
     if (after?.disk === "made" && before?.disk === "made" && before.owner !== after.owner) moved += 1;
     const problem = disks.follow(log.state, reply.ok ? command : { kind: "cluster-level", level: 1 });
-    if (problem !== null) throw new Error(`step ${step}, ${JSON.stringify(command)}: ${problem}`);
+    if (problem !== null) throw new Error(`seed ${seed}, step ${step}, ${JSON.stringify(command)}: ${problem}`);
   }
   expect(digest(stateFromRows(rowsOf(log.state)))).toBe(digest(log.state));
-});
+  return moved;
+}
 
-test("VMs with data move in the random logs", () => {
+test("in random logs, a VM keeps all data that it wrote after any move", () => {
+  const moved = [1, 2, 3, 4, 5, 6].map(playRandomLog).reduce((sum, count) => sum + count);
   expect(moved).toBeGreaterThan(10);
 });
