@@ -1,5 +1,6 @@
 import { closeSync, fsyncSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
+import { uninterrupted } from "../system/start-thread.ts";
 import { compressedSuffix } from "./trace-bytes.ts";
 
 const bytesAtOnce = 1 << 20;
@@ -41,6 +42,7 @@ export class ExportFile {
     const bytes = Buffer.concat(this.#waiting);
     this.#waiting = [];
     this.#waitingBytes = 0;
-    writeFileSync(this.#descriptor, this.#path.endsWith(compressedSuffix) ? gzipSync(bytes) : bytes);
+    const isCompressed = this.#path.endsWith(compressedSuffix);
+    writeFileSync(this.#descriptor, isCompressed ? uninterrupted(() => gzipSync(bytes)) : bytes);
   }
 }

@@ -2,6 +2,7 @@ import { appendFileSync, existsSync, mkdirSync, readdirSync, rmSync } from "node
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { UserError } from "../base/errors.ts";
+import { uninterrupted } from "../system/start-thread.ts";
 import type { TraceLine } from "./event.ts";
 import { compressedSuffix } from "./trace-bytes.ts";
 
@@ -50,7 +51,7 @@ export class Unpacking {
   #flush(file: { path: string; waiting: string[] } | undefined): void {
     if (file === undefined || file.waiting.length === 0) return;
     const text = file.waiting.join("");
-    appendFileSync(file.path, this.#isCompressed ? gzipSync(text, { level: 1 }) : text);
+    appendFileSync(file.path, this.#isCompressed ? uninterrupted(() => gzipSync(text, { level: 1 })) : text);
     file.waiting.length = 0;
   }
 }

@@ -11,7 +11,7 @@ test("a checkpoint of another member becomes the latest one, unless it is damage
   const from = new CheckpointStore(join(root, "from"));
   const to = new CheckpointStore(join(root, "to"));
   const write = ({ directory }: CheckpointStore, previous: string) =>
-    writeCheckpoint(directory, { previous } as CheckpointContent);
+    writeCheckpoint(directory, { previous, nodes: [], members: [], lost: [] } as unknown as CheckpointContent);
   for (const previous of ["a", "b", "c"]) write(to, previous);
   write(from, "d");
   const sent = write(from, "e".repeat(200_000));
