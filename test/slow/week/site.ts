@@ -80,8 +80,9 @@ export class Site {
       ? this.workstation.cli(args, deadlineMs)
       : blixard(args, { under: on.under, environment: { BLIXARD_ADDR: on.address }, deadlineMs }));
     this.living.expectNoKills();
-    // A machine that is cut off gets no answer from living daemons.
-    if (on !== this.absent) this.living.expectNoneCalledSilent(outcome);
+    // A machine that is cut off gets no answer from living daemons. A history has the failures of earlier steps.
+    const present = id === "vm:history" ? { ...outcome, stdout: "" } : outcome;
+    if (on !== this.absent) this.living.expectNoneCalledSilent(present);
     if (outcome.status === 0) this.given.add(id);
     return outcome;
   }
