@@ -1,4 +1,4 @@
-/** What a daemon and the process that writes its export tell each other. */
+/** The messages between a daemon and the process that writes its export. */
 
 import type { ErrorCode } from "../base/errors.ts";
 import type { ClusterHead, ExportAcknowledgement, ExportMember } from "./records.ts";

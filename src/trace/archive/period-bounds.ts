@@ -27,7 +27,7 @@ export function clockAfter({ traces }: Offers, toMs: number, members: readonly s
   return clocks.length === 0 ? Infinity : Math.max(...clocks);
 }
 
-/** What there is of the trace of one node. */
+/** The available part of the trace of one node. */
 export interface NodeExtent {
   readonly node: string;
   /** The last line before the period. Both numbers are 0 if there is none. */

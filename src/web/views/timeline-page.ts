@@ -31,7 +31,7 @@ export interface EventsWanted {
   readonly toMs: number;
 }
 
-/** What the server has read of the history of events. */
+/** The part of the history of events that the server has read. */
 export interface PastEvents {
   readonly events: readonly ClusterEvent[];
   readonly gaps: readonly HistoryGap[];
