@@ -172,7 +172,7 @@ test("the export of an operator omits source addresses, and says so", async () =
   expect(succeeded(await cli("trace check-export before.jsonl")).stdout).toContain("Source addresses are omitted");
 });
 
-test("a later period begins at a checkpoint, from which `verify` continues", async () => {
+test("a period has exactly its events, and `verify` accepts its lines", async () => {
   const fromMs = beforeDeletionMs;
   const deletedMs = bodiesIn(whole, "event").find(({ what, vm }) => what === "deleted" && vm === uuid).timeMs;
   const period = `--from ${new Date(fromMs).toISOString()} --to ${new Date(deletedMs + 1).toISOString()}`;
@@ -180,9 +180,18 @@ test("a later period begins at a checkpoint, from which `verify` continues", asy
   const text = gunzipSync(readFileSync(join(run.directory, "period.jsonl.gz"))).toString();
   const inPeriod = bodiesIn(whole, "event").filter(({ timeMs }) => timeMs >= fromMs && timeMs <= deletedMs);
   expect(bodiesIn(text, "event")).toEqual(inPeriod);
-  const [{ checkpoint }] = bodiesIn(text, "head");
   await json(`trace check-export period.jsonl.gz --signer ${signer} --unpack period`);
-  expect(await json("verify period")).toMatchObject({ kind: "accepted", from: { hash: checkpoint.hash } });
+  expect(await json("verify period")).toMatchObject({ kind: "accepted" });
+});
+
+test("a later period begins at a checkpoint, from which `verify` continues", async () => {
+  // The cluster keeps only the last three checkpoints of this day, so none may be left from before the deletion.
+  const from = new Date().toISOString();
+  await cluster.any.json(["kv", "put", "/after", "the checkpoint"]);
+  await json(`trace export --audit later.jsonl --from ${from} --context alice`);
+  const [{ checkpoint }] = bodiesIn(textOf("later.jsonl"), "head");
+  await json(`trace check-export later.jsonl --signer ${signer} --unpack later`);
+  expect(await json("verify later")).toMatchObject({ kind: "accepted", from: { hash: checkpoint.hash } });
 });
 
 test("a redacted export has no name and no address, and is signed", async () => {

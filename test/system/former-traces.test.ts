@@ -117,7 +117,6 @@ const archiveOf = ({ dataDir }: TestNode, ...below: string[]): string => join(da
       return readdirSync(archiveOf(leader, "checkpoints")).length > 0;
     };
     await eventually(isArchived, checkMs, "the leader has a checkpoint in its archive");
-    fromMs = Date.now();
   });
 
   step("a member dies, and is removed", async () => {
@@ -126,6 +125,8 @@ const archiveOf = ({ dataDir }: TestNode, ...below: string[]): string => join(da
     const isRead = async (): Promise<boolean> =>
       (await checkOf(checker))?.nodes.some(({ node, seq }) => node === dying.id && seq >= written) === true;
     await eventually(isRead, checkMs, "the check has read the lines of the member");
+    // Only the last three checkpoints of a day are kept, and the check writes none while the member is dead.
+    fromMs = Date.now();
     await dying.kill9();
     const { verdict, gaps, warnings } = await gathered(leader);
     expect(verdict.kind).toBe("accepted");
