@@ -47,7 +47,8 @@ export function writeEvidence(
   const file = new ExportFile(path);
   let count = 0;
   try {
-    file.write(chain.add("head", { form: tracesForm, redacted: redact, group: group ?? null } satisfies TracesHead));
+    // Without `redacted: false`, the same traces give the same hash as with former releases.
+    file.write(chain.add("head", { form: tracesForm, ...(redact && { redacted: true }), group: group ?? null }));
     for (const { line } of lines) {
       if (line.event !== "Header" && !isSelected(line.group, group)) continue;
       file.write(chain.add("line", rename(line)));
