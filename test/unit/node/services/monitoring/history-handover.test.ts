@@ -2,7 +2,6 @@
 
 import { expect, test } from "vitest";
 import { UserError } from "../../../../../src/base/errors.ts";
-import { emptyState } from "../../../../../src/machine/state/state.ts";
 import { withHandover } from "../../../../../src/node/services/monitoring/history-handover.ts";
 
 const voters = ["a", "b", "c"].map((id) => ({ id, name: id, address: `${id}:1` }));
@@ -13,8 +12,7 @@ const full = async () => ({ isDone: false, isCopying: false });
 
 /** Node `a` removes itself, and the others give these answers. */
 function remove(answers: Record<string, () => Promise<object>>) {
-  const machine = emptyState();
-  machine.marks.set("eventFloor", 10);
+  const machine = { marks: new Map([["eventFloor", 10]]) };
   const parts = {
     replica: { machine, raft: { self: "a", configurations: [{ index: 1, configuration: { voters, learners: [] } }] } },
     requests: { clock: () => 0 },
