@@ -7,7 +7,7 @@
 import { readFileSync } from "node:fs";
 import { loadSync } from "@grpc/proto-loader";
 import { assert, present } from "../base/assert.ts";
-import { type Requirement, parseRequirements } from "./permissions.ts";
+import { type ProjectAccess, type Requirement, parseRequirements } from "./permissions.ts";
 import { Reader } from "./wire-buffer.ts";
 import { protoPath } from "./wire.ts";
 
@@ -43,6 +43,7 @@ export interface ServiceMethod {
   readonly requestStream: boolean;
   readonly responseStream: boolean;
   readonly may: readonly Requirement[];
+  readonly project: ProjectAccess;
 }
 
 /** A message of the descriptor, as values by field number. */
@@ -113,31 +114,50 @@ function toMessage(raw: Raw): MessageType {
   };
 }
 
-/**
- * Returns the roles that may call each method, by `Service.Method`. Throws if a method names none. They are comments,
- * which the loader does not return.
- */
-export function readRequirements(proto: string): ReadonlyMap<string, readonly Requirement[]> {
-  const found = new Map<string, readonly Requirement[]>();
+/** Yields the name of each method, as `Service.Method`, and its line. The loader does not return comments. */
+function* methodLines(proto: string): Iterable<readonly [string, string]> {
   let service = "";
   for (const line of proto.split("\n")) {
     service = /^service (\w+)/.exec(line)?.[1] ?? service;
     const method = /^\s*rpc (\w+)/.exec(line)?.[1];
-    if (method === undefined) continue;
-    const name = `${service}.${method}`;
-    const may = parseRequirements(/; {2}\/\/ may: (.*)$/.exec(line)?.[1] ?? "");
-    found.set(name, present(may, `${name} ends with a comment such as "// may: operator"`));
+    if (method !== undefined) yield [`${service}.${method}`, line];
+  }
+}
+
+/** Returns the roles that may call each method, by `Service.Method`. Throws if a method names none. */
+export function readRequirements(proto: string): ReadonlyMap<string, readonly Requirement[]> {
+  const found = new Map<string, readonly Requirement[]>();
+  for (const [name, line] of methodLines(proto)) {
+    const may = parseRequirements(/; {2}\/\/ may: ([^;]*)/.exec(line)?.[1] ?? "");
+    found.set(name, present(may, `${name} ends with a comment such as "// may: operator; project: closed"`));
   }
   return found;
 }
 
-type Requirements = ReturnType<typeof readRequirements>;
+/** Returns what the methods declare for users of projects, by `Service.Method`. Throws for an unknown declaration. */
+export function readProjectAccess(proto: string): ReadonlyMap<string, ProjectAccess> {
+  const found = new Map<string, ProjectAccess>();
+  for (const [name, line] of methodLines(proto)) {
+    const text = /\/\/ may: [^;]*;(.*)$/.exec(line)?.[1];
+    if (text === undefined) continue;
+    const [, word, field] = /^ project: (?:(closed|open|checked)|vm (\w+))$/.exec(text) ?? [];
+    assert(word !== undefined || field !== undefined, `${name} declares "project: closed", open, checked or vm FIELD`);
+    found.set(name, field === undefined ? (word as ProjectAccess) : `vm ${camel(field)}`);
+  }
+  return found;
+}
 
-function toMethod(service: string, raw: Raw, requirements: Requirements): ServiceMethod {
+interface Comments {
+  readonly requirements: ReturnType<typeof readRequirements>;
+  readonly projectAccess: ReturnType<typeof readProjectAccess>;
+}
+
+function toMethod(service: string, raw: Raw, { requirements, projectAccess }: Comments): ServiceMethod {
   const name = text(raw, 1);
   return {
     name,
     may: present(requirements.get(`${service}.${name}`), `${service}.${name} is on one line of the proto`),
+    project: projectAccess.get(`${service}.${name}`) ?? "closed",
     request: lastPart(text(raw, 2)),
     response: lastPart(text(raw, 3)),
     requestStream: numberOf(raw, 5) === 1,
@@ -161,14 +181,15 @@ export function readSchema(): Schema {
   const bytes: unknown = anyMessage["fileDescriptorProtos"][0];
   assert(Buffer.isBuffer(bytes), "a message knows its file");
   const file = readRaw(bytes);
-  const requirements = readRequirements(readFileSync(protoPath, "utf8"));
+  const proto = readFileSync(protoPath, "utf8");
+  const comments = { requirements: readRequirements(proto), projectAccess: readProjectAccess(proto) };
   return {
     packageName: text(file, 2),
     messages: children(file, 4).map(toMessage),
     enums: children(file, 5).map(toEnum),
     services: children(file, 6).map((service) => {
       const name = text(service, 1);
-      return { name, methods: children(service, 2).map((method) => toMethod(name, method, requirements)) };
+      return { name, methods: children(service, 2).map((method) => toMethod(name, method, comments)) };
     }),
   };
 }

@@ -5,7 +5,7 @@
 
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { present } from "../base/assert.ts";
+import { assert, present } from "../base/assert.ts";
 import { type Field, type MessageType, type Schema, readSchema } from "./generate-schema.ts";
 
 interface Scalar {
@@ -190,6 +190,21 @@ function serviceText({ name, methods }: Schema["services"][number], packageName:
   return lines([`export const ${lower(name)}Methods = {`, ...members, "};\n"]);
 }
 
+/** The table has literal types, so that the compiler demands a rule for each method that is `checked`. */
+function projectAccessText({ services, messages }: Schema): string {
+  const tables = services.map(({ name, methods }) => {
+    const rows = methods.map((method) => {
+      const field = /^vm (.*)/.exec(method.project)?.[1];
+      const { fields = [] } = messages.find((message) => message.name === method.request) ?? {};
+      const hasField = fields.some((one) => one.name === field && fieldType(one) === "string");
+      assert(field === undefined || hasField, `the request of ${name}.${method.name} has a text field ${field}`);
+      return `    ${lower(method.name)}: "${method.project}",`;
+    });
+    return lines([`  ${lower(name)}: {`, ...rows, "  },"]);
+  });
+  return lines(["export const projectAccess = {", ...tables, "} as const;\n"]);
+}
+
 /** Returns the content of `messages.generated.ts`. */
 export function generateMessages(): string {
   const schema = readSchema();
@@ -202,6 +217,7 @@ export function generateMessages(): string {
     ...schema.enums.map(enumText),
     ...schema.messages.flatMap((message) => [typeText(message), writerText(message), readerText(message, schema)]),
     ...schema.services.map((service) => serviceText(service, schema.packageName)),
+    projectAccessText(schema),
   ]);
 }
 

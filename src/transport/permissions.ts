@@ -8,6 +8,9 @@ import type { Caller } from "./caller.ts";
 const bits = { stranger: 1, former: 32, web: 64, node: 2, viewer: 4, operator: 8, admin: 16 } as const;
 export type Requirement = keyof typeof bits;
 
+/** The meaning of a method for a user who is limited to projects. The head of `blixard.proto` explains the words. */
+export type ProjectAccess = "closed" | "open" | "checked" | `vm ${string}`;
+
 const isRequirement = (text: string): text is Requirement => Object.hasOwn(bits, text);
 
 const rightsOfRole: Readonly<Record<Role, number>> = {

@@ -4,7 +4,7 @@ import { status } from "@grpc/grpc-js";
 import { expect, onTestFinished, test } from "vitest";
 import type { Caller } from "../../../src/transport/caller.ts";
 import { connectClient } from "../../../src/transport/client.ts";
-import { readRequirements } from "../../../src/transport/generate-schema.ts";
+import { readProjectAccess, readRequirements } from "../../../src/transport/generate-schema.ts";
 import { errorCode, flag, frameOf, frameType, headerFrames } from "../../../src/transport/http2/frames.ts";
 import { headerBlock } from "../../../src/transport/http2/header-block.ts";
 import type { MessageStream } from "../../../src/transport/http2/message-stream.ts";
@@ -44,6 +44,18 @@ test("the generator refuses a method without a role or with an unknown one", () 
   expect(readRequirements(proto("  // may: node, viewer"))).toEqual(new Map([["Kv.Get", ["node", "viewer"]]]));
   for (const end of ["", "  // reads a key", "  // may: ", "  // may: root", "  // may: viewer,operator"])
     expect(() => readRequirements(proto(end))).toThrow("Kv.Get ends with a comment");
+});
+
+test("each method declares what it means for a user of projects", () => {
+  const declared = readProjectAccess(readFileSync(protoPath, "utf8"));
+  expect(methods.map(({ name }) => name).filter((name) => !declared.has(name))).toEqual([]);
+});
+
+test("the generator refuses an unknown declaration for users of projects", () => {
+  const proto = (end: string): string => `service Vm {\n  rpc Get(A) returns (B);  // may: viewer${end}\n}`;
+  expect(readProjectAccess(proto("; project: vm new_name"))).toEqual(new Map([["Vm.Get", "vm newName"]]));
+  for (const end of [";", "; project: all", "; project: vm", "; projects: open"])
+    expect(() => readProjectAccess(proto(end))).toThrow("Vm.Get declares");
 });
 
 /** Serves all methods to `caller`. `reached` gets the name of each method whose handler is called. */
