@@ -18,6 +18,18 @@ import type { DiskFault } from "../machine/model/volume-record.ts";
 /** The run directory of one VM, inside the node's data directory, with mode 0700. Its name is the uuid of the VM. */
 export interface RunDir {
   readonly path: string;
+  /** Absent: no pool is checked, and a new volume is made in the run directory. */
+  readonly pools?: PoolAccess | undefined;
+}
+
+/** The pools of this machine, for one VM. A pool is named by its directory. Errors have the code `POOL_UNAVAILABLE`. */
+export interface PoolAccess {
+  /** Returns the pool in which the files of the VM belong; null for the data directory. */
+  wanted(): string | null;
+  /** Throws if the last check found the pool absent or stalled. */
+  require(pool: string): void;
+  /** Checks the pool now. */
+  confirm(pool: string): Promise<void>;
 }
 
 /** Whether a driver works on this machine. `reason` explains why it does not, or contains a note for users. */

@@ -4,10 +4,12 @@
  *
  *     UUID.incoming/disk.raw     incomplete; deleted when the daemon starts
  *     UUID/disk.raw              complete
+ *
+ * In a pool, the file has its final place from the beginning. Only the directory with the link to it is renamed.
  */
 
 import { type FileHandle, mkdir, open, readdir, rename, rm } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 
 import { UserError } from "../base/errors.ts";
 import { syncDirectory } from "../system/own-directory.ts";
@@ -27,8 +29,9 @@ import {
 import type { RunDir } from "./driver.ts";
 import { copyHeldVolume, type HeldCopyOptions } from "./held-copy.ts";
 import type { HeldVolume } from "./held-volume.ts";
-import { deleteRunDirectory } from "./run-directory.ts";
+import { deleteRunDirectory, volumePath } from "./run-directory.ts";
 import { noteSize } from "./volume-integrity.ts";
+import { deleteLinked, makeVolumeDirectory, poolOf, volumeDirectory } from "./volume-directory.ts";
 
 const ending = ".incoming";
 const otherWorker = "name another worker with --node";
@@ -57,6 +60,7 @@ export interface NewVolume {
 
 export class IncomingVolume {
   readonly #dir: RunDir;
+  readonly #draft: RunDir;
   readonly #file: FileHandle;
   /** Size of the volume. */
   readonly bytes: number;
@@ -70,6 +74,7 @@ export class IncomingVolume {
 
   private constructor(dir: RunDir, file: FileHandle, { bytes, freeBytes = freeAt }: NewVolume, isFilled: boolean) {
     this.#dir = dir;
+    this.#draft = draftOf(dir);
     this.#file = file;
     this.bytes = bytes;
     this.isFilled = isFilled;
@@ -79,19 +84,21 @@ export class IncomingVolume {
   /** Throws `DISK_FULL` if the data does not fit. */
   static async open(dir: RunDir, wanted: NewVolume): Promise<IncomingVolume> {
     const { bytes, dataBytes, freeBytes = freeAt } = wanted;
-    const parent = dirname(dir.path);
-    await mkdir(parent, { recursive: true, mode: 0o700 });
-    requireRoom(await freeBytes(parent), dataBytes);
-    const directory = dir.path + ending;
-    await mkdir(directory, { mode: 0o700 });
+    const draft = draftOf(dir);
+    await mkdir(dirname(dir.path), { recursive: true, mode: 0o700 });
+    await mkdir(draft.path, { mode: 0o700 });
     try {
-      const path = join(directory, "disk.raw");
-      const isFilled = await fill(path, wanted, async (more) => requireRoom(await freeBytes(parent), more));
+      await makeVolumeDirectory(draft, basename(dir.path));
+      const requireRoomFor = async (more: number) => requireRoom(await freeBytes(volumeDirectory(draft)), more);
+      await requireRoomFor(dataBytes);
+      const path = volumePath(draft);
+      const isFilled = await fill(path, wanted, requireRoomFor);
       if (!isFilled) await createSparse(path, bytes);
       return new IncomingVolume(dir, await open(path, "r+"), wanted, isFilled);
     } catch (error) {
-      await rm(directory, { recursive: true, force: true });
-      throw explain(error, parent);
+      const explained = explain(error, draft);
+      await removeDraft(draft);
+      throw explained;
     }
   }
 
@@ -101,12 +108,12 @@ export class IncomingVolume {
     try {
       // How much will come is not always known before.
       if (this.#unsyncedBytes === 0)
-        requireRoom(await this.#freeBytes(dirname(this.#dir.path)), Math.min(this.bytes, syncEveryBytes));
+        requireRoom(await this.#freeBytes(volumeDirectory(this.#draft)), Math.min(this.bytes, syncEveryBytes));
       await writeAll(this.#file, data, place * chunkBytes);
       this.#unsyncedBytes += data.length;
       if (this.#unsyncedBytes >= syncEveryBytes) await this.#sync();
     } catch (error) {
-      throw explain(error, dirname(this.#dir.path));
+      throw explain(error, this.#draft);
     }
     this.#received.add(place);
   }
@@ -118,7 +125,7 @@ export class IncomingVolume {
   complete(chunks: number): Promise<void> {
     this.#completion ??= this.#complete(chunks).catch((error: unknown) => {
       this.#completion = null;
-      throw explain(error, dirname(this.#dir.path));
+      throw explain(error, this.#draft);
     });
     return this.#completion;
   }
@@ -126,9 +133,9 @@ export class IncomingVolume {
   /** Instead of `complete`: makes the volume durable, and calls `take`, which moves its file to an existing VM. */
   handOver(chunks: number, take: (file: string) => Promise<void>): Promise<void> {
     this.#completion = this.#syncAll(chunks)
-      .then(() => take(join(this.#dir.path + ending, "disk.raw")))
+      .then(() => take(volumePath(this.#draft)))
       .catch((error: unknown) => {
-        throw explain(error, dirname(this.#dir.path));
+        throw explain(error, this.#draft);
       });
     return this.#completion;
   }
@@ -141,10 +148,10 @@ export class IncomingVolume {
 
   async #complete(chunks: number): Promise<void> {
     await this.#syncAll(chunks);
-    await noteSize({ path: this.#dir.path + ending });
-    await syncDirectory(this.#dir.path + ending);
+    await noteSize(this.#draft);
+    await syncDirectory(volumeDirectory(this.#draft));
     // Fails if the directory exists and is not empty, so it never replaces the volume of another VM.
-    await rename(this.#dir.path + ending, this.#dir.path);
+    await rename(this.#draft.path, this.#dir.path);
     await syncDirectory(dirname(this.#dir.path));
   }
 
@@ -159,7 +166,7 @@ export class IncomingVolume {
     // The client may have gone while its last request is in progress.
     await this.#completion?.catch(() => undefined);
     await this.#file.close();
-    await rm(this.#dir.path + ending, { recursive: true, force: true });
+    await removeDraft(this.#draft);
   }
 
   async #sync(): Promise<void> {
@@ -197,11 +204,21 @@ async function createSparse(path: string, bytes: number): Promise<void> {
   }
 }
 
-/** Deletes the incomplete volumes that an earlier daemon left in `parent`. */
-export async function removeIncomingVolumes(parent: string): Promise<void> {
+function draftOf(dir: RunDir): RunDir {
+  return { ...dir, path: dir.path + ending };
+}
+
+/** If the pool is unavailable, the draft stays until the next start of the daemon. */
+async function removeDraft(draft: RunDir): Promise<void> {
+  await deleteLinked(draft).catch(() => undefined);
+  if (poolOf(draft) === null) await rm(draft.path, { recursive: true, force: true });
+}
+
+/** Deletes the incomplete volumes that an earlier daemon left in `parent`: those in `pool`, or those in none. */
+export async function removeIncomingVolumes(parent: string, pool: string | null = null): Promise<void> {
   const names = await readdir(parent).catch(() => []);
-  for (const name of names.filter((it) => it.endsWith(ending)))
-    await rm(join(parent, name), { recursive: true, force: true });
+  const drafts = names.filter((name) => name.endsWith(ending)).map((name) => ({ path: join(parent, name) }));
+  for (const draft of drafts) if (poolOf(draft) === pool) await removeDraft(draft);
 }
 
 function requireRoom(freeBytes: number, bytes: number): void {
@@ -211,7 +228,8 @@ function requireRoom(freeBytes: number, bytes: number): void {
 
 const mebibytes = (bytes: number): number => Math.max(0, Math.ceil(bytes / chunkBytes));
 
-function explain(error: unknown, directory: string): unknown {
+function explain(error: unknown, draft: RunDir): unknown {
+  const directory = poolOf(draft) ?? dirname(draft.path);
   if (isDiskFull(error)) return diskFull("its file system is full");
   return isFileError(error) ? unwritable(directory, error, otherWorker) : error;
 }

@@ -2,7 +2,6 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
-import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 
 import { assert } from "../base/assert.ts";
@@ -24,6 +23,7 @@ import { presentBoot } from "./present-boot.ts";
 import {
   clearRunDirectory,
   deleteRunDirectory,
+  makeRunDirectory,
   processIdentity,
   readIdentity,
   recordAttempt,
@@ -38,6 +38,7 @@ import { checkSpec } from "./vm-name.ts";
 import { Watchdog } from "./watchdog.ts";
 import { findVmProcess, isRunning, processState, recognize, signalVm } from "./vm-process.ts";
 import { kindOf, titleOf } from "../base/workload-name.ts";
+import { makeVolumeDirectory } from "./volume-directory.ts";
 
 /**
  * Creates a driver that runs each VM as a process in its own session. `mechanism` contains the differences between
@@ -103,6 +104,7 @@ class LocalDriver implements VmDriver {
     if (waits === false) await requireVolume(dir, spec);
     if (waits === "in-place") await requireWholeCopy(dir, spec);
     await clearRunDirectory(dir);
+    if (spec.diskMib > 0) await makeVolumeDirectory(dir, uuid);
     const prepared = await this.#mechanism.prepare(spec, uuid, dir, waits);
     const command =
       linkedSince === undefined
@@ -139,7 +141,7 @@ class LocalDriver implements VmDriver {
   }
 
   async makeVolume(spec: VmSpec, dir: RunDir): Promise<void> {
-    await mkdir(dir.path, { recursive: true, mode: 0o700 });
+    await makeRunDirectory(dir);
     await this.#mechanism.copyImageDisk?.(spec, dir);
     await ensureVolume(dir, spec);
   }

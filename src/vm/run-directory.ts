@@ -14,7 +14,7 @@
  *     program.json          the program of a service or a task; up: exists when it runs
  *     lease                 until when the VM may run; watchdog.json: its watchdog; fenced.json: what that killed
  *     guard                 the processes of the VM and its guard, and the exit status: see guard.sh
- *     disk.raw              the volume, sparse
+ *     disk.raw              the volume, sparse; or pool: a link to the directory that has it (`volume-directory.ts`)
  *     disk.json             the size that the volume must have; scrub.json: how far its scrub has come
  *     link/                 key and name of the link to the second copy, on the owner
  *     tpm/                  socket and present state of the TPM
@@ -39,6 +39,7 @@ import type { VmExit } from "../machine/model/records.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 import type { RunDir, VmIdentity } from "./driver.ts";
 import { isUuid } from "./vm-name.ts";
+import { deleteLinked, makeVolumeDirectory, volumeDirectory, volumeFile, volumeName } from "./volume-directory.ts";
 
 /** The identity on disk. `pid` is null until the process exists. */
 export interface StoredIdentity {
@@ -103,10 +104,11 @@ export function isRunFile(name: string): boolean {
   return runFiles.has(name) || name.endsWith(".new");
 }
 
-export const volumeFile = "disk.raw";
+export { volumeDirectory, volumeFile, volumeName };
 
+/** Throws while the pool of the volume is unavailable. */
 export function volumePath(dir: RunDir): string {
-  return join(dir.path, volumeFile);
+  return join(volumeDirectory(dir), volumeFile);
 }
 
 /** Returns the run directory of the VM `uuid` under `parent`. Creates nothing. */
@@ -170,15 +172,17 @@ export function readIsolation(dir: RunDir): string | null {
   }
 }
 
-/** Makes the directory, with mode 0700, and syncs its name. */
-export async function makeRunDirectory({ path }: RunDir): Promise<void> {
-  await mkdir(path, { recursive: true, mode: 0o700 });
-  await syncDirectory(dirname(path));
+/** Makes the directory and that of the volume, with mode 0700, and syncs their names. */
+export async function makeRunDirectory(dir: RunDir): Promise<void> {
+  await mkdir(dir.path, { recursive: true, mode: 0o700 });
+  await syncDirectory(dirname(dir.path));
+  await makeVolumeDirectory(dir, basename(dir.path));
 }
 
-/** Deletes the directory with its content. Does nothing if it does not exist. */
+/** Deletes the directory with its content, also that in a pool. Does nothing if it does not exist. */
 export async function deleteRunDirectory(dir: RunDir): Promise<void> {
   uuidOf(dir);
+  await deleteLinked(dir);
   await rm(dir.path, { recursive: true, force: true });
 }
 

@@ -17,13 +17,18 @@ import { prepareVariables } from "./uefi-variables.ts";
 import { isRunFile, readIdentity, volumeFile, volumePath } from "./run-directory.ts";
 import { fitVolume, freeGaps } from "./volume-fitting.ts";
 import { noteSize, placeVolume, requireIntactVolume } from "./volume-integrity.ts";
+import { confirmPool, linkTarget, volumeDirectory } from "./volume-directory.ts";
 
 /** A copy that is not complete. No VM starts from it. */
 export const arrivingVolume = `${volumeFile}.part`;
+const arrivingPath = (dir: RunDir): string => join(volumeDirectory(dir), arrivingVolume);
 
-/** True when the directory contains data of the VM: its volume, or the files that a runner created. */
+/**
+ * True when the directory contains data of the VM: its volume, or the files that a runner created. A link to a pool
+ * counts as data, because the pool may not answer.
+ */
 export function holdsData(dir: RunDir, { driver }: Pick<VmSpec, "driver">): boolean {
-  if (driver !== "runner") return existsSync(join(dir.path, volumeFile));
+  if (driver !== "runner") return linkTarget(dir) !== null || existsSync(join(dir.path, volumeFile));
   try {
     return readdirSync(dir.path, { withFileTypes: true }).some((file) => file.isFile() && !isRunFile(file.name));
   } catch {
@@ -33,7 +38,10 @@ export function holdsData(dir: RunDir, { driver }: Pick<VmSpec, "driver">): bool
 
 /** True if the VM has a volume here, or ran here and therefore had one. */
 export async function hadVolume(dir: RunDir): Promise<boolean> {
-  return existsSync(volumePath(dir)) || (await readIdentity(dir)) !== null;
+  if ((await readIdentity(dir)) !== null) return true;
+  if ((await stat(volumePath(dir)).catch(() => undefined)) !== undefined) return true;
+  await confirmPool(dir);
+  return false;
 }
 
 /**
@@ -56,7 +64,7 @@ export async function requireWholeCopy(dir: RunDir, { diskMib }: Volume): Promis
 /** Creates an empty file for the volume that a VM brings along in a live migration. */
 export async function makeArrivingVolume(dir: RunDir, diskMib: number): Promise<void> {
   if (diskMib === 0) return;
-  const file = await open(join(dir.path, arrivingVolume), "w", 0o600);
+  const file = await open(arrivingPath(dir), "w", 0o600);
   try {
     await file.truncate(diskMib * 1024 * 1024);
   } finally {
@@ -66,23 +74,23 @@ export async function makeArrivingVolume(dir: RunDir, diskMib: number): Promise<
 
 /** Makes what has arrived so far durable. Returns the free space beside it. */
 export async function syncArrivingVolume(dir: RunDir): Promise<number> {
-  const file = await open(join(dir.path, arrivingVolume), "r+");
+  const file = await open(arrivingPath(dir), "r+");
   try {
     await file.sync();
   } finally {
     await file.close();
   }
-  const { bavail, bsize } = await statfs(dir.path);
+  const { bavail, bsize } = await statfs(volumeDirectory(dir));
   return bavail * bsize;
 }
 
 /** Puts the complete volume in its place. An older copy is replaced. The process of the VM keeps the file open. */
 export async function placeArrivedVolume(dir: RunDir): Promise<void> {
-  await placeVolume(dir, join(dir.path, arrivingVolume));
+  await placeVolume(dir, arrivingPath(dir));
 }
 
 export async function removeArrivingVolume(dir: RunDir): Promise<void> {
-  await rm(join(dir.path, arrivingVolume), { force: true });
+  await rm(arrivingPath(dir), { force: true });
 }
 
 /**
@@ -99,7 +107,7 @@ export async function ensureVolume(dir: RunDir, volume: Volume & PcSettings): Pr
   } finally {
     await file.close();
   }
-  for (const directory of [dir.path, dirname(dir.path)]) await syncDirectory(directory);
+  for (const directory of [volumeDirectory(dir), dirname(dir.path)]) await syncDirectory(directory);
   await noteSize(dir);
   await freeGaps(volumePath(dir), volume);
 }

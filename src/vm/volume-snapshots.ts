@@ -33,6 +33,7 @@ import { placeVolume } from "./volume-integrity.ts";
 import type { RunDir } from "./driver.ts";
 import { copyHeldVolume, type HeldCopyOptions, type OnBytes } from "./held-copy.ts";
 import { type HeldVolume, holdStillVolume } from "./held-volume.ts";
+import { confirmPool, poolOf, snapshotFolderName, volumeDirectory } from "./volume-directory.ts";
 
 const ending = ".raw";
 /** Begins the names of the snapshots that have the content from before a replacement. */
@@ -59,12 +60,12 @@ export function isSameSnapshot(one: Omit<VolumeSnapshot, "name">, other: Omit<Vo
   return one.createdMs === other.createdMs && one.bytes === other.bytes;
 }
 
-export const snapshotFolder = (dir: RunDir): string => join(dir.path, "snapshots");
+export const snapshotFolder = (dir: RunDir): string => join(volumeDirectory(dir), snapshotFolderName);
 export const snapshotPath = (dir: RunDir, name: string): string => join(snapshotFolder(dir), name + ending);
 const descriptionPath = (dir: RunDir, name: string): string => join(snapshotFolder(dir), `${name}.json`);
 
 export async function listSnapshots(dir: RunDir): Promise<readonly VolumeSnapshot[]> {
-  const names = await readdir(snapshotFolder(dir)).catch(() => []);
+  const names = await readdir(snapshotFolder(dir)).catch(() => confirmPool(dir).then(() => []));
   const found = names.filter((file) => file.endsWith(ending)).map((file) => file.slice(0, -ending.length));
   const snapshots = await Promise.all(
     found.sort().map(async (name) => {
@@ -100,7 +101,7 @@ export async function createSnapshot(
   await refuseExisting(dir, name);
   await describeSnapshot(dir, name, { layout, bytes: volume.bytes });
   await rename(copy, snapshotPath(dir, name));
-  for (const folder of [snapshotFolder(dir), dir.path]) await syncDirectory(folder);
+  for (const folder of [snapshotFolder(dir), volumeDirectory(dir)]) await syncDirectory(folder);
 }
 
 /** Opens a snapshot for reading. */
@@ -143,7 +144,7 @@ export async function receiveSnapshot(dir: RunDir, wanted: string, source: Snaps
     await describeSnapshot(dir, name, source.description);
     await rename(copy, snapshotPath(dir, name));
   }
-  for (const folder of [snapshotFolder(dir), dir.path]) await syncDirectory(folder);
+  for (const folder of [snapshotFolder(dir), volumeDirectory(dir)]) await syncDirectory(folder);
   return name;
 }
 
@@ -188,7 +189,7 @@ export async function replaceVolume(dir: RunDir, copy: string, former: string, l
   try {
     if (present?.isFile() === true) {
       await describeSnapshot(dir, former, { layout, bytes: present.size });
-      await syncDirectory(dir.path);
+      await syncDirectory(volumeDirectory(dir));
       await link(volumePath(dir), snapshotPath(dir, former));
       await syncDirectory(snapshotFolder(dir));
     }
@@ -199,9 +200,12 @@ export async function replaceVolume(dir: RunDir, copy: string, former: string, l
   }
 }
 
-/** Removes what a crash in `replaceVolume` has left in the run directories in `parent`. */
-export async function undoReplacements(parent: string): Promise<void> {
-  for (const name of await readdir(parent).catch(() => [])) await undoReplacement({ path: join(parent, name) });
+/** Removes what a crash in `replaceVolume` has left of the VMs in `parent` whose volumes are in `pool`, or in none. */
+export async function undoReplacements(parent: string, pool: string | null = null): Promise<void> {
+  for (const name of await readdir(parent).catch(() => [])) {
+    const dir = { path: join(parent, name) };
+    if (poolOf(dir) === pool) await undoReplacement(dir);
+  }
 }
 
 /** A snapshot that is only another name of the volume would change with it. */
@@ -228,7 +232,8 @@ export async function removeSnapshot(dir: RunDir, name: string, createdMs?: numb
 
 /** Not recursive: if the VM has just been deleted, its directory must not appear again. */
 async function makeFolder(dir: RunDir): Promise<void> {
-  await mkdir(snapshotFolder(dir), { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
+  await mkdir(snapshotFolder(dir), { mode: 0o700 }).catch(async (error: NodeJS.ErrnoException) => {
+    if (error.code === "ENOENT") await confirmPool(dir);
     if (error.code === "ENOENT") throw new UserError("NOT_FOUND", "the VM was deleted while its disk was read");
     if (error.code !== "EEXIST") throw error;
   });

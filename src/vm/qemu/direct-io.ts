@@ -12,7 +12,7 @@ import { promisify } from "node:util";
 import { hangMs } from "../../base/time-limits.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
 import type { RunDir, Waits } from "../driver.ts";
-import { volumePath } from "../run-directory.ts";
+import { volumeDirectory, volumeName, volumePath } from "../run-directory.ts";
 import { volumeBlockdev } from "./qemu-arguments.ts";
 import { isOnSoftwareRaid } from "./software-raid.ts";
 
@@ -32,7 +32,7 @@ export async function prepareDirectIo(
   blockDevices = "/sys/dev/block",
 ): Promise<boolean> {
   if (spec.diskMib === 0 || (spec.replicas ?? 1) > 1) return false;
-  const { dev } = await stat(dir.path, { bigint: true });
+  const { dev } = await stat(volumeDirectory(dir), { bigint: true });
   if (await isOnSoftwareRaid(join(blockDevices, deviceNumbers(dev).join(":")))) return false;
   if (!(await supportsDirectIo(qemu, dir))) return false;
   if (waits === false) await awaitFormerWrites(dir);
@@ -41,8 +41,8 @@ export async function prepareDirectIo(
 
 /** Tries it at each start, because an administrator can switch io_uring off at any time. */
 async function supportsDirectIo(qemu: string, dir: RunDir): Promise<boolean> {
-  if (!Object.values(fileSystems).includes((await statfs(dir.path)).type)) return false;
-  const path = join(dir.path, probeFile);
+  if (!Object.values(fileSystems).includes((await statfs(volumeDirectory(dir))).type)) return false;
+  const path = join(volumeDirectory(dir), probeFile);
   try {
     if (!(await bypassesCache(path))) return false;
     await openInQemu(qemu, dir);
@@ -71,7 +71,7 @@ async function openInQemu(qemu: string, dir: RunDir): Promise<void> {
   // prettier-ignore
   const args = [
     "-M", "none", "-nodefaults", "-no-user-config", "-display", "none", "-monitor", "stdio",
-    "-blockdev", JSON.stringify(volumeBlockdev("probe", probeFile, true)),
+    "-blockdev", JSON.stringify(volumeBlockdev("probe", volumeName(dir, probeFile), true)),
   ];
   const ended = promisify(execFile)(qemu, args, { cwd: dir.path, timeout: hangMs, killSignal: "SIGKILL" });
   ended.child.stdin?.on("error", () => undefined).end("quit\n");

@@ -12,6 +12,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { DiskFault } from "../../machine/model/volume-record.ts";
 import type { RunDir } from "../driver.ts";
 import type { Qmp } from "./qmp-commands.ts";
+import { volumeDirectory } from "../volume-directory.ts";
 
 const retryMs = { full: 1_000, failed: 10_000 } as const;
 /** Free space from which on the guest continues. */
@@ -137,7 +138,11 @@ export class DiskErrors {
   }
 
   async #hasRoom(): Promise<boolean> {
-    const found = await statfs(this.#dir.path).catch(() => null);
-    return found !== null && found.bavail * found.bsize >= leastRoomBytes;
+    try {
+      const { bavail, bsize } = await statfs(volumeDirectory(this.#dir));
+      return bavail * bsize >= leastRoomBytes;
+    } catch {
+      return false;
+    }
   }
 }

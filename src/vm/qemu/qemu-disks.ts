@@ -12,7 +12,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../base/errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
 import { attachedDisks, disksOf, relocationsOf, type Volume, rootDisk } from "../../machine/model/volume-layout.ts";
-import { volumeFile, volumePath } from "../run-directory.ts";
+import { volumeName, volumePath } from "../run-directory.ts";
 import type { RunDir, WaitingDisks } from "../driver.ts";
 import { freeGaps } from "../volume-fitting.ts";
 import { blockNodes, rangesIn, usesDirectIo } from "./block-nodes.ts";
@@ -197,7 +197,7 @@ export class QemuDisks {
    */
   async #grow(disk: VmDisk): Promise<void> {
     // Without direct I/O, because this node has no lock (`direct-io.ts`).
-    const own = volumeBlockdev(growingNode, volumeFile) as { readonly file: object };
+    const own = volumeBlockdev(growingNode, volumeName(this.#dir)) as { readonly file: object };
     await this.#qmp.must("blockdev-add", { ...own, file: { ...own.file, locking: "off" } });
     const { size: _, ...open } = rangeOf(disk) as Readonly<Record<string, unknown>>;
     await this.#qmp.must("blockdev-reopen", { options: [{ ...open, file: growingNode }] });
@@ -229,7 +229,7 @@ export class QemuDisks {
   }
 
   async #volumeAs(node: string): Promise<object> {
-    return volumeBlockdev(node, volumeFile, await usesDirectIo(this.#qmp));
+    return volumeBlockdev(node, volumeName(this.#dir), await usesDirectIo(this.#qmp));
   }
 
   /** Removes the nodes of disks that were deleted, and frees their room. */
