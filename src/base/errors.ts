@@ -24,6 +24,7 @@ const codes = {
   NOT_IMPLEMENTED: { exit: exitStatus.failed, retrySafe: false },
   DISK_FAILED: { exit: exitStatus.failed, retrySafe: false },
   DISK_FULL: { exit: exitStatus.failed, retrySafe: false },
+  POOL_UNAVAILABLE: { exit: exitStatus.failed, retrySafe: false },
   DATABASE_DAMAGED: { exit: exitStatus.failed, retrySafe: false },
   DATABASE_BINARY_MISSING: { exit: exitStatus.failed, retrySafe: false },
   DATA_DIR_LOCKED: { exit: exitStatus.conflict, retrySafe: false },

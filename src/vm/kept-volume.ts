@@ -9,7 +9,7 @@ import type { Volume } from "../machine/model/volume-layout.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 import type { RunDir } from "./driver.ts";
 import { holdStillVolume } from "./held-volume.ts";
-import { makeRunDirectory, readJson, volumePath, writeJson } from "./run-directory.ts";
+import { makeRunDirectory, readJson, volumeDirectory, volumePath, writeJson } from "./run-directory.ts";
 import { placeVolume, removeVolume } from "./volume-integrity.ts";
 import {
   copyForVolume,
@@ -35,7 +35,7 @@ export async function keepVolume(dir: RunDir, wanted: string, layout: Volume): P
     await describeSnapshot(dir, name, { layout });
     await link(volumePath(dir), snapshotPath(dir, name));
   }
-  for (const folder of [snapshotFolder(dir), dir.path]) await syncDirectory(folder);
+  for (const folder of [snapshotFolder(dir), volumeDirectory(dir)]) await syncDirectory(folder);
   return name;
 }
 
@@ -56,7 +56,7 @@ export async function giveUpVolume(dir: RunDir, prefix: string, usedBytes: numbe
   const file = await lstat(volumePath(dir)).catch(() => undefined);
   const names = await otherNamesOfVolume(dir);
   if (file === undefined || !names.every((name) => name.startsWith(prefix))) return null;
-  if ((await freeAt(dir.path)) + file.blocks * 512 < usedBytes + sparedBytes) return null;
+  if ((await freeAt(volumeDirectory(dir))) + file.blocks * 512 < usedBytes + sparedBytes) return null;
   // The copy goes last, so that another call completes the work of an interrupted one.
   for (const name of names) await removeSnapshot(dir, name);
   await removeVolume(dir);

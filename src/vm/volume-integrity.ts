@@ -8,13 +8,14 @@
 
 import { constants } from "node:fs";
 import { open, rename, rm, stat } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 
 import { UserError } from "../base/errors.ts";
 import type { Damage } from "../machine/model/damage-record.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 import type { RunDir } from "./driver.ts";
 import { makeRunDirectory, readJson, volumePath, writeJson } from "./run-directory.ts";
+import { confirmPool, volumeDirectory } from "./volume-directory.ts";
 
 const recordFile = "disk.json";
 const mebibyte = 1024 * 1024;
@@ -50,6 +51,7 @@ export async function inspectVolume(dir: RunDir, isWritten = false): Promise<Dam
     if (isWritten) await writeJson(dir, recordFile, { ...record, cut }, "durable").catch(() => undefined);
     return truncation(path, cut.bytes, record.bytes);
   } catch (error) {
+    await confirmPool(dir);
     const { code = "" } = error as NodeJS.ErrnoException;
     if (code === "ENOENT") return { kind: "missing", detail: `the disk ${path} is missing` };
     if (!unreadableCodes.has(code)) throw error;
@@ -110,7 +112,7 @@ export async function acceptVolume(dir: RunDir): Promise<void> {
 export async function removeVolume(dir: RunDir): Promise<void> {
   for (const path of [join(dir.path, recordFile), volumePath(dir)]) {
     await rm(path, { force: true });
-    await syncDirectory(dir.path);
+    await syncDirectory(dirname(path));
   }
 }
 
@@ -119,6 +121,6 @@ export async function placeVolume(dir: RunDir, file: string): Promise<void> {
   const [record, { size }] = await Promise.all([readRecord(dir), stat(file)]);
   if (record !== null && size < record.bytes) await writeJson(dir, recordFile, { ...record, bytes: size }, "durable");
   await rename(file, volumePath(dir));
-  await syncDirectory(dir.path);
+  await syncDirectory(volumeDirectory(dir));
   await writeJson(dir, recordFile, { bytes: size }).catch(() => undefined); // a full disk
 }

@@ -22,6 +22,7 @@ import { makeRunDirectory, volumePath } from "../run-directory.ts";
 import { noteSize, placeVolume } from "../volume-integrity.ts";
 import { freeAt, type ReceiveOptions, receiveVolume, sparedBytes, hashesAt } from "../volume-transfer.ts";
 import { kill, NbdProcess, program, type ServerOrder, textOf } from "./nbd-process.ts";
+import { poolOf, volumeDirectory } from "../volume-directory.ts";
 
 const other = "drain this worker, so that another one gets the copy";
 /** Each move that fails leaves a base that no QEMU knows. If a real one is dropped, a repair sends everything. */
@@ -40,9 +41,8 @@ type Served = Pick<CopyTarget, "port" | "key" | "base">;
 
 export class CopyServer {
   readonly #dir: RunDir;
-  /** Has the files of the servers, and the copy until it is complete. */
+  /** Has the files of the servers. */
   readonly #own: string;
-  readonly #part: string;
   readonly #servers: readonly [NbdProcess, NbdProcess];
   /** Has a base of the copy in each line. It is deleted with the directory, before anything else uses the copy. */
   readonly #base: string;
@@ -50,9 +50,13 @@ export class CopyServer {
   constructor(dir: RunDir) {
     this.#dir = dir;
     this.#own = join(dir.path, "copy-server");
-    this.#part = join(this.#own, "filling.raw");
     this.#base = join(this.#own, "base");
     this.#servers = [new NbdProcess(this.#own), new NbdProcess(join(this.#own, "second"))];
+  }
+
+  /** The copy until it is complete. */
+  get #part(): string {
+    return join(poolOf(this.#dir) === null ? this.#own : volumeDirectory(this.#dir), "filling.raw");
   }
 
   /** Ends the former server, and starts one for a new file. The result has the base only if the file has its data. */
@@ -60,10 +64,10 @@ export class CopyServer {
     await this.#endProcess();
     for (const path of [this.#part, `${this.#part}.part`]) await rm(path, { force: true });
     await makeRunDirectory(this.#dir);
-    if ((await freeAt(this.#dir.path)) < order.usedBytes + sparedBytes)
+    if ((await freeAt(volumeDirectory(this.#dir))) < order.usedBytes + sparedBytes)
       throw new UserError(
         "DISK_FULL",
-        `${this.#dir.path} has no room for ${Math.ceil(order.usedBytes / 2 ** 20)} MiB`,
+        `${poolOf(this.#dir) ?? this.#dir.path} has no room for ${Math.ceil(order.usedBytes / 2 ** 20)} MiB`,
         {
           next: "Make room on this worker.",
         },
@@ -204,6 +208,7 @@ export class CopyServer {
   async end(): Promise<void> {
     if (!existsSync(this.#own)) return;
     await this.#endProcess();
+    for (const path of [this.#part, `${this.#part}.part`]) await rm(path, { force: true, recursive: true });
     await rm(this.#own, { recursive: true, force: true });
   }
 

@@ -5,7 +5,7 @@ import { stat } from "node:fs/promises";
 
 import { UserError } from "../../base/errors.ts";
 import type { CopyTarget, RunDir } from "../driver.ts";
-import { volumeFile, volumePath } from "../run-directory.ts";
+import { volumeName, volumePath } from "../run-directory.ts";
 import { keyName } from "./link-key.ts";
 import { volumeNode } from "./qemu-arguments.ts";
 import type { Qmp, QmpArguments } from "./qmp-commands.ts";
@@ -22,7 +22,9 @@ export const nodes = {
   source: "source",
 } as const;
 /** Without `directIo`: `mine` has no lock, so nothing would show that a write of a killed QEMU is still under way. */
-export const fileOptions = { driver: "file", filename: volumeFile, discard: "unmap" } as const;
+export function fileOptions(dir: RunDir): QmpArguments {
+  return { driver: "file", filename: volumeName(dir), discard: "unmap" };
+}
 
 const keyObject = "link-key";
 
@@ -87,7 +89,7 @@ export class LinkNodes {
   /** The guest must be stopped. */
   async enterQuorum(): Promise<void> {
     // `quorum` shares its children with no other node, so the file is opened again.
-    await this.add(nodes.mine, { ...fileOptions, locking: "off" });
+    await this.add(nodes.mine, { ...fileOptions(this.#dir), locking: "off" });
     const children = [nodes.mine, nodes.copy];
     await this.add(nodes.both, { driver: "quorum", children, "vote-threshold": 2, "read-pattern": "fifo" });
     await this.#putBelowTop(nodes.both);
@@ -105,7 +107,7 @@ export class LinkNodes {
   /** Like `leaveQuorum`, but fails unless both files can be flushed. */
   async leaveFlushed(): Promise<void> {
     await this.remove(nodes.alone);
-    await this.add(nodes.alone, fileOptions);
+    await this.add(nodes.alone, fileOptions(this.#dir));
     await this.#putBelowTop(nodes.alone);
   }
 

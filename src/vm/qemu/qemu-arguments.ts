@@ -3,6 +3,8 @@
  * options are relative to the run directory, so they need no escaping and are short enough for sockets.
  */
 
+import { dirname, join } from "node:path";
+
 import { UserError } from "../../base/errors.ts";
 import { nvramOffsets, tpmBytes, variablesBytes } from "../../base/nvram-format.ts";
 import type { DiskBoot } from "../../machine/model/image-record.ts";
@@ -43,6 +45,8 @@ interface MachineBase {
   readonly memoryMib: number;
   /** The volume with its disks. Absent: the VM has none. */
   readonly volume?: Volume | undefined;
+  /** The file of the volume, relative to the run directory. Default: that of a VM without a pool. */
+  readonly volumeFile?: string;
   /** QEMU bypasses the page cache for the volume (`direct-io.ts`). */
   readonly isDirect?: boolean;
   /** The guest does not run until the VM has received its memory. */
@@ -259,8 +263,9 @@ export const rangePrefix = "range-";
  *                           ├── front ── top (disk.raw)
  *     device ── range-100 ──┘
  */
-function volumeArguments(bus: Bus, volume: Volume, { waits, isDirect }: MachineBase): readonly string[] {
-  const filename = waits === true ? arrivingVolume : volumeFile;
+function volumeArguments(bus: Bus, volume: Volume, machine: MachineBase): readonly string[] {
+  const { waits, isDirect, volumeFile: file = volumeFile } = machine;
+  const filename = waits === true ? join(dirname(file), arrivingVolume) : file;
   const top = ["-blockdev", JSON.stringify(volumeBlockdev(volumeNode, filename, isDirect))];
   if (bus === "device" && volume.disks === undefined)
     return [...top, "-device", option({ driver: "virtio-blk-device", ...singleDisk, ...onError })];

@@ -43,7 +43,7 @@ import { describeQemu, lackingPackages } from "./qemu-description.ts";
 import { QemuGuestAgent } from "./qemu-guest-agent.ts";
 import { guestNics, needsSeed } from "../../machine/model/guest-identity.ts";
 import { seedFile, seedImage } from "./seed.ts";
-import { writeIsolation } from "../run-directory.ts";
+import { writeIsolation, volumeName, volumePath } from "../run-directory.ts";
 import { makeTaps, removeTaps } from "./tap.ts";
 import { UserNetwork } from "./user-network.ts";
 import { requireResources, resourceArguments, sharingFolders } from "./worker-resources.ts";
@@ -172,7 +172,8 @@ async function prepare(
   const extras = options.extras?.(spec, waits !== false) ?? [];
   const hasVhost = accel === "kvm" && extras.includes("vhost") && (await canOpen(vhostDevice));
   const isDirect = await prepareDirectIo(program(options), spec, dir, waits);
-  const machine = { name, uuid, accel, cpus, model, memoryMib, volume, isDirect, waits, nics, hasVhost };
+  const volumeFile = volumeName(dir);
+  const machine = { name, uuid, accel, cpus, model, memoryMib, volume, volumeFile, isDirect, waits, nics, hasVhost };
   const command = { file: program(options), ...(group === undefined ? {} : { group }) };
   if (image.boot !== undefined) {
     await prepareDiskBoot(spec, uuid, image.boot, dir);
@@ -316,7 +317,7 @@ function nameWords(spec: VmSpec): readonly string[] {
  */
 async function ownDisk(spec: VmSpec, { path, sha256 }: NonNullable<GuestImage["disk"]>, dir: RunDir): Promise<void> {
   const { name, image } = spec;
-  const own = join(dir.path, "disk.raw");
+  const own = volumePath(dir);
   if (
     await access(own).then(
       () => true,

@@ -19,7 +19,7 @@ import { chunkBytes, lengthOf, zeros } from "../chunk-reader.ts";
 import { freeAt, sparedBytes } from "../volume-transfer.ts";
 import type { RunDir } from "../driver.ts";
 import type { HeldVolume } from "../held-volume.ts";
-import { connectIn, volumePath } from "../run-directory.ts";
+import { connectIn, volumeDirectory, volumeName, volumePath } from "../run-directory.ts";
 import { blockNodes, rangesIn } from "./block-nodes.ts";
 import { NbdReader } from "./nbd-reader.ts";
 import { volumeNode, frontOf } from "./qemu-arguments.ts";
@@ -78,13 +78,14 @@ class QemuHold {
   async prepare(): Promise<void> {
     if (!(await this.#hasRoom())) throw noRoom();
     const { size } = await stat(volumePath(this.#dir));
-    const path = join(this.#dir.path, files.copies);
+    const path = join(volumeDirectory(this.#dir), files.copies);
     this.#files.push(await open(volumePath(this.#dir), "r"));
     const file = await open(path, "w+", 0o600);
     this.#files.push(file);
     try {
       await file.truncate(size);
-      await this.#qmp.must("blockdev-add", { driver: "file", "node-name": nodes.copies, filename: files.copies });
+      const filename = volumeName(this.#dir, files.copies);
+      await this.#qmp.must("blockdev-add", { driver: "file", "node-name": nodes.copies, filename });
     } finally {
       // QEMU has it open. So the kernel frees its room when the hold ends, or QEMU and this daemon do.
       await rm(path, { force: true });
@@ -121,8 +122,11 @@ class QemuHold {
       released ??= this.release();
       return released;
     };
+    let isChecking = false;
     const checkRoom = async (): Promise<void> => {
-      if (await this.#hasRoom()) return;
+      if (isChecking) return; // a pool may hang
+      isChecking = true;
+      if (await this.#hasRoom().finally(() => (isChecking = false))) return;
       isGivenUp = true;
       await release();
     };
@@ -168,7 +172,7 @@ class QemuHold {
   }
 
   async #hasRoom(): Promise<boolean> {
-    return (await freeAt(this.#dir.path)) >= sparedBytes;
+    return (await freeAt(volumeDirectory(this.#dir))) >= sparedBytes;
   }
 }
 

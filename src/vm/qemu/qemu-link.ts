@@ -364,7 +364,7 @@ export class QemuLink implements VmLink {
   /** Only a mirror job keeps holes. It reads a node of its own, so the guest does not wait for it. */
   async #sendAll(paced: QmpArguments, onProgress: OnProgress): Promise<void> {
     const access = (await usesDirectIo(this.#qemu.qmp)) ? directIo : {};
-    await this.#nodes.add(nodes.source, { ...fileOptions, ...access, "read-only": true, locking: "off" });
+    await this.#nodes.add(nodes.source, { ...fileOptions(this.#dir), ...access, "read-only": true, locking: "off" });
     this.sendsInBackground = true;
     try {
       await this.#send("blockdev-mirror", { device: nodes.source, sync: "full", ...paced }, onProgress);
