@@ -174,7 +174,7 @@ function newerThan(path, time) {
 function copyAssets(from, to) {
   cpSync(from, to, {
     recursive: true,
-    filter: (path) => statSync(path).isDirectory() || /\.(json|proto|sh|bash|zsh|fish)$/.test(path),
+    filter: (path) => statSync(path).isDirectory() || /\.(json|proto|pl|sh|bash|zsh|fish)$/.test(path),
   });
 }
 

@@ -1,5 +1,5 @@
 # The guard of a VM: starts the VM and ends it with its lease, even if all other processes of blixard are dead. It is the second
-# watchdog of a VM. The first one, watchdog-program.ts, is a Node process, so `killall -9 node` kills it together with the daemon.
+# watchdog of a VM. The first one, watchdog.pl, can be killed together with the daemon, and the VM would survive that.
 #
 #     daemon ── lease ─┬─ parent ── VM     "lease" waits for the end of the lease, "parent" for the end of the VM
 #                      └─ sweeper          waits for the end of "parent", then kills what the VM has started

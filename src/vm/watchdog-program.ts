@@ -1,15 +1,10 @@
-// The watchdog of one VM. It kills the VM when its lease has expired, without help from the daemon or QEMU: a suspended
-// daemon could not kill the VM, and a suspended QEMU could not obey.
+// The watchdog of one VM on a machine without Perl. It does the same as watchdog.pl, which explains the job.
 //
 // `node --input-type=module -` reads this file on stdin in the run directory, both from the sources and from the build.
 // So it must be plain JavaScript, without type annotations (default values define the types), and may import only
 // modules of Node.
 //
 //     node --input-type=module - --watches UUID --until MS --for PID STARTTIME
-//
-// It reads `lease` (the end of the lease by the clock of /proc/uptime, written twice so that an incomplete write is
-// detected) and `identity.json` (the process of the VM). It writes `fenced.json` before it kills the VM, and exits when
-// the VM has ended.
 
 import { readFileSync, readdirSync, readlinkSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";

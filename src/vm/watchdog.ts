@@ -4,7 +4,7 @@
  */
 
 import { spawn } from "node:child_process";
-import { closeSync, openSync } from "node:fs";
+import { closeSync, existsSync, openSync } from "node:fs";
 import { open, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -14,6 +14,7 @@ import { UserError } from "../base/errors.ts";
 import { noDeadlineMs } from "../base/no-deadline.ts";
 import { SerialQueue } from "../base/serial-queue.ts";
 import type { RunDir } from "./driver.ts";
+import { vmEnvironment } from "./guard.ts";
 import { readJson, uuidOf, writeJson } from "./run-directory.ts";
 import { commandLine, optionValue, processState } from "./vm-process.ts";
 
@@ -29,9 +30,28 @@ interface WatchdogProcess {
   readonly startTime: string;
 }
 
+/** A program that runs a watchdog. It reads `script` on stdin, so an upgrade may replace that file. */
+export interface WatchdogProgram {
+  readonly file: string;
+  readonly argv: readonly string[];
+  readonly script: string;
+}
+
+/** Returns the watchdog in Perl if `searchPath` has Perl, else the one in Node.js, which needs far more memory. */
+export function watchdogProgram(searchPath = `${vmEnvironment.PATH}:${process.env["PATH"] ?? ""}`): WatchdogProgram {
+  const directories = searchPath.split(":").filter((directory) => directory.startsWith("/"));
+  const perl = directories.map((directory) => join(directory, "perl")).find((path) => existsSync(path));
+  const beside = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
+  if (perl !== undefined) return { file: perl, argv: ["-"], script: beside("./watchdog.pl") };
+  const extension = import.meta.url.endsWith(".ts") ? ".ts" : ".js";
+  const script = beside(`./watchdog-program${extension}`);
+  return { file: process.execPath, argv: ["--input-type=module", "-"], script };
+}
+
 /** The watchdog of the VM with the run directory `dir`. It is started by the first `renew`. */
 export class Watchdog {
   readonly #dir: RunDir;
+  readonly #findProgram: () => WatchdogProgram;
   #untilMs = 0;
   #process: WatchdogProcess | null = null;
   readonly #queue = new SerialQueue();
@@ -39,8 +59,9 @@ export class Watchdog {
   /** Whether the run directory is ready for the lease. */
   #isWriting = false;
 
-  constructor(dir: RunDir) {
+  constructor(dir: RunDir, findProgram: () => WatchdogProgram = watchdogProgram) {
     this.#dir = dir;
+    this.#findProgram = findProgram;
   }
 
   /**
@@ -112,13 +133,13 @@ export class Watchdog {
   }
 
   #launch(uuid: string): WatchdogProcess {
-    const extension = import.meta.url.endsWith(".ts") ? ".ts" : ".js";
-    const program = openSync(fileURLToPath(new URL(`./watchdog-program${extension}`, import.meta.url)), "r");
+    const { file, argv, script } = this.#findProgram();
+    const program = openSync(script, "r");
     const log = openSync(join(this.#dir.path, "watchdog.log"), "a", 0o600);
     const daemon = processState(process.pid)?.startTime ?? "";
     const order = ["--watches", uuid, "--until", String(this.#untilMs), "--for", String(process.pid), daemon];
     try {
-      const child = spawn(process.execPath, ["--input-type=module", "-", ...order], {
+      const child = spawn(file, [...argv, ...order], {
         cwd: this.#dir.path,
         detached: true,
         shell: false,
