@@ -1,14 +1,19 @@
 /** Checks the settings of a target before they enter the log, and describes them without their secrets. */
 
+import { X509Certificate } from "node:crypto";
 import { UserError } from "../base/errors.ts";
+import { certificatesIn } from "../base/pem-certificates.ts";
+import { type WebhookFormat, webhookFormats } from "../base/webhook-format.ts";
 import type { TargetSettings } from "../machine/model/incident-record.ts";
 
 /** Throws `INVALID_ARGUMENT`. The error does not repeat a URL, which may contain a secret. */
-export function checkTarget({ webhook, mail }: TargetSettings): void {
+export function checkTarget({ webhook, mail, authorities }: TargetSettings): void {
   if ((webhook === undefined) === (mail === undefined))
     throw refusal("a target is either a webhook or mail", "Give --webhook URL or --mail ADDRESS.");
   if (webhook !== undefined && !["http:", "https:"].includes(urlIn(webhook)?.protocol ?? ""))
     throw refusal("the webhook is no http:// or https:// URL", "Copy the whole URL, in quotes.");
+  if (authorities !== undefined && urlIn(webhook ?? "")?.protocol === "http:")
+    throw refusal("a webhook with http:// has no certificate", "Use https://, or leave out --ca-file.");
   if (mail === undefined) return;
   const wrong = [...mail.to, mail.from].find((address) => !/^[^\s\p{Cc}@<>,;:"()]+@[\w.-]+$/u.test(address));
   if (wrong !== undefined)
@@ -19,6 +24,26 @@ export function checkTarget({ webhook, mail }: TargetSettings): void {
       "the mail server must be smtp://HOST:PORT or smtps://HOST:PORT",
       "Give a user name with --smtp-user, and its password with --password-file.",
     );
+}
+
+export function parseFormat(text: string, { webhook }: TargetSettings): WebhookFormat {
+  if (webhook === undefined) throw refusal("only a webhook has a format", "Leave out --format.");
+  const format = webhookFormats.find((one) => one === text);
+  if (format !== undefined) return format;
+  throw refusal(`${JSON.stringify(text.slice(0, 80))} is no format`, `The formats are ${webhookFormats.join(", ")}.`);
+}
+
+/** Returns each certificate of a text in PEM. */
+export function parseAuthorities(pem: string, most: number): readonly string[] {
+  const next = "Give --ca-file the certificate of the server's authority, or that of the server.";
+  const found = certificatesIn(pem);
+  if (found.length === 0 || found.length > most)
+    throw refusal(`a target can have 1 to ${most} certificate authorities, and ${found.length} are given`, next);
+  try {
+    return found.map((one) => new X509Certificate(one).toString());
+  } catch {
+    throw refusal("a certificate authority of the target is damaged", next);
+  }
 }
 
 const urlIn = (text: string): URL | undefined => (URL.canParse(text) ? new URL(text) : undefined);

@@ -6,19 +6,20 @@ import type { Answer } from "../terminal/answer.ts";
 import { printable } from "../../client/values/printable.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
-import { failureWarnings } from "../../client/monitoring/notify-warnings.ts";
+import { failureWarnings, formatWarnings } from "../../client/monitoring/notify-warnings.ts";
 
 export const targetListing: Listing<NotifyTargetView> = {
   what: "target",
   columns: {
     name: { cell: ({ name }) => name },
     kind: { cell: ({ kind }) => kind },
+    format: { cell: ({ format }) => format },
     to: { cell: ({ destination }) => destination },
     every: { cell: ({ everyMs }) => formatDuration(everyMs), right: true },
     unsent: { cell: ({ unsent }) => String(unsent), right: true },
     state: { cell: ({ failure }) => (failure === "" ? "ok" : { text: "failing", tone: "warning" }) },
   },
-  usual: () => ["name", "kind", "to", "every", "unsent", "state"],
+  usual: () => ["name", "kind", "to", "every", "unsent", "state", "format"],
   filters: ["name", "kind", "state"],
 };
 
@@ -32,7 +33,9 @@ export function targetList(response: ListNotifyTargetsResponse, choice: Choice):
     json: { targets, incidents, incidentCount, freshness: freshnessJson(freshness) },
     notes: [
       ...freshnessNotes(freshness),
-      ...(response.targets.length === 0 ? [none] : failureWarnings(targets).map((text) => `warning: ${text}`)),
+      ...(response.targets.length === 0
+        ? [none]
+        : [...failureWarnings(targets), ...formatWarnings(targets)].map((text) => `warning: ${text}`)),
     ],
     text: (paint) => {
       const table = renderListing(targetListing, targets, choice, paint);

@@ -7,3 +7,12 @@ export function failureWarnings(targets: readonly NotifyTargetView[]): readonly 
     failure === "" ? [] : [`notifications do not reach ${name}: ${failure}; try \`blixard notify test ${name}\``],
   );
 }
+
+/** A chat service may accept the wrong format and post nothing, so no failure would show it. */
+export function formatWarnings(targets: readonly NotifyTargetView[]): readonly string[] {
+  return targets.flatMap(({ name, suggestedFormat: format }) =>
+    format === ""
+      ? []
+      : [`${name} gets the format json, but its address is one of ${format}; add it again with \`--format ${format}\``],
+  );
+}

@@ -1,5 +1,8 @@
 import { Flags } from "@oclif/core";
 import { UserError } from "../../base/errors.ts";
+import { webhookFormats } from "../../base/webhook-format.ts";
+import { setNotifyTarget } from "../../client/monitoring/notify-target.ts";
+import { formatWarnings } from "../../client/monitoring/notify-warnings.ts";
 import { parseDuration } from "../../client/values/duration.ts";
 import { targetArgument } from "../../cli/flags/target-argument.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
@@ -11,14 +14,20 @@ export default class NotifyAdd extends DaemonCommand {
     "The leader reports failed workers, failovers, VMs without their second copy, failed backups, violations in the traces, and certificates near their end. Each is sent at least once, and again when it is over. For an existing NAME, the command replaces all settings.";
   static override examples = [
     "<%= config.bin %> notify add chat --webhook https://chat.example/hooks/SECRET",
+    "<%= config.bin %> notify add phone --webhook https://push.example/alerts --format ntfy",
     "<%= config.bin %> notify add ops --mail ops@example.org --smtp smtp://mail.example:587 --smtp-user blixard --password-file password.txt",
   ];
   static override args = { name: targetArgument };
   static override flags = {
     webhook: Flags.string({
-      description: "URL that gets each message as JSON, by POST. Lists show only its server.",
+      description: "URL that gets each message by POST. Lists show only its server.",
       helpValue: "URL",
       exactlyOne: ["webhook", "mail"],
+    }),
+    format: Flags.string({
+      description: "Body for the webhook. [default: as before at the same server, else by the address, else json]",
+      options: webhookFormats,
+      dependsOn: ["webhook"],
     }),
     mail: Flags.string({
       description: "Address of a recipient. Can be repeated.",
@@ -37,7 +46,7 @@ export default class NotifyAdd extends DaemonCommand {
       dependsOn: ["mail"],
     }),
     "smtp-user": Flags.string({
-      description: "User name at the mail server, which must then offer TLS.",
+      description: "User name at the mail server, which must then offer TLS with a trusted certificate.",
       helpValue: "NAME",
       dependsOn: ["mail", "password-file"],
     }),
@@ -45,6 +54,10 @@ export default class NotifyAdd extends DaemonCommand {
       description: "File with the password of this user.",
       helpValue: "FILE",
       dependsOn: ["smtp-user"],
+    }),
+    "ca-file": Flags.string({
+      description: "Require TLS, and trust only the authority or the server certificate in this PEM file.",
+      helpValue: "FILE",
     }),
     every: Flags.custom<number>({ parse: async (text) => parseInterval(text) })({
       description: "Shortest time between two messages, from 1s to 24h. [default: 1m]",
@@ -57,14 +70,18 @@ export default class NotifyAdd extends DaemonCommand {
     const { name } = args;
     const { webhook, mail: mailTo, from: mailFrom, smtp: smtpServer, "smtp-user": smtpUser, every: everyMs } = flags;
     const smtpPassword = flags["password-file"] === undefined ? "" : passwordIn(flags["password-file"]);
-    const settings = { name, webhook, mailTo, mailFrom, smtpServer, smtpUser, smtpPassword, everyMs };
-    const { index, changed } = await this.daemon(flags).write((daemon, request, options) =>
-      daemon.cluster.setNotifyTarget({ ...settings, request }, options),
-    );
+    // An empty file must be refused like any other without a certificate.
+    const authorities = flags["ca-file"] === undefined ? "" : `${readTextFileSync(flags["ca-file"])}\n`;
+    const mail = { mailTo, mailFrom, smtpServer, smtpUser, smtpPassword };
+    const settings = { name, webhook, format: flags.format, ...mail, authorities, everyMs };
+    const { index, changed, target } = await setNotifyTarget(this.daemon(flags), settings);
+    const format = target?.format ?? "";
+    const inFormat = format === "" || format === "json" ? "" : `, in the format ${format}`;
+    const warnings = formatWarnings(target === null ? [] : [target]).map((text) => `warning: ${text}`);
     await this.print(flags, {
-      json: { name, changed, index },
-      text: () => `notification target ${name} ${changed ? "set" : "is unchanged"}`,
-      notes: [`try it with \`blixard notify test ${name}\``],
+      json: { name, changed, index, format },
+      text: () => `notification target ${name} ${changed ? "set" : "is unchanged"}${inFormat}`,
+      notes: [...warnings, `try it with \`blixard notify test ${name}\``],
     });
   }
 }

@@ -4,6 +4,7 @@
  * confirmed. Without a target, there are no incidents.
  */
 
+import { type WebhookFormat, webhookFormats } from "../../base/webhook-format.ts";
 import { isCount, isIdentifier, isListOf, isMessage, isName, isOneOf, isShape } from "./check-value.ts";
 import { type Shape, shape } from "./check-value.ts";
 import type { Name } from "./names.ts";
@@ -19,7 +20,11 @@ export interface MailSettings {
 /** It has either `webhook` or `mail`. The URL of a webhook is a secret. */
 export interface TargetSettings {
   readonly webhook?: string;
+  /** Absent: `json`. */
+  readonly format?: Exclude<WebhookFormat, "json">;
   readonly mail?: MailSettings;
+  /** Certificates in PEM, which replace the authorities of the system for this target. */
+  readonly authorities?: readonly string[];
   /** The shortest time between two messages. */
   readonly everyMs: number;
 }
@@ -34,17 +39,18 @@ export interface TargetRecord {
   readonly failure?: string;
 }
 
-const incidentKinds = [
-  "worker-failed",
-  "failover",
-  "copy-missing",
-  "disk-damaged",
-  "backup-failed",
-  "violation",
-  "certificate-expires",
-  "node-duplicated",
-] as const;
-export type IncidentKind = (typeof incidentKinds)[number];
+/** The level from which on each kind of incident may be in the log. */
+export const incidentLevels = {
+  "worker-failed": 6,
+  failover: 6,
+  "copy-missing": 6,
+  "disk-damaged": 7,
+  "backup-failed": 6,
+  violation: 6,
+  "certificate-expires": 6,
+  "node-duplicated": 7,
+} as const;
+export type IncidentKind = keyof typeof incidentLevels;
 
 export interface Problem {
   readonly kind: IncidentKind;
@@ -75,6 +81,8 @@ export function incidentKey({ kind, about }: Pick<Problem, "kind" | "about">): s
 export const duplicateShownMs = 3_600_000;
 
 export const mostTargets = 16;
+/** Of one target. */
+export const mostAuthorities = 8;
 /** Of one report. */
 export const mostReported = 200;
 
@@ -99,9 +107,17 @@ export function isNotifyCommand(command: { readonly kind: string }): command is 
 const kind = isMessage;
 const isLogin = isShape(shape({ user: isMessage, password: isMessage }));
 const isMail = isShape(shape({ to: isListOf(isMessage, 20), from: isMessage, server: isMessage }, { login: isLogin }));
-const settingsShape = shape({ everyMs: isCount(1_000, 86_400_000) }, { webhook: isMessage, mail: isMail });
+const settingsShape = shape(
+  { everyMs: isCount(1_000, 86_400_000) },
+  {
+    webhook: isMessage,
+    format: isOneOf(...webhookFormats.filter((format) => format !== "json")),
+    mail: isMail,
+    authorities: isListOf(isMessage, mostAuthorities),
+  },
+);
 const problemShape = shape({
-  kind: isOneOf(...incidentKinds),
+  kind: isOneOf(...Object.keys(incidentLevels)),
   about: isMessage,
   subject: isMessage,
   detail: isMessage,

@@ -2,7 +2,7 @@
 
 import { mayHaveData } from "../../machine/decisions/local-volume.ts";
 import { isProtected } from "../../machine/decisions/takeover.ts";
-import { duplicateShownMs, incidentKey, mostReported } from "../../machine/model/incident-record.ts";
+import { duplicateShownMs, incidentKey, incidentLevels, mostReported } from "../../machine/model/incident-record.ts";
 import type { IncidentRecord, NotifyCommand, Problem } from "../../machine/model/incident-record.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
@@ -55,7 +55,9 @@ export class IncidentWatch {
       ...expiringCertificates(seen),
     ];
     const present = new Set(problems.map(incidentKey));
-    const begun = problems.filter((problem) => !machine.incidents.has(incidentKey(problem)));
+    const begun = problems.filter(
+      (problem) => incidentLevels[problem.kind] <= levelOf(machine) && !machine.incidents.has(incidentKey(problem)),
+    );
     const open = listIncidents(machine).filter(([, { over }]) => over === undefined);
     const over = open.flatMap(([key, incident]) => (present.has(key) || lasts(incident, seen) ? [] : incident.id));
     if (begun.length + over.length === 0) return null;

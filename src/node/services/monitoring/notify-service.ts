@@ -2,14 +2,17 @@
 
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../../base/errors.ts";
+import { targetOptionLevel } from "../../../base/webhook-format.ts";
 import type { WorkerAnswered } from "../../../machine/model/commands.ts";
 import type { NotifyCommand, TargetRecord, TargetSettings } from "../../../machine/model/incident-record.ts";
-import { notifyLevel } from "../../../machine/model/level.ts";
+import { mostAuthorities } from "../../../machine/model/incident-record.ts";
+import { levelOf, notifyLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import { changesAfter } from "../../../machine/state/incidents.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
+import { defaultFormat, formatOfAddress } from "../../../notify/format-choice.ts";
 import { messageOf, testMessage } from "../../../notify/message.ts";
-import { checkTarget, destinationOf } from "../../../notify/target-settings.ts";
+import { checkTarget, destinationOf, parseAuthorities, parseFormat } from "../../../notify/target-settings.ts";
 import type { NotifyTargetView, SetNotifyTargetRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { DaemonConfig } from "../../host/config.ts";
@@ -39,8 +42,16 @@ export function notifyHandlers(parts: NotifyParts): NotifyHandlers {
     return { index, changed: value.changed };
   };
   return {
-    setNotifyTarget: async (asked, context) =>
-      execute(asked, { kind: "notify-set", name: nameOf(asked), settings: settingsOf(asked) }, context),
+    async setNotifyTarget(asked, context) {
+      const name = nameOf(asked);
+      // The default format depends on the present settings.
+      await readAs(parts, { consistent: true }, context);
+      const settings = settingsOf(replica.machine, asked);
+      if (settings.format !== undefined || settings.authorities !== undefined)
+        requireLevel(parts, targetOptionLevel, "a target can have a format and certificate authorities");
+      const answer = await execute(asked, { kind: "notify-set", name, settings }, context);
+      return { ...answer, target: settingsView(name, settings) };
+    },
     removeNotifyTarget: async (asked, context) =>
       execute(asked, { kind: "notify-remove", name: nameOf(asked) }, context),
     async testNotifyTarget(asked, context) {
@@ -68,16 +79,33 @@ export function notifyHandlers(parts: NotifyParts): NotifyHandlers {
   };
 }
 
-function settingsOf(asked: SetNotifyTargetRequest): TargetSettings {
+export function settingsOf(machine: MachineState, asked: SetNotifyTargetRequest): TargetSettings {
   const { webhook, mailTo: to, mailFrom, smtpServer, smtpUser: user, smtpPassword: password, everyMs } = asked;
   const mail = { to, from: mailFrom || (to[0] ?? ""), server: smtpServer || "smtp://127.0.0.1:25" };
   const settings = {
     ...(webhook !== "" && { webhook }),
     ...(to.length > 0 && { mail: { ...mail, ...(user !== "" && { login: { user, password } }) } }),
+    ...(asked.authorities !== "" && { authorities: parseAuthorities(asked.authorities, mostAuthorities) }),
     everyMs: everyMs || 60_000,
   };
   checkTarget(settings);
-  return settings;
+  const mayChoose = webhook !== "" && levelOf(machine) >= targetOptionLevel;
+  const usual = mayChoose ? defaultFormat(webhook, machine.targets.get(asked.name)?.settings) : "json";
+  const format = asked.format === "" ? usual : parseFormat(asked.format, settings);
+  return format === "json" ? settings : { ...settings, format };
+}
+
+function settingsView(name: string, settings: TargetSettings): Omit<NotifyTargetView, "unsent" | "failure"> {
+  const { webhook, format, everyMs, authorities } = settings;
+  return {
+    name,
+    kind: webhook === undefined ? "mail" : "webhook",
+    destination: destinationOf(settings),
+    everyMs,
+    format: webhook === undefined ? "" : (format ?? "json"),
+    suggestedFormat: webhook === undefined || format !== undefined ? "" : (formatOfAddress(webhook) ?? ""),
+    hasAuthorities: authorities !== undefined,
+  };
 }
 
 /** They have no field for a secret. */
@@ -85,9 +113,7 @@ export function targetViews(machine: MachineState): readonly NotifyTargetView[] 
   const changes = changesAfter(machine, 0);
   return machine.targets.keys().map((name) => {
     const { settings, sentIndex, failure = "" } = machine.targets.get(name) as TargetRecord;
-    const kind = settings.mail === undefined ? "webhook" : "mail";
-    const destination = destinationOf(settings);
     const unsent = changes.filter(({ index }) => index > sentIndex).length;
-    return { name, kind, destination, everyMs: settings.everyMs, unsent, failure };
+    return { ...settingsView(name, settings), unsent, failure };
   });
 }

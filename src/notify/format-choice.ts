@@ -1,0 +1,26 @@
+/** Chooses the format of a webhook for which none is given. */
+
+import type { WebhookFormat } from "../base/webhook-format.ts";
+import type { TargetSettings } from "../machine/model/incident-record.ts";
+
+/** Each pattern is matched against host, path and query. */
+const addressPatterns: readonly (readonly [RegExp, WebhookFormat])[] = [
+  [/^hooks\.slack(-gov)?\.com\/services\//, "slack"],
+  [/^[^/]+\.(webhook\.office\.com|logic\.azure\.com|api\.powerplatform\.com)\//, "teams"],
+  // With a further segment, such as `/slack`, Discord expects the format of another service.
+  [/^(\w+\.)?discord(app)?\.com\/api\/(v\d+\/)?webhooks\/\d+\/[\w-]+\/?(\?|$)/, "discord"],
+  [/^ntfy\.[^/]+\/[\w-]+(\?|$)/, "ntfy"],
+  [/^[^?]+\/message\?(.*&)?token=/, "gotify"],
+];
+
+/** Returns the format of the service that has this address, if the address tells. */
+export function formatOfAddress(webhook: string): WebhookFormat | undefined {
+  const { hostname, pathname, search } = new URL(webhook);
+  return addressPatterns.find(([pattern]) => pattern.test(`${hostname}${pathname}${search}`))?.[1];
+}
+
+/** A target keeps its format while it keeps its server, because a program there may read the body. */
+export function defaultFormat(webhook: string, before: TargetSettings | undefined): WebhookFormat {
+  const keepsServer = before?.webhook !== undefined && new URL(before.webhook).origin === new URL(webhook).origin;
+  return (keepsServer ? before.format : formatOfAddress(webhook)) ?? "json";
+}
