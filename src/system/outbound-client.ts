@@ -1,7 +1,7 @@
 /** HTTP for the services that an admin has configured: webhooks, S3 and OpenID Connect. It follows no redirect. */
 
 import { type Dispatcher, request } from "undici";
-import { ProxyError, dispatcherFor } from "./outbound-dispatcher.ts";
+import { ProxyError, type ServerTrust, dispatcherFor } from "./outbound-dispatcher.ts";
 
 export interface OutboundRequest {
   readonly method: string;
@@ -15,6 +15,11 @@ export interface OutboundRequest {
 /** It keeps connections open for some seconds, for further requests. */
 export class OutboundClient {
   readonly #dispatchers = new Map<string, Dispatcher>();
+  readonly #trust: ServerTrust | undefined;
+
+  constructor(trust?: ServerTrust) {
+    this.#trust = trust;
+  }
 
   /** Resolves when the headers of the answer have arrived. The caller must read or destroy its body. */
   request(url: URL, options: OutboundRequest): Promise<Dispatcher.ResponseData> {
@@ -39,7 +44,8 @@ export class OutboundClient {
   }
 
   async #send(url: URL, options: OutboundRequest): Promise<Dispatcher.ResponseData> {
-    const dispatcher = this.#dispatchers.get(url.origin) ?? dispatcherFor(url, { kind: "flexible" });
+    const dispatcher =
+      this.#dispatchers.get(url.origin) ?? dispatcherFor(url, { kind: "flexible", trust: this.#trust });
     this.#dispatchers.set(url.origin, dispatcher);
     try {
       return await sendBy(dispatcher, url, options);

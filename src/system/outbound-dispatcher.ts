@@ -7,6 +7,7 @@
  */
 
 import { type LookupFunction, type Socket, isIP } from "node:net";
+import type { ConnectionOptions } from "node:tls";
 import { Agent, Client, type Dispatcher, ProxyAgent, buildConnector } from "undici";
 import { within } from "../base/time-limits.ts";
 import { trustingContext } from "./authorities.ts";
@@ -16,7 +17,10 @@ export type Route =
   /** Through the proxy if the variables name one. Otherwise directly, and only to `pinned` if that is given. */
   | { readonly kind: "strict"; readonly pinned?: readonly string[] | undefined }
   /** Directly to private hosts; to others through the proxy, or directly if that fails. */
-  | { readonly kind: "flexible" };
+  | { readonly kind: "flexible"; readonly trust?: ServerTrust | undefined };
+
+/** Replaces the usual check of the server's certificate, but not that of a proxy. */
+export type ServerTrust = Pick<ConnectionOptions, "secureContext" | "checkServerIdentity">;
 
 /** No connection could be made, although a proxy was tried. Nothing was sent to the server. */
 export class ProxyError extends Error {
@@ -37,10 +41,10 @@ const headStartMs = 3_000;
 
 /** Returns a dispatcher for requests to the origin of `url`. */
 export function dispatcherFor(url: URL, route: Route): Dispatcher {
-  if (route.kind === "flexible") return agentWith(() => connectFlexibly(url));
+  if (route.kind === "flexible") return agentWith(() => connectFlexibly(url, route.trust ?? {}));
   const proxy = proxyFor(url, process.env);
   if (proxy === undefined) return agentWith(() => connectDirectly(url, route.pinned));
-  if (url.protocol === "https:") return agentWith(() => connectByTunnel(url, new URL(proxy)));
+  if (url.protocol === "https:") return agentWith(() => connectByTunnel(url, new URL(proxy), {}));
   return new ProxyAgent({ uri: proxy, proxyTunnel: false, proxyTls: tlsOptionsFor(new URL(proxy)) });
 }
 
@@ -54,14 +58,14 @@ function agentWith(connect: () => Promise<Socket>): Agent {
   });
 }
 
-async function connectFlexibly(url: URL): Promise<Socket> {
+async function connectFlexibly(url: URL, trust: ServerTrust): Promise<Socket> {
   const proxy = usableProxyFor(url);
-  if (proxy === undefined || (await hasPrivateHost(url))) return connectDirectly(url);
+  if (proxy === undefined || (await hasPrivateHost(url))) return openSocket(url, trust);
   const decided = new AbortController();
-  const tunnel = connectByTunnel(url, proxy, decided.signal);
+  const tunnel = connectByTunnel(url, proxy, trust, decided.signal);
   const early = await within(headStartMs, tunnel, null).catch(() => null);
   if (early !== null) return early;
-  const attempts = [tunnel, connectDirectly(url)];
+  const attempts = [tunnel, openSocket(url, trust)];
   const socket = await Promise.any(attempts).catch(({ errors }: AggregateError) => {
     throw new ProxyError(`${reasonOf(errors[0])}; a direct connection fails too: ${reasonOf(errors[1])}`, errors);
   });
@@ -89,7 +93,7 @@ function connectDirectly(url: URL, pinned?: readonly string[]): Promise<Socket> 
 }
 
 /** `signal` ends the wait for the answer of the proxy. */
-async function connectByTunnel(url: URL, proxy: URL, signal?: AbortSignal): Promise<Socket> {
+async function connectByTunnel(url: URL, proxy: URL, trust: ServerTrust, signal?: AbortSignal): Promise<Socket> {
   const client = new Client(proxy.origin, { connect: tlsOptionsFor(proxy), headersTimeout: tunnelMs });
   signal?.addEventListener("abort", () => void client.destroy());
   try {
@@ -98,7 +102,7 @@ async function connectByTunnel(url: URL, proxy: URL, signal?: AbortSignal): Prom
     const { statusCode, socket } = await client.connect({ path, headers });
     socket.on("error", () => {});
     if (statusCode < 300)
-      return url.protocol === "https:" ? await openSocket(url, {}, socket as Socket) : (socket as Socket);
+      return url.protocol === "https:" ? await openSocket(url, trust, socket as Socket) : (socket as Socket);
     socket.destroy();
     throw new Error(`it refuses the tunnel with HTTP status ${statusCode}`);
   } catch (error) {
@@ -119,7 +123,7 @@ function openSocket(url: URL, options: buildConnector.BuildOptions, tunnel?: Soc
   const { protocol, host } = url;
   const target = { protocol, host, hostname: url.hostname.replaceAll(/[[\]]/g, ""), port: portOf(url) };
   return new Promise((resolve, reject) => {
-    const connect = buildConnector({ ...options, ...tlsOptionsFor(url) });
+    const connect = buildConnector({ ...tlsOptionsFor(url), ...options });
     connect(tunnel === undefined ? target : { ...target, httpSocket: tunnel }, (error, socket) => {
       if (error === null) resolve(socket);
       else reject(error);

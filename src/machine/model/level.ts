@@ -284,6 +284,8 @@ export const levels: Readonly<Record<number, Level>> = {
       "vm-start.startup",
       "vm-set.revived",
       "worker-report.bridgeAddresses",
+      "notify-set.settings.format",
+      "notify-set.settings.authorities",
       "envelope.origin",
     ],
     tables: ["former-worker", "former-disk"],
