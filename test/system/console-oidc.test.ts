@@ -28,7 +28,7 @@ function startProvider(returnUrl: string): void {
   const provider = new Provider(issuer, {
     clients: [{ client_id: "blixard", client_secret: clientSecret, redirect_uris: [returnUrl] }],
     jwks: { keys: [key] },
-    claims: { openid: ["sub"], profile: ["preferred_username"], groups: ["groups"] },
+    claims: { openid: ["sub"], profile: ["preferred_username"], groups: ["groups", "hasgroups"] },
     features: { devInteractions: { enabled: false } },
     pkce: { required: () => true },
     ttl: { Interaction: 600, Grant: 600, Session: 600, AccessToken: 600, IdToken: 600, AuthorizationCode: 600 },
@@ -115,6 +115,14 @@ test("a user without a mapped group gets nothing, and loses what a former group 
   expect((await logIn("s-3", { preferred_username: "guest", groups: [] })).status).toBe(403);
   expect(await userOf(member)).toBeNull();
   expect(await userNames()).not.toContain("guest");
+});
+
+test("a user whose groups the provider leaves out is refused with the reason, and keeps everything", async () => {
+  const member = await logIn("s-6", { preferred_username: "many", groups: ["staff"] });
+  const refused = await logIn("s-6", { preferred_username: "many", hasgroups: true });
+  expect([refused.status, cookieIn(refused), refused.text]).toEqual([403, "", expect.stringContaining("than 200")]);
+  expect(await userOf(member)).toEqual({ name: "many", role: "viewer" });
+  expect((await logIn("s-7", { preferred_username: "none" })).text).toContain("sends no claim");
 });
 
 test("only the browser that has begun a login can finish it, and only once", async () => {

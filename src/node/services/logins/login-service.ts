@@ -26,6 +26,7 @@ import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import { GuessLimit, type Guesser } from "./guess-limit.ts";
 import { LoginQueue } from "./login-queue.ts";
 import { loginOfTicket, notMoved, ticketOf } from "./login-ticket.ts";
+import { noRoleRefusal } from "./oidc-groups.ts";
 import { OidcProvider } from "./oidc-provider.ts";
 import { deviceMark, hashPassword, isDeviceMark, isPassword, requireGoodPassword } from "./passwords.ts";
 import { memberTimeOf, type ServiceParts, timeoutOf } from "../service-parts.ts";
@@ -162,19 +163,19 @@ class Logins {
     // Each attempt makes this daemon call the provider.
     const guesser = { source, name: `/${hashOfSecret(seed)}`, device: null };
     this.#begin(guesser);
-    const { subject, names, role } = await this.#provider.finish(settings, seed, url);
+    const { subject, names, groups, role } = await this.#provider.finish(settings, seed, url);
     this.#limit.succeed(guesser);
     const known = oidcUserOf(replica.machine, issuer, subject);
     if (role !== null) {
       const command = { kind: "web-oidc-login", issuer, subject, names, role } as const;
       return this.#open((login) => ({ ...command, login }), known?.user.number, source, context);
     }
-    log.warn("a login was refused, because no group of the user has a role", { subject, source });
+    // An admin needs the spelling of the provider, such as a path or an id.
+    const spelled = groups?.join(", ").slice(0, 1_000) ?? "(no claim)";
+    log.warn("a login was refused, because no group of the user has a role", { subject, source, groups: spelled });
     if (known !== undefined)
       await requests.execute(oneTimeEnvelope({ kind: "user-remove", name: known.name as Name }), timeoutOf(context));
-    throw new UserError("FORBIDDEN", "none of your groups has a role in this cluster", {
-      next: "Ask an admin to add you to one of the groups that `blixard cluster web` shows.",
-    });
+    throw noRoleRefusal(groups, settings.groupsClaim);
   }
 
   #oidc(): OidcSettings {

@@ -6,16 +6,29 @@ import { UserError } from "../../../base/errors.ts";
 import { type Name, isName } from "../../../machine/model/names.ts";
 import { type Role, roles } from "../../../machine/model/role.ts";
 import type { OidcSettings } from "../../../machine/model/web-record.ts";
+import { isClientRefusal, secretProof, withFormFallback } from "./oidc-client-secret.ts";
+import { groupsIn, requireKnownGroups } from "./oidc-groups.ts";
 
 export interface OidcIdentity {
   readonly subject: string;
   /** For a new user, the best first. */
   readonly names: readonly Name[];
+  /** Null: the provider has not sent the claim. */
+  readonly groups: readonly string[] | null;
   /** Null: none of the groups has a role. */
   readonly role: Role | null;
 }
 
 type Claims = Readonly<Record<string, unknown>> & { readonly sub: string };
+
+/** The library adds the fields with which the provider has refused a request. */
+type ProviderError = Error & { readonly error?: unknown; readonly error_description?: unknown };
+
+/** The cause of the library's error if an answer has an unexpected value. */
+interface Mismatch {
+  readonly attribute?: string;
+  readonly body?: { readonly issuer?: unknown };
+}
 
 const timeoutS = 8;
 const keepMs = 300_000;
@@ -24,9 +37,13 @@ const library = () => import("openid-client");
 export class OidcProvider {
   #known: { readonly settings: string; readonly atMs: number; readonly found: Promise<Configuration> } | null = null;
 
-  /** Throws if the provider does not describe itself as this issuer. */
+  /** Throws if the provider does not describe itself as this issuer, or has no key for its tokens. */
   async check(settings: OidcSettings): Promise<void> {
-    await discover(settings);
+    const algorithms = (await discover(settings)).serverMetadata().id_token_signing_alg_values_supported;
+    if (algorithms?.every((name) => name.startsWith("HS")) !== true) return;
+    throw new UserError("FAILED", `the provider at ${settings.issuer} signs its tokens only with the client secret`, {
+      next: "Give it a key pair; in Authentik, choose a signing key for the provider.",
+    });
   }
 
   /** Returns the address at which the provider asks the user. */
@@ -47,6 +64,12 @@ export class OidcProvider {
 
   /** `url` is the address to which the provider has sent the browser back. */
   async finish(settings: OidcSettings, seed: string, url: string): Promise<OidcIdentity> {
+    const claims = await this.#claims(settings, seed, url);
+    requireKnownGroups(claims, settings.groupsClaim);
+    return identityOf(settings, claims);
+  }
+
+  async #claims(settings: OidcSettings, seed: string, url: string): Promise<Claims> {
     const [client, configuration] = await Promise.all([library(), this.#configuration(settings)]);
     const { state, nonce, verifier } = secretsOf(seed);
     try {
@@ -54,12 +77,15 @@ export class OidcProvider {
       const tokens = await client.authorizationCodeGrant(configuration, new URL(url), checks);
       const claims = tokens.claims() as Claims;
       const mayAsk =
-        !(settings.groupsClaim in claims) && configuration.serverMetadata().userinfo_endpoint !== undefined;
+        groupsIn(claims, settings.groupsClaim) === null &&
+        configuration.serverMetadata().userinfo_endpoint !== undefined;
       const more = mayAsk ? await client.fetchUserInfo(configuration, tokens.access_token, claims.sub) : {};
-      return identityOf(settings, { ...more, ...claims });
+      return { ...more, ...claims };
     } catch (error) {
       throw new UserError("UNAUTHENTICATED", `the provider has not confirmed the login: ${reasonOf(error)}`, {
-        next: "Log in again.",
+        next: isClientRefusal((error as ProviderError).error)
+          ? "Ask an admin to check --oidc-client and --oidc-secret-file of `blixard cluster web`."
+          : "Log in again.",
       });
     }
   }
@@ -82,9 +108,18 @@ async function discover({ issuer, clientId, clientSecret }: OidcSettings): Promi
     client.enableNonRepudiationChecks,
     ...(url.protocol === "http:" ? [client.allowInsecureRequests] : []),
   ];
-  const proof = clientSecret === undefined ? client.None() : client.ClientSecretBasic(clientSecret);
-  const options = { execute, timeout: timeoutS, [client.customFetch]: await createFetch() };
+  const proof = clientSecret === undefined ? client.None() : secretProof(clientSecret);
+  const plainFetch = await createFetch();
+  const fetch = clientSecret === undefined ? plainFetch : withFormFallback(plainFetch, clientId, clientSecret);
+  const options = { execute, timeout: timeoutS, [client.customFetch]: fetch };
   return client.discovery(url, clientId, undefined, proof, options).catch((error: unknown) => {
+    const { attribute, body } = ((error as Error).cause ?? {}) as Mismatch;
+    if (attribute === "issuer") {
+      const own = JSON.stringify(String(body?.issuer).slice(0, 200));
+      throw new UserError("FAILED", `the provider at ${issuer} cannot be used: it calls itself ${own}`, {
+        next: "Give --oidc-issuer exactly as the provider has it, also with its last slash.",
+      });
+    }
     throw new UserError("FAILED", `the provider at ${issuer} cannot be used: ${reasonOf(error)}`, {
       next: "Check that the voters reach this issuer, and trust its certificate.",
     });
@@ -112,8 +147,8 @@ function secretsOf(seed: string): Readonly<Record<"state" | "nonce" | "verifier"
 }
 
 export function identityOf({ issuer, groupsClaim, roles: mapped }: OidcSettings, claims: Claims): OidcIdentity {
-  const groups = [claims[groupsClaim]].flat();
-  const role = roles.findLast((one) => mapped.some((entry) => entry.role === one && groups.includes(entry.group)));
+  const groups = groupsIn(claims, groupsClaim);
+  const role = roles.findLast((one) => mapped.some((entry) => entry.role === one && groups?.includes(entry.group)));
   const wish = [claims["preferred_username"], claims["email"]].find((one) => typeof one === "string") ?? "";
   const plain = (wish.split("@")[0] ?? "").normalize("NFKD").replaceAll(/\p{M}/gu, "").toLowerCase();
   const name = plain
@@ -122,11 +157,12 @@ export function identityOf({ issuer, groupsClaim, roles: mapped }: OidcSettings,
     .replaceAll(/^-|-$/g, "");
   const hash = createHash("sha256").update(`${issuer} ${claims.sub}`).digest("hex");
   const names = [name, `${name}-${hash.slice(0, 6)}`, `user-${hash.slice(0, 20)}`].filter(isName);
-  return { subject: claims.sub, names, role: role ?? null };
+  return { subject: claims.sub, names, groups, role: role ?? null };
 }
 
 function reasonOf(error: unknown): string {
-  const { message, error: code, cause } = error as Error & { readonly error?: unknown };
-  const detail = typeof code === "string" ? code : cause instanceof Error ? cause.message : "";
+  const { message, error: code, error_description: description, cause } = error as ProviderError;
+  const refusal = [code, description].filter((part) => typeof part === "string").join(": ");
+  const detail = refusal !== "" ? refusal : cause instanceof Error ? cause.message : "";
   return `${message}${detail === "" ? "" : ` (${detail})`}`.slice(0, 300);
 }
