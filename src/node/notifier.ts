@@ -1,27 +1,25 @@
-/** On the leader: keeps the incidents up to date, and sends their changes to the targets. */
+/**
+ * The leader keeps the incidents up to date, and sends their changes to the targets. Each worker reports the guests that
+ * their disk pauses, and each voter says when it has no leader.
+ */
 
 import { ownCommitMs } from "../base/time-limits.ts";
 import type { NotifyCommand, TargetRecord } from "../machine/model/incident-record.ts";
 import { parseName } from "../machine/model/names.ts";
 import { type IncidentChange, changesAfter } from "../machine/state/incidents.ts";
 import { messageOf } from "../notify/message.ts";
-import type { Clock } from "../shell/ports.ts";
+import { DiskPauseWatch, type GuestObservation } from "../worker/duties/disk-pause-watch.ts";
 import { type CertificateEnd, IncidentWatch } from "../worker/duties/incident-watch.ts";
 import { MessagePace } from "../worker/duties/message-pace.ts";
-import type { DaemonConfig } from "./host/config.ts";
-import type { Log } from "./host/log.ts";
 import { deliverBy } from "./host/notify-process.ts";
+import { LeaderAlarm, type LeaderAlarmParts } from "./leader-alarm.ts";
 import { oneTimeEnvelope } from "./requests/one-time-envelope.ts";
 import type { Requests } from "./requests/requests.ts";
 import { type SurveyParts, type SurveyedMember, surveyMembers } from "./services/cluster/member-survey.ts";
 
-export interface NotifierParts extends SurveyParts {
-  readonly config: Pick<DaemonConfig, "notifyCommand">;
-  readonly identity: { readonly clusterId: string; readonly epoch: number };
+export interface NotifierParts extends SurveyParts, LeaderAlarmParts {
   readonly requests: Requests;
-  readonly clock: Clock;
-  readonly wallClock: Clock;
-  readonly log: Log;
+  readonly executor: { handles(): GuestObservation["guests"] };
 }
 
 const lookEveryMs = 1_000;
@@ -45,19 +43,33 @@ export class Notifier {
   readonly #parts: NotifierParts;
   /** The work in progress: a report, a survey, or the message for a target. */
   readonly #busy = new Set<string>();
+  readonly #alarm: LeaderAlarm;
+  readonly #pauses = new DiskPauseWatch();
   #term = new Term(0);
   #lookAtMs = 0;
 
   constructor(parts: NotifierParts) {
     this.#parts = parts;
+    this.#alarm = new LeaderAlarm(parts);
   }
 
   /** Must be called periodically. */
   maintain(): void {
-    const { replica, clock, wallClock } = this.#parts;
+    const { replica, executor, clock } = this.#parts;
     const { machine, raft } = replica;
     const nowMs = clock();
-    if (machine.targets.size === 0 || raft.role !== "Leader" || nowMs < this.#lookAtMs) return;
+    this.#alarm.maintain();
+    if (machine.targets.size === 0 || nowMs < this.#lookAtMs) return;
+    const pauses = this.#pauses.report({ machine, self: raft.self, nowMs, guests: executor.handles() });
+    if (pauses !== null) this.#run("/pauses", () => this.#submit(pauses));
+    if (raft.role === "Leader") this.#lead(nowMs);
+    // With thousands of VMs, this takes at most a hundredth of the time.
+    this.#lookAtMs = nowMs + Math.max(lookEveryMs, 100 * Math.min(100, clock() - nowMs));
+  }
+
+  #lead(nowMs: number): void {
+    const { replica, wallClock } = this.#parts;
+    const { machine, raft } = replica;
     if (this.#term.number !== raft.currentTerm) this.#term = new Term(raft.currentTerm);
     const term = this.#term;
     if (nowMs >= term.surveyAtMs) this.#run("/survey", () => this.#survey(term));
@@ -66,8 +78,6 @@ export class Notifier {
     const changes = changesAfter(machine, 0);
     for (const name of machine.targets.keys())
       this.#pace(term, name, machine.targets.get(name) as TargetRecord, changes);
-    // With thousands of VMs, this takes at most a hundredth of the time.
-    this.#lookAtMs = nowMs + Math.max(lookEveryMs, 100 * Math.min(100, clock() - nowMs));
   }
 
   #pace(term: Term, name: string, target: TargetRecord, all: readonly IncidentChange[]): void {

@@ -6,7 +6,7 @@ import type { IncidentChange } from "../machine/state/incidents.ts";
 export interface Notice {
   /** The same when an incident begins, when it is over, and in a repeated message. */
   readonly id: string;
-  readonly kind: IncidentKind | "test";
+  readonly kind: IncidentKind | "no-leader" | "test";
   readonly state: "firing" | "resolved";
   readonly subject: string;
   readonly text: string;
@@ -28,6 +28,13 @@ const certificate = (of: string): string =>
 const sentences: Readonly<Record<IncidentKind, Sentences>> = {
   "worker-failed": [(it) => `worker ${it} has failed`, (it) => `worker ${it} is back, or was removed`, "worker list"],
   failover: [(it) => `${it} fails over`, (it) => `the failover of ${it} is over`, "events"],
+  "vm-failed": [(it) => `${it} has crashed, or cannot start`, (it) => `${it} runs again, or is stopped`, "events"],
+  "vm-unhealthy": [(it) => `${it} is unhealthy`, (it) => `${it} is healthy again, or is stopped`, "events"],
+  "vm-paused-by-disk": [
+    (it) => `VM ${it} is paused by its disk`,
+    (it) => `VM ${it} is no longer paused by its disk`,
+    "vm list",
+  ],
   "copy-missing": [
     (it) => `VM ${it} has no second copy that could take over`,
     (it) => `VM ${it} no longer lacks its second copy`,
@@ -89,6 +96,20 @@ export function testMessage(cluster: string, node: string, id: string, dateMs: n
     cluster,
     text: `blixard: ${text}`,
     notices: [{ id, kind: "test", state: "firing", subject: node, text, time }],
+  };
+}
+
+/** The voter `node` cannot tell whether the others have a leader. */
+export function noLeaderMessage(cluster: string, node: string, id: string, isOver: boolean, dateMs: number): Message {
+  const headline = isOver ? `node ${node} has a leader again` : `node ${node} has had no leader for a minute`;
+  const why = " (the cluster has no quorum, or this node is cut off from it); see `blixard cluster health`";
+  const text = isOver ? headline : `${headline}${why}`;
+  const state = isOver ? "resolved" : "firing";
+  const time = new Date(dateMs).toISOString();
+  return {
+    cluster,
+    text: `blixard: ${headline}`,
+    notices: [{ id, kind: "no-leader", state, subject: node, text, time }],
   };
 }
 

@@ -43,6 +43,9 @@ export interface TargetRecord {
 export const incidentLevels = {
   "worker-failed": 6,
   failover: 6,
+  "vm-failed": 7,
+  "vm-unhealthy": 7,
+  "vm-paused-by-disk": 7,
   "copy-missing": 6,
   "disk-damaged": 7,
   "backup-failed": 6,
@@ -84,12 +87,12 @@ export const mostTargets = 16;
 /** Of one target. */
 export const mostAuthorities = 8;
 /** Of one report. */
-export const mostReported = 200;
+const mostReported = 200;
 
 export type NotifyCommand =
   | { readonly kind: "notify-set"; readonly name: Name; readonly settings: TargetSettings }
   | { readonly kind: "notify-remove"; readonly name: Name }
-  /** The leader says which problems it sees, and the ids of the incidents that are over. */
+  /** A node says which problems it sees, and the ids of the incidents that are over. */
   | { readonly kind: "notify-report"; readonly begun?: readonly Problem[]; readonly over?: readonly string[] }
   /** The leader has sent the changes up to `index`, or says why it could not. */
   | {
@@ -99,6 +102,16 @@ export type NotifyCommand =
       readonly index: number;
       readonly failure?: string;
     };
+
+/** Returns null if there is nothing to report. What exceeds one report is left for the next. */
+export function reportOf(begun: readonly Problem[], over: readonly string[]): NotifyCommand | null {
+  if (begun.length + over.length === 0) return null;
+  return {
+    kind: "notify-report",
+    ...(begun.length > 0 && { begun: begun.slice(0, mostReported) }),
+    ...(over.length > 0 && { over: over.slice(0, mostReported) }),
+  };
+}
 
 export function isNotifyCommand(command: { readonly kind: string }): command is NotifyCommand {
   return command.kind.startsWith("notify-");

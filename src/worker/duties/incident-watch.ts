@@ -2,7 +2,14 @@
 
 import { mayHaveData } from "../../machine/decisions/local-volume.ts";
 import { isProtected } from "../../machine/decisions/takeover.ts";
-import { duplicateShownMs, incidentKey, incidentLevels, mostReported } from "../../machine/model/incident-record.ts";
+import {
+  failureOf,
+  hasRecovered,
+  mayBePausedOn,
+  mayBeUnhealthy,
+  sicknessOf,
+} from "../../machine/decisions/vm-incidents.ts";
+import { duplicateShownMs, incidentKey, incidentLevels, reportOf } from "../../machine/model/incident-record.ts";
 import type { IncidentRecord, NotifyCommand, Problem } from "../../machine/model/incident-record.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
@@ -12,9 +19,10 @@ import { listIncidents } from "../../machine/state/incidents.ts";
 import { getVmByUuid, listVms, workerName } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { textOf } from "../../machine/texts/wording.ts";
+import { LastingProblems } from "./lasting-problems.ts";
 
-/** A new or restarted VM is without its copy for a moment. */
-const copyGraceMs = 60_000;
+/** A new or restarted VM is without its copy for a moment, and may fail its health check. */
+const graceMs = 60_000;
 /** Nodes renew their certificates long before. */
 const expiryWarningMs = 14 * 86_400_000;
 
@@ -35,21 +43,17 @@ export interface Observation {
 }
 
 export class IncidentWatch {
-  /** Since when each VM lacks its copy. */
-  #lacksCopy = new Map<string, number>();
+  readonly #lasting = new LastingProblems(graceMs);
 
   /** Returns null if the incidents are up to date. */
   report(seen: Observation): NotifyCommand | null {
     const { machine, nowMs } = seen;
     const vms = listVms(machine);
-    const lacking = vms.filter((vm) => lacksCopy(machine, vm));
-    this.#lacksCopy = new Map(lacking.map(({ uuid }) => [uuid, this.#lacksCopy.get(uuid) ?? nowMs]));
-    const lasting = lacking.filter(({ uuid }) => nowMs - (this.#lacksCopy.get(uuid) ?? nowMs) >= copyGraceMs);
+    const mayPass = [...missingCopies(machine, vms), ...vms.flatMap((vm) => sicknessOf(vm) ?? [])];
     const problems: readonly Problem[] = [
       ...failedWorkers(machine),
-      ...lasting.map(
-        ({ uuid, spec }) => ({ kind: "copy-missing", about: uuid, subject: spec.name, detail: "" }) as const,
-      ),
+      ...vms.flatMap((vm) => failureOf(machine, vm) ?? []),
+      ...this.#lasting.among(mayPass, nowMs),
       ...damagedDisks(machine, vms),
       ...failedBackups(machine),
       ...expiringCertificates(seen),
@@ -60,13 +64,13 @@ export class IncidentWatch {
     );
     const open = listIncidents(machine).filter(([, { over }]) => over === undefined);
     const over = open.flatMap(([key, incident]) => (present.has(key) || lasts(incident, seen) ? [] : incident.id));
-    if (begun.length + over.length === 0) return null;
-    return {
-      kind: "notify-report",
-      ...(begun.length > 0 && { begun: begun.slice(0, mostReported) }),
-      ...(over.length > 0 && { over: over.slice(0, mostReported) }),
-    };
+    return reportOf(begun, over);
   }
+}
+
+function missingCopies(machine: MachineState, vms: readonly VmRecord[]): readonly Problem[] {
+  const lacking = vms.filter((vm) => lacksCopy(machine, vm));
+  return lacking.map(({ uuid, spec }) => ({ kind: "copy-missing", about: uuid, subject: spec.name, detail: "" }));
 }
 
 function lacksCopy(machine: MachineState, vm: VmRecord): boolean {
@@ -79,6 +83,15 @@ function lasts({ kind, about, begun }: IncidentRecord, { machine, certificates, 
   switch (kind) {
     case "failover":
       return vm?.desired === "running" && vm.observed !== "running";
+    case "vm-failed":
+      return vm !== undefined && !hasRecovered(vm);
+    case "vm-unhealthy":
+      return vm !== undefined && mayBeUnhealthy(vm);
+    case "vm-paused-by-disk": {
+      const [uuid = "", node = ""] = about.split("/");
+      const paused = getVmByUuid(machine, uuid);
+      return paused !== undefined && mayBePausedOn(paused, node);
+    }
     case "copy-missing":
       return vm !== undefined && lacksCopy(machine, vm);
     case "violation": {

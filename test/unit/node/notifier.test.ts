@@ -1,12 +1,15 @@
 /** The notifier of a leader with the real delivery, and a webhook on loopback. Only its clock is virtual (row X7). */
 
 import { once } from "node:events";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Command, Envelope } from "../../../src/machine/model/commands.ts";
-import { notifyLevel } from "../../../src/machine/model/level.ts";
+import { newestLevel, notifyLevel } from "../../../src/machine/model/level.ts";
 import { getVm, secondCopyOf } from "../../../src/machine/state/query.ts";
 import { Notifier, type NotifierParts } from "../../../src/node/notifier.ts";
 import { type Delivery, deliver } from "../../../src/notify/delivery.ts";
@@ -23,7 +26,20 @@ const track = <T>(delivery: Promise<T>): Promise<T> => (deliveries.push(delivery
 const dayMs = 86_400_000;
 
 class Site {
-  log = MachineLog.started(notifyLevel);
+  log: MachineLog;
+  readonly dataDir = mkdtempSync(join(tmpdir(), "blixard-notifier-"));
+  readonly raft = {
+    self: "n1",
+    role: "Leader",
+    leader: "n1" as string | null,
+    currentTerm: 1,
+    configurations: [{ configuration: { voters: [{ id: "n1", name: "n1" }], learners: [] } }],
+  };
+  /** The processes of n1. */
+  readonly guests = new Map<string, { blocked: string | null }>();
+  /** What the webhook answers. */
+  status = 200;
+  rowWrites = 0;
   readonly messages: Message[] = [];
   /** Days until the certificates of n1 end, by kind. */
   days: Record<string, number> = { node: 300, authority: 300 };
@@ -32,11 +48,16 @@ class Site {
   #nowMs = 0;
   #notifier = this.#newNotifier();
 
-  static async open(): Promise<Site> {
-    const site = new Site();
+  constructor(level: number) {
+    this.log = MachineLog.started(level);
+  }
+
+  static async open(level = notifyLevel): Promise<Site> {
+    const site = new Site(level);
+    onTestFinished(() => rmSync(site.dataDir, { recursive: true }));
     const receiver = createServer(async (request, response) => {
       site.messages.push((await json(request)) as Message);
-      response.end();
+      response.writeHead(site.status).end();
     });
     await once(receiver.listen(0, "127.0.0.1"), "listening");
     onTestFinished(() => receiver.close().closeAllConnections());
@@ -57,6 +78,17 @@ class Site {
     const { epoch = 0, held = false } = this.log.state.leases.get(node) ?? {};
     const terms = { leaseMs: 1, killBudgetMs: 1 };
     this.log.accept(held ? { kind: "lease-expire", node, epoch } : { kind: "lease-acquire", node, epoch, ...terms });
+  }
+
+  setLeader(leader: string | null): void {
+    Object.assign(this.raft, { leader, role: leader === "n1" ? "Leader" : "Follower" });
+  }
+
+  /** Returns the state and the id of each notice since the last call. */
+  taken(): readonly string[] {
+    return this.messages
+      .splice(0)
+      .flatMap(({ notices }) => notices.map(({ state, kind, id }) => `${state} ${kind} ${id}`));
   }
 
   reassign(vm: string): void {
@@ -80,19 +112,19 @@ class Site {
     const nodeStatus = async () => ({
       certificates: Object.entries(this.days).map(([kind, days]) => ({ kind, expiresMs: days * dayMs })),
     });
-    const configuration = { voters: [{ id: "n1", name: "n1" }], learners: [] };
-    const raft = { role: "Leader", currentTerm: 1, configurations: [{ configuration }] };
     return new Notifier({
       replica: {
-        raft,
+        raft: this.raft,
         get machine() {
           return machine();
         },
       },
-      config: {},
+      config: { dataDir: this.dataDir, name: "n1" },
+      executor: { handles: () => this.guests },
+      loop: { writeRowsNow: () => (this.rowWrites += 1) },
       identity: { clusterId: "c", epoch: 1 },
       requests: { execute },
-      log: console,
+      log: { ...console, warn: () => undefined },
       clock: () => this.#nowMs,
       wallClock: () => 0,
       dialNode: () => ({ cluster: { nodeStatus }, close: () => undefined }),
@@ -149,10 +181,37 @@ const incidents: Readonly<Record<string, [Change, Change]>> = {
   "the certificate of the console on n1 expires soon": certificate("console"),
 };
 
-test.each(Object.entries(incidents))(
+const health = { probe: { kind: "process" }, intervalMs: 1_000, timeoutMs: 1_000, threshold: 1 } as const;
+const run = ({ log }: Site) => (
+  log.accept(create("db", { node: "n1", health })),
+  log.accept(report("db", "running", 1))
+);
+const check = ({ log }: Site, found: "healthy" | "unhealthy") =>
+  log.accept({ kind: "health-report", ...db, generation: 1, health: found, detail: "no answer" });
+
+const vmIncidents: Readonly<Record<string, [Change, Change]>> = {
+  "db has crashed, or cannot start (it ended by itself)": [
+    (site) => (run(site), site.log.accept(report("db", "failed", 1, { failure: "it ended by itself" }))),
+    ({ log }) => (log.accept({ kind: "vm-start", name: db.name }), log.accept(report("db", "running", 2))),
+  ],
+  "db is unhealthy (no answer)": [(site) => (run(site), check(site, "unhealthy")), (site) => check(site, "healthy")],
+  "VM db is paused by its disk (on n1, it is full)": [
+    (site) => (run(site), site.guests.set(db.uuid, { blocked: "it is full" })),
+    (site) => site.guests.set(db.uuid, { blocked: null }),
+  ],
+};
+
+test.each(Object.entries(vmIncidents))("%s: is no incident at a frozen level", async (_, [begin]) => {
+  const site = await Site.open();
+  begin(site);
+  await site.pass(70);
+  expect(site.log.state.incidents.size).toBe(0);
+});
+
+test.each(Object.entries({ ...incidents, ...vmIncidents }))(
   "%s: is repeated by the next leader, and ends with its id",
   async (headline, [begin, end]) => {
-    const site = await Site.open();
+    const site = await Site.open(headline in vmIncidents ? newestLevel : notifyLevel);
     const taken = () => site.messages.splice(0).flatMap(({ notices }) => notices);
     site.losesResults = true;
     begin(site);
@@ -183,4 +242,67 @@ test("a failed worker whose 40 VMs fail over within 20 s is one message", async 
   expect(site.messages.map(({ text, notices }) => [text, notices.length])).toEqual([
     ["blixard: worker n1 has failed, and 40 more", 41],
   ]);
+});
+
+test("a voter without a leader says so after a minute, once, also through its restart, and then the end", async () => {
+  const site = await Site.open();
+  const file = join(site.dataDir, "no-leader.json");
+  for (const leader of [null, "n2", null]) {
+    site.setLeader(leader);
+    await site.pass(59);
+  }
+  expect(site.taken()).toEqual([]);
+  await site.pass(2);
+  expect(site.messages).toMatchObject([{ text: "blixard: node n1 has had no leader for a minute" }]);
+  const [firing = ""] = site.taken();
+  await site.pass(600);
+  await vi.waitFor(() => expect(readFileSync(file, "utf8")).toContain("ops"));
+  site.elect();
+  await site.pass(600);
+  expect(site.taken()).toEqual([]);
+  site.setLeader("n2");
+  await site.pass(600);
+  expect(site.taken()).toEqual([firing.replace("firing no-leader", "resolved no-leader")]);
+  await vi.waitFor(() => expect(existsSync(file)).toBe(false));
+  site.setLeader(null);
+  await site.pass(70);
+  expect(site.taken()).toEqual([expect.stringMatching(/^firing no-leader/)]);
+  await vi.waitFor(() => expect(readFileSync(file, "utf8")).toContain("ops"));
+});
+
+test("a voter repeats that message less and less often until the target takes it", async () => {
+  const site = await Site.open();
+  site.status = 503;
+  site.setLeader(null);
+  await site.pass(125);
+  const attempts = site.taken();
+  expect([attempts.length, new Set(attempts).size]).toEqual([6, 1]);
+  site.status = 200;
+  await site.pass(600);
+  expect(site.taken()).toEqual([attempts[0]]);
+  await vi.waitFor(() => expect(readFileSync(join(site.dataDir, "no-leader.json"), "utf8")).toContain("ops"));
+});
+
+test("a learner says nothing without a leader", async () => {
+  const site = await Site.open();
+  site.raft.self = "n2";
+  site.setLeader(null);
+  await site.pass(200);
+  expect(site.taken()).toEqual([]);
+});
+
+test("a voter says nothing from the shutdown of the cluster until its startup, and stores the shutdown", async () => {
+  const site = await Site.open(newestLevel);
+  site.log.accept({ kind: "cluster-shutdown", machines: [{ node: "n2", name: name("n2"), boot: "b" }] });
+  site.setLeader(null);
+  await site.pass(200);
+  expect(site.rowWrites).toBe(1);
+  site.elect();
+  await site.pass(200);
+  site.log.accept({ kind: "cluster-startup" });
+  await site.pass(59);
+  expect(site.taken()).toEqual([]);
+  await site.pass(2);
+  expect(site.taken()).toEqual([expect.stringMatching(/^firing no-leader/)]);
+  await vi.waitFor(() => expect(readFileSync(join(site.dataDir, "no-leader.json"), "utf8")).toContain("ops"));
 });

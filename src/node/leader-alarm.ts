@@ -1,0 +1,108 @@
+/**
+ * A voter that has had no leader for a minute tells the targets by itself, once, and again when it has one. Without a
+ * leader the log takes no entry, so this is no incident of the state: a file records which targets were told.
+ */
+
+import { readFileSync } from "node:fs";
+import { rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { GrowingPauses } from "../base/backoff.ts";
+import { SerialQueue } from "../base/serial-queue.ts";
+import type { TargetRecord } from "../machine/model/incident-record.ts";
+import { isShutDown } from "../machine/state/shutdown.ts";
+import { noLeaderMessage } from "../notify/message.ts";
+import { isVoter } from "../raft/configuration.ts";
+import { configurationInForce } from "../raft/state.ts";
+import type { Replica } from "../replica/replica.ts";
+import type { Loop } from "../shell/loop.ts";
+import type { Clock } from "../shell/ports.ts";
+import type { DaemonConfig } from "./host/config.ts";
+import type { Log } from "./host/log.ts";
+import { deliverBy } from "./host/notify-process.ts";
+
+export interface LeaderAlarmParts {
+  readonly config: Pick<DaemonConfig, "notifyCommand" | "dataDir" | "name">;
+  readonly identity: { readonly clusterId: string; readonly epoch: number };
+  readonly replica: Replica;
+  readonly loop: Pick<Loop, "writeRowsNow">;
+  readonly clock: Clock;
+  readonly wallClock: Clock;
+  readonly log: Log;
+}
+
+const leaderlessMs = 60_000;
+
+export class LeaderAlarm {
+  readonly #parts: LeaderAlarmParts;
+  readonly #file: string;
+  readonly #writes = new SerialQueue();
+  readonly #retries = new GrowingPauses(2_000, 300_000);
+  readonly #sending = new Set<string>();
+  /** The id of the alarm that each target has got, by its name. */
+  readonly #told: Map<string, string>;
+  #outage: { readonly id: string; readonly sinceMs: number } | null = null;
+  #wasShutDown = false;
+
+  constructor(parts: LeaderAlarmParts) {
+    this.#parts = parts;
+    this.#file = join(parts.config.dataDir, "no-leader.json");
+    this.#told = readTold(this.#file);
+  }
+
+  /** Must be called periodically. */
+  maintain(): void {
+    const { replica, clock } = this.#parts;
+    const { machine, raft } = replica;
+    const told = this.#told;
+    if (machine.targets.size === 0) return;
+    this.#watch();
+    const isDue = this.#outage !== null && clock() - this.#outage.sinceMs >= leaderlessMs;
+    if (!isDue && told.size === 0) return;
+    for (const name of machine.targets.keys()) {
+      const id = told.get(name);
+      if (id === undefined && isDue && this.#outage !== null) void this.#send(name, this.#outage.id, false);
+      if (id !== undefined && raft.leader !== null) void this.#send(name, id, true);
+    }
+  }
+
+  #watch(): void {
+    const { replica, loop, config, identity, clock, wallClock } = this.#parts;
+    const { machine, raft } = replica;
+    // The first machine that boots after a shutdown has no leader, and knows only the rows on its disk.
+    if (isShutDown(machine) !== this.#wasShutDown) loop.writeRowsNow(raft.group);
+    this.#wasShutDown = isShutDown(machine);
+    const lacksLeader = raft.leader === null && isVoter(configurationInForce(raft).configuration, raft.self);
+    if (!lacksLeader || this.#wasShutDown) this.#outage = null;
+    else this.#outage ??= { id: `${identity.epoch}-${config.name}-${Math.round(wallClock())}`, sinceMs: clock() };
+  }
+
+  async #send(name: string, id: string, isOver: boolean): Promise<void> {
+    const { replica, config, identity, clock, wallClock, log } = this.#parts;
+    const told = this.#told;
+    const attempt = `${name} ${id} ${isOver}`;
+    if (this.#sending.has(name) || this.#retries.isPaused(attempt, clock())) return;
+    this.#sending.add(name);
+    const { settings } = replica.machine.targets.get(name) as TargetRecord;
+    const message = noLeaderMessage(identity.clusterId, config.name, id, isOver, wallClock());
+    const failure = await deliverBy(config.notifyCommand, { settings, message }).catch(String);
+    this.#sending.delete(name);
+    if (failure !== null) {
+      this.#retries.begin(attempt, clock());
+      return log.warn("a notification was not delivered", { target: name, reason: failure });
+    }
+    if (isOver) told.delete(name);
+    else told.set(name, id);
+    await this.#writes
+      .run(() => (told.size === 0 ? rm(this.#file, { force: true }) : writeFile(this.#file, JSON.stringify([...told]))))
+      .catch((error: unknown) => log.warn("a restart may repeat a notification", { error: String(error) }));
+  }
+}
+
+/** Without a readable file, an alarm is sent once more at worst. */
+function readTold(file: string): Map<string, string> {
+  try {
+    return new Map(JSON.parse(readFileSync(file, "utf8")) as [string, string][]);
+  } catch {
+    return new Map();
+  }
+}

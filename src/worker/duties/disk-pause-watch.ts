@@ -1,0 +1,57 @@
+/** Opens and ends the incidents of guests that their disk pauses, for their worker. The state does not show a pause. */
+
+import { diskPauseOf, mayBePausedOn } from "../../machine/decisions/vm-incidents.ts";
+import { incidentKey, incidentLevels, reportOf } from "../../machine/model/incident-record.ts";
+import type { NotifyCommand, Problem } from "../../machine/model/incident-record.ts";
+import { levelOf } from "../../machine/model/level.ts";
+import type { NodeId } from "../../machine/model/records.ts";
+import { getVmByUuid, workerName } from "../../machine/state/query.ts";
+import type { MachineState } from "../../machine/state/state.ts";
+
+/** The exclusion of a failed second copy pauses a guest for a moment, too. */
+const graceMs = 5_000;
+/** A guest is continued from time to time to try its disk. Pauses with less than this between them belong together. */
+const calmMs = 30_000;
+
+export interface GuestObservation {
+  readonly machine: MachineState;
+  readonly self: NodeId;
+  readonly nowMs: number;
+  /** The processes of this worker by uuid. `blocked` says why a guest waits for its disk. */
+  readonly guests: ReadonlyMap<string, { readonly blocked?: string | null | undefined }>;
+}
+
+interface Pauses {
+  readonly firstMs: number;
+  readonly lastMs: number;
+}
+
+export class DiskPauseWatch {
+  /** By uuid. */
+  #pauses = new Map<string, Pauses>();
+
+  /** Returns null if the incidents are up to date. */
+  report({ machine, self, nowMs, guests }: GuestObservation): NotifyCommand | null {
+    if (levelOf(machine) < incidentLevels["vm-paused-by-disk"]) return null;
+    const begun: Problem[] = [];
+    const over: string[] = [];
+    const pauses = new Map<string, Pauses>();
+    for (const [uuid, { blocked = null }] of guests) {
+      const vm = getVmByUuid(machine, uuid);
+      if (vm === undefined || !mayBePausedOn(vm, self)) continue;
+      const problem = diskPauseOf(vm, workerName(machine, self), blocked ?? "");
+      const open = machine.incidents.get(incidentKey(problem));
+      const known = this.#pauses.get(uuid);
+      if (blocked === null && known === undefined && open === undefined) continue;
+      // A restarted daemon finds an open incident, and must watch the guest for the whole time of calm.
+      const { firstMs = nowMs, lastMs = nowMs } = known ?? {};
+      const isCalm = blocked === null && nowMs - lastMs >= calmMs;
+      if (isCalm && open === undefined) continue;
+      pauses.set(uuid, { firstMs, lastMs: blocked === null ? lastMs : nowMs });
+      if (isCalm && open !== undefined) over.push(open.id);
+      if (blocked !== null && open === undefined && nowMs - firstMs >= graceMs) begun.push(problem);
+    }
+    this.#pauses = pauses;
+    return reportOf(begun, over);
+  }
+}
