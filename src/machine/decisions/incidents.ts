@@ -3,12 +3,14 @@
 import { shortName, kindOf } from "../../base/workload-name.ts";
 import type { Command, WorkerAnswered } from "../model/commands.ts";
 import { accept, type Decision, refuse, type Write } from "../model/decision.ts";
-import { incidentKey, mostTargets } from "../model/incident-record.ts";
+import { incidentKey, incidentLevels, mostTargets } from "../model/incident-record.ts";
 import type { IncidentRecord, NotifyCommand, Problem, TargetRecord } from "../model/incident-record.ts";
+import { levelOf } from "../model/level.ts";
 import type { Moment } from "../model/moment.ts";
 import { recordEvent } from "../state/events.ts";
 import { listIncidents } from "../state/incidents.ts";
 import type { MachineState } from "../state/state.ts";
+import { failureOf } from "./vm-incidents.ts";
 
 /** No incident opens while this many are stored. */
 const mostIncidents = 20_000;
@@ -100,9 +102,10 @@ function problemOf(state: MachineState, command: Command, writes: readonly Write
     const { node, seq, law } = command;
     return { kind: "violation", about: `${node}/${seq}`, subject: nameOf(node), detail: `${law}, in line ${seq}` };
   }
-  if (command.kind !== "vm-reassign" || kindOf(command.name) === "task") return null;
+  if (command.kind !== "vm-reassign" && command.kind !== "vm-report") return null;
   const [vm] = writes.flatMap((write) => (write.table === "vm" ? (write.record ?? []) : []));
-  if (vm === undefined) return null;
+  if (vm === undefined || kindOf(command.name) === "task") return null;
+  if (command.kind === "vm-report") return levelOf(state) < incidentLevels["vm-failed"] ? null : failureOf(state, vm);
   const detail = `from ${nameOf(command.from)} to ${nameOf(vm.owner)}`;
   return { kind: "failover", about: vm.uuid, subject: shortName(command.name), detail };
 }
