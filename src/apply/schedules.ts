@@ -86,6 +86,7 @@ async function planned(
     );
     // A later change may fail, and no other answer has the key.
     for (const line of recoveryKeyNotes(name, answer.recoveryKey)) notify(line);
+    for (const note of answer.notes) notify(`warning: ${note}`);
   });
   const lost =
     view?.lacksKey === true && chosen !== undefined ? [{ setting: keySecret, is: null, wanted: hidden }] : [];

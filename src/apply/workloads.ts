@@ -46,15 +46,18 @@ export async function wantedWorkloads(
   return afterNeighbours(wanted);
 }
 
-/** Returns the settings that the file switches off, although `apply` keeps them. */
+/** Returns the settings that the file switches off or empties, although `apply` keeps them. */
 function switchedOff({ named, flags }: WantedItem): readonly SettingName[] {
-  return named.filter(isSettingName).filter((name) => {
+  const switches = named.filter(isSettingName).filter((name) => {
     const { isKept, type } = vmSettings[name];
     return isKept === true && type?.kind === "switch" && flags[name] !== true;
   });
+  const keyLists = ["ssh-key", authorizedKeys].filter((name) => named.includes(name));
+  const hasNoKeys = keyLists.length > 0 && keyLists.flatMap((name) => flags[name] ?? []).length === 0;
+  return hasNoKeys ? [...switches, "ssh-key"] : switches;
 }
 
-/** A request cannot tell a switch that is off from an omitted one. */
+/** A request cannot tell a switch that is off, or an empty list, from an omitted one. */
 function keptSwitches(item: WantedItem, view: VmView | undefined): readonly string[] {
   const advice = (name: string): string => `To remove it, run \`blixard vm set ${item.name} --unset ${name}\``;
   return switchedOff(item)

@@ -5,7 +5,7 @@ import { completes } from "../forms/completes.ts";
 import { parseName } from "../client/values/name.ts";
 import { DaemonCommand } from "../cli/session/command.ts";
 import { settingsIn } from "../client/vms/viewed-settings.ts";
-import { type Access, hostVariables, inventoryOf } from "../cli/work/vms/ansible-inventory.ts";
+import { type Access, hostVariables, inventoryOf, vmNameOf } from "../cli/work/vms/ansible-inventory.ts";
 import { loginUserOf } from "../importers/image-catalogue.ts";
 import { tunnelOptions } from "../cli/work/consoles/ssh-settings.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
@@ -19,7 +19,7 @@ export default class Inventory extends DaemonCommand {
     list: Flags.boolean({ description: "Print all groups and hosts. This is the default.", exclusive: ["host"] }),
     host: completes(
       "vm",
-      Flags.custom<string>({ parse: async (text) => parseName(text, "VM") })({
+      Flags.custom<string>({ parse: async (text) => parseName(vmNameOf(text), "VM") })({
         description: "Print the variables of this VM.",
         helpValue: "NAME",
       }),

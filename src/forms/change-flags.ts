@@ -16,7 +16,7 @@ const likeCreate = changeableSettings.filter((name) => name !== "disk" && name !
 
 const sentences: Readonly<Partial<Record<Need, string>>> = {
   "next-start": " From the next start on.",
-  "first-boot": " For the first boot.",
+  "first-boot": " It does not reach a guest that has booted before.",
 };
 
 function changeFlag(name: string, needs: Need): object {

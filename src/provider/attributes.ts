@@ -46,8 +46,17 @@ export interface Attribute {
   readonly isSecret?: boolean;
   /** A change replaces the object. */
   readonly replaces?: boolean;
-  /** An optional attribute keeps its value without a configuration; a computed one keeps it through an update. */
+  /** An optional attribute keeps its value without a configuration. */
   readonly isKept?: boolean;
+  /** Whether an update can change a computed attribute, so that the plan leaves it unknown. Default: it cannot. */
+  readonly mayChange?: ((change: Change) => boolean) | undefined;
+}
+
+/** An update of an object. `changed` names the attributes whose planned values differ, or are not known yet. */
+export interface Change {
+  readonly prior: Values;
+  readonly planned: Values;
+  readonly changed: readonly string[];
 }
 
 /** An error about the value of one attribute. Clients show its line. */
@@ -92,8 +101,13 @@ export function requiredText(name: string, description: string, parse: (text: st
   return { name, type: "string", description, use: "required", flag: { name, definition: { type: "option", parse } } };
 }
 
-export function computed(name: string, type: ValueType, description: string): Attribute {
-  return { name, type, description, use: "computed" };
+export function computed(
+  name: string,
+  type: ValueType,
+  description: string,
+  mayChange?: Attribute["mayChange"],
+): Attribute {
+  return { name, type, description, use: "computed", mayChange };
 }
 
 /** Returns what the flag of the attribute makes of a known value. Throws `AttributeError`. */
@@ -144,9 +158,20 @@ export async function meansSame(attribute: Attribute, one: Value = null, other: 
   const meaning = async (value: Value): Promise<string> => {
     const isEmpty = value === null || (Array.isArray(value) && value.length === 0);
     const parsed = await parseValue(attribute, isEmpty ? fallback : value);
-    return JSON.stringify(parsed === undefined || parsed === false ? null : normalized(parsed as never));
+    return JSON.stringify(parsed === undefined || parsed === false ? null : normalized(parsed as never), inOrder);
   };
   return (await meaning(one)) === (await meaning(other));
+}
+
+/** The fields of a parsed value are in the order in which the user has written them, as in `4w,7d`. */
+function inOrder(_: string, value: unknown): unknown {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1)));
+}
+
+/** For `normalized` of a list whose order has no meaning. */
+export function inAnyOrder(items: readonly unknown[]): readonly string[] {
+  return items.map((item) => JSON.stringify(item, inOrder)).sort();
 }
 
 /** Returns the values of the attributes whose flags the cluster reports as `words`. The others are null. */

@@ -8,8 +8,9 @@ import { type Attribute, computed, requiredText, textList, type ValueType } from
 import { consistent } from "./operation.ts";
 import type { DataSource } from "./resource.ts";
 import { textIn, type Value, type Values } from "./values.ts";
-import { settingOf, settingValuesOf, statusAttributes, statusOf, vmAttributes } from "./vm-attributes.ts";
+import { settingOf, settingValuesOf, statusOf, vmAttributes } from "./vm-attributes.ts";
 import { vmNamed } from "./vm-lookup.ts";
+import { statusAttributes } from "./vm-status.ts";
 
 const vmName = requiredText("name", "Name of the VM.", (text) => parseName(text, "VM"));
 

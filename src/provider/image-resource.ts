@@ -1,15 +1,20 @@
 /** `blixard_image`. */
 
+import { existsSync } from "node:fs";
+
+import { counted } from "../base/counted.ts";
 import { UserError } from "../base/errors.ts";
+import { listWorkloads } from "../client/vms/workload-list.ts";
 import { sizeText } from "../forms/setting-forms.ts";
 import ImageImport from "../commands/image/import.ts";
 import { imageSourceOf, type ImportFlags, importSource, type NamedSource } from "../importers/image-source.ts";
 import type { ImageManifest } from "../machine/model/image-record.ts";
 import type { ImageView } from "../transport/messages.generated.ts";
 import { type Attribute, attributesOf, computed, flagsIn, valuesOf } from "./attributes.ts";
+import { hashesOf, isMadeOf } from "./image-content.ts";
 import { consistent, type Operation } from "./operation.ts";
-import { existsAlready, nameAttribute, nullIfAbsent, type Resource } from "./resource.ts";
-import { textIn, type Values } from "./values.ts";
+import { existsAlready, nameAttribute, nullIfAbsent, type Obstacle, type Plan, type Resource } from "./resource.ts";
+import { isKnown, textIn, unknownValue, type Value, type Values } from "./values.ts";
 
 const { name: _, "new-version": __, ...flags } = ImageImport.flags;
 const fromFlags = attributesOf(flags);
@@ -28,9 +33,18 @@ const files: readonly Attribute[] = [
 
 export const imageResource: Resource = {
   description:
-    "An image. A change imports a new version, and existing VMs keep theirs. The machine that applies downloads or reads the files.",
-  attributes: [nameAttribute("image"), ...files, ...fromFlags, computed("digest", "string", "SHA-256 of the image.")],
+    "An image. A change, also of the content of a file, imports a new version, and existing VMs keep theirs. The machine that applies downloads or reads the files.",
+  attributes: [
+    nameAttribute("image"),
+    ...files,
+    ...fromFlags,
+    computed("digest", "string", "SHA-256 of the image.", () => true),
+    computed("file_sha256", "string", "SHA-256 of each file that was imported; null for a download.", () => true),
+  ],
   validate: sourceOf,
+  hasFiles: true,
+  review,
+  obstacle,
   async create(operation, planned) {
     const name = textIn(planned, "name");
     // The cluster would accept the same content again, and a later destroy would remove another one's image.
@@ -41,7 +55,7 @@ export const imageResource: Resource = {
   async read(operation, state) {
     const found = await findImage(operation, textIn(state, "name"));
     if (found === undefined) return null;
-    if (found.digest === state["digest"]) return state;
+    if (found.digest === state["digest"]) return withHashes(found, state);
     const { memoryMib, ready, cmdline } = JSON.parse(found.manifest) as ImageManifest;
     const settings = valuesOf(fromFlags, { memory: memoryMib && sizeText(memoryMib), ready, cmdline });
     return { name: found.name, digest: found.digest, source: found.origin?.url || null, ...settings };
@@ -65,6 +79,73 @@ async function sourceOf(values: Values, isNewVersion = false): Promise<NamedSour
   return imageSourceOf([source, initrd, disk], { ...given, "new-version": isNewVersion });
 }
 
+/** Returns the files of this machine that the values name. There are none for a download, or after an import. */
+async function localFiles(values: Values): Promise<readonly string[]> {
+  if (textIn(values, "source") === "") return [];
+  const source = await sourceOf(values);
+  return source.url === undefined ? source.files : [];
+}
+
+/** The state of an earlier release has no hashes. It gets them unless the files have changed since their import. */
+async function withHashes(view: ImageView, state: Values): Promise<Values> {
+  const lacksHashes = textIn(state, "file_sha256") === "" && existsSync(textIn(state, "source"));
+  const paths = lacksHashes ? await localFiles(state) : [];
+  const hashes = paths.length === 0 ? null : await hashesOf(paths);
+  return hashes !== null && (await isMadeOf(view, paths)) ? { ...state, file_sha256: hashes } : state;
+}
+
+/** The attributes that the digest depends on, besides the content. */
+const inManifest = ["cmdline", "memory", "ready"];
+
+/** Notices other content of a file. The digest stays known if it cannot change: VMs that name it would be replaced. */
+async function review(operation: Operation, plan: Plan): Promise<Plan> {
+  const { prior, planned, changed, replacing } = plan;
+  const isComplete = [...files, ...fromFlags].every(({ name }) => isKnown(planned[name]));
+  if (prior === null || replacing.length > 0 || !isComplete) return plan;
+  const name = textIn(prior, "name");
+  const paths = await localFiles(planned);
+  const having = (digest: Value, hashes: Value): Plan => ({
+    ...plan,
+    planned: { ...planned, digest, file_sha256: hashes },
+  });
+  const digest = changed.some((one) => inManifest.includes(one)) ? unknownValue : textIn(prior, "digest");
+  if (paths.length === 0) {
+    if (changed.length === 0) return plan;
+    const isChecked = planned["no_checksum"] !== true && !changed.includes("source");
+    const { sha256 } = await flagsIn<ImportFlags>(fromFlags, planned);
+    const isSame = isChecked && sha256 !== undefined && sha256 === (await findImage(operation, name))?.origin?.sha256;
+    return having(isSame ? digest : unknownValue, null);
+  }
+  const hashes = await hashesOf(paths);
+  if (hashes === null) {
+    const detail =
+      changed.length === 0 ? "The image stays as it is." : "The apply fails unless it creates the file first.";
+    operation.warn(`a file of image ${name} is missing on this machine: ${paths.join(", ")}`, detail);
+    return plan;
+  }
+  if (hashes === prior["file_sha256"]) return having(digest, isKnown(digest) ? hashes : unknownValue);
+  const imported = prior["source"] === null ? await findImage(operation, name) : undefined;
+  if (imported !== undefined && (await isMadeOf(imported, paths))) return having(digest, unknownValue);
+  if (changed.length === 0)
+    operation.warn(
+      `image ${name} gets a new version, because its file has changed`,
+      "Existing VMs keep their version.",
+    );
+  return having(unknownValue, unknownValue);
+}
+
+async function obstacle(operation: Operation, state: Values): Promise<Obstacle | null> {
+  const view = await findImage(operation, textIn(state, "name"));
+  if (view === undefined || view.vms.length === 0) return null;
+  const why = `image ${view.name} is in use by ${counted(view.vms.length, "VM")}`;
+  const next = "Add a second image and give it to the VMs. Then remove this image.";
+  if ((JSON.parse(view.manifest) as ImageManifest).disk !== undefined) return { why, next };
+  // A VM with a disk gets another kernel or ISO image in place. Other VMs are replaced before the image is.
+  const { vms } = await listWorkloads(operation.daemon, "vm", true);
+  const staysInUse = vms.some(({ name, diskMib }) => diskMib > 0 && view.vms.includes(name));
+  return staysInUse ? { why, next, prevents: "replacement" } : { why, next };
+}
+
 async function findImage(operation: Operation, name: string): Promise<ImageView | undefined> {
   const request = { onlyImported: true, ...consistent };
   const { images } = await operation.read((asked, options) => asked.image.list(request, options));
@@ -74,6 +155,8 @@ async function findImage(operation: Operation, name: string): Promise<ImageView 
 async function importFrom(operation: Operation, planned: Values, isNewVersion: boolean): Promise<Values> {
   const name = textIn(planned, "name");
   const source = await sourceOf(planned, isNewVersion);
+  // If a file changes during the import, the next plan notices that.
+  const hashes = source.url === undefined ? await hashesOf(source.files) : null;
   const added = importSource(operation.daemon, name, source, (line) => operation.warn(line));
-  return { digest: (await operation.unlessStopped(added, `the import of image ${name}`)).digest };
+  return { digest: (await operation.unlessStopped(added, `the import of image ${name}`)).digest, file_sha256: hashes };
 }

@@ -12,7 +12,7 @@ export const keyResource: Resource = {
   attributes: [
     { ...requiredText("key", "The key, such as /config/limits.", parseKey), replaces: true },
     { name: "value", type: "string", use: "required", description: "Its value." },
-    computed("version", "number", "Its version, which grows with each write."),
+    computed("version", "number", "Its version, which grows with each write.", () => true),
   ],
   async create(operation, planned) {
     const key = textIn(planned, "key");

@@ -1,11 +1,13 @@
 /** `blixard_network`. */
 
+import { counted } from "../base/counted.ts";
 import { type NetworkFlags, networkFlags, networkSettingsOf, networkWords } from "../forms/network-flags.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
+import type { NetworkView } from "../transport/messages.generated.ts";
 import { attributesOf, flagsIn, refreshed, valuesOf } from "./attributes.ts";
-import { consistent } from "./operation.ts";
+import { consistent, type Operation } from "./operation.ts";
 import { existsAlready, nameAttribute, nullIfAbsent, type Resource } from "./resource.ts";
-import { textIn, unknownValue } from "./values.ts";
+import { textIn, unknownValue, type Values } from "./values.ts";
 
 const attributes = [nameAttribute("network"), ...attributesOf(networkFlags, { range: { isKept: true } })].map(
   (attribute) => ({ ...attribute, replaces: true }),
@@ -18,6 +20,15 @@ export const networkResource: Resource = {
     const isChosen = plan.prior === null && plan.planned["range"] === null;
     return isChosen ? { ...plan, planned: { ...plan.planned, range: unknownValue } } : plan;
   },
+  async obstacle(operation, state) {
+    const { name, vms = 0 } = (await findNetwork(operation, state)) ?? {};
+    if (vms === 0) return null;
+    return {
+      why: `network ${name} is in use by ${counted(vms, "VM")}`,
+      next: "Add a second network and give it to the VMs. Restart those that run, and then remove this network.",
+      prevents: "replacement",
+    };
+  },
   async create(operation, planned) {
     const name = textIn(planned, "name");
     const settings = networkSettingsOf(await flagsIn<NetworkFlags>(attributes, planned));
@@ -29,8 +40,7 @@ export const networkResource: Resource = {
     return { range: network?.settings?.range ?? null };
   },
   async read(operation, state) {
-    const { networks } = await operation.read((asked, options) => asked.cluster.listNetworks(consistent, options));
-    const settings = networks.find(({ name }) => name === state["name"])?.settings;
+    const settings = (await findNetwork(operation, state))?.settings;
     return settings
       ? refreshed(attributes, state, valuesOf(attributes, { name: textIn(state, "name"), ...networkWords(settings) }))
       : null;
@@ -42,3 +52,8 @@ export const networkResource: Resource = {
       .catch(nullIfAbsent);
   },
 };
+
+async function findNetwork(operation: Operation, state: Values): Promise<NetworkView | undefined> {
+  const { networks } = await operation.read((asked, options) => asked.cluster.listNetworks(consistent, options));
+  return networks.find(({ name }) => name === state["name"]);
+}

@@ -1,10 +1,12 @@
 /** `blixard_project`. */
 
+import { counted } from "../base/counted.ts";
 import { limitFlags, limitsOf, limitWords } from "../forms/project-flags.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
+import type { ProjectView } from "../transport/messages.generated.ts";
 import { attributesOf, flagsIn, refreshed, valuesOf } from "./attributes.ts";
-import { consistent } from "./operation.ts";
-import { existsAlready, nameAttribute, nullIfAbsent, type Resource } from "./resource.ts";
+import { consistent, type Operation } from "./operation.ts";
+import { existsAlready, nameAttribute, nullIfAbsent, type Obstacle, type Resource } from "./resource.ts";
 import { textIn, type Values } from "./values.ts";
 
 const limits = attributesOf(limitFlags).map((attribute) => ({ ...attribute, fallback: "none" }));
@@ -17,8 +19,10 @@ async function requestOf(planned: Values) {
 }
 
 export const projectResource: Resource = {
-  description: "A project: VMs that share limits. Without an attribute, there is no such limit.",
+  description:
+    "A project: VMs that share limits. Without an attribute, there is no such limit. A project with VMs cannot be renamed.",
   attributes,
+  obstacle,
   async create(operation, planned) {
     const project = await requestOf(planned);
     await operation
@@ -30,8 +34,7 @@ export const projectResource: Resource = {
     return {};
   },
   async read(operation, state) {
-    const { projects } = await operation.read((asked, options) => asked.cluster.listProjects(consistent, options));
-    const found = projects.find(({ name }) => name === state["name"]);
+    const found = await findProject(operation, state);
     return found ? refreshed(limits, state, valuesOf(limits, limitWords(found.resources))) : null;
   },
   async update(operation, planned) {
@@ -46,3 +49,20 @@ export const projectResource: Resource = {
       .catch(nullIfAbsent);
   },
 };
+
+async function findProject(operation: Operation, state: Values): Promise<ProjectView | undefined> {
+  const { projects } = await operation.read((asked, options) => asked.cluster.listProjects(consistent, options));
+  return projects.find(({ name }) => name === state["name"]);
+}
+
+async function obstacle(operation: Operation, state: Values): Promise<Obstacle | null> {
+  const title = `project ${textIn(state, "name")}`;
+  const next = "Add a second project and give it to them. Then remove this project.";
+  const { used = 0 } =
+    (await findProject(operation, state))?.resources.find(({ resource }) => resource === "vms") ?? {};
+  if (used > 0) return { why: `${title} is in use by ${counted(used, "workload")}`, next, prevents: "replacement" };
+  // A plan that has these networks replaces them with their project.
+  const { networks } = await operation.read((asked, options) => asked.cluster.listNetworks(consistent, options));
+  const own = networks.filter(({ settings }) => settings?.project === state["name"]);
+  return own.length === 0 ? null : { why: `${title} is in use by ${counted(own.length, "network")}`, next };
+}

@@ -7,6 +7,7 @@ import { type ClusterLink, linkFor, providerAttributes } from "./cluster-link.ts
 import { dataSources } from "./data-sources.ts";
 import { Operation } from "./operation.ts";
 import { type Described, planOf, type Resource, settled } from "./resource.ts";
+import { reviewRemoval, reviewReplacement } from "./removal-review.ts";
 import { resources } from "./resources.ts";
 import { isKnown, pack, type Packed, unpack, type Values } from "./values.ts";
 import { providerErrorOf } from "./provider-error.ts";
@@ -92,12 +93,14 @@ export class Provider {
       const prior = unpack(request.prior);
       const config = unpack(request.next) && unpack(request.config);
       if (config === null) {
-        if (prior !== null) resource.reviewRemoval?.(operation, prior);
+        if (prior !== null) await reviewRemoval(operation, resource, prior);
         return { state: pack(attributes, null) };
       }
       const plan = await planOf(attributes, prior, config);
-      const { planned, replacing } = (plan.changed.length > 0 && (await resource.review?.(operation, plan))) || plan;
-      return { state: pack(attributes, planned), replacing: replacing.map(pathOf) };
+      const needsReview = plan.changed.length > 0 || resource.hasFiles === true;
+      const reviewed = (needsReview && (await resource.review?.(operation, plan))) || plan;
+      await reviewReplacement(operation, resource, reviewed);
+      return { state: pack(attributes, reviewed.planned), replacing: reviewed.replacing.map(pathOf) };
     });
   }
 
@@ -112,7 +115,8 @@ export class Provider {
       if (prior === null) return settled(planned, await resource.create(operation, planned));
       // A value that was unknown in the plan may turn out to be the same, or only its spelling changes.
       const { changed } = await planOf(attributes, prior, planned);
-      return settled(planned, (changed.length > 0 && (await resource.update?.(operation, planned, prior))) || prior);
+      const isUpdate = changed.length > 0 || !isKnown(planned);
+      return settled(planned, (isUpdate && (await resource.update?.(operation, planned, prior))) || prior);
     };
     return this.#answer(
       attributes,

@@ -23,13 +23,27 @@ export interface Resource extends Described {
   validate?(config: Values): Promise<unknown>;
   /** Adds what only the cluster knows to a plan that creates or changes the object. */
   review?(operation: Operation, plan: Plan): Promise<Plan>;
+  /** `review` is also called if the configuration is unchanged, because it names files. */
+  readonly hasFiles?: true;
   reviewRemoval?(operation: Operation, state: Values): void;
+  /** Returns why the cluster would refuse to remove the object at present. */
+  obstacle?(operation: Operation, state: Values): Promise<Obstacle | null>;
   create(operation: Operation, planned: Values): Promise<Values>;
   /** Returns null if the object is gone. After an import, the state has only the first attribute. */
   read(operation: Operation, state: Values): Promise<Values | null>;
   /** Absent if every change replaces the object. */
   update?(operation: Operation, planned: Values, prior: Values): Promise<Values>;
   remove(operation: Operation, state: Values): Promise<unknown>;
+}
+
+export interface Obstacle {
+  readonly why: string;
+  readonly next: string;
+  /**
+   * The plans that are refused. `replacement`: a plan may destroy the object together with its users, but would update
+   * them only after it has replaced the object. `removal`: both kinds. Absent: the plan only warns.
+   */
+  readonly prevents?: "replacement" | "removal";
 }
 
 export interface Plan {
@@ -59,11 +73,13 @@ export async function planOf(attributes: readonly Attribute[], prior: Values | n
   const changed: Attribute[] = [];
   for (const attribute of attributes.filter(({ use }) => use !== "computed"))
     if (!(await meansSame(attribute, prior?.[attribute.name], planned[attribute.name]))) changed.push(attribute);
-  for (const { name, use, isKept = false } of attributes)
-    if (use === "computed")
-      planned[name] = prior !== null && (isKept || changed.length === 0) ? (prior[name] ?? null) : unknownValue;
+  const names = changed.map(({ name }) => name);
+  for (const { name, mayChange } of attributes.filter(({ use }) => use === "computed")) {
+    const stays = prior !== null && (names.length === 0 || mayChange?.({ prior, planned, changed: names }) !== true);
+    planned[name] = stays ? (prior[name] ?? null) : unknownValue;
+  }
   const replacing = changed.filter(({ replaces }) => prior !== null && replaces === true);
-  return { prior, planned, changed: changed.map(({ name }) => name), replacing: replacing.map(({ name }) => name) };
+  return { prior, planned, changed: names, replacing: replacing.map(({ name }) => name) };
 }
 
 /** Returns the state after an apply. Clients demand every value that the plan has shown. */

@@ -48,7 +48,13 @@ const attributes = [
     "recovery_key",
     "Key of the encrypted backups. It cannot change. [default: a new one, which this attribute gets]",
   ),
-  computed("if_destroyed", "string", "Says that the cluster forgets the key, if there is one. Plans show it."),
+  computed(
+    "if_destroyed",
+    "string",
+    "Says that the cluster forgets the key, if there is one. Plans show it.",
+    ({ prior, changed }) =>
+      prior["if_destroyed"] === null && changed.some((name) => ["encrypt", "recovery_key"].includes(name)),
+  ),
 ];
 
 export const scheduleResource: Resource = {
@@ -109,7 +115,7 @@ async function review(operation: Operation, plan: Plan): Promise<Plan> {
   // Throws before the client destroys a schedule whose successor could not be created.
   if (isKnown(planned["endpoint"]) && isKnown(planned["access_key"]) && isKnown(planned["secret_key"]))
     accessOf(planned, replacing.length > 0 ? null : prior);
-  if (wasEncrypted) return { ...plan, planned: { ...planned, if_destroyed: keyLoss } };
+  if (wasEncrypted) return plan;
   const getsKey = planned["recovery_key"] === null && (planned["encrypt"] ?? false) !== false;
   return getsKey ? { ...plan, planned: { ...planned, recovery_key: unknownValue } } : plan;
 }
@@ -147,8 +153,9 @@ async function send(operation: Operation, planned: Values, prior: Values | null)
   const name = textIn(planned, "name");
   const fields = await requestOf(planned, accessOf(planned, prior));
   await requireScheduleLevel(operation.daemon, fields.schedule);
-  const { recoveryKey, schedule } = await operation.write((asked, request, options) =>
+  const { recoveryKey, schedule, notes } = await operation.write((asked, request, options) =>
     asked.cluster.setSchedule({ request, name, ...fields }, options),
   );
+  for (const note of notes) operation.warn(note);
   return { recovery_key: recoveryKey || null, if_destroyed: schedule?.encrypt === true ? keyLoss : null };
 }

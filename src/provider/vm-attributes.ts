@@ -15,13 +15,16 @@ import {
 import { decodeText } from "../system/text-file.ts";
 import type { VmCreateRequest, VmView } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";
-import { type Attribute, attributesOf, computed, flagsIn, requiredText, textList, valuesOf } from "./attributes.ts";
+import { type Attribute, attributesOf, computed, flagsIn, inAnyOrder, requiredText, valuesOf } from "./attributes.ts";
 import { textIn, type Values } from "./values.ts";
+import { statusAttributes } from "./vm-status.ts";
 
 const ofTable = settingNames.flatMap((setting) => {
   const { needs, isSecret = false } = vmSettings[setting];
   return flagsOf(setting).map((flag) => [flag, { isSecret, replaces: needs === "new-vm" }] as const);
 });
+
+const unordered = ["label", "near", "apart", "prefer-near", "prefer-apart", "publish", "share", "volume"];
 
 /** What differs from the flags. Where a flag names a file, the attribute has its content. */
 const changes: Readonly<Record<string, Partial<Attribute>>> = {
@@ -31,13 +34,16 @@ const changes: Readonly<Record<string, Partial<Attribute>>> = {
   "health-threshold": { fallback: 3 },
   "health-interval": { fallback: "10s" },
   "health-timeout": { fallback: "2s" },
-  label: { normalized: (labels: readonly string[]) => labels.toSorted() },
+  ...Object.fromEntries(unordered.map((flag) => [flag, { normalized: inAnyOrder }])),
   // Their defaults depend on how the VM was created.
   disk: { isKept: true },
   failover: { isKept: true },
   firmware: { isKept: true },
   "stop-timeout": { isKept: true },
-  "ssh-key": { description: "Public SSH keys that may log in as the default user of the image." },
+  "ssh-key": {
+    description: "Public SSH keys that may log in as the default user of the image.",
+    normalized: (texts: readonly string[]) => inAnyOrder(texts.flatMap((text) => text.trim().split(/\s*\n\s*/))),
+  },
   "password-file": {
     name: "password",
     description: "Password for the default user of the image. The cluster stores only its hash.",
@@ -56,25 +62,27 @@ const { node: nodeFlag, start: startFlag, wait: waitFlag } = VmCreate.flags;
 const fromFlags = attributesOf(
   { ...settingFlags, node: nodeFlag, start: startFlag, wait: waitFlag },
   Object.assign({}, changes, Object.fromEntries(ofTable.map(([flag, row]) => [flag, { ...row, ...changes[flag] }]))),
-);
+).map(withFirstBootRemark);
 
-/** What only the cluster knows of a VM. */
-export const statusAttributes: readonly Attribute[] = [
-  { ...computed("id", "string", "The uuid of the VM, by which the provider finds it."), isKept: true },
-  computed("worker", "string", "Worker that has the VM. A migration or a failover changes it."),
-  computed("state", "string", "State as `vm status` shows it, such as running or stopped."),
-  computed("addresses", textList, "IP addresses of the guest, as far as they are known."),
-  computed("pending", textList, "Settings that wait for the next start."),
-];
+function withFirstBootRemark(attribute: Attribute): Attribute {
+  const isLate = settingNames
+    .filter(isOfFirstBoot)
+    .flatMap(flagsOf)
+    .includes(attribute.flag?.name ?? "");
+  const remark = "A change does not reach a guest that has booted before.";
+  return isLate ? { ...attribute, description: `${attribute.description} ${remark}` } : attribute;
+}
 
 export const vmAttributes: readonly Attribute[] = [
   requiredText("name", "Name of the VM. To rename a VM, the provider stops it.", (text) => parseName(text, "VM")),
   ...fromFlags,
   ...statusAttributes,
-  {
-    ...computed("if_destroyed", "string", "Says that its data is lost, if the VM has a disk. Plans show it."),
-    isKept: true,
-  },
+  computed(
+    "if_destroyed",
+    "string",
+    "Says that its data is lost, if the VM has a disk. Plans show it.",
+    ({ prior, changed }) => prior["if_destroyed"] === null && changed.some((name) => ["disk", "volume"].includes(name)),
+  ),
 ];
 
 export function attributesOfSetting(setting: SettingName): readonly Attribute[] {
@@ -84,6 +92,10 @@ export function attributesOfSetting(setting: SettingName): readonly Attribute[] 
 /** Returns the setting that an attribute belongs to; undefined for others, such as `start`. */
 export function settingOf(attribute: string): SettingName | undefined {
   return settingNames.find((setting) => attributesOfSetting(setting).some(({ name }) => name === attribute));
+}
+
+export function isOfFirstBoot(setting: SettingName | undefined): boolean {
+  return setting !== undefined && vmSettings[setting].needs === "first-boot";
 }
 
 const keyAdvice = 'Give the content of a file, such as file("id_ed25519.pub").';
@@ -140,7 +152,8 @@ export function statusOf(view: VmView): Values {
     worker: view.ownerName,
     state: view.observed,
     addresses,
-    pending: differingSettings(present, wanted),
+    // Older daemons count the settings for the first boot.
+    pending: differingSettings(present, wanted).filter((setting) => !isOfFirstBoot(setting)),
   };
 }
 

@@ -26,7 +26,7 @@ import {
   wantedIn,
 } from "./vm-attributes.ts";
 import { compare, findVm, requireVm, vmNamed } from "./vm-lookup.ts";
-import { reviewRemoval, reviewVm } from "./vm-review.ts";
+import { protectionOf, reviewRemoval, reviewVm } from "./vm-review.ts";
 import { newVmDefaults } from "../client/vms/new-vm-defaults.ts";
 import { stopWaitMs } from "../client/vms/stop-time.ts";
 import { stopWarnings } from "../cli/work/vms/stop-grace.ts";
@@ -37,6 +37,7 @@ export const vmResource: Resource = {
   validate: wantedIn,
   review: reviewVm,
   reviewRemoval,
+  obstacle: protectionOf,
   create,
   read,
   update,

@@ -1,6 +1,9 @@
 /** What a plan says about a VM: the loss of its data, a restart, and what the cluster would refuse. */
 
+import { randomUUID } from "node:crypto";
+
 import { UserError } from "../base/errors.ts";
+import { withFirstBootNote } from "../base/first-boot-note.ts";
 import { parseNewDisk } from "../forms/new-disk.ts";
 import { settingsIn } from "../client/vms/viewed-settings.ts";
 import { catalogueRowOf } from "../importers/catalogue-vm.ts";
@@ -8,9 +11,17 @@ import type { ImageManifest } from "../machine/model/image-record.ts";
 import type { PlannedChange } from "../node/services/vms/vm-plan.ts";
 import type { VmView } from "../transport/messages.generated.ts";
 import { consistent, type Operation } from "./operation.ts";
-import { importAdvice, type Plan } from "./resource.ts";
-import { isKnown, textIn, unknownValue, type Values } from "./values.ts";
-import { attributesOfSetting, dataLoss, lossOf, settingOf, vmAttributes, wantedIn } from "./vm-attributes.ts";
+import { importAdvice, type Obstacle, type Plan } from "./resource.ts";
+import { isKnown, textIn, type Values } from "./values.ts";
+import {
+  attributesOfSetting,
+  dataLoss,
+  isOfFirstBoot,
+  lossOf,
+  settingOf,
+  vmAttributes,
+  wantedIn,
+} from "./vm-attributes.ts";
 import { askPlan, compare, requireVm, vmNamed } from "./vm-lookup.ts";
 
 export async function reviewVm(operation: Operation, plan: Plan): Promise<Plan> {
@@ -27,8 +38,14 @@ export async function reviewVm(operation: Operation, plan: Plan): Promise<Plan> 
     return { ...plan, replacing };
   }
   await reviewUpdate(operation, view, plan);
-  const mayGetDisk = prior["if_destroyed"] === null && changed.some((name) => ["disk", "volume"].includes(name));
-  return mayGetDisk ? { ...plan, planned: { ...planned, if_destroyed: unknownValue } } : plan;
+  return plan;
+}
+
+/** A plan cannot remove the protection and the VM at once. */
+export async function protectionOf(_: Operation, state: Values): Promise<Obstacle | null> {
+  if (state["protect"] !== true) return null;
+  const why = `VM ${textIn(state, "name")} is protected from deletion`;
+  return { why, next: "To allow that, first apply `protect = false` alone.", prevents: "removal" };
 }
 
 export function reviewRemoval(operation: Operation, state: Values): void {
@@ -54,24 +71,34 @@ async function reviewCreation(operation: Operation, planned: Values): Promise<vo
   }
   if (!isComplete(planned)) return;
   const { request } = await wantedIn({ ...planned, password: null });
-  const { refusal } = await askPlan(operation, request);
-  if (present === null) report(operation, name, refusal);
+  if (present === null) return report(operation, name, (await askPlan(operation, request)).refusal);
+  // The cluster would refuse the name before all else. Other refusals may end with the VM that has this name.
+  const standIn = randomUUID();
+  const { refusal } = await askPlan(operation, { ...request, name: standIn });
+  if (refusal?.code === "INVALID_ARGUMENT")
+    report(operation, name, { ...refusal, message: refusal.message.replaceAll(standIn, name) });
 }
 
 async function reviewUpdate(operation: Operation, view: VmView, { prior, planned, changed }: Plan): Promise<void> {
   const title = `VM ${view.name}`;
   if (changed.includes("name") && view.desired !== "stopped")
     operation.warn(`${title} is stopped in order to be renamed`, "It keeps its disks.");
+  const newName = textIn(planned, "name");
+  if (changed.includes("name") && newName !== "" && (await vmNamed(operation, newName)) !== null)
+    operation.warn(`the new name ${newName} of ${title} is taken`, "Unless this plan frees it first, the apply fails.");
   if (changed.includes("node") && planned["node"] !== null && planned["node"] !== view.ownerName)
     operation.warn(`${title} stays on ${view.ownerName}`, `\`blixard vm migrate ${view.name}\` moves it.`);
-  if (!isComplete(planned) || changed.every((name) => settingOf(name) === undefined)) return;
+  const isComparable = isComplete(planned) && changed.some((name) => settingOf(name) !== undefined);
+  const comparison = isComparable ? await compare(operation, view, (await wantedIn(planned)).request) : null;
+  const ofFirstBoot = changed.filter((name) => isOfFirstBoot(settingOf(name)));
+  for (const note of withFirstBootNote(comparison?.notes ?? [], title, ofFirstBoot)) operation.warn(note);
+  if (comparison === null) return;
   for (const disk of volumesIn(prior).filter((name) => !volumesIn(planned).includes(name)))
     operation.warn(`${title} keeps its disk ${disk}`, `\`blixard volume detach ${view.name} ${disk}\` takes it away.`);
-  const { request } = await wantedIn(planned);
-  const { refusal, nextStart, notes } = await compare(operation, view, request);
-  report(operation, view.name, refusal);
-  for (const note of notes) operation.warn(note);
-  const waiting = nextStart.flatMap(attributesOfSetting).filter(({ name }) => changed.includes(name));
+  report(operation, view.name, comparison.refusal);
+  const waiting = comparison.nextStart
+    .flatMap(attributesOfSetting)
+    .filter(({ name }) => changed.includes(name) && !ofFirstBoot.includes(name));
   if (waiting.length > 0 && planned["start"] !== false && !changed.includes("name"))
     operation.warn(
       `${title} gets the new ${waiting.map(({ name }) => name).join(", ")} at its next start`,

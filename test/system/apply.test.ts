@@ -243,6 +243,17 @@ step.skipIf(missingProgram("ansible-inventory") !== null)("Ansible reads the inv
   });
 });
 
+step.skipIf(missingProgram("ansible") !== null)("no name of a VM hides a group or the machine of Ansible", async () => {
+  const names = ["all", "localhost", "ungrouped"];
+  for (const name of names) succeeded(await cli(`vm create ${name} --no-start`));
+  const { stdout, stderr } = await shell.type("ansible -i inventory.sh all --list-hosts");
+  expect(stderr).toBe("");
+  const hosts = stdout.match(/(?<=^ {4})\S+/gm)?.sort();
+  expect(hosts).toEqual(["api", "db", "vm_all", "vm_localhost", "vm_ungrouped", "web"]);
+  expect(await inventory("--host vm_all")).toMatchObject({ blixard_name: "all" });
+  for (const name of names) succeeded(await cli(`vm delete ${name} --wait`));
+});
+
 step("`export --all`, then `apply` on an empty cluster, gives the same export", async () => {
   succeeded(await cli("volume create db late --size 1"));
   expect(succeeded(await apply(await exported())).stdout).toBe(asFileSays);

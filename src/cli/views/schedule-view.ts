@@ -90,6 +90,7 @@ export function scheduled(name: string, answer: ScheduleResponse, isKeyChosen = 
     text: () => `schedule ${name} ${changed ? "stored" : "has these settings already"}${next}${key}`,
     notes: [
       ...(schedule === null ? [] : [understood(schedule)]),
+      ...answer.notes.map((note) => `warning: ${note}`),
       ...(changed ? [`\`blixard backup run ${name} --wait\` shows now whether all workers reach the target`] : []),
       ...encryptionNotes(answer, isKeyChosen),
     ],

@@ -11,7 +11,8 @@ import { unreachable } from "../../base/assert.ts";
 import type { VmCommand } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
 import { recordVmEvent } from "../state/events.ts";
-import { levelOf, liveCopyLevel, networkLevel } from "../model/level.ts";
+import { firstBootLevel, levelOf, liveCopyLevel, networkLevel } from "../model/level.ts";
+import { withFirstBootSettings } from "../model/vm-size.ts";
 import { isExpired } from "./lease.ts";
 import type { Migration, NodeId, VmRecord, WorkerRecord } from "../model/records.ts";
 import { continuationProblem } from "./processor.ts";
@@ -131,7 +132,8 @@ function placeGuest(state: MachineState, vm: VmRecord, { name, to, guest }: Comm
 }
 
 /** Returns why the VM cannot be migrated live, or null. The text follows the name of the VM. */
-function obstacleOf({ spec, next }: VmRecord, { disk }: Command<"vm-carry">, level: number): Phrase | null {
+function obstacleOf(vm: VmRecord, { disk }: Command<"vm-carry">, level: number): Phrase | null {
+  const { spec, next } = level < firstBootLevel ? vm : withFirstBootSettings(vm);
   if (spec.driver !== "qemu") return phrase("driver-without-live-move", spec.driver);
   if (spec.diskMib > 0 && disk !== true) return phrase("disk-without-live-move");
   if (spec.network !== undefined && level < networkLevel)

@@ -5,7 +5,7 @@
  */
 
 import type { VmRecord, VmSpec } from "./records.ts";
-import { patched } from "./vm-settings.ts";
+import { differingSettings, patched, type SettingName } from "./vm-settings.ts";
 
 export type VmSize = Pick<VmSpec, "cpus" | "memoryMib">;
 
@@ -22,6 +22,26 @@ export function withNextSettings<Vm extends VmRecord>(vm: Vm): Vm {
   const { next, ...kept } = vm;
   const { cpus, memoryMib, settings } = next;
   return { ...kept, spec: patched(vm.spec, { cpus, memoryMib, ...settings }) } as unknown as Vm;
+}
+
+/**
+ * Returns the VM as users see it: its settings for the first boot are not pending, because no later start gives them to
+ * its guest. They are in `next` only so that the target of a live migration gets the same seed disk as the source.
+ */
+export function withFirstBootSettings(vm: VmRecord): VmRecord {
+  if (vm.next?.settings?.cloudInit === undefined) return vm;
+  const { next, ...kept } = vm;
+  const { cloudInit, ...settings } = vm.next.settings;
+  const spec = patched(vm.spec, { cloudInit });
+  const { cpus, memoryMib, generation } = next;
+  if (Object.keys(settings).length > 0) return { ...kept, spec, next: { cpus, memoryMib, generation, settings } };
+  const isResized = cpus !== spec.cpus || memoryMib !== spec.memoryMib;
+  return isResized ? { ...kept, spec, next: { cpus, memoryMib, generation } } : { ...kept, spec };
+}
+
+/** Returns the settings that the guest gets at its next start. */
+export function pendingSettings(vm: VmRecord): readonly SettingName[] {
+  return vm.next === undefined ? [] : differingSettings(withFirstBootSettings(vm).spec, withNextSettings(vm).spec);
 }
 
 /** Returns the specifications whose ports, addresses and images the VM reserves. */

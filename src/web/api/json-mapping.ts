@@ -7,6 +7,7 @@ import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
 import { nearest } from "../../client/values/nearest.ts";
 import type { Field, Schema } from "../../transport/generate-schema.ts";
+import { dependentFields, isGiven } from "./dependent-fields.ts";
 import { whyWithheld, withheldAdvice } from "./withheld.ts";
 
 export type JsonObject = Readonly<Record<string, unknown>>;
@@ -97,6 +98,7 @@ export class JsonMapping {
       else if (field.oneof in result) throw invalid(`${path || "the request"} has more than one ${field.oneof}`);
       else result[field.oneof] = { kind: name, value };
     }
+    refuseIgnored(message, result, prefix);
     return result;
   }
 
@@ -131,6 +133,14 @@ export class JsonMapping {
 
 function chosen({ name }: Field, choice: unknown): unknown {
   return isObject(choice) && choice["kind"] === name ? choice["value"] : null;
+}
+
+function refuseIgnored(message: string, values: JsonObject, prefix: string): void {
+  for (const [name, value] of Object.entries(values)) {
+    const { needs, advice } = dependentFields[`${message}.${name}`] ?? {};
+    if (needs !== undefined && isGiven(value) && !isGiven(values[needs]))
+      throw invalid(`${prefix}${name} has no effect without ${prefix}${needs}`, advice);
+  }
 }
 
 function refuseWithheld(field: string, value: unknown, path: string): void {

@@ -74,10 +74,10 @@ export function changedValues(sections: readonly FormSection[], values: Values, 
   return Object.fromEntries(changed.map(({ flag }) => [flag, values[flag] ?? ""]));
 }
 
-/** A plan needs no password, and its hash takes time. */
+/** A plan needs only to know that a password is given, and its hash takes time. */
 export function withoutPasswords(sections: readonly FormSection[], values: Values): Values {
   const secret = fieldsIn(sections).flatMap(({ flag, is }) => (is === "secret" ? [flag] : []));
-  return Object.fromEntries(Object.entries(values).filter(([flag]) => !secret.includes(flag)));
+  return Object.fromEntries(Object.entries(values).map(([flag, text]) => [flag, secret.includes(flag) ? "" : text]));
 }
 
 export function flagWords(sections: readonly FormSection[], values: Values): readonly string[] {

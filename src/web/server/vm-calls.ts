@@ -20,6 +20,8 @@ import type { Call, CallParts } from "./call.ts";
 import { catalogueOrProblem } from "./image-calls.ts";
 import { requireRole } from "./required-role.ts";
 import { changeOf, createRequest, requestLike } from "./vm-forms.ts";
+import { withFirstBootNote } from "../../base/first-boot-note.ts";
+import { settingNames, vmSettings } from "../../machine/model/vm-settings.ts";
 import { copyNotes } from "../../backup/copy-notes.ts";
 
 const mostWorkers = 50;
@@ -91,10 +93,13 @@ async function planCreate(parts: CallParts): Promise<PlanData> {
 }
 
 async function planChange(parts: CallParts): Promise<PlanData> {
-  const { change } = await planOf(parts, await requestLike(viewOf(parts), await changeOf(parts.fields)));
+  const view = viewOf(parts);
+  const { change } = await planOf(parts, await requestLike(view, await changeOf(parts.fields)));
+  const ofFirstBoot = settingNames.filter((name) => vmSettings[name].needs === "first-boot" && parts.fields.has(name));
+  const notes = withFirstBootNote(change?.notes ?? [], `VM ${view.name}`, ofFirstBoot.map(labelOf));
   const later = change?.nextStart.length ? [`From its next start on: ${listed(change.nextStart.map(labelOf))}.`] : [];
   const refusal = refusalText(change?.refusal?.message ?? "");
-  return { workers: [], refusal, notes: [...later, ...(change?.notes ?? [])] };
+  return { workers: [], refusal, notes: [...later, ...notes] };
 }
 
 async function planMove({ fields, session }: CallParts): Promise<MovePlanData> {

@@ -14,12 +14,27 @@ test("another spelling, a default and a kept value are no change", async () => {
   expect(pack(vmAttributes, planned)).toEqual(pack(vmAttributes, prior));
 });
 
-test("a change keeps the id, and leaves the worker open, which a failover may change during the apply", async () => {
+test("a change keeps the id and the worker, and leaves open what it can change", async () => {
   expect(await plan({ cpus: 2 })).toMatchObject({
     changed: ["cpus"],
     replacing: [],
-    planned: { id: "uuid", worker: unknownValue, cpus: 2, disk: "1GiB" },
+    planned: { id: "uuid", worker: "n1", pending: unknownValue, cpus: 2, disk: "1GiB" },
   });
+});
+
+test.each<[string, Values, Values, boolean]>([
+  ["a stop with a fixed address", { network: ["lan"] }, { network: ["lan"], start: false }, true],
+  ["a new name on the user network", {}, { name: "www" }, true],
+  ["a stop with DHCP on a bridge", { network: ["bridge=br0"] }, { network: ["bridge=br0"], start: false }, false],
+  ["a stop of a guest that has reported more", { addresses: ["10.0.2.15", "fec0::1"] }, { start: false }, false],
+  ["another network while it runs", {}, { network: ["lan"] }, true],
+  ["another network with a stop", {}, { network: ["lan"], start: false }, false],
+  ["a restart with a pending network", { pending: ["network"] }, { name: "www" }, false],
+  ["another network while it is stopped", { start: false, state: "stopped" }, { start: false, offline: true }, false],
+])("whether the addresses stay known: %s", async (_, had, config, stay) => {
+  const state = { name: "db", state: "running", addresses: ["10.0.2.15"], pending: [], ...had };
+  const { planned } = await planOf(vmAttributes, state, { name: "db", ...config });
+  expect(planned["addresses"]).toEqual(stay ? state.addresses : unknownValue);
 });
 
 test("a value that is not known yet is a change, also inside a list", async () => {

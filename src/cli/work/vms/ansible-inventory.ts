@@ -17,17 +17,33 @@ export interface Access {
 /** `ssh` must wait longer than the tunnel, whose error says more. */
 const connectSeconds = serverWaitMs / 1_000 + 30;
 
+/**
+ * Ansible has its own meaning for these names. A host `all` or `ungrouped` would hide that group, and a host
+ * `localhost` would get the tasks that are meant for the machine where Ansible runs.
+ */
+const reservedNames: readonly string[] = ["all", "ungrouped", "localhost"];
+
+/** Returns the name of a VM in the inventory. No name of a VM has an underscore, and no group has this prefix. */
+function hostNameOf(vm: string): string {
+  return reservedNames.includes(vm) ? `vm_${vm}` : vm;
+}
+
+/** Returns the name of the VM for a host of the inventory. */
+export function vmNameOf(host: string): string {
+  return reservedNames.find((name) => hostNameOf(name) === host) ?? host;
+}
+
 export function inventoryOf(vms: readonly VmView[], access: Access): Readonly<Record<string, unknown>> {
   const groups = new Map<string, { hosts: string[] }>();
   for (const vm of vms)
     for (const group of groupsOf(vm)) {
       if (!groups.has(group)) groups.set(group, { hosts: [] });
-      groups.get(group)?.hosts.push(vm.name);
+      groups.get(group)?.hosts.push(hostNameOf(vm.name));
     }
   return {
-    all: { hosts: vms.map(({ name }) => name) },
+    all: { hosts: vms.map(({ name }) => hostNameOf(name)) },
     ...Object.fromEntries([...groups].sort(([one], [other]) => (one < other ? -1 : 1))),
-    _meta: { hostvars: Object.fromEntries(vms.map((vm) => [vm.name, hostVariables(vm, access)])) },
+    _meta: { hostvars: Object.fromEntries(vms.map((vm) => [hostNameOf(vm.name), hostVariables(vm, access)])) },
   };
 }
 
@@ -51,6 +67,7 @@ export function hostVariables(vm: VmView, { userOf, optionsOf }: Access): Readon
     ...(user !== undefined && { ansible_user: user }),
     ansible_ssh_common_args: shellWords(optionsOf(vm).flatMap((option) => ["-o", option.join("=")])),
     ansible_ssh_timeout: connectSeconds,
+    blixard_name: vm.name,
     blixard_uuid: vm.uuid,
     blixard_worker: vm.ownerName,
     blixard_state: vm.observed,

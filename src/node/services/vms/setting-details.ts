@@ -2,7 +2,7 @@
 
 import { withoutOrigin } from "../../../machine/model/guest-identity.ts";
 import type { SpecPatch, VmRecord, VmSpec } from "../../../machine/model/records.ts";
-import { withNextSettings } from "../../../machine/model/vm-size.ts";
+import { withFirstBootSettings, withNextSettings } from "../../../machine/model/vm-size.ts";
 import { type SettingName, settingNames, settingValue, vmSettings } from "../../../machine/model/vm-settings.ts";
 
 /** Fields that the view has itself, that have another name in it, or that may contain secrets. */
@@ -13,7 +13,7 @@ export interface SettingDetails extends Partial<Omit<VmSpec, (typeof elsewhere)[
   readonly sshKeys?: readonly string[] | undefined;
   /** The secret settings that the VM has, or gets at its next start. */
   readonly hiddenSettings?: readonly SettingName[] | undefined;
-  /** What the VM gets at its next start. Of `cloudInit` it has no secret parts. */
+  /** What the VM gets at its next start. It never has `cloudInit`, which may contain secrets. */
   readonly nextStart?: (Pick<VmSpec, "cpus" | "memoryMib"> & SpecPatch) | undefined;
   /** The value of `start` in a file of `apply` that changes nothing; see `isStarted`. Older daemons send none. */
   readonly start?: boolean | null;
@@ -25,7 +25,7 @@ const fields = [...new Set(settingNames.flatMap((name) => vmSettings[name].field
 const secrets = settingNames.filter((name) => vmSettings[name].isSecret === true);
 
 export function settingDetails(vm: VmRecord): SettingDetails {
-  const { spec, next } = vm;
+  const { spec, next } = withFirstBootSettings(vm);
   const wanted = withNextSettings(vm).spec;
   const given = wanted.cloudInit && { ...wanted, cloudInit: withoutOrigin(wanted.cloudInit) };
   const hidden = given === undefined ? [] : secrets.filter((name) => settingValue(name, given) !== null);
@@ -34,7 +34,7 @@ export function settingDetails(vm: VmRecord): SettingDetails {
   for (const field of fields) if (spec[field] !== undefined) details[field] = spec[field];
   return Object.assign(details, publicParts(spec), {
     hiddenSettings: hidden.length === 0 ? undefined : hidden,
-    nextStart: nextStart?.cloudInit == null ? nextStart : { ...nextStart, cloudInit: publicParts(wanted) },
+    nextStart,
     start: isStarted(vm),
   });
 }

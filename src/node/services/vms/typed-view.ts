@@ -4,8 +4,8 @@ import { nicsOf } from "../../../machine/model/nic.ts";
 import type { GuestMachine } from "../../../machine/model/qemu-record.ts";
 import type { HealthCheck, Nic, Placement, VmRecord, VmSpec } from "../../../machine/model/records.ts";
 import type { NewDisk } from "../../../machine/model/vm-disks.ts";
-import { differingSettings, plainSettings, settingValue } from "../../../machine/model/vm-settings.ts";
-import { withNextSettings } from "../../../machine/model/vm-size.ts";
+import { plainSettings, settingValue } from "../../../machine/model/vm-settings.ts";
+import { pendingSettings, withFirstBootSettings, withNextSettings } from "../../../machine/model/vm-size.ts";
 import { shortName } from "../../../base/workload-name.ts";
 import type {
   DiskDamage,
@@ -49,14 +49,14 @@ export interface ViewDetails extends Omit<SettingDetails, "timeoutMs" | "boot"> 
 
 /** `vm` has texts in place of phrases (`vmInWords`). */
 export function typedFields(vm: VmRecord, details: ViewDetails): Init<VmView> {
-  const { spec, exit, placement } = vm;
+  const { spec, exit, placement } = withFirstBootSettings(vm);
   const wanted = withNextSettings(vm).spec;
-  const pendingSettings = wanted === spec ? [] : differingSettings(spec, wanted);
+  const pending = pendingSettings(vm);
   const start = details.start === true;
   return {
     settings: requestFor(spec, start),
-    nextSettings: pendingSettings.length === 0 ? null : requestFor(wanted, start),
-    pendingSettings,
+    nextSettings: pending.length === 0 ? null : requestFor(wanted, start),
+    pendingSettings: pending,
     hiddenSettings: details.hiddenSettings,
     ended: exit && { how: exit.how, code: (exit.code ?? -1) < 0 ? null : exit.code, signal: exit.signal ?? "" },
     placed: placedOf(placement),

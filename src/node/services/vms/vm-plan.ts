@@ -10,10 +10,10 @@ import type { VmCommand } from "../../../machine/model/commands.ts";
 import { levelOf, patchLevel } from "../../../machine/model/level.ts";
 import type { VmRecord, VmSpec } from "../../../machine/model/records.ts";
 import { withNewDisk } from "../../../machine/model/vm-disks.ts";
-import { withNextSettings } from "../../../machine/model/vm-size.ts";
+import { pendingSettings } from "../../../machine/model/vm-size.ts";
 import { getVm } from "../../../machine/state/query.ts";
 import { textOf } from "../../../machine/texts/wording.ts";
-import { differingSettings, type SettingName } from "../../../machine/model/vm-settings.ts";
+import type { SettingName } from "../../../machine/model/vm-settings.ts";
 import { keptDigest } from "./default-memory.ts";
 import { requireLevel, type ServiceParts } from "../service-parts.ts";
 import { isStarted } from "./setting-details.ts";
@@ -83,7 +83,7 @@ function outcomeOf(
   const { machine } = parts.replica;
   const outcome = (after: VmRecord, refusal: PlannedChange["refusal"] = null) => ({
     refusal,
-    nextStart: differingSettings(after.spec, withNextSettings(after).spec),
+    nextStart: pendingSettings(after),
     notes: changeNotes(machine, vm, after),
   });
   if (differences.length === 0) return outcome(vm);

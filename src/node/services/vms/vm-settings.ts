@@ -2,6 +2,7 @@
 
 import { disksOf, rootDisk, usedMib } from "../../../machine/model/volume-layout.ts";
 import { UserError } from "../../../base/errors.ts";
+import { firstBootNote } from "../../../base/first-boot-note.ts";
 import type { VmAnswered, VmCommand, VmSettings } from "../../../machine/model/commands.ts";
 import { builtInImage } from "../../../machine/model/image-record.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
@@ -18,9 +19,9 @@ import { Affinity } from "../../../machine/decisions/affinity.ts";
 import { findImage } from "../../../machine/decisions/image.ts";
 import type { CloudInit } from "../../../machine/model/cloud-init.ts";
 import { originOf, withOrigin } from "../../../machine/model/guest-identity.ts";
-import { levelOf, patchLevel } from "../../../machine/model/level.ts";
+import { firstBootLevel, levelOf, patchLevel } from "../../../machine/model/level.ts";
 import { withNewDisk } from "../../../machine/model/vm-disks.ts";
-import { withNextSettings } from "../../../machine/model/vm-size.ts";
+import { pendingSettings, withNextSettings } from "../../../machine/model/vm-size.ts";
 import { getVm } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { textOf } from "../../../machine/texts/wording.ts";
@@ -91,9 +92,14 @@ export async function setVm(
     memoryWaits: next !== undefined && next.memoryMib !== spec.memoryMib,
     diskWaitsFor,
     settings: request.settings,
-    nextStart: differingSettings(spec, withNextSettings(vm).spec),
-    notes: changeNotes(parts.replica.machine, before ?? vm, vm),
+    nextStart: pendingSettings(vm),
+    notes: [...changeNotes(parts.replica.machine, before ?? vm, vm), ...ignoredValues(request)],
   };
+}
+
+/** Former releases accept such a request, so it is not refused. */
+function ignoredValues({ settings, values }: VmSetRequest): readonly string[] {
+  return values !== null && settings.length === 0 ? ["`values` was ignored, because `settings` names no setting"] : [];
 }
 
 type Patch = Pick<VmSettings, "settings" | "volumes">;
@@ -181,11 +187,13 @@ export function changeNotes(state: MachineState, before: VmRecord, after: VmReco
   const hasAddresses = [was, spec].some((one) => nicsOf(one).some(({ addresses }) => addresses !== undefined));
   const isSystem = (spec.boot ?? findImage(state, spec.image, spec.imageDigest)?.manifest.boot) !== undefined;
   const late = changed.filter((name) => vmSettings[name].needs === "first-boot");
-  if (changed.includes("network") && hasAddresses && isSystem) late.push("network");
-  if (late.length > 0 && (after.generation > 1 || after.desired === "running"))
-    notes.push(
-      `cloud-init sets up ${late.join(", ")} at the first boot; if ${title} has booted, change it in the guest, too`,
-    );
+  // The guest of a restored VM has booted in the original.
+  const mayHaveBooted = after.generation > 1 || after.desired === "running" || originOf(spec.cloudInit) !== undefined;
+  if (late.length > 0 && mayHaveBooted) notes.push(firstBootNote(title, late));
+  if (late.length > 0 && after.next?.settings?.cloudInit !== undefined && levelOf(state) < firstBootLevel)
+    notes.push(`until the cluster is at level ${firstBootLevel}, ${title} cannot migrate live before its next start`);
+  if (changed.includes("network") && hasAddresses && isSystem && mayHaveBooted)
+    notes.push(`cloud-init sets up network at the first boot; if ${title} has booted, change it in the guest, too`);
   const isPlaced = changed.includes("placement") || changed.includes("label");
   const misplaced = isPlaced ? new Affinity(state, spec).problem(after.owner) : null;
   if (misplaced !== null) {

@@ -3,8 +3,9 @@
 import { beforeEach, expect, test } from "vitest";
 import type { Command, VmSettings } from "../../../../src/machine/model/commands.ts";
 import { healthOf } from "../../../../src/machine/model/health.ts";
-import { patchLevel } from "../../../../src/machine/model/level.ts";
+import { firstBootLevel, patchLevel } from "../../../../src/machine/model/level.ts";
 import type { HealthCheck, PublishedPort, SpecPatch, VmRecord } from "../../../../src/machine/model/records.ts";
+import { pendingSettings } from "../../../../src/machine/model/vm-size.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { digest } from "../../../../src/machine/state/state.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../machine-log.ts";
@@ -84,6 +85,29 @@ test("a new network needs its bridge and a free address, and decides where the V
   says("stopped");
   expect(vm().spec).toMatchObject(onBridge);
   expect(log.state.publishing.size).toBe(0);
+});
+
+test("settings for the first boot are not pending, and from their level on they prevent no live migration", () => {
+  const keys = set({ cloudInit: { sshKeys: ["ssh-ed25519 AAAA new"] } });
+  const carry = { kind: "vm-carry", name: name("web"), to: "n2" } as const;
+  begin(firstBootLevel - 1);
+  log.accept(worker("n2", { drivers: ["qemu"] }));
+  log.accept(keys);
+  expect(pendingSettings(vm())).toEqual([]);
+  expect(log.refuse(carry)).toContain("other settings at its next start");
+
+  begin(firstBootLevel);
+  log.accept(worker("n2", { drivers: ["qemu"] }));
+  log.accept(keys);
+  log.accept(set({ memoryMib: 200, publish: null }));
+  expect(pendingSettings(vm())).toEqual(["memory", "publish"]);
+  expect(log.refuse(carry)).toContain("other settings at its next start");
+  log.accept(set({ publish: [port(8_080)] }));
+  expect(log.refuse(carry)).toContain("other CPUs or memory");
+  log.accept(set({ memoryMib: 100 }));
+  log.accept(carry);
+  // The target needs the same devices as the source, which may have no seed disk.
+  expect(vm().spec.cloudInit).toBeUndefined();
 });
 
 test("a health check begins at once and without a result, unless its port comes with the next start", () => {

@@ -200,7 +200,7 @@ function withoutOffsets(spec: VmSpec): object {
 }
 
 test.each(changeableSettings)("%s is created, compared, changed, shown and exported", async (setting) => {
-  const { needs, isSecret, isKept } = vmSettings[setting];
+  const { needs, isKept } = vmSettings[setting];
   const without = await parsed();
   const flags = await parsed(sampleOf(setting));
   const stage = new Stage().create(without);
@@ -215,7 +215,8 @@ test.each(changeableSettings)("%s is created, compared, changed, shown and expor
   expect(withoutOffsets(withNextSettings(stage.vm).spec)).toEqual(withoutOffsets(created.vm.spec));
   const isAtOnce = needs === "nothing" || setting === "failover"; // its sample binds the VM
   expect(differingSettings(before, stage.vm.spec)).toEqual(isAtOnce ? [setting] : []);
-  if (!isAtOnce && isSecret !== true) expect(stage.status).toMatch(new RegExp(`^next start +${setting} `, "m"));
+  if (needs === "first-boot") expect(stage.status).not.toContain("next start");
+  else if (!isAtOnce) expect(stage.status).toMatch(new RegExp(`^next start +${setting} `, "m"));
   expect(stage.differences(flags)).toEqual([]);
   expect(JSON.stringify([stage.view, created.view])).not.toMatch(/secret|\$2y\$/);
 
@@ -247,7 +248,7 @@ test.each(changeableSettings)("%s is in the typed fields of answers", async (set
   stage.set(setting, flags);
   const { settings, nextSettings, pendingSettings } = stage.view;
   expect(nextSettings ?? settings).toEqual(created.view.settings);
-  const waits = needs !== "nothing" && setting !== "failover";
+  const waits = needs === "next-start" && setting !== "failover";
   expect(pendingSettings).toEqual(waits ? [setting] : []);
   if (waits) expect(settings).toEqual(before);
 });

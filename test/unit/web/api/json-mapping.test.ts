@@ -2,6 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { UserError } from "../../../../src/base/errors.ts";
 import { type Field, readSchema } from "../../../../src/transport/generate-schema.ts";
+import { dependentFields, isGiven } from "../../../../src/web/api/dependent-fields.ts";
 import { isBytes, isMessage, scalarOf } from "../../../../src/web/api/json-mapping.ts";
 import { type Paging, pageOf } from "../../../../src/web/api/list-pages.ts";
 import { apiOf } from "../../../../src/web/api/operations.ts";
@@ -37,11 +38,19 @@ function valueOf(field: Field): fc.Arbitrary<unknown> {
 /** Valid JSON of a message, without the fields that have rules. */
 function jsonOf(message: string): fc.Arbitrary<object> {
   const fields = mapping.fieldsOf(message).filter(({ name }) => withheldValues[`${message}.${name}`] === undefined);
+  const isWhole = (json: Record<string, unknown>): boolean =>
+    fields.every(({ name }) => {
+      const { needs } = dependentFields[`${message}.${name}`] ?? {};
+      return needs === undefined || isGiven(json[needs]);
+    });
   const entryOf = (field: Field) =>
     (field.repeated ? fc.array(valueOf(field), { maxLength: 2 }) : valueOf(field)).map((it) => [field.name, it]);
   const choices = fields.filter(({ oneof }) => oneof !== undefined).map(entryOf);
   const entries = fields.filter(({ oneof }) => oneof === undefined).map(entryOf);
-  return fc.tuple(...entries, ...(choices.length > 0 ? [fc.oneof(...choices)] : [])).map(Object.fromEntries);
+  return fc
+    .tuple(...entries, ...(choices.length > 0 ? [fc.oneof(...choices)] : []))
+    .map(Object.fromEntries)
+    .filter(isWhole);
 }
 
 test("every field of every request and answer comes through the wire unchanged", () => {
@@ -170,4 +179,26 @@ test("the pages of a list have each item once, whatever the daemon answers at a 
     expect(seen).toEqual(sorted);
   });
   fc.assert(property, { seed: 3, numRuns: 500 });
+});
+
+test.each([
+  ["Vm.Set", { values: { memoryMib: 256 } }, { settings: ["memory"] }, "values has no effect without settings"],
+  ["Vm.Set", { values: { cpus: 2 }, settings: [] }, { settings: ["cpus"] }, "values has no effect without settings"],
+  ["Vm.Set", { restartLimit: 3 }, { restart: "always" }, "restartLimit has no effect without restart"],
+  ["Vm.Set", { restartBackoffMs: 50 }, { restart: "always" }, "restartBackoffMs has no effect without restart"],
+  ["Vm.Set", { disk: "logs" }, { diskMib: 8 }, "disk has no effect without diskMib"],
+  [
+    "Cluster.SetProject",
+    { limits: [{ resource: "vms", limit: 3 }] },
+    { limits: [{ resource: "vms", limit: 3, isLimited: true }] },
+    "limits[0].limit has no effect without limits[0].isLimited",
+  ],
+])("%s refuses %j, which the daemon would ignore", (title, body, rest, message) => {
+  expect(refusal(() => read(title, "", { name: "a", ...body }))).toContain(`INVALID_ARGUMENT: ${message}`);
+  expect(refusal(() => read(title, "", { name: "a", ...body, ...rest }))).toBe("accepted");
+});
+
+test("a client that sends zeros for all other fields is not refused", () => {
+  const zeros = { values: null, settings: [], restart: "", restartLimit: 0, disk: "", diskMib: 0 };
+  expect(refusal(() => read("Vm.Set", "", { name: "a", cpus: 2, ...zeros }))).toBe("accepted");
 });
