@@ -445,6 +445,9 @@ export const revivalLevel = 7;
 /** From this level on, a former member can join with its disks (`former-record.ts`). */
 export const formerDiskLevel = 7;
 
+/** From this level on, changed settings for the first boot do not prevent a live migration (`vm-size.ts`). */
+export const firstBootLevel = 7;
+
 /** From this level on, the whole cluster can shut down (`shutdown-record.ts`). */
 export const shutdownLevel = 7;
 

@@ -57,7 +57,8 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
       const encryption = (await stored())?.encryption;
       const isMade = newKeyId !== undefined && newKeyId === encryption?.keyId && asked.recoveryKey === "";
       const schedule = scheduleView(name, { settings: command.settings, ...(encryption && { encryption }) });
-      return { ...answer, schedule, recoveryKey: isMade ? (encryption.key ?? "") : "" };
+      const notes = missingVmNotes(parts, name, command.settings);
+      return { ...answer, schedule, notes, recoveryKey: isMade ? (encryption.key ?? "") : "" };
     },
     async removeSchedule(asked, context) {
       const name = nameOf(asked);
@@ -89,6 +90,14 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
     },
     readScheduleKey: async (asked, context) => readKeys(parts, nameOf(asked), context),
   };
+}
+
+/** A schedule finds its VMs by name when a run begins, so it may name one that is created later. */
+function missingVmNotes({ replica }: ServiceParts, name: string, { vms = [] }: ScheduleSettings): readonly string[] {
+  const missing = [...new Set(vms)].filter((vm) => !replica.machine.vms.has(vm));
+  if (missing.length === 0) return [];
+  const fact = `schedule ${name} names VMs that do not exist: ${missing.join(", ")}`;
+  return [`${fact}. It backs them up once they exist; compare the names with \`blixard vm list\``];
 }
 
 async function readKeys(parts: ServiceParts, name: string, context: CallContext) {
