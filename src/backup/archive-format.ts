@@ -8,6 +8,9 @@
  *
  * A hash of zeros means that this MiB contains only zeros. A length of 0 means that the piece is in the base, which is
  * an older archive of the same VM in the same directory.
+ *
+ * In format 2, the table leaves out the entries of zeros. It consists of runs, in ascending order: the number of the
+ * first entry and the number of entries, 4 bytes each, and then these entries.
  */
 
 import { createHash } from "node:crypto";
@@ -18,12 +21,10 @@ export const pieceBytes = 1024 * 1024;
 export const hashBytes = 32;
 /** Size of an entry in the table. */
 export const entryBytes = hashBytes + 10;
-/** The highest bit of a length: the piece is compressed. */
-const compressedBit = 2 ** 31;
 
 export interface ArchiveHead {
   readonly blixard: "vm";
-  readonly format: 1;
+  readonly format: 1 | 2;
   /** That of the hold on the disk, by which QEMU knows what the guest has written since. */
   readonly id: string;
   /** Wall clock when the disk was held, in milliseconds since the epoch. */
@@ -64,24 +65,6 @@ export function firstEntries(files: readonly ArchivedFile[]): readonly number[] 
   const first = [0];
   for (const file of files) first.push((first.at(-1) ?? 0) + piecesOf(file));
   return first;
-}
-
-export function readEntry(table: Buffer, place: number): Entry {
-  const entry = table.subarray(place * entryBytes, (place + 1) * entryBytes);
-  const length = entry.readUInt32BE(hashBytes + 6);
-  return {
-    sha256: entry.subarray(0, hashBytes),
-    offset: entry.readUIntBE(hashBytes, 6),
-    length: length % compressedBit,
-    isCompressed: length >= compressedBit,
-  };
-}
-
-export function writeEntry(table: Buffer, place: number, { sha256, offset, length, isCompressed }: Entry): void {
-  const entry = table.subarray(place * entryBytes, (place + 1) * entryBytes);
-  entry.set(sha256);
-  entry.writeUIntBE(offset, hashBytes, 6);
-  entry.writeUInt32BE(length + (isCompressed ? compressedBit : 0), hashBytes + 6);
 }
 
 export function isHole(sha256: Buffer): boolean {

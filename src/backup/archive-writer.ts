@@ -11,13 +11,12 @@ import {
   type Entry,
   entryBytes,
   firstEntries,
-  isHole,
+  hashBytes,
   pieceBytes,
-  readEntry,
   sha256Of,
-  writeEntry,
 } from "./archive-format.ts";
 import type { Draft, FileStore } from "./file-store.ts";
+import { PieceTable, runHeadBytes } from "./piece-table.ts";
 import { VmArchive } from "./vm-archive.ts";
 import type { ProgressReport } from "../client/session/progress.ts";
 
@@ -40,7 +39,7 @@ export class ArchiveWriter {
   readonly #store: FileStore;
   readonly #head: ArchiveHead;
   readonly #headLine: Buffer;
-  readonly #table: Buffer;
+  readonly #table: PieceTable;
   /** Pieces of the image. The disk of the VM is a changed copy of the image, so equal pieces are stored once. */
   readonly #shared = new Map<string, Entry>();
   #position = 0;
@@ -50,13 +49,13 @@ export class ArchiveWriter {
     this.#file = file;
     this.#head = head;
     this.#headLine = Buffer.from(`${JSON.stringify(head)}\n`);
-    this.#table = Buffer.alloc((firstEntries(head.files).at(-1) ?? 0) * entryBytes);
+    this.#table = new PieceTable(head);
   }
 
   /** Creates a file that only the user can read. An existing file is replaced only if `replace` is set. */
   static async create(store: FileStore, path: string, head: ArchiveHead, replace: boolean): Promise<ArchiveWriter> {
     // The further piece makes room for the head and the end.
-    const mostBytes = ((firstEntries(head.files).at(-1) ?? 0) + 1) * (pieceBytes + entryBytes);
+    const mostBytes = ((firstEntries(head.files).at(-1) ?? 0) + 1) * (pieceBytes + entryBytes + runHeadBytes);
     const { takenMs, uuid, base, schedule } = head;
     const label = { takenMs, uuid, ...(base && { base }), ...(schedule && { schedule }) };
     return new ArchiveWriter(store, await store.create(path, replace, mostBytes, label), head);
@@ -85,19 +84,21 @@ export class ArchiveWriter {
     this.#setEntry(part, place, { sha256, offset: 0, length: 0, isCompressed: false });
   }
 
+  /** Records that pieces are as in the base. None of them may have been recorded before. */
+  keepAll(part: ArchivedFile["part"], first: number, count: number, base: VmArchive): void {
+    const hashes = base.hashesOf(part, first, count);
+    for (const place of base.dataPlaces(part, first, count))
+      this.keep(part, place, hashes.subarray((place - first) * hashBytes, (place - first + 1) * hashBytes));
+  }
+
   /** Returns the hash of the hashes of `count` pieces. */
   sectionHash(part: ArchivedFile["part"], first: number, count: number): Buffer {
-    return sha256Of(...this.#hashes(part, first, count));
+    return sha256Of(this.#table.hashes(this.#firstOf(part) + first, count));
   }
 
   /** Returns how many of `count` pieces contain more than zeros. */
   dataPieces(part: ArchivedFile["part"], first: number, count: number): number {
-    return this.#hashes(part, first, count).filter((sha256) => !isHole(sha256)).length;
-  }
-
-  #hashes(part: ArchivedFile["part"], first: number, count: number): readonly Buffer[] {
-    const start = this.#firstOf(part) + first;
-    return Array.from({ length: count }, (_, slot) => readEntry(this.#table, start + slot).sha256);
+    return [...this.#table.dataIndexes(this.#firstOf(part) + first, count)].length;
   }
 
   /**
@@ -105,9 +106,10 @@ export class ArchiveWriter {
    * of its bases, as a schedule must before it deletes older archives.
    */
   async finish(progress: ProgressReport, withBases = false): Promise<void> {
-    const sha256 = sha256Of(this.#headLine, this.#table).toString("hex");
-    const end = Buffer.from(`\n${JSON.stringify({ table: this.#table.length, sha256 })}\n`);
-    await this.#append(Buffer.concat([this.#table, end]));
+    const table = this.#table.encode();
+    const sha256 = sha256Of(this.#headLine, table).toString("hex");
+    const end = Buffer.from(`\n${JSON.stringify({ table: table.length, sha256 })}\n`);
+    await this.#append(Buffer.concat([table, end]));
     await this.#file.publish(async (path) => {
       const written = await VmArchive.open(path, this.#store);
       await written.verify(withBases, progress).finally(() => written.close());
@@ -133,6 +135,6 @@ export class ArchiveWriter {
   }
 
   #setEntry(part: ArchivedFile["part"], place: number, entry: Entry): void {
-    writeEntry(this.#table, this.#firstOf(part) + place, entry);
+    this.#table.set(this.#firstOf(part) + place, entry);
   }
 }

@@ -8,7 +8,6 @@ import { listWorkloads } from "../client/vms/workload-list.ts";
 import { disksOf, nvramMib, type Volume } from "../machine/model/volume-layout.ts";
 import { type ArchiveHead, pieceBytes, sha256Of } from "./archive-format.ts";
 import type { VmArchive } from "./vm-archive.ts";
-import { dataPlaces } from "./vm-restore.ts";
 
 /** The worker syncs the last pieces, and writes up to three entries. */
 const replaceMs = 60_000;
@@ -44,7 +43,7 @@ export async function restoreInPlace(
   await confirm();
   const wanted = JSON.parse(layout) as Volume;
   const placeOf = placeMapping(spec, savedBytes / pieceBytes, wanted);
-  const places = dataPlaces(archive).filter((place) => placeOf(place) !== null);
+  const places = [...archive.dataPlaces("disk")].filter((place) => placeOf(place) !== null);
   const dataBytes = places.length * pieceBytes;
   const { former } = await withSentVolume(
     daemon,

@@ -13,17 +13,16 @@ import {
   type ArchivedFile,
   type ArchiveHead,
   type Entry,
-  entryBytes,
   firstEntries,
   hashBytes,
   isHole,
   pieceBytes,
   piecesOf,
-  readEntry,
   sha256Of,
 } from "./archive-format.ts";
 import { refuseEncrypted, withKey } from "./encrypted-store.ts";
 import { beside, directoryStore, type FileStore, firstLine, isMissing, type StoredFile } from "./file-store.ts";
+import { PieceTable } from "./piece-table.ts";
 import { type FileHead, headOf } from "./schedule-folder.ts";
 
 const inflate = promisify(inflateRaw);
@@ -38,10 +37,10 @@ export class VmArchive {
   readonly path: string;
   readonly head: ArchiveHead;
   readonly #file: StoredFile;
-  readonly #table: Buffer;
+  readonly #table: PieceTable;
   readonly #base: VmArchive | null;
 
-  private constructor(path: string, file: StoredFile, head: ArchiveHead, table: Buffer, base: VmArchive | null) {
+  private constructor(path: string, file: StoredFile, head: ArchiveHead, table: PieceTable, base: VmArchive | null) {
     this.path = path;
     this.#file = file;
     this.head = head;
@@ -85,9 +84,15 @@ export class VmArchive {
   /** Returns the hashes of `count` pieces of a file, with zeros behind its end. */
   hashesOf(part: ArchivedFile["part"], first: number, count: number): Buffer {
     const hashes = Buffer.alloc(count * hashBytes);
-    for (let slot = 0; slot < count; slot += 1)
-      this.#entryOf(part, first + slot)?.sha256.copy(hashes, slot * hashBytes);
+    const { start, pieces } = this.#rangeOf(part);
+    if (first < pieces) this.#table.hashes(start + first, Math.min(count, pieces - first)).copy(hashes);
     return hashes;
+  }
+
+  /** Returns the numbers of the pieces of a file that contain more than zeros, in order. */
+  *dataPlaces(part: ArchivedFile["part"], first = 0, count = Infinity): Generator<number> {
+    const { start, pieces } = this.#rangeOf(part);
+    for (const index of this.#table.dataIndexes(start + first, Math.min(count, pieces - first))) yield index - start;
   }
 
   /** Returns a piece of a file; null if it contains only zeros. */
@@ -100,17 +105,22 @@ export class VmArchive {
   /** Reads and verifies all pieces that are in this file itself; `withBases`: also those that it needs of others. */
   async verify(withBases: boolean, progress: ProgressReport): Promise<void> {
     for (const file of this.head.files)
-      for (let place = 0; place < piecesOf(file); place += 1) {
+      for (const place of this.dataPlaces(file.part)) {
         progress.show(`verifying the ${file.part}`, shareDone(place * pieceBytes, file.bytes));
         if (withBases || (this.#entryOf(file.part, place)?.length ?? 0) > 0) await this.read(file.part, place);
       }
   }
 
-  #entryOf(part: ArchivedFile["part"], place: number): Entry | null {
+  /** Returns the entries of a file in the table; none if the archive lacks it. */
+  #rangeOf(part: ArchivedFile["part"]): { readonly start: number; readonly pieces: number } {
     const at = this.head.files.findIndex((file) => file.part === part);
     const file = this.head.files[at];
-    if (file === undefined || place >= piecesOf(file)) return null;
-    return readEntry(this.#table, (firstEntries(this.head.files)[at] ?? 0) + place);
+    return { start: firstEntries(this.head.files)[at] ?? 0, pieces: file === undefined ? 0 : piecesOf(file) };
+  }
+
+  #entryOf(part: ArchivedFile["part"], place: number): Entry | null {
+    const { start, pieces } = this.#rangeOf(part);
+    return place < pieces ? this.#table.get(start + place) : null;
   }
 
   async #content(part: ArchivedFile["part"], place: number, sha256: Buffer): Promise<Buffer> {
@@ -203,23 +213,22 @@ async function readHead(
       next: "See `blixard cluster restore`.",
     });
   if (head?.blixard !== "vm") throw damaged(path, "it is not an archive of a VM");
-  if (head.format !== 1)
+  if (![1, 2].includes(head.format))
     throw damaged(path, `it has format ${String(head.format)}, which this version does not support`);
   return { head, bytes };
 }
 
 /** Reads the table, and verifies it together with the head. A file that was cut off has no end. */
-async function readTable(file: StoredFile, path: string, head: ArchiveHead, headLine: Buffer): Promise<Buffer> {
+async function readTable(file: StoredFile, path: string, head: ArchiveHead, headLine: Buffer): Promise<PieceTable> {
   const size = file.bytes;
   const tail = await file.read(Math.max(0, size - endLimitBytes), endLimitBytes);
   const line = tail.subarray(tail.lastIndexOf(10, tail.length - 2) + 1);
   const end = (line.at(-1) === 10 ? parsed(line) : undefined) as { table?: unknown; sha256?: unknown } | undefined;
   if (typeof end?.table !== "number" || !(end.table >= 0 && end.table < size))
     throw damaged(path, "its end is missing");
-  const table = await file.read(Math.max(0, size - line.length - 1 - end.table), end.table);
-  const isWhole = sha256Of(headLine, table).toString("hex") === end.sha256;
-  if (!isWhole || table.length !== (firstEntries(head.files).at(-1) ?? 0) * entryBytes)
-    throw damaged(path, "its checksum is wrong");
+  const stored = await file.read(Math.max(0, size - line.length - 1 - end.table), end.table);
+  const table = sha256Of(headLine, stored).toString("hex") === end.sha256 ? PieceTable.decode(head, stored) : null;
+  if (table === null) throw damaged(path, "its checksum is wrong");
   return table;
 }
 

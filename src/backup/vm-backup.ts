@@ -163,7 +163,7 @@ class VmReader {
     const base = this.#base;
     const head: ArchiveHead = {
       blixard: "vm",
-      format: 1,
+      format: this.#held.isSparse ? 2 : 1,
       id: this.#held.id,
       takenMs,
       uuid,
@@ -190,11 +190,9 @@ class VmReader {
     const base = this.#base;
     for (const { first, count, isRead } of sectionsOf(this.#held, base?.head ?? null)) {
       this.#showDisk(first);
-      const known = base?.hashesOf("disk", first, count) ?? Buffer.alloc(count * hashBytes);
-      for (let slot = 0; slot < count; slot += 1)
-        writer.keep("disk", first + slot, known.subarray(slot * hashBytes, (slot + 1) * hashBytes));
+      if (base !== null) writer.keepAll("disk", first, count, base);
       if (!isRead) continue;
-      await this.#copySection(writer, first, known);
+      await this.#copySection(writer, first, base?.hashesOf("disk", first, count) ?? Buffer.alloc(count * hashBytes));
       if (this.#meter !== undefined) this.#meter.diskReadBytes += writer.dataPieces("disk", first, count) * pieceBytes;
     }
   }
@@ -222,11 +220,8 @@ class VmReader {
 
   async #copyImageFile(writer: ArchiveWriter, file: ArchivedFile, image: ArchivedImage | null): Promise<void> {
     const sha256 = blobOf(image, file.part)?.sha256 ?? "";
-    if (this.#base !== null && blobOf(this.#base.head.image ?? null, file.part)?.sha256 === sha256) {
-      for (let place = 0; place < piecesOf(file); place += 1)
-        writer.keep(file.part, place, this.#base.hashesOf(file.part, place, 1));
-      return;
-    }
+    if (this.#base !== null && blobOf(this.#base.head.image ?? null, file.part)?.sha256 === sha256)
+      return writer.keepAll(file.part, 0, piecesOf(file), this.#base);
     let place = 0;
     let rest: Buffer = Buffer.alloc(0);
     const add = async (content: Buffer): Promise<void> => {

@@ -5,7 +5,7 @@ import { needsSeed } from "../machine/model/guest-identity.ts";
 import type { ImageManifest } from "../machine/model/image-record.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { shareDone, type ProgressReport } from "../client/session/progress.ts";
-import { type ArchiveHead, pieceBytes, piecesOf, sha256Of } from "./archive-format.ts";
+import { type ArchiveHead, pieceBytes, sha256Of } from "./archive-format.ts";
 import { createVmWithVolume, placeRefusal } from "../client/disks/volume-sending.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
 import { copyOf, type Wishes, withIdentity } from "./copy-settings.ts";
@@ -73,7 +73,7 @@ export async function restoreVm(
     isBeside: () => hasOriginal(daemon, head),
     refusalOf: (wanted) => placeRefusal(daemon, wanted, node),
   });
-  const places = dataPlaces(archive);
+  const places = [...archive.dataPlaces("disk")];
   const dataBytes = places.length * pieceBytes;
   const wanted = { spec, bytes, dataBytes, node, start: options.start, isCopy: true };
   const created = await createVmWithVolume(daemon, wanted, async (send) => {
@@ -99,13 +99,6 @@ async function hadSeed(daemon: DaemonSession, { spec, image }: ArchiveHead): Pro
 async function hasOriginal(daemon: DaemonSession, { uuid, spec }: ArchiveHead): Promise<boolean> {
   const { vms } = await listWorkloads(daemon, "vm", true);
   return vms.some((vm) => vm.uuid === uuid || vm.name === spec.name);
-}
-
-/** Numbers of the pieces of the disk that contain data. */
-export function dataPlaces(archive: VmArchive): readonly number[] {
-  const disk = archive.fileOf("disk");
-  const places = Array.from({ length: disk === undefined ? 0 : piecesOf(disk) }, (_, place) => place);
-  return places.filter((place) => archive.hashesOf("disk", place, 1).some((byte) => byte !== 0));
 }
 
 /** Returns the image of the VM as this cluster names it. Imports it if no image has the same content. */

@@ -19,6 +19,18 @@ export interface WriteTracking {
   readonly id: string;
   /** Id of the earlier hold on whose backup this one builds, or "". */
   readonly since: string;
+  /** Whether this knowledge is kept through an orderly stop and a live migration. */
+  readonly lasts?: boolean;
+}
+
+/** What the guest has written since the holds of its backups. A live migration takes it along, and never fails by it. */
+export interface BackupMarks {
+  /** The next backups compare hashes. */
+  forget(): Promise<void>;
+  /** At the source, before `send`. The result is called after `send`, and returns the marks; empty if there are none. */
+  depart(): Promise<() => Promise<Uint8Array>>;
+  /** At the target, after `receive`. The guest must not continue before this has resolved. */
+  arrive(marks: Uint8Array): Promise<void>;
 }
 
 export interface HeldVolume extends ChunkSource {

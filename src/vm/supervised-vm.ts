@@ -118,6 +118,10 @@ export class SupervisedVm implements VmHandle {
     return this.#control.link;
   }
 
+  get backupMarks(): VmHandle["backupMarks"] {
+    return this.#control.backupMarks;
+  }
+
   get diskFault(): VmHandle["diskFault"] {
     return this.#control.diskFault;
   }

@@ -1,4 +1,4 @@
-/** 100 random runs of writes, kills, moves and failed backups (row D10). `BLIXARD_SEED` repeats them. */
+/** 100 random runs of writes, stops, kills, moves, restores and repairs (row D10). `BLIXARD_SEED` repeats them. */
 
 import { beforeAll, describe, expect, test } from "vitest";
 import type { Cluster } from "../system/cluster.ts";

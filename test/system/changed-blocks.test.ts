@@ -16,7 +16,8 @@ describe.skipIf(missingForQemu() !== null)("with a real QEMU", { timeout: 4 * wa
   let runs: BackupRuns;
 
   beforeAll(async () => {
-    cluster = await run.cluster(2, withTestMonitor(run.directory));
+    const options = withTestMonitor(run.directory);
+    cluster = await run.cluster(2, { ...options, flags: [...(options.flags ?? []), "--scrub-every", "5s"] });
     await cluster.work();
     await importLoader(cluster.any, run.directory);
     runs = await BackupRuns.create(cluster, run.directory, "db");
@@ -28,15 +29,39 @@ describe.skipIf(missingForQemu() !== null)("with a real QEMU", { timeout: 4 * wa
     expect(Math.max(...read)).toBeLessThanOrEqual(10 * mib);
   });
 
+  test("the changes are known after orderly stops and live moves", async () => {
+    const read = await runs.run(5, ["restart", "live move", "backup while stopped"]);
+    expect(Math.max(...read)).toBeLessThanOrEqual(6 * mib);
+  });
+
   test("hashes decide when QEMU cannot know the changes", async () => {
-    const read = await runs.run(2, ["kill QEMU", "live move", "change disks"]);
+    const read = await runs.run(2, ["kill QEMU", "forced restart", "change disks"]);
     expect(Math.min(...read)).toBeGreaterThanOrEqual(diskMib * mib);
   });
 
   test("what changes a disk while its VM is stopped is in the next backup", async () => {
     await runs.run(3, ["kill daemon"]);
-    const read = await runs.run(4, ["snapshot", "write while stopped", "cold move"]);
+    const read = await runs.run(4, [
+      "snapshot",
+      "restore in place",
+      "write while stopped",
+      "resize while stopped",
+      "cold move",
+    ]);
     expect(Math.min(...read)).toBeGreaterThanOrEqual(diskMib * mib);
+  });
+
+  test("with a second copy, the changes are known after a resync, a move and a restart, but not after a repair", async () => {
+    const safe = await BackupRuns.create(cluster, run.directory, "safe", "--replicas", "2");
+    const read = await safe.run(6, ["break link", "live move", "restart", "repair"]);
+    expect(read.map((bytes) => bytes < diskMib * mib)).toEqual([true, true, true, false]);
+    await safe.end();
+  });
+
+  test("a change that only a scrub finds is in the next backup", async () => {
+    const changed = await BackupRuns.create(cluster, run.directory, "changed", "--replicas", "2");
+    expect(await changed.run(7, ["silent change"])).toEqual([diskMib * mib]);
+    await changed.end();
   });
 
   test(`in random runs each restored disk equals the disk at the moment of its backup (seed ${seed})`, async () => {

@@ -1,5 +1,5 @@
 /**
- * Random runs of writes, kills, moves and failed backups around one VM. Each backup is restored, and must equal the
+ * Random runs of writes, stops, kills, moves and failed backups around one VM. Each backup is restored, and must equal the
  * file of the disk as it was when the backup held it. Each run continues with the disk and the chains of the former one.
  */
 
@@ -16,7 +16,7 @@ import { Chance } from "../../src/sim/world/chance.ts";
 import type { Cluster } from "./cluster.ts";
 import { hasDirectVolume } from "./direct-files.ts";
 import { eventually } from "./eventually.ts";
-import { endProcessesIn, killIfThere } from "./own-processes.ts";
+import { endProcessesIn, killIfThere, processesIn } from "./own-processes.ts";
 import { succeeded } from "./program.ts";
 import type { TestNode } from "./test-node.ts";
 import { mib, waitMs, WrittenVm } from "./written-vm.ts";
@@ -24,13 +24,22 @@ import { mib, waitMs, WrittenVm } from "./written-vm.ts";
 export const diskMib = 12;
 const hashOf = (path: string): string => createHash("sha256").update(fs.readFileSync(path)).digest("hex");
 
-/** The names of what may happen between two backups. */
-export const faults = [
-  ...(["nothing", "failed backup", "lost file", "other series", "snapshot", "kill QEMU", "kill daemon"] as const),
-  ...(["kill daemon in backup", "live move", "cold move", "write while stopped", "change disks"] as const),
+/** What may happen between two backups, so that the second one still reads only what was written. */
+const harmlessFaults = [
+  ...(["nothing", "failed backup", "lost file", "other series", "kill daemon", "kill daemon in backup"] as const),
+  ...(["restart", "backup while stopped", "live move"] as const),
 ];
-/** A failover needs a second copy and three nodes, so it is not drawn. */
-export type Fault = (typeof faults)[number] | "failover";
+/** After these, it reads the whole disk. */
+const doubtfulFaults = [
+  ...(["snapshot", "restore in place", "kill QEMU", "forced restart", "cold move", "write while stopped"] as const),
+  ...(["change disks", "resize while stopped"] as const),
+];
+/** Only for a VM with a second copy. The first one is harmless. */
+const faultsOfCopy = ["break link", "repair"] as const;
+/** A failover needs three nodes, and a silent change needs frequent scrubs, so they are not drawn. */
+export type Fault =
+  (typeof harmlessFaults | typeof doubtfulFaults | typeof faultsOfCopy)[number] | "failover" | "silent change";
+const harmless: ReadonlySet<Fault> = new Set<Fault>([...harmlessFaults, "break link"]);
 
 export class BackupRuns {
   /** Number of backups that were restored, and of those that have not read the whole disk. */
@@ -66,13 +75,17 @@ export class BackupRuns {
   async run(seed: number, chosen?: readonly Fault[]): Promise<readonly number[]> {
     this.#chance = new Chance(seed);
     const read: number[] = [];
+    const hasCopy = (await this.#cluster.vm(this.#vm.name)).secondCopy != null;
+    const faults = [...harmlessFaults, ...doubtfulFaults, ...(hasCopy ? faultsOfCopy : [])];
     const plan = chosen ?? Array.from({ length: 3 }, () => this.#chance.pick(faults));
     for (const fault of plan) {
       await this.#write();
       await this.#inject(fault);
       await this.#write();
       read.push(await this.#backUp());
-      await this.#check(`seed ${seed}, after ${fault} in ${plan.join(", ")}`);
+      const what = `seed ${seed}, after ${fault} in ${plan.join(", ")}`;
+      await this.#check(what);
+      expect(read.at(-1)! < diskMib * mib, `only the changes are read: ${what}`).toBe(harmless.has(fault));
     }
     return read;
   }
@@ -94,15 +107,14 @@ export class BackupRuns {
     if (verb !== "discard") expect(written, verb).toBe(verb.includes("-P") ? byte : 0);
   }
 
-  /** The VM is written, and `meanwhile` runs, while the disk is held and nothing of it is read yet. */
-  async #backUp(series = "main", meanwhile = async (): Promise<void> => {}): Promise<number> {
+  /** The VM is written, and `meanwhile` runs, while the disk is held and nothing of it is read yet. Null: it is stopped. */
+  async #backUp(series = "main", meanwhile: (() => Promise<void>) | null = async () => {}): Promise<number> {
     const path = join(this.#folder, series, `${(this.#files += 1)}.vmbackup`);
     const hash = hashOf(await this.#vm.diskPath());
     const store: FileStore = {
       ...directoryStore(),
       create: async (...file) => {
-        await this.#write();
-        await meanwhile();
+        if (meanwhile !== null) await this.#write().then(meanwhile);
         return directoryStore().create(...file);
       },
     };
@@ -155,6 +167,27 @@ export class BackupRuns {
         await this.#write();
         await this.#backUp();
         return this.#whileStopped(() => this.#give("snapshot", "restore", name, `s${this.#files - 1}`));
+      case "restore in place":
+        await this.#backUp();
+        await this.#write();
+        await this.#backUp();
+        return this.#whileStopped(() => this.#give("vm", "restore", this.#taken.at(-2)!.file, "--in-place"));
+      case "restart":
+      case "forced restart":
+        await this.#give("vm", "restart", name, "--wait", ...(fault === "restart" ? [] : ["--force"]));
+        return this.#settled();
+      case "backup while stopped":
+        return this.#whileStopped(async () => expect(await this.#backUp("main", null)).toBeLessThan(diskMib * mib));
+      case "resize while stopped":
+        return this.#whileStopped(async () => {
+          const sizeMib = fs.statSync(await this.#vm.diskPath()).size / mib;
+          await this.#give("vm", "resize", name, "--disk", String(sizeMib + 1));
+        });
+      case "break link":
+        return this.#breakLink();
+      case "repair":
+        await this.#settled();
+        return this.#whileStopped(async () => fs.truncateSync(await this.#vm.diskPath(), mib));
       case "kill QEMU":
         return this.#killQemu();
       case "kill daemon":
@@ -166,11 +199,15 @@ export class BackupRuns {
         await this.#settled();
         return this.#give("vm", "migrate", name, "--to", other, "--wait", ...(fault === "live move" ? ["--live"] : []));
       case "write while stopped":
-        return this.#whileStopped(async () => {
-          const file = fs.openSync(await this.#vm.diskPath(), "r+");
-          fs.writeSync(file, `outside ${this.#files}`, (1 + this.#chance.below(diskMib - 1)) * mib);
-          fs.closeSync(file);
-        });
+        return this.#whileStopped(() => this.#writeOutside());
+      case "silent change":
+        await this.#settled();
+        await this.#writeOutside();
+        return eventually(
+          async () => JSON.stringify(await this.#cluster.vm(name)).includes("the two copies differ"),
+          waitMs,
+          "a scrub finds the change",
+        );
       case "change disks":
         return this.#changeDisks();
       case "failover":
@@ -178,10 +215,33 @@ export class BackupRuns {
     }
   }
 
+  async #writeOutside(): Promise<void> {
+    const file = fs.openSync(await this.#vm.diskPath(), "r+");
+    fs.writeSync(file, `outside ${this.#files}`, (1 + this.#chance.below(diskMib - 1)) * mib);
+    fs.closeSync(file);
+  }
+
   async #whileStopped(work: () => Promise<unknown>): Promise<void> {
-    await this.#give("vm", "stop", this.#vm.name, "--force", "--wait");
+    await this.#give("vm", "stop", this.#vm.name, "--wait");
+    const marks = join(await this.#vm.directory(), "resting-marks.json");
+    expect(fs.existsSync(marks), "the stop was orderly").toBe(true);
     await work();
     await this.#give("vm", "start", this.#vm.name, "--wait");
+    await this.#settled();
+    expect(fs.existsSync(marks), "no marks at rest are left while the disk is written").toBe(false);
+  }
+
+  async #breakLink(): Promise<void> {
+    await this.#settled();
+    const servers = () =>
+      this.#cluster.nodes
+        .flatMap(({ dataDir }) => processesIn(join(dataDir, "vms", this.#vm.uuid)))
+        .filter(({ commandLine }) => commandLine[0]?.endsWith("qemu-nbd"))
+        .map(({ pid }) => pid);
+    const killed = servers();
+    for (const pid of killed) killIfThere(pid, "SIGKILL");
+    await eventually(() => servers().some((pid) => !killed.includes(pid)), waitMs, "the copy gets a new link");
+    await this.#settled();
   }
 
   async #killQemu(): Promise<void> {

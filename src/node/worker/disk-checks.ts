@@ -24,6 +24,8 @@ export interface DiskUsers {
   /** Whether a process here may write the volume. */
   readonly isRunning: (uuid: string) => boolean;
   readonly onSnapshot: (uuid: string) => void;
+  /** The two copies differ, so the volume may have changed without a write of its guest. */
+  readonly onDifference?: (uuid: string) => void;
 }
 
 export class DiskChecks {
@@ -158,6 +160,7 @@ export class DiskChecks {
     const { machine, self: node, requests, log } = this.#options;
     const vm = getVmByUuid(machine(), uuid);
     if (vm === undefined) return;
+    if (damage.kind === "differs") this.#users.onDifference?.(uuid);
     if (this.#logged.get(uuid) !== damage.detail) log.error("a disk is damaged", { vm: vm.spec.name, ...damage });
     this.#logged.set(uuid, damage.detail);
     if (levelOf(machine()) < damageLevel || (!keepsCopies && hasDamage(vm.damages, node, damage))) return;

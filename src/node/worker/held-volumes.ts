@@ -6,6 +6,7 @@
 import { randomUUID } from "node:crypto";
 import { atNode, UserError } from "../../base/errors.ts";
 import { mayHaveData } from "../../machine/decisions/local-volume.ts";
+import { lastingMarksLevel } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import type { Volume } from "../../machine/model/volume-layout.ts";
 import { hasVolume } from "../../machine/model/volume-record.ts";
@@ -15,7 +16,14 @@ import type { Grant } from "../../shell/job-grants.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
 import type { HeldVolume, WriteTracking } from "../../vm/held-volume.ts";
 import { titleOf } from "../../base/workload-name.ts";
-import { canShare, holdStillVolume, readChunk, sectionOf, snapshotFiles } from "../host/concrete.ts";
+import {
+  canShare,
+  holdStillVolume,
+  readChunk,
+  sectionOf,
+  snapshotFiles,
+  trackRestingVolume,
+} from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { heartbeat } from "./heartbeat.ts";
 import type { JobClient, LocalVms, VmGrant } from "./local-vms.ts";
@@ -53,10 +61,12 @@ export class HeldVolumes {
     vm: VmRecord,
     client: Reader,
     { series, since }: Series = { series: "", since: "" },
+    level = 1,
   ): AsyncGenerator<Init<HeldDisk>> {
     const { self: nodeId } = this.#options;
     const id = randomUUID();
-    const described = { id, nodeId, uuid: vm.uuid, spec: JSON.stringify(withNextSettings(vm).spec) };
+    const lasts = level >= lastingMarksLevel;
+    const described = { id, nodeId, uuid: vm.uuid, spec: JSON.stringify(withNextSettings(vm).spec), isSparse: lasts };
     if (!hasVolumeHere(vm)) return yield { ...described, bytes: 0 };
     if (!/^[\w-]{0,64}$/.test(series))
       throw new UserError("INVALID_ARGUMENT", "a series of backups has at most 64 letters, digits, '_' and '-'");
@@ -64,7 +74,8 @@ export class HeldVolumes {
     const grant = await this.#vms.beginJob(vm.uuid, isRunning ? "backup" : "read", client);
     try {
       const handle = isRunning ? (grant as VmGrant<"backup">).handle : undefined;
-      const volume = await this.open(vm, { ...grant, handle }, series === "" ? undefined : { series, id, since });
+      const tracking = series === "" ? undefined : { series, id, since, lasts };
+      const volume = await this.open(vm, { ...grant, handle }, tracking);
       const { changed } = volume;
       const changes = changed !== undefined && changed.length <= mostChangedBytes && { since, changed };
       const ends = AbortSignal.any([client.signal, grant.cancelled]);
@@ -112,10 +123,11 @@ export class HeldVolumes {
     yield* this.#serve(id, await snapshotFiles.hold(runs.of(vm.uuid), snapshot), described, signal);
   }
 
-  #openFile(uuid: string): Promise<HeldVolume> {
+  async #openFile(uuid: string, tracking?: WriteTracking): Promise<HeldVolume> {
     const { runs } = this.#options;
     const isInUse = (): boolean => this.#vms.hasJob(uuid, "run", "start", "delete", "restore", "resync");
-    return holdStillVolume(runs.volumeOf(runs.of(uuid)), isInUse);
+    const held = await holdStillVolume(runs.volumeOf(runs.of(uuid)), isInUse);
+    return tracking?.lasts === true ? trackRestingVolume(runs.of(uuid), held, tracking, isInUse) : held;
   }
 
   async *#serve(
@@ -188,7 +200,8 @@ export class HeldVolumes {
 
   async #openUnchecked({ uuid, spec }: VmRecord, { handle }: VmGrant<"backup">, tracking?: WriteTracking) {
     const { self } = this.#options;
-    if (handle === undefined) return this.#openFile(uuid);
+    // Only the driver `qemu` takes the marks of a volume at rest before it starts a guest.
+    if (handle === undefined) return this.#openFile(uuid, spec.driver === "qemu" ? tracking : undefined);
     if (handle.holdVolume === undefined)
       throw new UserError("WRONG_STATE", `${titleOf(spec.name)} runs, so its disk changes while it is read`, {
         node: self,

@@ -67,7 +67,11 @@ export class LocalVms {
   readonly #probes = new WeakMap<VmHandle, { readonly text: string; readonly probeOnce: ProbeOnce }>();
 
   constructor(options: LocalVmsOptions, worker: () => VmWorker, onSnapshot = (_uuid: string): void => {}) {
-    this.disks = new DiskChecks(options, { isRunning: (uuid) => this.#handles.has(uuid), onSnapshot });
+    this.disks = new DiskChecks(options, {
+      isRunning: (uuid) => this.#handles.has(uuid),
+      onSnapshot,
+      onDifference: (uuid) => void this.#forgetBackupMarks(uuid),
+    });
     this.#options = options;
     this.#worker = worker;
     this.#bridges = new BridgeChecks(options.log);
@@ -240,6 +244,14 @@ export class LocalVms {
         return (await handle.fitDisks?.(request.spec))?.reason ?? null;
       case "find-addresses":
         return (await handle.addresses?.(request.spec)) ?? null;
+    }
+  }
+
+  async #forgetBackupMarks(uuid: string): Promise<void> {
+    try {
+      await this.#handles.get(uuid)?.backupMarks?.forget();
+    } catch (error) {
+      this.#options.log.warn("the next backup of a damaged disk may not compare all", { uuid, error: String(error) });
     }
   }
 

@@ -91,6 +91,7 @@ export class MemoryTransfers {
     signal.addEventListener("abort", () => source.close(), { once: true });
     let bytes = 0;
     let stillSinceMs: number | null = null;
+    let marks: Uint8Array = new Uint8Array();
     const pieces = async function* (): AsyncIterable<Uint8Array> {
       for await (const chunk of source.vm.carry({ ...question, clock: trace.clock })) {
         bytes += chunk.memory.length;
@@ -98,6 +99,7 @@ export class MemoryTransfers {
         if (!chunk.sent) continue;
         stillSinceMs = monotonicClock() - chunk.stillMs;
         trace.observe(chunk.clock);
+        marks = chunk.backupMarks;
         if (chunk.comparedMs > 0) void handle?.link?.noteCompared(chunk.comparedMs);
       }
     };
@@ -107,6 +109,7 @@ export class MemoryTransfers {
       if (diskMib > 0) arrival = await VolumeArrival.begin(runs, question.uuid, memory, openDisk);
       await memory.receive(pieces());
       if (stillSinceMs === null) throw new UserError("DRIVER_FAILED", "the source did not send all of the memory");
+      if (marks.length > 0) await handle?.backupMarks?.arrive(marks);
       await arrival?.complete(signal);
       return { stillMs: monotonicClock() - stillSinceMs, bytes };
     } catch (error) {
@@ -129,14 +132,19 @@ export class MemoryTransfers {
     this.#report({ kind: "memory-asked", question: { id, name, uuid, move } });
     try {
       const options = await transfer.allowed.promise;
-      const { memory, link } = this.#vms.handleOf(uuid) ?? {};
+      const { memory, link, backupMarks } = this.#vms.handleOf(uuid) ?? {};
       if (memory === undefined) throw new UserError("CONFLICT", "this VM cannot be moved with its memory");
       const comparedMs = options.linkedSince === undefined ? 0 : Math.round((await link?.comparedMs()) ?? 0);
+      const lastMarks = await backupMarks?.depart();
       for await (const piece of memory.send({ ...options, signal: AbortSignal.any([signal, options.signal]) }))
         yield { memory: piece };
       transfer.sent.resolve();
+      const sentMs = monotonicClock();
+      const marks = (await lastMarks?.()) ?? new Uint8Array();
+      const marksMs = Math.round(monotonicClock() - sentMs);
       await transfer.confirmed.promise;
-      yield { sent: true, clock: trace.clock, stillMs: (await memory.sent())?.stillMs ?? 0, comparedMs };
+      const stillMs = ((await memory.sent())?.stillMs ?? 0) + marksMs;
+      yield { sent: true, clock: trace.clock, stillMs, comparedMs, backupMarks: marks };
     } catch (error) {
       transfer.sent.reject(error);
       throw error;

@@ -6,9 +6,10 @@ import type { Socket } from "node:net";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 
-import { briefMs, within } from "../../base/time-limits.ts";
+import { briefMs, hangMs, within } from "../../base/time-limits.ts";
 import type { GuestMachine } from "../../machine/model/qemu-record.ts";
 import type { DeviceCount } from "../../usage/meter.ts";
+import type { AnchoredMarks } from "../backup-marks.ts";
 import type { GuestDisks, RunDir, VmIdentity, VmStatus, WaitingDisks } from "../driver.ts";
 import { type HeldVolume, holdSharedVolume, type WriteTracking } from "../held-volume.ts";
 import type { VmControl } from "../mechanism.ts";
@@ -58,7 +59,7 @@ export class QemuControl implements VmControl {
   readonly memory: QemuMemory;
   readonly link: QemuLink;
   readonly #disks: QemuDisks;
-  readonly #bitmaps: BackupBitmaps;
+  readonly backupMarks: BackupBitmaps;
   readonly #tpm: TpmWriter;
   readonly #cds: CdPaths;
   readonly #userPorts: UserPorts;
@@ -67,19 +68,24 @@ export class QemuControl implements VmControl {
   readonly #released: Promise<void>;
   #guest: GuestMachine | undefined;
   #isDescribing = false;
+  #isEnding = false;
 
-  /** `hint` is called when the connection breaks. */
+  /** `hint` is called when the connection breaks. `marks` are those that the volume had before this QEMU started. */
   constructor(
     dir: RunDir,
     hint: () => void,
     identity: Pick<VmIdentity, "pid" | "startTime">,
     cds: CdPaths = async () => null,
+    marks: AnchoredMarks | null = null,
   ) {
     const { pid } = identity;
     this.#cds = cds;
     this.#dir = dir;
     this.#connection = new QmpConnection(dir, identity, {
-      onConnect: () => this.#diskErrors.check(),
+      onConnect: () => {
+        this.#diskErrors.check();
+        void this.#endAfterShutdown();
+      },
       onEvent: (event) => this.#noteEvent(event),
       onLoss: hint,
     });
@@ -94,8 +100,9 @@ export class QemuControl implements VmControl {
       isHeld: () => this.#connection.isClosed || this.memory.isSending || this.#diskErrors.isPaused,
     });
     this.memory = new QemuMemory(dir, qmp, this.link);
-    this.#bitmaps = new BackupBitmaps(dir, qmp);
-    this.#disks = new QemuDisks(dir, qmp, this.link, () => this.#bitmaps.forget());
+    this.backupMarks = new BackupBitmaps(dir, qmp);
+    if (marks !== null) void this.backupMarks.inherit(marks);
+    this.#disks = new QemuDisks(dir, qmp, this.link, () => this.backupMarks.forget());
     this.#tpm = new TpmWriter(dir, (write) => this.link.asGuest(write));
     this.#diskErrors = new DiskErrors(dir, qmp, () => this.memory.isSending || this.link.holdsGuest);
     this.#released = qmp
@@ -106,6 +113,7 @@ export class QemuControl implements VmControl {
 
   #noteEvent(event: QmpEvent): void {
     this.link.noteEvent(event);
+    if (event.event === "SHUTDOWN") void this.#endAfterShutdown();
     if (event.event === "BLOCK_IO_ERROR" && !this.link.hasFailed)
       this.#diskErrors.check(event.data["nospace"] === true);
   }
@@ -115,12 +123,27 @@ export class QemuControl implements VmControl {
     if (!(client instanceof QmpClient)) throw new QmpError("qmp_capabilities", client);
   }
 
-  /** A guest that may reboot must not do so now: ctrl-alt-del turns its shutdown into a reboot. */
+  /**
+   * A guest that may reboot must not do so now: ctrl-alt-del turns its shutdown into a reboot. If backups need the
+   * bitmaps, QEMU outlives its guest until `#endAfterShutdown`.
+   */
   async askToStop(again: boolean, deadlineMs: number): Promise<void> {
-    await this.#request("set-action", { reboot: "shutdown" }, deadlineMs);
+    const shutdown = this.backupMarks.areLasting && { shutdown: "pause" };
+    await this.#request("set-action", { reboot: "shutdown", ...shutdown }, deadlineMs);
+    void this.#endAfterShutdown(); // in case that an earlier attempt has failed
     const keys = ["ctrl", "alt", "delete"].map((data) => ({ type: "qcode", data }));
     if (again) await this.#request("send-key", { keys }, deadlineMs);
     else await this.#request("system_powerdown", {}, deadlineMs);
+  }
+
+  /** Ends a QEMU whose guest has shut down, also if a former daemon has asked for that. The guest cannot continue. */
+  async #endAfterShutdown(): Promise<void> {
+    if (!this.backupMarks.areLasting || (await this.#runState(hangMs)) !== "shutdown" || this.#isEnding) return;
+    this.#isEnding = true;
+    await this.#tpm.flush();
+    if (this.diskFault === null) await this.backupMarks.save(() => this.#connection.isClosed);
+    await this.quit(hangMs);
+    this.#isEnding = false;
   }
 
   async quit(deadlineMs: number): Promise<void> {
@@ -192,6 +215,7 @@ export class QemuControl implements VmControl {
 
   async holdVolume(atPoint: (hold: () => Promise<void>) => Promise<void>): Promise<HeldVolume> {
     await this.#released;
+    await this.backupMarks.settled();
     await this.#tpm.flush();
     return this.memory.holdVolume(
       async () =>
@@ -201,7 +225,7 @@ export class QemuControl implements VmControl {
 
   async trackWrites(tracking: WriteTracking, hold: () => Promise<HeldVolume>): Promise<HeldVolume> {
     await this.#released;
-    return this.#bitmaps.track(tracking, hold);
+    return this.backupMarks.track(tracking, hold);
   }
 
   async fitDisks(volume: GuestDisks): Promise<WaitingDisks | null> {

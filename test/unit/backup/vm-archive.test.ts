@@ -12,6 +12,7 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  truncateSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -19,6 +20,7 @@ import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { openRunDirectories } from "../../../src/node/host/concrete.ts";
 import type { DaemonConfig } from "../../../src/node/host/config.ts";
+import { newestLevel } from "../../../src/machine/model/level.ts";
 import type { VmRecord } from "../../../src/machine/model/records.ts";
 import { UserError } from "../../../src/base/errors.ts";
 import { HeldVolumes } from "../../../src/node/worker/held-volumes.ts";
@@ -49,6 +51,9 @@ let sent = 0;
 let isElsewhere = false;
 /** The connection between the workers breaks at this request for a section. */
 let breaksAt = Number.POSITIVE_INFINITY;
+let level = newestLevel;
+/** Number of requests for sections. */
+let sections = 0;
 
 const diskOf = (vm: string): string => join(root, "vms", vm, "disk.raw");
 
@@ -68,6 +73,8 @@ beforeEach(async () => {
   refusal = null;
   created = [];
   isOlder = false;
+  level = newestLevel;
+  sections = 0;
   sent = 0;
   isElsewhere = false;
   breaksAt = Number.POSITIVE_INFINITY;
@@ -86,10 +93,11 @@ beforeEach(async () => {
   const handlers = handlersOf({
     vm: {
       get: async () => ({ vm: { uuid } }),
-      holdDisk: ({ node }, { signal }) =>
-        node === "" ? held.hold(vm, { user: "", signal }) : held.holdCopy(vm, { user: "", signal }),
+      holdDisk: ({ node, ...series }, { signal }) =>
+        node === "" ? held.hold(vm, { user: "", signal }, series, level) : held.holdCopy(vm, { user: "", signal }),
       readHeldDisk: (request) => {
         isRunning = startsDuringRead;
+        sections += 1;
         if ((breaksAt -= 1) < 0) throw new UserError("UNREACHABLE", "the source died");
         return held.read(request);
       },
@@ -193,6 +201,30 @@ test("an incremental backup contains what has changed, and needs the one before"
   const { exit, stderr } = await run("restore", file, "--name", "other");
   expect(exit).toBe(1);
   expect(stderr).toContain(`${file} cannot be used: it builds on ${full.file}, which is missing`);
+});
+
+test("holes take no room in a backup, and the next one of the stopped VM reads nothing", async () => {
+  writeDisk(null);
+  truncateSync(diskOf(uuid), 8 * 1024 * mib);
+  expect((await backUp()).bytes).toBeLessThan(1_000);
+  sections = 0;
+  expect((await backUp("--incremental")).bytes).toBeLessThan(1_000);
+  expect(sections).toBe(0);
+});
+
+test("below level 7 an archive has the format of former releases, and one of level 7 builds on it", async () => {
+  const formatOf = (file: string): number => JSON.parse(readFileSync(file, "latin1").split("\n")[0]!).format;
+  const first = randomBytes(mib);
+  const former = writeDisk(first, null, randomBytes(mib), null, null);
+  level = 6;
+  const full = await backUp();
+  expect(readdirSync(dirname(diskOf(uuid)))).toEqual(["disk.raw"]);
+  level = 7;
+  const content = writeDisk(first, null, null, null, randomBytes(mib));
+  const { file, base } = await backUp("--incremental");
+  expect([formatOf(full.file), formatOf(file), base]).toEqual([1, 2, full.file]);
+  expect((await restored(full.file)).equals(former)).toBe(true);
+  expect((await restored(file)).equals(content)).toBe(true);
 });
 
 test("backups that follow each other at once get different names, and each builds on the one before", async () => {

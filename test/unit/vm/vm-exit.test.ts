@@ -72,6 +72,8 @@ describe("the reason why a VM ended", () => {
       "",
     ].join("\r\n");
     expect(shutdownReason(record)).toBe("guest-shutdown");
+    const quit = '{"event": "SHUTDOWN", "data": {"guest": false, "reason": "host-qmp-quit"}}';
+    expect(shutdownReason(record + quit)).toBe("guest-shutdown");
     expect(shutdownReason("")).toBeNull();
     expect(shutdownReason('{"event": "SHUTDOWN", "da')).toBeNull();
     expect(terminatingSignal("qemu-system-x86_64: terminating on signal 15 from pid 1 (init)\n")).toBe("SIGTERM");

@@ -94,7 +94,7 @@ async function* holdDisk(
   if (node !== vm.owner) return yield* holdCopy(parts, vm, node, context);
   if (vm.owner === parts.self) {
     await recordAccess(parts, context, "vm-read-disk", vm.spec.name);
-    yield* parts.heldVolumes.hold(vm, jobClientOf(context), request);
+    yield* parts.heldVolumes.hold(vm, jobClientOf(context), request, levelOf(parts.replica.machine));
   } else yield* askOwner(parts, vm, context, (owner, options) => owner.vm.holdDisk(request, options));
 }
 
