@@ -12,7 +12,7 @@ import type { Volume } from "../machine/model/volume-layout.ts";
 import type { DeviceCount, Reading } from "../usage/meter.ts";
 import type { FillPace } from "./fill-pace.ts";
 import type { Freeze } from "./freeze-result.ts";
-import type { HeldVolume, WriteTracking } from "./held-volume.ts";
+import type { HeldVolume, BackupMarks, WriteTracking } from "./held-volume.ts";
 import type { DiskFault } from "../machine/model/volume-record.ts";
 
 /** The run directory of one VM, inside the node's data directory, with mode 0700. Its name is the uuid of the VM. */
@@ -300,6 +300,8 @@ export interface VmHandle {
   readonly guest?: GuestMachine | undefined;
   /** Undefined if the driver does not support live migration. */
   readonly memory?: VmMemory | undefined;
+  /** Undefined if the driver does not know what the guest writes between backups. */
+  readonly backupMarks?: BackupMarks | undefined;
   /** Undefined if the driver cannot write a second copy. */
   readonly link?: VmLink | undefined;
   /** Returns the network addresses that the guest reports. Undefined if it has no agent that knows them. */

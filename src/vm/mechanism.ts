@@ -17,7 +17,7 @@ import type {
   Waits,
 } from "./driver.ts";
 import type { Agent } from "./guest-agent.ts";
-import type { HeldVolume, WriteTracking } from "./held-volume.ts";
+import type { HeldVolume, BackupMarks, WriteTracking } from "./held-volume.ts";
 import type { Evidence, ExitRecord } from "./vm-exit.ts";
 import type { DiskFault } from "../machine/model/volume-record.ts";
 
@@ -72,6 +72,8 @@ export interface VmControl {
   connectUserPort?(port: number): Promise<Socket>;
   /** Undefined if the driver does not support live migration. */
   readonly memory?: VmMemory;
+  /** See `VmHandle.backupMarks`. */
+  readonly backupMarks?: BackupMarks;
   /** See `VmHandle.link`. */
   readonly link?: VmLink;
   close(): void;

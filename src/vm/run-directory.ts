@@ -19,6 +19,7 @@
  *     link/                 key and name of the link to the second copy, on the owner
  *     tpm/                  socket and present state of the TPM
  *     equal.json            the volume is equal to its second copy, while the VM is stopped
+ *     resting-marks.json    the MiB that backups lack, while the VM is stopped; inherited-marks.json: while it runs
  *     copy-server/          the other end of this link, and the copy while it is filled
  *     isolated              why the guest reaches no other machine through QEMU's user network
  *     tap.json              the tap device on a bridge of this machine
@@ -87,6 +88,7 @@ const staleFiles = [
   "link",
   "tpm",
   "equal.json",
+  "inherited-marks.json",
 ] as const;
 
 const lastingFiles = [
@@ -95,6 +97,7 @@ const lastingFiles = [
   "tap.json",
   "disk.json",
   "scrub.json",
+  "resting-marks.json",
   "stop-timeout.json",
 ] as const;
 const runFiles: ReadonlySet<string> = new Set([...staleFiles, ...lastingFiles]);

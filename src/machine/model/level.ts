@@ -439,6 +439,9 @@ export const copyOrderLevel = 7;
 /** From this level on, the log records damage of volumes, and their replacement (`damage-record.ts`). */
 export const damageLevel = 7;
 
+/** From this level on, the changes since a backup outlive QEMU (`backup-marks.ts`), and archives leave out holes. */
+export const lastingMarksLevel = 7;
+
 /** From this level on, a disk that a rollback creates again keeps its identity (`snapshot-layout.ts`). */
 export const revivalLevel = 7;
 

@@ -85,6 +85,7 @@ import {
   placeVolume,
   truncation,
 } from "../../vm/volume-integrity.ts";
+import { dropRestingMarks, trackRestingVolume } from "../../vm/backup-marks.ts";
 import { holdStillVolume } from "../../vm/held-volume.ts";
 import { canShare } from "../../vm/shared-file.ts";
 import { IncomingVolume, removeIncomingVolumes } from "../../vm/incoming-volume.ts";
@@ -468,6 +469,8 @@ export {
   inspectRun,
   probeOf,
   holdStillVolume,
+  trackRestingVolume,
+  dropRestingMarks,
   readChunk,
   readSection,
   receiveVolume,

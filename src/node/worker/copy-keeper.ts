@@ -12,7 +12,7 @@ import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages
 import type { Init } from "../../transport/wire.ts";
 import type { SectionRequest } from "../../vm/volume-transfer.ts";
 import { joinedVm, mayFill, mayReopen } from "../../worker/vms/second-copy.ts";
-import { isFileError, scrubChunks, unwritable } from "../host/concrete.ts";
+import { dropRestingMarks, isFileError, scrubChunks, unwritable } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms } from "./local-vms.ts";
 import { whileAdvancing } from "./progress-limit.ts";
@@ -63,6 +63,7 @@ export class CopyKeeper {
     if (step === "break") return server.breakLink(request.link).then(() => ({}));
     if (step === "hash" && request.places.length <= scrubChunks.running)
       return { hashes: Buffer.from(await this.#hashes(request)) };
+    await dropRestingMarks(runs.of(uuid)); // the other steps may write the file
     // A late request for an earlier attempt must not be taken for one of this attempt.
     const link = `${since}-${randomUUID()}`;
     if (step === "join") return this.#join(request, link, signal);

@@ -24,6 +24,7 @@ import {
   userAddress,
 } from "../../machine/model/nic.ts";
 import { detectAccelerator, emulationArguments, findKvmObstacle } from "./accelerator.ts";
+import { type AnchoredMarks, takeRestingMarks } from "../backup-marks.ts";
 import { panicLine, readyLine } from "../console-log.ts";
 import type { Probe, RunDir, VmDriver, Waits } from "../driver.ts";
 import { GuestAgent } from "../guest-agent.ts";
@@ -85,22 +86,31 @@ export interface QemuDriverOptions {
 
 export function qemuDriver(options: QemuDriverOptions): VmDriver {
   const userNetwork = new UserNetwork();
+  /** The marks of backups for the VMs that are starting, by run directory. */
+  const marks = new Map<string, AnchoredMarks>();
   return localDriver({
     name: "qemu",
     consoleSocket: "serial.sock",
     probe: () => probe(options),
-    prepare: (spec, uuid, dir, waits) => prepare({ ...options, userNetwork }, spec, uuid, dir, waits ?? false),
+    async prepare(spec, uuid, dir, waits = false) {
+      const taken = await takeRestingMarks(dir);
+      if (taken !== null && waits === false) marks.set(dir.path, taken);
+      return prepare({ ...options, userNetwork }, spec, uuid, dir, waits);
+    },
     copyImageDisk: async (spec, dir) => {
       const { disk } = await resolveImage(options, spec);
       if (disk !== undefined) await ownDisk(spec, disk, dir);
     },
     control(identity, dir, hint) {
       userNetwork.guard(dir.path, identity.pid);
-      return new QemuControl(dir, hint, identity, options.cds);
+      const taken = marks.get(dir.path);
+      marks.delete(dir.path);
+      return new QemuControl(dir, hint, identity, options.cds, taken);
     },
     exitRecord: (dir) => readExitRecord(dir),
     awaitingLink,
     async release(dir) {
+      marks.delete(dir.path);
       await endLink(dir).catch(() => undefined); // the next start compares the copy
       await userNetwork.leave(dir.path, options.guestAccess === true);
       await removeTaps(dir);
@@ -360,9 +370,12 @@ async function readExitRecord(dir: RunDir): Promise<ExitRecord> {
   }
 }
 
-/** Returns the reason of the last SHUTDOWN event that QEMU recorded (qapi/run-state.json: ShutdownCause). */
+/**
+ * Returns the reason of the first SHUTDOWN event that QEMU recorded (qapi/run-state.json: ShutdownCause). A second one
+ * is that of the daemon, which ends a QEMU that has outlived its guest.
+ */
 export function shutdownReason(events: string): string | null {
-  const line = events.split("\n").findLast((it) => it.includes('"SHUTDOWN"'));
+  const line = events.split("\n").find((it) => it.includes('"SHUTDOWN"'));
   return line === undefined ? null : (/"reason": ?"([a-z-]+)"/.exec(line)?.[1] ?? null);
 }
 

@@ -319,7 +319,9 @@ export class QemuLink implements VmLink {
   /** Runs `write` while the guest could write, too, and no link changes. Returns false if the guest cannot. */
   asGuest(write: (qmp: Qmp) => Promise<void>): Promise<boolean> {
     return this.#queue.run(async () => {
-      if (this.holdsGuest || this.#qemu.isMoving?.() === true || (await this.#status()) !== "running") return false;
+      if (this.holdsGuest || this.#qemu.isMoving?.() === true) return false;
+      // The last state of a TPM may come after the shutdown of its guest.
+      if (!["running", "shutdown"].includes(await this.#status())) return false;
       await write(this.#qemu.qmp);
       return true;
     });
