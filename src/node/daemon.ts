@@ -1,5 +1,6 @@
 /** Creates the parts of the daemon, connects them, and starts it. */
 
+import { confinementLevel, levelOf } from "../machine/model/level.ts";
 import type { NodeId } from "../machine/model/records.ts";
 import { Registry } from "../metrics/registry.ts";
 import type { GroupId } from "../raft/message.ts";
@@ -7,6 +8,7 @@ import type { FencedStorage } from "../storage/storage.ts";
 import type { PeerTransport } from "../transport/transport.ts";
 import {
   bridgeAddresses,
+  confinementObstacle,
   type DialNode,
   dial,
   monotonicClock,
@@ -161,9 +163,10 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const monitoring = new Monitoring({ ...node, registry, loop, requests });
   const images = new LocalImages({ ...node, store: openImageStore(config), requests, log: log.for("images") });
   const qemu = new LocalQemu({ ...node, requests, describe: qemuDescriber(), log: log.for("qemu") });
-  const { drivers, probes } = await probedDrivers(config, images, qemu, log.for("qemu"));
+  const confines = (): boolean => levelOf(node.machine()) >= confinementLevel;
+  const { drivers, probes } = await probedDrivers(config, images, qemu, confines, log.for("qemu"));
   const runs = openRunDirectories(config);
-  const networking = networksOf(node, requests, log.for("networks"));
+  const networking = networksOf(node, requests, confines, log.for("networks"));
   const executor: LocalExecutor = new LocalExecutor({
     ...node,
     drivers,
@@ -171,7 +174,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     images,
     networks: networking.networks,
     requests,
-    ...executorSettings(config),
+    ...executorSettings(config, confines),
     pacer: pacerOf(node, inForce, () => network.transport),
     mayRun: () => leases.worker.mayRun(),
     slowestWriteMs: () => node.replica.raft.writePeak.ms,
@@ -301,8 +304,11 @@ function shardsOf(node: LoadedNode, groups: Groups, loop: Loop, log: Log, transp
   });
 }
 
-function executorSettings({ listen, diskPorts, bootDeadlineMs, stopGraceMs, scrubEveryMs }: DaemonConfig) {
-  const copyPlace = { host: parseAddress(listen, 0).host, ports: diskPorts };
+function executorSettings(
+  { listen, diskPorts, bootDeadlineMs, stopGraceMs, scrubEveryMs }: DaemonConfig,
+  confines: () => boolean,
+) {
+  const copyPlace = { host: parseAddress(listen, 0).host, ports: diskPorts, confines };
   return { copyPlace, bootDeadlineMs, stopGraceMs, scrubEveryMs };
 }
 
@@ -315,23 +321,40 @@ function pacerOf(node: LoadedNode, inForce: InForce, transport: () => PeerTransp
   });
 }
 
-function networksOf(node: LoadedNode, requests: Requests, log: Log) {
+function networksOf(node: LoadedNode, requests: Requests, confines: () => boolean, log: Log) {
   const encryption = new Encryption({ ...node, log });
   return {
     encryption,
-    networks: new LocalNetworks({ ...node, requests, log, keys: encryption.keys, networks: openNetworks(node.config) }),
+    networks: new LocalNetworks({
+      ...node,
+      requests,
+      log,
+      keys: encryption.keys,
+      networks: openNetworks(node.config, confines),
+    }),
     overlay: new LocalOverlay({ ...node, requests, log, encryption, obstacle: overlayObstacle, bridgeAddresses }),
   };
 }
 
-async function probedDrivers(config: DaemonConfig, images: LocalImages, qemu: LocalQemu, log: Log) {
+async function probedDrivers(
+  config: DaemonConfig,
+  images: LocalImages,
+  qemu: LocalQemu,
+  confines: () => boolean,
+  log: Log,
+) {
   const drivers = await openDrivers(config, {
     images: images.guestImage.bind(images),
     cds: images.cdPath.bind(images),
     models: qemu.modelFor.bind(qemu),
     extras: qemu.extrasFor.bind(qemu),
     warn: (vm, problem) => log.warn("the guest may not boot", { vm, problem }),
+    confines,
   });
+  // If the trial fails, the next start of a VM repeats it.
+  const obstacle = await confinementObstacle().catch(() => null);
+  if (obstacle !== null)
+    log.info("VMs, second copies and networks run with the rights of the daemon", { reason: obstacle });
   const probes = [...drivers].map(async ([name, driver]) => [name, await driver.probe()] as const);
   return { drivers, probes: new Map(await Promise.all(probes)) };
 }

@@ -43,6 +43,8 @@ export interface VmHere {
   readonly diskFault?: DiskFault;
   /** Why the guest reaches no other machine through QEMU's user network or a bridge. Absent: nothing is known. */
   readonly isolated?: string;
+  /** Why the running VM has the rights of the daemon. Absent: it is confined, or nothing is known. */
+  readonly unconfined?: string;
   /** The machine that QEMU runs for the guest. Absent: it runs none, or has not answered yet. */
   readonly guest?: GuestMachine;
   /** Absent if the VM has no second copy. */

@@ -1,11 +1,10 @@
 /** Finds out why a VM ended, from the output of its program or its kernel. */
 
-import { readFile } from "node:fs/promises";
-import { join } from "node:path";
 import type { VmExit } from "../machine/model/records.ts";
 import { lastConsoleLine, panicLine, plainLine } from "./console-log.ts";
 import type { RunDir } from "./driver.ts";
 import { isUp } from "./run-directory.ts";
+import { readTail } from "./log-tail.ts";
 
 /** Exit codes of shells and of `setpriv` for a program that cannot be started. */
 const notStarted: readonly (number | null)[] = [126, 127];
@@ -21,7 +20,7 @@ export async function endReason(dir: RunDir, exit: Pick<VmExit, "how" | "code">)
 
 /** Returns the last error that the VM's program printed on stderr. */
 export async function driverError(dir: RunDir): Promise<string | null> {
-  const text = await readFile(join(dir.path, "driver.log"), "utf8").catch(() => "");
+  const { text } = await readTail(dir, "driver.log");
   const line = text
     .split("\n")
     .findLast((one) => one.trim() !== "" && !/: warning: |: info: |terminating on signal/.test(one));

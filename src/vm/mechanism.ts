@@ -34,6 +34,12 @@ export interface VmCommand {
   readonly group?: number;
 }
 
+/** Returns the command that `wrap` makes of the words of `command`. It must run them in its own process. */
+export function wrapped(command: VmCommand, wrap: (words: readonly string[]) => readonly string[]): VmCommand {
+  const [file = "", ...argv] = wrap([command.file, ...command.argv]);
+  return { ...command, file, argv };
+}
+
 /**
  * Control connection to a running VM. Its operations have time limits and may fail; /proc and the record of the exit
  * decide whether the VM runs and how it ended.

@@ -21,13 +21,17 @@ import { localDriver } from "./local-driver.ts";
 import type { VmCommand, VmControl } from "./mechanism.ts";
 import { isVmName } from "./vm-name.ts";
 import { processState, signalKnown, uuidVariable } from "./vm-process.ts";
+import { writeUnconfined } from "./run-directory.ts";
+import { inScope } from "./vm-scope.ts";
 
 export interface RunnerDriverOptions {
+  /** Whether a VM that starts now gets a scope under systemd. Default: no. */
+  readonly hasScopes?: (() => boolean) | undefined;
   /** Contains a directory, or a link to one, with the name of each image. */
   readonly runnersDirectory: string;
 }
 
-export function runnerDriver({ runnersDirectory }: RunnerDriverOptions): VmDriver {
+export function runnerDriver({ runnersDirectory, hasScopes }: RunnerDriverOptions): VmDriver {
   return localDriver({
     name: "runner",
     probe: async () => {
@@ -35,7 +39,11 @@ export function runnerDriver({ runnersDirectory }: RunnerDriverOptions): VmDrive
       if (names.length > 0) return { available: true, reason: `runners: ${names.join(", ")}`, accel: "none" };
       return { available: false, reason: `there is no runner in ${runnersDirectory}`, accel: "none" };
     },
-    prepare: (spec, uuid, dir) => prepare(runnersDirectory, spec, uuid, dir),
+    async prepare(spec, uuid, dir) {
+      const command = await prepare(runnersDirectory, spec, uuid, dir);
+      await writeUnconfined(dir, "a runner starts its own programs, which may need root");
+      return hasScopes?.() === true ? inScope(command, spec, uuid) : command;
+    },
     control: (identity, dir) => runnerControl(identity, dir),
     // A VM that ended after a request to stop has obeyed it, unless its exit code shows an error.
     exitRecord: async (_dir, asked, waited) =>

@@ -94,8 +94,13 @@ function processIo(pid: number): readonly DeviceCount[] {
   return [{ device: "process", timeMs: performance.now(), input: Number(read), output: Number(written) }];
 }
 
+/** A confined QEMU has inherited its taps, so only the kernel knows their names. */
 function tapsOf(pid: number): readonly string[] {
-  return commandLine(pid).flatMap((word) => /^tap,.*\bifname=(\w+)/.exec(word)?.[1] ?? []);
+  return commandLine(pid).flatMap((word) => {
+    const [, name, descriptor] = /^tap,.*\b(?:ifname=(\w+)|fd=(\d+))/.exec(word) ?? [];
+    if (descriptor === undefined) return name ?? [];
+    return /^iff:\s*(\w+)/m.exec(readProc(pid, `fdinfo/${descriptor}`))?.[1] ?? [];
+  });
 }
 
 function readProc(pid: number, file: string): string {

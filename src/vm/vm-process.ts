@@ -6,7 +6,9 @@ import { readFileSync, readdirSync, readlinkSync, realpathSync } from "node:fs";
 import { resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
-import type { VmIdentity } from "./driver.ts";
+import { confinedUser } from "./confined-directory.ts";
+import { runsAs } from "./confined-user.ts";
+import type { RunDir, VmIdentity } from "./driver.ts";
 
 export interface ProcessState {
   /** For example R running, S sleeping, T stopped, Z zombie. */
@@ -60,10 +62,12 @@ export function isRunning({ pid, startTime }: Pick<VmIdentity, "pid" | "startTim
 
 /**
  * `same`: the process of this VM is alive. `other`: pid and start time match a live process that does not have the
- * uuid.
+ * uuid. A process can change its command line, so that of a confined run directory is known by its user.
  */
-export function recognize(identity: VmIdentity): "same" | "other" | "gone" {
+export function recognize(identity: VmIdentity, dir?: RunDir): "same" | "other" | "gone" {
   if (!isRunning(identity)) return "gone";
+  const user = dir === undefined ? null : confinedUser(dir);
+  if (user !== null && runsAs(identity.pid, user)) return "same";
   return claimedUuid(identity.pid) === identity.uuid ? "same" : "other";
 }
 

@@ -2,7 +2,7 @@
 
 import { execFile, execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { createWriteStream, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, createWriteStream, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { connect, createServer, type Socket } from "node:net";
 import { homedir } from "node:os";
 import { join } from "node:path";
@@ -12,6 +12,7 @@ import { promisify } from "node:util";
 
 import { QmpClient } from "../../src/vm/qemu/qmp-client.ts";
 import { eventually } from "../system/eventually.ts";
+import { programDirectory } from "../system/program-directory.ts";
 
 /**
  * Returns the path of the Debian image. It is made once, and again if its script changes. BLIXARD_DEBIAN_IMAGE names
@@ -42,7 +43,7 @@ const savingSocket = "saving.sock";
 export function underSavedMemory(directory: string): readonly string[] {
   const qemu = "/usr/bin/qemu-system-x86_64";
   const real = join(directory, "qemu/bin/qemu-system-x86_64");
-  mkdirSync(join(directory, "qemu/bin"), { recursive: true });
+  programDirectory(directory, "qemu/bin");
   // QEMU searches its firmware and its modules beside itself.
   for (const name of ["share", "lib"]) execFileSync("ln", ["-sfn", `/usr/${name}`, join(directory, "qemu", name)]);
   writeFileSync(real, "");
@@ -52,7 +53,7 @@ export function underSavedMemory(directory: string): readonly string[] {
     'case "$*" in',
     `*guest=${quick}*) exec "${real}" "$@" -incoming fd:9 9< <(exec cat "${memoryIn(directory)}") ;;`,
     // Without this state, a guest continues although it was paused when its memory was saved.
-    `*-uuid*) exec "${real}" "$@" -qmp unix:${savingSocket},server=on,wait=off -global migration.store-global-state=off ;;`,
+    `*-uuid*) exec "${real}" "$@" -qmp unix:own/${savingSocket},server=on,wait=off -global migration.store-global-state=off ;;`,
     "esac",
     `exec "${real}" "$@"`,
   ];
@@ -72,6 +73,7 @@ export async function saveMemory(directory: string, runDirectory: string): Promi
       pipeline(from, createWriteStream(memoryIn(directory))).then(resolve, reject);
     }).listen(socket);
   });
+  chmodSync(socket, 0o666); // for the user of the VM
   const qmp = await QmpClient.connect({ path: runDirectory }, savingSocket, 20_000, () => undefined);
   try {
     await qmp.execute("migrate-set-parameters", { "max-bandwidth": 2 ** 33 }, 20_000);

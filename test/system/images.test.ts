@@ -207,7 +207,7 @@ test.skipIf(reason !== null)(
     const cds = ["--image", "windows", "--cdrom", "drivers"];
     await n1.json(["vm", "create", "win", ...cds, "--disk", "1", "--node", "n1", "--wait"]);
     const { pid } = await cluster.vmWithPid("win");
-    expect(readFileSync(`/proc/${pid}/cmdline`, "utf8")).toContain(blobOf(n1, drivers));
+    expect(execFileSync("ls", ["-l", `/proc/${pid}/fd`], { encoding: "utf8" })).toContain(blobOf(n1, drivers));
     await n1.json(["vm", "stop", "win", "--force", "--wait"]);
     await n1.json(["vm", "delete", "win", "--wait"]);
     for (const name of ["drivers", "windows"]) await n1.json(["image", "remove", name]);

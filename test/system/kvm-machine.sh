@@ -32,6 +32,9 @@ mount -t virtiofs root /new
 mount -t proc none /new/proc
 mount -t sysfs none /new/sys
 mount -t devtmpfs none /new/dev
+# As udev does. If only root could open it, no guest would be confined.
+chown 0:104 /new/dev/kvm
+chmod 660 /new/dev/kvm
 mount -t tmpfs none /new/run
 mount --bind /new/dev /dev
 ip link set lo up

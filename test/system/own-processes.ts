@@ -110,9 +110,12 @@ export function killIfThere(pid: number, signal: NodeJS.Signals): void {
 function workingDirectory(pid: number): string | null {
   try {
     const directory = readlinkSync(`/proc/${pid}/cwd`).replace(/ \(deleted\)$/, "");
-    // `qemu-nbd` leaves its directory. Its last argument is the file that it serves.
+    // `qemu-nbd` leaves its directory. The directory of its key is an argument, or a descriptor if it is confined.
     const words = directory === "/" ? readFileIfThere(`/proc/${pid}/cmdline`).split("\0") : [];
-    return words[0] === "qemu-nbd" ? (words.at(-2) ?? directory) : directory;
+    const named = words[0] === "qemu-nbd" ? /,dir=([^,]+),/.exec(words.join(" "))?.[1] : undefined;
+    return named?.startsWith("/proc/self/")
+      ? readlinkSync(named.replace("self", String(pid))).replace(/ \(deleted\)$/, "")
+      : (named ?? directory);
   } catch {
     return null;
   }

@@ -4,7 +4,7 @@
  */
 
 import { execFileSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect } from "vitest";
 import { latestTpmRecord, nvramOffsets, tpmBytes, variablesBytes } from "../../src/base/nvram-format.ts";
@@ -20,6 +20,7 @@ import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
 import { story } from "./story.ts";
 import type { TestNode } from "./test-node.ts";
+import { ownPath } from "../../src/vm/confined-directory.ts";
 
 const run = useRun();
 const waitMs = 600_000;
@@ -32,6 +33,8 @@ const reason = missingForQemu("qemu-nbd", "prlimit") ?? lackingPackages().map((i
 if (reason !== undefined) process.stdout.write(`no VM gets UEFI and a TPM: ${reason}\n`);
 
 const fileOn = ({ dataDir }: TestNode, name: string): string => join(dataDir, "vms", uuid, name);
+const tpmFileOn = (node: TestNode): Buffer =>
+  readFileSync(fileOn(node, join("tpm", ownPath({ path: fileOn(node, "tpm") }, "tpm2-00.permall"))));
 const nvramOn = (node: TestNode): Buffer => readFileSync(fileOn(node, "disk.raw")).subarray(0, 4 * 2 ** 20);
 const tpmOn = (node: TestNode) => latestTpmRecord(nvramOn(node).subarray(nvramOffsets.tpm).subarray(0, tpmBytes));
 const exclusions = async (): Promise<number> =>
@@ -70,7 +73,7 @@ async function expectVariables(node: TestNode, ...names: readonly string[]): Pro
 /** Both files get the present state of the TPM. */
 async function expectTpmInBoth(): Promise<void> {
   const { owner, keeper } = await places();
-  const hasIt = (node: TestNode) => tpmOn(node)?.state.equals(readFileSync(fileOn(owner, "tpm/tpm2-00.permall")));
+  const hasIt = (node: TestNode) => tpmOn(node)?.state.equals(tpmFileOn(owner));
   await eventually(() => hasIt(owner) && hasIt(keeper), waitMs, "both copies have the state of the TPM");
   expect(nvramOn(keeper).equals(nvramOn(owner))).toBe(true);
 }
@@ -153,7 +156,7 @@ describe.skipIf(reason !== undefined)("a VM with UEFI and a TPM", () => {
     await keeper.json(["vm", "wait", "pc", "--timeout", "10m"]);
     await booted(keeper);
     await expectVariables(keeper, "first", "second", "third");
-    expectSameTpm(firstTpm, readFileSync(fileOn(keeper, "tpm/tpm2-00.permall")));
+    expectSameTpm(firstTpm, tpmFileOn(keeper));
     await owner.start();
   });
 
@@ -162,10 +165,11 @@ describe.skipIf(reason !== undefined)("a VM with UEFI and a TPM", () => {
     const { owner, keeper } = await places();
     const before = await exclusions();
     const { pid } = processesIn(keeper.dataDir).find(({ commandLine }) => commandLine[0] === "qemu-nbd")!;
+    const { uid, gid } = statSync(`/proc/${pid}`);
     await owner.kill9();
-    execFileSync("prlimit", ["--pid", `${pid}`, "--fsize=1:unlimited"]);
+    execFileSync("prlimit", ["--pid", `${pid}`, "--fsize=1:unlimited"], { uid, gid });
     await setVariable(owner, "fourth");
-    execFileSync("prlimit", ["--pid", `${pid}`, "--fsize=unlimited"]);
+    execFileSync("prlimit", ["--pid", `${pid}`, "--fsize=unlimited"], { uid, gid });
     expect(nvramOn(keeper).equals(nvramOn(owner))).toBe(false);
     await owner.start();
     await eventually(async () => (await exclusions()) > before, waitMs, "the copy is excluded");
@@ -215,7 +219,7 @@ describe.skipIf(reason !== undefined)("a VM with UEFI and a TPM", () => {
     await expectVariables(owner, "fourth");
     await setVariable(owner, "fifth");
     expect(nvramOn(owner).includes(Buffer.from("fifth", "utf16le"))).toBe(true);
-    const present = (): Buffer => readFileSync(fileOn(owner, "tpm/tpm2-00.permall"));
+    const present = (): Buffer => tpmFileOn(owner);
     await eventually(() => tpmOn(owner)?.state.equals(present()), waitMs, "the disk has the state of the TPM");
     expect(present().equals(imported)).toBe(false);
     expectSameTpm(firstTpm, present());

@@ -3,7 +3,7 @@
  * BLIXARD_OTHER_ROOT. A move works, or is refused before it begins.
  */
 
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { countingDisk, countsOn } from "./boot-disk.ts";
@@ -15,6 +15,7 @@ import { expectRefusal, type Json, succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
 import type { TestNode } from "./test-node.ts";
+import { programDirectory } from "./program-directory.ts";
 
 const program = "qemu-system-x86_64";
 const reason = missingForQemu() ?? missingRoot();
@@ -46,8 +47,7 @@ describe.skipIf(reason !== null)(
       const [here, there] = cluster.nodes as [TestNode, TestNode];
       const before = await qemuOf(there);
       // The worker is upgraded, or the reverse. It corrects its record without a new registration.
-      const directory = join(run.directory, "other-qemu");
-      mkdirSync(directory);
+      const directory = programDirectory(run.directory, "other-qemu");
       const words = otherQemu().map((word) => `'${word}'`);
       writeFileSync(join(directory, program), `#!/bin/sh\nexec ${words.join(" ")} "$@"\n`, { mode: 0o755 });
       there.launchOptions = { ...steadyVms, environment: { PATH: `${directory}:${process.env["PATH"]}` } };

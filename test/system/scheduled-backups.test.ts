@@ -17,6 +17,7 @@ import { missingForQemu } from "./qemu-here.ts";
 import { useRunWithClusterPerTest } from "./run.ts";
 import { filesWith, secretsIn } from "./secrets.ts";
 import type { TestNode } from "./test-node.ts";
+import { programDirectory } from "./program-directory.ts";
 
 const run = useRunWithClusterPerTest();
 const waitMs = 240_000;
@@ -245,10 +246,11 @@ test(
   async ({ skip }) => {
     skip(missingForQemu() !== null, missingForQemu() ?? "");
     // A script in place of QEMU records its arguments.
-    const bin = join(run.directory, "bin");
+    const bin = programDirectory(run.directory);
     const starts = join(run.directory, "starts");
     const path = process.env["PATH"];
-    fs.mkdirSync(bin);
+    fs.writeFileSync(starts, "");
+    fs.chmodSync(starts, 0o666);
     const script = `#!/bin/sh\necho "$*" >>'${starts}'\nPATH='${path}' exec qemu-system-x86_64 "$@"\n`;
     fs.writeFileSync(join(bin, "qemu-system-x86_64"), script, { mode: 0o755 });
     const startsOf = (vm: string) =>

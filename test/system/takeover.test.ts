@@ -1,7 +1,7 @@
 /** A second copy takes over with an image that only the owner had, and from a disk that fails (row D5). */
 
 import { execFileSync } from "node:child_process";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { bootIso, countingDisk } from "./boot-disk.ts";
@@ -12,29 +12,36 @@ import { expectRefusal, succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
 import type { TestNode } from "./test-node.ts";
+import { programDirectory } from "./program-directory.ts";
+import { machineObstacle } from "../../src/vm/confinement-support.ts";
 
 const run = useRun();
 const waitMs = 180_000;
 const waits = ["--wait", "--timeout", `${waitMs}ms`];
 let cluster: Cluster;
 
+/** In the run directory, where QEMU can delete it. */
+const failFile = (await machineObstacle()) === null ? "own/fail" : "fail";
+
 /** QEMU runs in the directory of its VM. One flush fails for each file `fail` there. */
 const failingFlush = `#include <errno.h>
 #include <unistd.h>
 #include <sys/syscall.h>
-int fdatasync(int fd) { if (unlink("fail") == 0) { errno = EIO; return -1; } return syscall(SYS_fdatasync, fd); }
+int fdatasync(int fd) { if (unlink(FAIL) == 0) { errno = EIO; return -1; } return syscall(SYS_fdatasync, fd); }
 `;
 
 /** Returns a search path in which QEMU has `failingFlush`. It lacks io_uring, so all disks use the page cache. */
 function pathWithFailingQemu(): string {
-  const [bin, path = ""] = [join(run.directory, "bin"), process.env["PATH"]];
-  mkdirSync(bin);
-  execFileSync("gcc", ["-shared", "-fPIC", "-o", join(bin, "fail.so"), "-x", "c", "-"], { input: failingFlush });
+  const bin = programDirectory(run.directory);
+  const path = process.env["PATH"];
+  execFileSync("gcc", ["-shared", "-fPIC", `-DFAIL="${failFile}"`, "-o", join(bin, "fail.so"), "-x", "c", "-"], {
+    input: failingFlush,
+  });
   const script = `#!/bin/sh
 case "$*" in *io_uring*) exit 1 ;; esac
 PATH='${path}' LD_PRELOAD='${bin}/fail.so' exec qemu-system-x86_64 "$@"
 `;
-  writeFileSync(join(bin, "qemu-system-x86_64"), script, { mode: 0o700 });
+  writeFileSync(join(bin, "qemu-system-x86_64"), script, { mode: 0o755 });
   return `${bin}:${path}`;
 }
 
@@ -61,7 +68,7 @@ async function createWriter(name: string, replicas: string): Promise<string> {
   return (await cluster.vm(name)).uuid;
 }
 
-const failFlush = (uuid: string) => writeFileSync(join(cluster.node("n1").dataDir, "vms", uuid, "fail"), "");
+const failFlush = (uuid: string) => writeFileSync(join(cluster.node("n1").dataDir, "vms", uuid, failFile), "");
 const diskOn = ({ dataDir }: TestNode, uuid: string) => readFileSync(join(dataDir, "vms", uuid, "disk.raw"));
 
 async function writesOn(node: TestNode, uuid: string): Promise<void> {
@@ -136,7 +143,7 @@ describe.skipIf(missingForQemu("qemu-nbd", "gcc") !== null)("two workers", () =>
     await eventually(async () => (await cluster.vm("back")).secondCopy.state === "in-sync", waitMs, "it has a copy");
     failFlush(uuid);
     const seed = await eventually(
-      () => readFileSync(join(n2.dataDir, "vms", uuid, "seed.iso"), "latin1"),
+      () => readFileSync(join(n2.dataDir, "vms", uuid, "seed.iso"), "latin1") || null, // empty while it is written
       waitMs,
       "it starts on n2",
     );

@@ -3,46 +3,47 @@
  * so it starts at little cost, and the file of the disk changes only when the test writes.
  */
 
-import { mkdirSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { guestAgentSocket } from "../../src/vm/qemu/qemu-guest-agent.ts";
 import { QmpClient } from "../../src/vm/qemu/qmp-client.ts";
 import { bootDisk } from "./boot-disk.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { processesIn } from "./own-processes.ts";
+import { programDirectory } from "./program-directory.ts";
 import type { LaunchOptions, TestNode } from "./test-node.ts";
 
 export const mib = 2 ** 20;
 export const waitMs = 240_000;
 const socket = "test.sock";
 
-/** Stands for the agent that a boot loader lacks, for which each backup would wait 10 s. It has no file systems. */
-function startAgent(path: string): void {
-  const server = createServer((connection) => {
-    const lines = createInterface(connection.unref()).on("error", () => undefined);
-    lines.on("line", (line) => {
-      const { execute, arguments: { id = 0 } = {} } = JSON.parse(line.slice(line.indexOf("{")));
-      const isKnown = /^guest-(?:sync|fsfreeze)/.test(execute);
-      connection.write(`${JSON.stringify(isKnown ? { return: id } : { error: { desc: "no such command" } })}\n`);
-    });
-  });
-  server.listen(path).unref();
-}
+/**
+ * Stands for the agent that a boot loader lacks, for which each backup would wait 10 s. It has no file systems. It runs
+ * beside QEMU, because the daemon connects only to sockets of the VM's user.
+ */
+const agent = String.raw`
+use Socket;
+socket(my $server, PF_UNIX, SOCK_STREAM, 0);
+bind($server, pack_sockaddr_un($ARGV[0])) && listen($server, 8) or die "$ARGV[0]: $!";
+$SIG{PIPE} = "IGNORE";
+while (accept(my $daemon, $server)) {
+  while (<$daemon>) {
+    my $id = /"id":(\d+)/ ? $1 : 0;
+    syswrite($daemon, /"guest-(sync|fsfreeze)/ ? qq({"return":$id}\n) : qq({"error":{"desc":"no such command"}}\n));
+  }
+}`;
 
 /** Options for daemons whose QEMU has the second monitor. */
 export function withTestMonitor(directory: string): LaunchOptions {
-  const bin = join(directory, "bin");
-  const agent = join(directory, "agent.sock");
+  const bin = programDirectory(directory);
   const path = process.env["PATH"];
-  mkdirSync(bin, { recursive: true });
-  startAgent(agent);
+  writeFileSync(join(bin, "agent.pl"), agent, { mode: 0o644 });
   const script = `#!/bin/bash
 if [[ "$*" == *qmp.sock* ]]; then
-  ln -sf '${agent}' ${guestAgentSocket}
-  set -- "\${@//${guestAgentSocket}/unused.sock}" -qmp unix:${socket},server=on,wait=off
+  [ -d own ] && own=own/
+  setpriv --pdeathsig KILL perl '${bin}/agent.pl' "\${own}${guestAgentSocket}" &
+  set -- "\${@//${guestAgentSocket}/unused.sock}" -qmp "unix:\${own}${socket},server=on,wait=off"
 fi
 PATH='${path}' exec qemu-system-x86_64 "$@"
 `;

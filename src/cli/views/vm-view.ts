@@ -47,6 +47,8 @@ interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts" | "killed"
   readonly waiting?: string;
   /** Why the guest reaches no other machine. */
   readonly isolated?: string;
+  /** Why its processes have the rights of the daemon. */
+  readonly unconfined?: string;
   /** Addresses of the guest, as far as they are known. */
   readonly addresses?: readonly string[];
 }
@@ -195,6 +197,7 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     place,
     waiting,
     isolated,
+    unconfined,
     addresses = [],
     description,
   } = details;
@@ -225,6 +228,7 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     ["addresses", addresses.join(", ") || null],
     ["publishes", publish.length === 0 ? null : publish.map(formatPublishedPort).join(", ")],
     ["access", isolated === undefined ? null : { text: `no other machine: ${isolated}`, tone: "warning" }],
+    ["unconfined", unconfined === undefined ? null : { text: unconfined, tone: "warning" }],
     ["restart", restart && restartText(restart, attempts)],
     ["boot deadline", bootDeadlineMs === undefined ? null : formatDuration(bootDeadlineMs)],
     ["health check", healthCheck === undefined ? null : formatHealthCheck(healthCheck)],

@@ -9,6 +9,7 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import type { MachineCommands } from "../../shell/round-loop.ts";
 import type { CommandState } from "../../worker/round-turn.ts";
+import { withOrdinaryOomScore } from "../../system/oom-score.ts";
 
 /** The text of the operator is an argument, and no part of this script. */
 const wrapper = 'echo $$ >"$1/pid"; /bin/sh -c "$2" >"$1/output" 2>&1; echo $? >"$1/part"; mv "$1/part" "$1/status"';
@@ -42,7 +43,15 @@ export class CommandDirectory implements MachineCommands {
       for (const old of this.#directories().slice(0, -keptCommands)) rmSync(old, { recursive: true, force: true });
       mkdirSync(directory, { recursive: true, mode: 0o700 });
       const options = { cwd: "/", detached: true, stdio: "ignore", env: { ...env, HOME: homedir() } } as const;
-      const child = spawn("/bin/sh", ["-c", wrapper, "blixard-maintenance", directory, script], options);
+      const [shell = "", ...args] = withOrdinaryOomScore([
+        "/bin/sh",
+        "-c",
+        wrapper,
+        "blixard-maintenance",
+        directory,
+        script,
+      ]);
+      const child = spawn(shell, args, options);
       this.#own.set(directory, null);
       child.on("error", failed).on("exit", () => this.#own.delete(directory));
       child.unref();

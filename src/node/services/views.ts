@@ -132,10 +132,10 @@ export function vmView(
   machine: MachineState,
   record: VmRecord,
   ownerName: string,
-  here: Pick<VmHere, "pid" | "blocked" | "isolated" | "guest" | "isGone" | "scrub"> & Silence,
+  here: Pick<VmHere, "pid" | "blocked" | "isolated" | "unconfined" | "guest" | "isGone" | "scrub"> & Silence,
   isTyped = true,
 ): Init<VmView> {
-  const { pid, blocked, isolated } = here;
+  const { pid, blocked, isolated, unconfined } = here;
   const level = levelOf(machine);
   const vm = vmInWords(record, level);
   const { spec, uuid, owner, desired, generation, failure, exit, placement, changedIndex } = vm;
@@ -149,7 +149,7 @@ export function vmView(
   const details: ViewDetails = Object.assign(
     detailsOf(vm, unseen ?? (wait === null ? (doubt?.reason ?? blocked) : `waits for ${wait}`)),
     isOutdated ? doubtedDetails(vm, doubt) : {},
-    { isolated, secondCopy: secondCopyView(machine, record), guest: here.guest, scrub: here.scrub },
+    { isolated, unconfined, secondCopy: secondCopyView(machine, record), guest: here.guest, scrub: here.scrub },
     record.damages === undefined ? {} : { damages: damageViews(machine, record) },
     moveDetails(machine, vm),
   );

@@ -28,7 +28,7 @@ export interface ExecutorOptions {
   readonly dialNode: DialNode;
   readonly pacer: TransferPacer;
   /** Where this worker receives second copies. */
-  readonly copyPlace: { readonly host: string; readonly ports: PortRange };
+  readonly copyPlace: { readonly host: string; readonly ports: PortRange; readonly confines?: () => boolean };
   readonly scrubEveryMs: number;
   readonly bootDeadlineMs: number;
   readonly stopGraceMs: number;

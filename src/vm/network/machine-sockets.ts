@@ -3,12 +3,14 @@
  * no address and no route leads from the guests to the machine.
  */
 
-import { spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import type { Socket as Datagrams } from "node:dgram";
+import { closeSync, openSync } from "node:fs";
 import type { Server, Socket } from "node:net";
+import { fileURLToPath } from "node:url";
 
 import { hangMs } from "../../base/time-limits.ts";
-import { programCommand } from "../../system/program-command.ts";
+import { withRights } from "../confined-command.ts";
 
 export interface SocketWish {
   /** `bind` is for UDP, the others for TCP. */
@@ -25,28 +27,53 @@ export type OpenSockets = (
   receive: (place: number, opened: MachineSocket | string) => void,
 ) => Promise<void>;
 
-/** `namespace` is a file descriptor of the machine's network namespace. */
-export function machineSockets(namespace: number): OpenSockets {
-  return (wishes, receive) =>
+/**
+ * `namespace` is a file descriptor of the machine's network namespace. The child runs as `user`, because the daemon
+ * takes a connection of root for that of an admin. It ends with this process; `onEnd` is called if it ends earlier.
+ */
+export function machineSockets(namespace: number, user: number | null, onEnd: () => void): OpenSockets {
+  const child = startChild(namespace, user).on("error", onEnd).on("exit", onEnd);
+  const waiting = new Map<number, (opened: MachineSocket | string) => void>();
+  let lastId = 0;
+  child.on("message", ({ id, error }: { id: number; error?: string }, handle) => {
+    const socket = handle as MachineSocket | undefined;
+    const receive = waiting.get(id);
+    if (receive !== undefined) receive(error ?? socket ?? "EMFILE");
+    else if (socket !== undefined) void ("close" in socket ? socket.close() : socket.destroy());
+  });
+  child.unref();
+  child.channel?.unref();
+  const open = (wish: SocketWish, receive: (opened: MachineSocket | string) => void): Promise<void> =>
     new Promise((resolve) => {
-      if (wishes.length === 0) return resolve();
-      const left = new Set(wishes.keys());
-      const child = spawn("nsenter", ["--net=/proc/self/fd/4", ...programCommand(import.meta.url, "socket-program")], {
-        stdio: ["ignore", "ignore", "inherit", "ipc", namespace],
-        timeout: hangMs,
-        killSignal: "SIGKILL",
-      });
-      const end = (error: string): void => {
-        for (const place of left) receive(place, error);
-        left.clear();
+      const id = ++lastId;
+      const settle = (opened: MachineSocket | string): void => {
+        clearTimeout(late);
+        waiting.delete(id);
+        receive(opened);
         resolve();
       };
-      child.on("message", ({ place, error }: { place: number; error?: string }, socket) => {
-        if (left.delete(place)) receive(place, error ?? (socket as MachineSocket | undefined) ?? "EMFILE");
-        if (left.size === 0) child.kill("SIGKILL");
-      });
-      child.on("error", (error: NodeJS.ErrnoException) => end(error.code ?? error.message));
-      child.once("exit", () => end("ETIMEDOUT"));
-      child.send(wishes);
+      const late = setTimeout(settle, hangMs, "ETIMEDOUT");
+      waiting.set(id, settle);
+      child.send({ id, ...wish });
     });
+  return async (wishes, receive) => {
+    // In turn, because the child would accept the clients of a socket that waits to be passed on.
+    for (const [place, wish] of wishes.entries()) await open(wish, (opened) => receive(place, opened));
+  };
+}
+
+/** The child reads its program on stdin, because its user may have no access to the files of blixard. */
+function startChild(namespace: number, user: number | null): ChildProcess {
+  const extension = import.meta.url.endsWith(".ts") ? "ts" : "js";
+  const program = openSync(fileURLToPath(new URL(`./socket-program.${extension}`, import.meta.url)), "r");
+  const node = [process.execPath, "--v8-pool-size=1", "--input-type=module", "-", "socket-program"];
+  const command = user === null ? node : withRights({ user, hasLowPorts: true }, node);
+  try {
+    return spawn("nsenter", ["--net=/proc/self/fd/4", ...command], {
+      cwd: "/",
+      stdio: [program, "ignore", "inherit", "ipc", namespace],
+    });
+  } finally {
+    closeSync(program);
+  }
 }

@@ -14,6 +14,7 @@ import type { Namespace } from "./namespace.ts";
 import type { ProcessRequest, ProcessStatus, Tables } from "./process-messages.ts";
 import { controlSocket, readLine, writeLine } from "./process-messages.ts";
 import { programCommand } from "../../system/program-command.ts";
+import { machineObstacle } from "../confinement-support.ts";
 
 const logFile = "process.log";
 
@@ -22,6 +23,8 @@ export interface ProcessOptions {
   readonly version: string;
   /** Returns the name servers to which the questions of guests go. */
   readonly resolvers: () => Promise<readonly string[]>;
+  /** Whether the process gives up root, if this machine allows that. Default: no. */
+  readonly confines?: () => boolean;
   /** Called when a process has ended that this daemon has started. */
   readonly onEnd: () => void;
 }
@@ -82,7 +85,8 @@ export class NetworkProcess {
     const { name, range, peers, guests, names, ports } = plan;
     const tables: Tables = { name, range, peers, guests, names, ports, resolvers: await this.#options.resolvers() };
     const version = createHash("sha256").update(JSON.stringify(tables)).digest("hex");
-    const words = [plan.serviceAddress, plan.self.address, this.#options.version];
+    const isConfined = this.#options.confines?.() === true && (await machineObstacle()) === null;
+    const words = [plan.serviceAddress, plan.self.address, this.#options.version, ...(isConfined ? ["confined"] : [])];
     let status = await this.#askStatus();
     if (status !== null && status.identity !== words.join(" ")) {
       await this.#ask({ kind: "retire" });
@@ -102,7 +106,9 @@ export class NetworkProcess {
   }
 
   async #start(words: readonly string[]): Promise<ProcessStatus> {
-    const child = this.#namespace.start([...programCommand(import.meta.url, "network-program"), ...words], logFile);
+    const prefix = words.includes("confined") ? ["setpriv", "--no-new-privs"] : [];
+    const command = [...prefix, ...programCommand(import.meta.url, "network-program"), ...words];
+    const child = this.#namespace.start(command, logFile);
     const endMs = performance.now() + hangMs;
     while (child.exitCode === null && child.signalCode === null && performance.now() < endMs) {
       await delay(25);

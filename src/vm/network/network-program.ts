@@ -2,13 +2,17 @@
  * The network process: one for each network of a worker, in the namespace and the directory of this network. It serves
  * DHCP, names and published ports from the tables that the daemon has sent last, also while no daemon runs.
  *
- *     node network-program.js SERVICE-ADDRESS OWN-ADDRESS VERSION      3<NAMESPACE-OF-THE-MACHINE
+ *     node network-program.js SERVICE-ADDRESS OWN-ADDRESS VERSION [confined]      3<NAMESPACE-OF-THE-MACHINE
+ *
+ * With `confined`, it becomes a user of its own as soon as it listens, before it reads a packet.
  */
 
-import { readlinkSync, rmSync } from "node:fs";
+import { spawn } from "node:child_process";
+import { closeSync, readlinkSync, rmSync } from "node:fs";
 import { createServer, type Socket } from "node:net";
 import { SerialQueue } from "../../base/serial-queue.ts";
 
+import { newUser } from "../confined-user.ts";
 import { GuestServices } from "./guest-services.ts";
 import { machineSockets } from "./machine-sockets.ts";
 import { NameForwarder } from "./name-forwarder.ts";
@@ -16,14 +20,17 @@ import { answerProbes, probePeers } from "./peer-probes.ts";
 import type { ProcessRequest, ProcessStatus, Tables } from "./process-messages.ts";
 import { controlSocket, readLine, writeLine } from "./process-messages.ts";
 import { connectWithin, join, PublishedPorts } from "./published-ports.ts";
-import { runTool } from "./tools.ts";
+import { toolPath } from "./tools.ts";
 
 const connectMs = 10_000;
 const directoryCheckMs = 5_000;
 
 const words = process.argv.slice(2);
-const [serviceAddress = "", ownAddress = ""] = words;
-const open = machineSockets(3);
+const [serviceAddress = "", ownAddress = "", , confinement] = words;
+const user = confinement === "confined" ? newUser() : null;
+// Only root can start another child, so the daemon replaces this process.
+const open = machineSockets(3, user, () => process.exit(1));
+closeSync(3);
 const forwarder = new NameForwarder(open);
 const services = new GuestServices(serviceAddress, forwarder);
 const ports = new PublishedPorts(open);
@@ -71,8 +78,20 @@ rmSync(controlSocket, { force: true });
 const control = createServer({ allowHalfOpen: true }, (daemon) => void serve(daemon).catch(() => daemon.destroy()));
 control.listen(controlSocket);
 
-// No daemon finds this process without its directory, and a new one needs the ports and the id of the tunnel.
-setInterval(() => {
-  const end = (): never => process.exit();
-  if (readlinkSync("/proc/self/cwd").endsWith(" (deleted)")) runTool(["ip", "link", "del", "vx"]).then(end, end);
-}, directoryCheckMs).unref();
+// No daemon finds this process without its directory, and a new one needs the ports and the id of the tunnel. Only
+// root can delete the tunnel, so a shell waits for the end of this process. It reads nothing of it.
+const deleteTunnel = 'read -r _; case $(readlink /proc/$$/cwd) in *" (deleted)") exec ip link del vx ;; esac';
+const cleaner = spawn("/bin/sh", ["-c", deleteTunnel], {
+  stdio: ["pipe", "ignore", "ignore"],
+  env: { PATH: toolPath },
+});
+cleaner.unref();
+(cleaner.stdin as Socket).unref();
+setInterval(() => readlinkSync("/proc/self/cwd").endsWith(" (deleted)") && process.exit(), directoryCheckMs).unref();
+
+if (user !== null) {
+  process.setgroups?.([]);
+  process.setgid?.(user);
+  process.setuid?.(user);
+  if (process.geteuid?.() !== user) throw new Error(`the process cannot become the user with id ${user}`);
+}

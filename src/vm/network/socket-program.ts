@@ -1,12 +1,14 @@
-/** A short-lived program in the namespace of the machine. It opens sockets, and passes them to its parent. */
+// A child of a network process in the namespace of the machine. It opens sockets, and passes them to its parent; see
+// `machine-sockets.ts`.
+//
+// `node --input-type=module -` reads this file on stdin, both from the sources and from the build. So it must be plain
+// JavaScript, without type annotations (default values define the types), and may import only modules of Node.
 
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 
-import type { MachineSocket, SocketWish } from "./machine-sockets.ts";
-
-async function open({ kind, address, port }: SocketWish): Promise<MachineSocket> {
+async function open(kind = "", address = "", port = 0) {
   const socket =
     kind === "listen"
       ? createServer().listen({ host: address, port })
@@ -18,16 +20,11 @@ async function open({ kind, address, port }: SocketWish): Promise<MachineSocket>
 }
 
 /** This process must not take a client or a packet away, so it closes each socket at once. */
-async function pass(wish: SocketWish, place: number): Promise<void> {
-  const opened = await open(wish).catch((error: NodeJS.ErrnoException) => error.code ?? error.message);
-  await new Promise((sent) => {
-    if (typeof opened === "string") process.send?.({ place, error: opened }, sent);
-    else process.send?.({ place }, opened, sent);
-  });
-  if (typeof opened !== "string" && "close" in opened) opened.close();
+async function pass({ id = 0, kind = "", address = "", port = 0 }) {
+  const opened = await open(kind, address, port).catch((error) => String(error.code ?? error.message));
+  if (typeof opened === "string") process.send?.({ id, error: opened });
+  else process.send?.({ id }, opened, () => "close" in opened && opened.close());
 }
 
 process.once("disconnect", () => process.exit());
-process.on("message", (wishes: readonly SocketWish[]) => {
-  void wishes.reduce((former, wish, place) => former.then(() => pass(wish, place)), Promise.resolve());
-});
+process.on("message", (wish) => void pass(Object(wish)));

@@ -2,13 +2,19 @@
 
 import { spawn } from "node:child_process";
 import { randomBytes, randomInt } from "node:crypto";
-import { closeSync, openSync, readFileSync } from "node:fs";
+import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
 import { readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
+import { withOrdinaryOomScore } from "../../system/oom-score.ts";
+import { firstDescriptor, inheritedPath, launched } from "../confined-command.ts";
+import { confineDirectory, confinedUser, ownPath, releaseDirectory, shareFile } from "../confined-directory.ts";
+import { kill, newUser, runsAs } from "../confined-user.ts";
+import { machineObstacle } from "../confinement-support.ts";
+import { vmEnvironment } from "../guard.ts";
 import { writeKey } from "./link-key.ts";
 import { option } from "./qemu-arguments.ts";
 
@@ -21,12 +27,17 @@ const pollMs = { starting: 20, ending: 2 } as const;
  */
 const priority = "NORMAL:-CIPHER-ALL:+AES-128-GCM";
 
+/** A confined server leaves its working directory, so it inherits that, and the file that it serves. */
+const descriptors = { directory: firstDescriptor, file: firstDescriptor + 1 } as const;
+
 export interface ServerOrder {
   /** Identifies the link. It is the name of the export. */
   readonly link: string;
   readonly bytes: number;
   readonly host: string;
   readonly ports: { readonly first: number; readonly last: number };
+  /** Whether the server runs as a user of its own, if this machine allows that. Default: no. */
+  readonly confines?: () => boolean;
 }
 
 export class NbdProcess {
@@ -42,6 +53,8 @@ export class NbdProcess {
     const key = randomBytes(32);
     await writeKey(this.#directory, key);
     await writeFile(join(this.#directory, "link"), order.link, { mode: 0o600 });
+    const isConfined = order.confines?.() === true && (await machineObstacle()) === null;
+    await (isConfined ? this.#confine(path) : releaseDirectory({ path: this.#directory }));
     const { first, last } = order.ports;
     const count = last - first + 1;
     // Each link begins elsewhere, so that the first attempt mostly succeeds.
@@ -52,6 +65,12 @@ export class NbdProcess {
     throw new UserError("DRIVER_FAILED", `the ports ${first} to ${last} are all in use`, {
       next: "Start the daemon of this worker with a larger range of --disk-ports.",
     });
+  }
+
+  async #confine(served: string): Promise<void> {
+    await confineDirectory({ path: this.#directory }, newUser());
+    for (const name of ["keys.psk", "dh-params.pem"]) await shareFile(join(this.#directory, name), "read");
+    await shareFile(served, "write");
   }
 
   /** Resolves when the process cannot write any more. */
@@ -66,6 +85,7 @@ export class NbdProcess {
         });
       kill(pid);
     }
+    await releaseDirectory({ path: this.#directory });
   }
 
   /** Returns the pid if the server runs, and the name of its link begins with `prefix`. */
@@ -73,6 +93,8 @@ export class NbdProcess {
     const [text, link] = await Promise.all([this.#text("pid"), this.#text("link")]);
     const pid = Number(text);
     if (!Number.isSafeInteger(pid) || pid <= 1 || link === "" || !link.startsWith(prefix)) return null;
+    const user = confinedUser({ path: this.#directory });
+    if (user !== null && runsAs(pid, user)) return pid;
     // Another process may have got the pid. The threads of a killed one may still write when its first has ended.
     const threads = await readdir(`/proc/${pid}/task`).catch(() => []);
     const lines = await Promise.all(threads.map((id) => textOf(`/proc/${pid}/task/${id}/cmdline`)));
@@ -83,47 +105,63 @@ export class NbdProcess {
     return textOf(join(this.#directory, file));
   }
 
+  /** Returns the command of the server, and the file that it writes when it listens. */
+  #command({ link, host }: ServerOrder, port: number, path: string) {
+    const directory = { path: this.#directory };
+    const user = confinedUser(directory);
+    const [dir, served] =
+      user === null ? [directory.path, path] : [inheritedPath(descriptors.directory), inheritedPath(descriptors.file)];
+    const pidFile = ownPath(directory, "pid");
+    // prettier-ignore
+    const command = [
+      program,
+      "--object", `tls-creds-psk,${option({ id: "key", endpoint: "server", dir, priority })}`, "--tls-creds", "key",
+      "--bind", host, "--port", String(port), "--export-name", link, "--pid-file", join(dir, pidFile),
+      "--format", path.endsWith(".qcow2") ? "qcow2" : "raw", "--discard", "unmap", served,
+    ];
+    const inherited = [
+      { kind: "path", descriptor: descriptors.directory, name: directory.path },
+      { kind: "path", descriptor: descriptors.file, name: path },
+    ] as const;
+    return {
+      command: withOrdinaryOomScore(user === null ? command : launched({ user }, inherited, command)),
+      listening: join(directory.path, pidFile),
+    };
+  }
+
   /** Starts the server in a session of its own. Returns false if the port is taken. */
-  async #listen({ link, host }: ServerOrder, port: number, path: string): Promise<boolean> {
+  async #listen(order: ServerOrder, port: number, path: string): Promise<boolean> {
     const dir = this.#directory;
     const logPath = join(dir, "log");
-    const pidPath = join(dir, "pid");
-    await rm(pidPath, { force: true });
+    const { command, listening } = this.#command(order, port, path);
+    for (const stale of [join(dir, "pid"), listening]) await rm(stale, { force: true });
     const log = openSync(logPath, "w", 0o600);
-    // prettier-ignore
-    const args = [
-      "--object", `tls-creds-psk,${option({ id: "key", endpoint: "server", dir, priority })}`, "--tls-creds", "key",
-      "--bind", host, "--port", String(port), "--export-name", link, "--pid-file", pidPath,
-      "--format", "raw", "--discard", "unmap", path,
-    ];
-    const env = { PATH: process.env["PATH"] ?? "", LC_ALL: "C" };
-    const child = spawn(program, args, { cwd: dir, detached: true, stdio: ["ignore", log, log], env });
+    const [file = program, ...args] = command;
+    const env = { PATH: [process.env["PATH"], vmEnvironment.PATH].filter(Boolean).join(":"), LC_ALL: "C" };
+    const child = spawn(file, args, { cwd: dir, detached: true, stdio: ["ignore", log, log], env });
     closeSync(log);
     child.unref();
     child.on("error", () => undefined); // it has no pid then
-    if (child.pid === undefined)
-      throw new UserError("DRIVER_UNAVAILABLE", `${program} cannot be run`, {
-        next: "Run on this worker: apt-get install -y qemu-utils",
-      });
+    if (child.pid === undefined) throw notInstalled();
     const hasEnded = (): boolean => child.exitCode !== null || child.signalCode !== null;
-    // It writes its pid when it listens.
     for (const end = performance.now() + hangMs; !hasEnded() && performance.now() < end; await delay(pollMs.starting))
-      if ((await this.pid()) !== null) return true;
+      if (existsSync(listening) && (await this.pid()) !== null) return true;
     child.kill("SIGKILL");
+    if (child.exitCode === 127) throw notInstalled();
     const said = readFileSync(logPath, "utf8").trim();
     if (said.includes("Address already in use")) return false;
     throw new UserError("DRIVER_FAILED", `${program} did not start: ${said || `no answer within ${hangMs} ms`}`);
   }
 }
 
-export function textOf(path: string): Promise<string> {
-  return readFile(path, "utf8").catch(() => "");
+function notInstalled(): UserError {
+  return new UserError("DRIVER_UNAVAILABLE", `${program} cannot be run`, {
+    next: "Run on this worker: apt-get install -y qemu-utils",
+  });
 }
 
-export function kill(pid: number): void {
-  try {
-    process.kill(pid, "SIGKILL");
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
-  }
+export { kill };
+
+export function textOf(path: string): Promise<string> {
+  return readFile(path, "utf8").catch(() => "");
 }

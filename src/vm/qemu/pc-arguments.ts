@@ -16,10 +16,15 @@ export const cdDrive = { id: "cdrom", node: "first-cd" } as const;
 type Pc = PcSettings & Pick<VmSpec, "nvram">;
 
 /** `cd` is the path of the ISO image for the second CD drive. */
-export function pcArguments(pc: Pc, extras: readonly MachineExtra[], cd: string | null): readonly string[] {
+export function pcArguments(
+  pc: Pc,
+  extras: readonly MachineExtra[],
+  cd: string | null,
+  isConfined = false,
+): readonly string[] {
   return [
     ...firmwareArguments(pc),
-    ...tpmArguments(pc),
+    ...tpmArguments(pc, isConfined),
     // Windows counts the interrupts of the clock, so QEMU makes up for those that it has missed.
     ...(pc.clock === "local" ? ["-rtc", "base=localtime,driftfix=slew"] : []),
     ...(extras.includes("tablet") ? tablet : []),
@@ -58,11 +63,11 @@ function firmwareArguments({ firmware, nvram }: Pc): readonly string[] {
   ];
 }
 
-function tpmArguments({ tpm, nvram }: Pc): readonly string[] {
+function tpmArguments({ tpm, nvram }: Pc, isConfined: boolean): readonly string[] {
   if (tpm !== true || nvram === undefined) return [];
   // prettier-ignore
   return [
-    "-chardev", `socket,${option({ id: "swtpm", path: tpmSocket })}`,
+    "-chardev", `socket,${option({ id: "swtpm", path: tpmSocket(isConfined) })}`,
     "-tpmdev", "emulator,id=tpm0,chardev=swtpm",
     "-device", "tpm-tis,tpmdev=tpm0",
   ];

@@ -19,6 +19,8 @@ import {
   rootDisk,
   type Volume,
 } from "../../machine/model/volume-layout.ts";
+import { firstDescriptor } from "../confined-command.ts";
+import { ownName } from "../confined-directory.ts";
 import type { Waits } from "../driver.ts";
 import { arrivingVolume } from "../volume-file.ts";
 import { volumeFile } from "../run-directory.ts";
@@ -55,6 +57,8 @@ interface MachineBase {
   readonly nics?: readonly QemuNic[];
   /** The kernel of the worker passes the packets of tap devices to the guest. */
   readonly hasVhost?: boolean;
+  /** QEMU runs without root: its sockets are in `own/`, and the launcher opens its taps and writes its pid. */
+  readonly isConfined?: boolean;
   /** Only for a machine like a PC. `pc-arguments.ts` has the arguments for the other settings. */
   readonly pc?: PcSettings;
 }
@@ -110,33 +114,34 @@ export function qemuArguments(machine: QemuMachine): readonly string[] {
   const bus = boot === undefined ? "device" : "pci";
   const hasHyperv = pc.hyperv === true && accel === "kvm";
   const diskBus = boot === undefined || pc.diskBus === undefined || pc.diskBus === "virtio" ? bus : pc.diskBus;
+  const own = (socket: string): string => (machine.isConfined === true ? join(ownName, socket) : socket);
   const logged = { logfile: "console.log", logappend: "on" };
   // prettier-ignore
   return [
     "-name", option({ guest: name }),
     "-uuid", uuid,
-    ...(boot === undefined ? kernelArguments(accel, machine) : diskBootArguments(accel, boot, pc)),
+    ...(boot === undefined ? kernelArguments(accel, machine) : diskBootArguments(accel, boot, pc, own(screenSocket))),
     "-cpu", [processorOption(model, accel, waits !== false), ...(hasHyperv ? [hypervOptions] : [])].join(","),
     "-m", `${whole("memoryMib", memoryMib)}M`,
     "-smp", String(whole("cpus", cpus)),
     "-nodefaults", "-no-user-config", "-nographic",
-    "-chardev", `socket,${option({ id: "ser0", path: "serial.sock", server: "on", wait: "off", ...logged })}`,
+    "-chardev", `socket,${option({ id: "ser0", path: own("serial.sock"), server: "on", wait: "off", ...logged })}`,
     "-serial", "chardev:ser0",
-    "-qmp", "unix:qmp.sock,server=on,wait=off",
+    "-qmp", `unix:${own("qmp.sock")},server=on,wait=off`,
     // A second monitor without a client: it reads one command from events.in and writes all events to events.out. So
     // the SHUTDOWN event is on disk even if no daemon was running.
     "-chardev", `pipe,${option({ id: "events", path: "events" })}`,
     "-mon", option({ chardev: "events", mode: "control" }),
-    "-pidfile", "pid",
+    ...(machine.isConfined === true ? [] : ["-pidfile", "pid"]),
     "-device", `virtio-serial-${bus}`,
-    "-chardev", `socket,${option({ id: "agent0", path: "agent.sock", server: "on", wait: "off" })}`,
+    "-chardev", `socket,${option({ id: "agent0", path: own("agent.sock"), server: "on", wait: "off" })}`,
     "-device", `virtserialport,${option({ chardev: "agent0", name: "blixard.agent.0" })}`,
     "-device", `virtio-rng-${bus}`,
     ...(machine.nics ?? [{ mac: macOf({}, 0, uuid) }]).flatMap((nic, index) => nicArguments(bus, nic, index, machine)),
     ...(volume === undefined ? [] : volumeArguments(diskBus, volume, machine)),
     ...(boot === undefined ? [] : [...isoArguments(machine.iso), ...(machine.seed === false ? [] : seedDisk)]),
-    ...(boot === undefined ? [] : agentPort),
-    ...(waits !== false ? ["-incoming", `unix:${memorySocket}`, "-S"] : []),
+    ...(boot === undefined ? [] : agentPort(own(guestAgentSocket))),
+    ...(waits !== false ? ["-incoming", `unix:${own(memorySocket)}`, "-S"] : []),
     "-sandbox", sandbox,
   ];
 }
@@ -158,7 +163,12 @@ function kernelArguments(accel: string, { kernel, initrd, kernelArguments: words
 export const uefiFirmware = "/usr/share/ovmf/OVMF.fd";
 
 /** The guest may reboot: its upgrades and first boots do. */
-function diskBootArguments(accel: string, { firmware, machine }: DiskBoot, pc: PcSettings): readonly string[] {
+function diskBootArguments(
+  accel: string,
+  { firmware, machine }: DiskBoot,
+  pc: PcSettings,
+  screen: string,
+): readonly string[] {
   // prettier-ignore
   return [
     "-M", machine,
@@ -166,7 +176,7 @@ function diskBootArguments(accel: string, { firmware, machine }: DiskBoot, pc: P
     "-accel", accel === "tcg" ? "tcg,tb-size=256" : accel,
     ...(firmware === "uefi" && pc.firmware === undefined ? ["-bios", uefiFirmware] : []),
     "-device", "VGA",
-    "-vnc", `unix:${screenSocket}`,
+    "-vnc", `unix:${screen}`,
   ];
 }
 
@@ -190,8 +200,8 @@ const seedDisk: readonly string[] = [
 
 /** The port for QEMU's guest agent. */
 // prettier-ignore
-const agentPort: readonly string[] = [
-  "-chardev", `socket,${option({ id: "ga0", path: guestAgentSocket, server: "on", wait: "off" })}`,
+const agentPort = (path: string): readonly string[] => [
+  "-chardev", `socket,${option({ id: "ga0", path, server: "on", wait: "off" })}`,
   "-device", `virtserialport,${option({ chardev: "ga0", name: "org.qemu.guest_agent.0" })}`,
 ];
 
@@ -212,23 +222,39 @@ function nicArguments(bus: "device" | "pci", nic: QemuNic, index: number, machin
   const id = `n${index}`;
   const { nicModel = "virtio" } = machine.pc ?? {};
   const isVirtio = nicModel === "virtio";
-  const vhost = isVirtio && machine.hasVhost === true ? ",vhost=on" : "";
+  const hasVhost = isVirtio && machine.hasVhost === true;
+  const descriptors = machine.isConfined === true ? nicDescriptors(index) : null;
   // Other models learn the MTU by DHCP.
   const mtu = nic.mtu === undefined || !isVirtio ? {} : { host_mtu: String(whole("MTU", nic.mtu)) };
   // An empty `romfile` prevents a boot from the network.
   const device = option({ netdev: id, mac: nic.mac, ...(bus === "pci" && { romfile: "" }), ...mtu });
   return [
     "-netdev",
-    nic.tap === undefined ? userNetwork(id, nic) : onTap(id, nic.tap) + vhost,
+    nic.tap === undefined ? userNetwork(id, nic) : onTap(id, nic.tap, hasVhost, descriptors),
     "-device",
     `${isVirtio ? `virtio-net-${bus}` : nicModel},${device}`,
   ];
 }
 
+/** Returns the descriptors that a confined QEMU inherits for an interface. */
+export function nicDescriptors(index: number): { readonly tap: number; readonly vhost: number } {
+  const tap = firstDescriptor + 1 + 2 * index;
+  return { tap, vhost: tap + 1 };
+}
+
 /** The daemon attaches the tap device to its bridge, so QEMU runs no script for it. QEMU makes one that is missing. */
-function onTap(id: string, tap: string): string {
+function onTap(
+  id: string,
+  tap: string,
+  hasVhost: boolean,
+  inherited: ReturnType<typeof nicDescriptors> | null,
+): string {
   if (!/^[a-z0-9]{1,15}$/.test(tap)) throw refuse("tap device", tap);
-  return `tap,${option({ id, ifname: tap, script: "no", downscript: "no" })}`;
+  const device =
+    inherited === null
+      ? { ifname: tap, script: "no", downscript: "no" }
+      : { fd: String(inherited.tap), ...(hasVhost && { vhostfd: String(inherited.vhost) }) };
+  return `tap,${option({ id, ...device, ...(hasVhost && { vhost: "on" }) })}`;
 }
 
 /**

@@ -54,6 +54,10 @@ import { firmwareFiles } from "../uefi-variables.ts";
 import { pcArguments } from "./pc-arguments.ts";
 import { certificateObstacle } from "./pc-obstacles.ts";
 import { withTpm } from "./tpm.ts";
+import { type Access, endConfined, grant, releaseDirectory } from "../confined-directory.ts";
+import { readTail } from "../log-tail.ts";
+import { inScope } from "../vm-scope.ts";
+import { confinedQemu, confineRun, imagePath, vhostDevice } from "./qemu-confinement.ts";
 
 export interface QemuDriverOptions {
   /** Directory for the built-in guest image. */
@@ -75,6 +79,8 @@ export interface QemuDriverOptions {
   readonly qemu?: string;
   /** Guests on the user network may reach other machines. Default: they are isolated. */
   readonly guestAccess?: boolean;
+  /** Whether a VM that starts now is confined and gets a scope, as far as that is possible. Default: no. */
+  readonly confines?: () => boolean;
   /** Overrides the detected accelerator. */
   readonly accel?: "kvm" | "tcg";
   /**
@@ -89,19 +95,25 @@ export function qemuDriver(options: QemuDriverOptions): VmDriver {
     name: "qemu",
     consoleSocket: "serial.sock",
     probe: () => probe(options),
-    prepare: (spec, uuid, dir, waits) => prepare({ ...options, userNetwork }, spec, uuid, dir, waits ?? false),
+    async prepare(spec, uuid, dir, waits = false) {
+      const isConfining = options.confines?.() === true;
+      const command = await prepare({ ...options, userNetwork, isConfining }, spec, uuid, dir, waits);
+      return isConfining ? inScope(command, spec, uuid) : command;
+    },
     copyImageDisk: async (spec, dir) => {
       const { disk } = await resolveImage(options, spec);
       if (disk !== undefined) await ownDisk(spec, disk, dir);
     },
     control(identity, dir, hint) {
       userNetwork.guard(dir.path, identity.pid);
-      return new QemuControl(dir, hint, identity, options.cds);
+      return new QemuControl(dir, hint, identity, (name) => cdPath(options, dir, name));
     },
     exitRecord: (dir) => readExitRecord(dir),
     awaitingLink,
     async release(dir) {
+      await endConfined(dir);
       await endLink(dir).catch(() => undefined); // the next start compares the copy
+      await releaseDirectory(dir);
       await userNetwork.leave(dir.path, options.guestAccess === true);
       await removeTaps(dir);
       // A QEMU that has waited in vain for a live migration leaves these.
@@ -152,7 +164,7 @@ export function qemuDescriber(options: Pick<QemuDriverOptions, "qemu"> = {}): ()
 }
 
 async function prepare(
-  options: QemuDriverOptions & { readonly userNetwork: UserNetwork },
+  options: QemuDriverOptions & { readonly userNetwork: UserNetwork; readonly isConfining: boolean },
   spec: VmSpec,
   uuid: string,
   dir: RunDir,
@@ -163,8 +175,14 @@ async function prepare(
   if (image.ready !== undefined) await writeFile(join(dir.path, "ready.line"), image.ready, { mode: 0o600 });
   if (image.disk !== undefined && !waits) await ownDisk(spec, image.disk, dir);
   const accel = options.accel ?? (await detectAccelerator());
-  await writeFile(join(dir.path, "events.in"), '{"execute":"qmp_capabilities"}\n', { mode: 0o600 });
-  await writeFile(join(dir.path, "events.out"), "", { mode: 0o600 });
+  const images = options.cacheDirectory;
+  const rights = options.isConfining
+    ? await confineRun(dir, { spec, program: program(options), accel, image, images })
+    : null;
+  const isConfined = rights !== null;
+  // QEMU opens both files for writing.
+  await writeForQemu(dir, "events.in", '{"execute":"qmp_capabilities"}\n', "write");
+  await writeForQemu(dir, "events.out", "", "write");
   const { name, cpus, memoryMib } = spec;
   const volume = spec.diskMib > 0 ? spec : undefined;
   const { group, nics } = await prepareNetwork(options, spec, uuid, dir);
@@ -173,29 +191,51 @@ async function prepare(
   const hasVhost = accel === "kvm" && extras.includes("vhost") && (await canOpen(vhostDevice));
   const isDirect = await prepareDirectIo(program(options), spec, dir, waits);
   const volumeFile = volumeName(dir);
-  const machine = { name, uuid, accel, cpus, model, memoryMib, volume, volumeFile, isDirect, waits, nics, hasVhost };
+  const machine = {
+    name,
+    uuid,
+    accel,
+    cpus,
+    model,
+    memoryMib,
+    volume,
+    volumeFile,
+    isDirect,
+    waits,
+    nics,
+    hasVhost,
+    isConfined,
+  };
   const command = { file: program(options), ...(group === undefined ? {} : { group }) };
+  const confined = (plain: VmCommand): VmCommand =>
+    rights === null ? plain : confinedQemu(plain, rights, { images, nics, hasVhost });
   if (image.boot !== undefined) {
     await prepareDiskBoot(spec, uuid, image.boot, dir);
     const obstacle = spec.firmware === "secure" ? await certificateObstacle() : null;
     if (obstacle !== null) options.warn?.(name, `${obstacle.reason}. ${obstacle.next}`);
-    const { boot, iso } = image;
+    const { boot } = image;
+    const iso = image.iso === undefined ? undefined : await imagePath(dir, images, image.iso);
     await describeGuest(spec, spec.boot !== undefined || iso !== undefined, dir);
     const { folders = [], devices = [] } = spec;
     requireResources(spec);
-    const cd = (await options.cds?.(spec.cdrom)) ?? null;
+    const cd = await cdPath(options, dir, spec.cdrom);
     const argv = [
       ...qemuArguments({ ...machine, boot, iso, seed: needsSeed(spec, image), pc: spec }),
       // The memory of a guest with a PCI device is pinned.
-      ...pcArguments(spec, devices.length === 0 ? extras : extras.filter((extra) => extra !== "balloon"), cd),
+      ...pcArguments(
+        spec,
+        devices.length === 0 ? extras : extras.filter((extra) => extra !== "balloon"),
+        cd,
+        isConfined,
+      ),
       ...resourceArguments(folders, devices, memoryMib),
     ];
     const shared = sharingFolders({ ...command, argv }, folders);
-    return spec.tpm === true && spec.nvram !== undefined
-      ? withTpm(shared, dir, spec.nvram.offsetMib, waits !== false)
-      : shared;
+    if (spec.tpm !== true || spec.nvram === undefined) return confined(shared);
+    return confined(await withTpm(shared, dir, spec.nvram.offsetMib, waits !== false));
   }
-  const { kernel, initrd } = image;
+  const kernel = await imagePath(dir, images, image.kernel);
+  const initrd = await imagePath(dir, images, image.initrd);
   const kernelArguments = [
     "console=ttyS0",
     "reboot=t",
@@ -209,7 +249,18 @@ async function prepare(
     ...(image.words ?? []),
     ...(options.guestArguments ?? []),
   ];
-  return { ...command, argv: qemuArguments({ ...machine, kernel, initrd, kernelArguments }) };
+  return confined({ ...command, argv: qemuArguments({ ...machine, kernel, initrd, kernelArguments }) });
+}
+
+async function writeForQemu(dir: RunDir, name: string, content: string | Buffer, access: Access): Promise<void> {
+  await writeFile(join(dir.path, name), content, { mode: 0o600 });
+  await grant(dir, join(dir.path, name), access);
+}
+
+/** Returns the path by which the QEMU of `dir` reads this CD, or null if this machine does not have it. */
+async function cdPath(options: QemuDriverOptions, dir: RunDir, name: string | undefined): Promise<string | null> {
+  const path = (await options.cds?.(name)) ?? null;
+  return path === null ? null : imagePath(dir, options.cacheDirectory, path);
 }
 
 function requireMemory({ name, image, memoryMib }: VmSpec, { leastMemoryMib }: GuestImage): void {
@@ -218,8 +269,6 @@ function requireMemory({ name, image, memoryMib }: VmSpec, { leastMemoryMib }: G
     next: `Give it ${leastMemoryMib} MiB or more.`,
   });
 }
-
-const vhostDevice = "/dev/vhost-net";
 
 function canOpen(path: string): Promise<boolean> {
   return open(path, "r+").then(
@@ -266,7 +315,7 @@ async function prepareDiskBoot(spec: VmSpec, uuid: string, { firmware }: DiskBoo
     });
   const { name, cloudInit } = spec;
   const seed = seedImage({ name, uuid, nics: guestNics(spec, uuid), cloudInit });
-  await writeFile(join(dir.path, seedFile), seed, { mode: 0o600 });
+  await writeForQemu(dir, seedFile, seed, "read");
 }
 
 /** Returns whether the VM of this directory was started from the boot loader of its disk. */
@@ -342,7 +391,7 @@ async function ownDisk(spec: VmSpec, { path, sha256 }: NonNullable<GuestImage["d
  * the output of the kernel on the console distinguishes them. The signal that terminated QEMU is only on stderr.
  */
 async function readExitRecord(dir: RunDir): Promise<ExitRecord> {
-  const reason = shutdownReason(await readText(dir, "events.out"));
+  const reason = shutdownReason((await readTail(dir, "events.out")).text);
   switch (reason) {
     case "guest-shutdown":
       return { shutdown: "guest-shutdown", signal: null };
@@ -354,7 +403,7 @@ async function readExitRecord(dir: RunDir): Promise<ExitRecord> {
     case "host-qmp-quit":
       return { shutdown: "host-quit", signal: null };
     case "host-signal":
-      return { shutdown: "host-signal", signal: terminatingSignal(await readText(dir, "driver.log")) };
+      return { shutdown: "host-signal", signal: terminatingSignal((await readTail(dir, "driver.log")).text) };
     default:
       return { shutdown: null, signal: null };
   }

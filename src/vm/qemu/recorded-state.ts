@@ -1,9 +1,7 @@
 /** Reads the state of a guest from the events that QEMU has recorded. This works also while QEMU does not answer. */
 
-import { readFile } from "node:fs/promises";
-import { join } from "node:path";
-
 import type { RunDir } from "../driver.ts";
+import { readTail } from "../log-tail.ts";
 
 /** `sent`: stopped, and all its memory was sent. `initial`: it has neither stopped nor continued since its launch. */
 export async function recordedState(dir: RunDir): Promise<"initial" | "running" | "stopped" | "sent"> {
@@ -20,6 +18,6 @@ export async function isExiting(dir: RunDir): Promise<boolean> {
   return (await eventsOf(dir)).includes('"SHUTDOWN"');
 }
 
-function eventsOf(dir: RunDir): Promise<string> {
-  return readFile(join(dir.path, "events.out"), "utf8").catch(() => "");
+async function eventsOf(dir: RunDir): Promise<string> {
+  return (await readTail(dir, "events.out")).text;
 }

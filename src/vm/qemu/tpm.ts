@@ -2,16 +2,25 @@
  * The TPM of a guest. `swtpm` emulates it, and keeps its state in a directory of this run. The daemon copies each
  * change into the NVRAM through QEMU, so that a second copy, a migration and a backup get it like a write of the guest.
  *
- *     QEMU ── swtpm ── tpm/tpm2-00.permall ── daemon ── QEMU: range ── front
+ *     QEMU ── swtpm ── tpm/own/tpm2-00.permall ── daemon ── QEMU: range ── front
  */
 
 import { existsSync, type FSWatcher, watch } from "node:fs";
-import { mkdir, open, readFile, rm, writeFile } from "node:fs/promises";
+import { chown, mkdir, open, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
 import { writeAll } from "../../system/write-all.ts";
+import {
+  confineDirectory,
+  confinedUser,
+  grant,
+  ownName,
+  ownPath,
+  readOwn,
+  releaseDirectory,
+} from "../confined-directory.ts";
 import type { RunDir } from "../driver.ts";
 import { guardSupport, vmEnvironment } from "../guard.ts";
 import type { VmCommand } from "../mechanism.ts";
@@ -25,9 +34,18 @@ import type { Qmp } from "./qmp-commands.ts";
 
 /** Name of its directory in the run directory. */
 const tpmName = "tpm";
-export const tpmSocket = `${tpmName}/control.sock`;
-const files = { state: `${tpmName}/tpm2-00.permall`, record: `${tpmName}/record`, place: `${tpmName}/place.json` };
+const stateFile = "tpm2-00.permall";
+const files = { record: `${tpmName}/record`, place: `${tpmName}/place.json` };
 const retryMs = 500;
+
+/** The directory is confined together with the run directory. */
+const tpmDirectory = (dir: RunDir): RunDir => ({ path: join(dir.path, tpmName) });
+const statePath = (dir: RunDir): string => join(dir.path, tpmName, ownPath(tpmDirectory(dir), stateFile));
+
+/** Returns the socket of `swtpm`, relative to the run directory. Its state is beside it. */
+export function tpmSocket(isConfined: boolean): string {
+  return join(tpmName, isConfined ? ownName : "", "control.sock");
+}
 
 export function findSwtpm(): string | undefined {
   const paths = vmEnvironment.PATH.split(":").map((directory) => join(directory, "swtpm"));
@@ -35,10 +53,10 @@ export function findSwtpm(): string | undefined {
 }
 
 /** Starts `swtpm`, waits until it listens, and becomes the VM. `$0` lets `swtpm` end with the VM. */
-const script = `
-$0 "$1" socket --tpm2 --tpmstate dir=${tpmName},mode=0600 --ctrl type=unixio,path=${tpmSocket} --terminate &
+const script = (socket: string): string => `
+$0 "$1" socket --tpm2 --tpmstate dir=${dirname(socket)},mode=0600 --ctrl type=unixio,path=${socket} --terminate &
 tries=0
-while [ ! -S ${tpmSocket} ] && [ $tries -lt ${hangMs / 20} ] && kill -0 $!; do sleep 0.02; tries=$((tries + 1)); done
+while [ ! -S ${socket} ] && [ $tries -lt ${hangMs / 20} ] && kill -0 $!; do sleep 0.02; tries=$((tries + 1)); done
 shift
 exec "$@"`;
 
@@ -57,10 +75,17 @@ export async function withTpm(command: VmCommand, dir: RunDir, nvramMib: number,
     await rm(join(dir.path, tpmName), { recursive: true });
     throw new UserError("DRIVER_UNAVAILABLE", obstacle.reason, { next: obstacle.next });
   }
-  if (stored !== null) await writeFile(join(dir.path, files.state), stored.state, { mode: 0o600 });
+  const user = confinedUser(dir);
+  if (user !== null) await confineDirectory(tpmDirectory(dir), user);
+  if (stored !== null) await writeFile(statePath(dir), stored.state, { mode: 0o600 });
+  if (stored !== null && user !== null) await chown(statePath(dir), user, user);
   await writeJson(dir, files.place, { position });
   const { link } = await guardSupport();
-  return { ...command, file: "/bin/sh", argv: ["-c", script, link, program, command.file, ...command.argv] };
+  return {
+    ...command,
+    file: "/bin/sh",
+    argv: ["-c", script(tpmSocket(user !== null)), link, program, command.file, ...command.argv],
+  };
 }
 
 async function storedRecord(dir: RunDir, position: number): Promise<ReturnType<typeof latestTpmRecord>> {
@@ -75,9 +100,9 @@ async function storedRecord(dir: RunDir, position: number): Promise<ReturnType<t
 /** Returns the record that the volume lacks, or null. `position` is that of the TPM's part in the volume. */
 async function missingRecord(dir: RunDir) {
   const { position } = (await readJson(dir, files.place)) ?? {};
-  if (typeof position !== "number" || !existsSync(join(dir.path, files.state))) return null;
+  if (typeof position !== "number" || !existsSync(statePath(dir))) return null;
   // swtpm replaces the file by a rename.
-  const state = await readFile(join(dir.path, files.state));
+  const state = await readOwn(tpmDirectory(dir), stateFile, tpmBytes);
   const stored = await storedRecord(dir, position);
   if (stored?.state.equals(state) === true) return null;
   return { position, ...encodeTpmRecord({ sequence: (stored?.sequence ?? -1) + 1, state }) };
@@ -103,8 +128,8 @@ export class TpmWriter {
     this.#isDue = true;
     this.#timer = setInterval(() => void ((this.#isDue || !this.#watcher) && this.flush()), retryMs).unref();
     try {
-      this.#watcher = watch(join(dir.path, tpmName), { persistent: false }, (_, name) => {
-        if (`${tpmName}/${name}` === files.state) void this.flush();
+      this.#watcher = watch(dirname(statePath(dir)), { persistent: false }, (_, name) => {
+        if (name === stateFile) void this.flush();
       }).on("error", () => undefined);
     } catch {
       // The kernel has no more watches, so the timer checks each time.
@@ -127,6 +152,7 @@ export class TpmWriter {
       const missing = await missingRecord(this.#dir);
       if (missing === null) return;
       await writeFile(join(this.#dir.path, files.record), missing.data, { mode: 0o600 });
+      await grant(this.#dir, join(this.#dir.path, files.record), "read");
       const range = rangeNode({ offsetMib: missing.position / 2 ** 20 });
       const isMirrored = (await blockNodes(qmp)).has(mirroredPrefix + range);
       const write = `write -q -f -s ${files.record} ${missing.offset} ${missing.data.length}`;
@@ -160,6 +186,7 @@ export async function endTpm(dir: RunDir, isOwn: () => Promise<boolean>): Promis
   } catch {
     return true; // the volume has the former state, or a part of the new record
   } finally {
+    await releaseDirectory(tpmDirectory(dir));
     await rm(join(dir.path, tpmName), { recursive: true, force: true });
   }
 }

@@ -3,10 +3,10 @@
  * a guest. The published ports are on loopback.
  */
 
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { mkdtempSync, realpathSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -24,6 +24,9 @@ import { eventually } from "../eventually.ts";
 import { freeAddress } from "../free-port.ts";
 import { endProcessesIn, guardProcessesIn, isAlive, processesIn } from "../own-processes.ts";
 import { lonePlan } from "../../unit/vm/network/plan.ts";
+import { machineObstacle } from "../../../src/vm/confinement-support.ts";
+import { commandLine } from "../../../src/vm/vm-process.ts";
+import { expectConfined, lowPorts, userOf } from "../confined-process.ts";
 
 const reason = await overlayObstacle();
 if (reason !== null) process.stdout.write(`no network process is tested on this machine: ${reason}\n`);
@@ -46,8 +49,13 @@ describe.skipIf(reason !== null)("the network process", () => {
   let network: JoinedNetwork;
   let dismissGuard = (): void => undefined;
 
-  async function open(version: string): Promise<JoinedNetwork> {
-    const joined = await JoinedNetwork.open(directory, { version, resolvers: async () => [], onEnd: () => undefined });
+  async function open(version: string, isConfined = true): Promise<JoinedNetwork> {
+    const joined = await JoinedNetwork.open(directory, {
+      version,
+      resolvers: async () => [],
+      confines: () => isConfined,
+      onEnd: () => undefined,
+    });
     await joined.apply(plan);
     expect((await joined.process.update(plan)).closed).toEqual([]);
     return joined;
@@ -57,7 +65,12 @@ describe.skipIf(reason !== null)("the network process", () => {
   const echoOf = async (socket: Socket, text: string): Promise<string> =>
     socket.write(text) ? String((await once(socket, "data"))[0]) : "";
   const programs = (): readonly number[] =>
-    processesIn(directory).flatMap(({ pid, commandLine }) => (/network-program/.test(commandLine.join()) ? pid : []));
+    processesIn(directory).flatMap((it) => (/network-program/.test(it.commandLine.join()) ? it.pid : []));
+  const openerOf = (pid: number): number =>
+    readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8")
+      .split(" ")
+      .map(Number)
+      .find((child) => commandLine(child).includes("socket-program"))!;
   const health = (probe: Parameters<typeof probeOf>[1]): Promise<string | null> =>
     probeOf({} as VmSpec, probe, {} as VmHandle, { path: "" }, false, (to, signal) =>
       network.process.connect(guestAddress, to, signal),
@@ -139,9 +152,32 @@ describe.skipIf(reason !== null)("the network process", () => {
     expect(String(await buffer(client().end("new")))).toBe("new");
   });
 
-  test("gives up its ports when the data directory is deleted", async () => {
+  test("has no root, nor has the child that opens its ports, unless the level of the cluster is too low", async (context) => {
+    context.skip((await machineObstacle()) !== null, "this machine confines no program");
+    const [pid = 0] = programs();
+    expect(expectConfined(openerOf(pid), lowPorts)).toBe(expectConfined(pid));
+    const low = { ...plan.ports[0]!, address: "127.0.0.77", port: 977 };
+    expect((await network.process.update({ ...plan, ports: [low] })).closed).toEqual([]);
+    await network.close();
+    network = await open("1", false);
+    await eventually(() => !programs().includes(pid), waitMs, "the former process ends");
+    expect(programs().map(userOf)).toEqual([0]);
+  });
+
+  test("is replaced if the child that opens its ports has ended", async () => {
+    const [pid = 0] = programs();
+    process.kill(openerOf(pid), "SIGKILL");
+    await eventually(() => !isAlive(pid), waitMs, "the process ends");
+    expect((await network.process.update(plan)).closed).toEqual([]);
+  });
+
+  test("gives up its ports and its tunnel when the data directory is deleted", async () => {
+    const hasTunnel = (): boolean => /^\s*vx:/m.test(readFileSync(`/proc/${network.pid}/net/dev`, "utf8"));
+    // A network of one worker has no tunnel, so another device gets its name.
+    execFileSync("nsenter", ["-n", "-t", String(network.pid), "ip", "link", "add", "vx", "type", "bridge"]);
+    expect(hasTunnel()).toBe(true);
     rmSync(directory, { recursive: true });
-    await eventually(() => programs().length === 0, waitMs, "the process ends");
+    await eventually(() => programs().length === 0 && !hasTunnel(), waitMs, "the process ends");
   });
 
   test("ends with its network", async () => {

@@ -42,7 +42,7 @@ describe("a process", () => {
       { ...identity, startTime: "1" },
       { ...identity, uuid: uuid.replace("0", "1") },
     ];
-    expect(forged.map(recognize)).toEqual(["gone", "other"]);
+    expect(forged.map((it) => recognize(it))).toEqual(["gone", "other"]);
     for (const it of forged) expect(signalVm(it, "SIGKILL")).toBe(false);
     expect([child.exitCode, child.signalCode]).toEqual([null, null]);
     expect(signalVm(identity, "SIGKILL")).toBe(true);

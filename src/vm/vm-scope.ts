@@ -1,0 +1,72 @@
+/**
+ * Gives a VM a scope of systemd, with a share of the processors and a limit of tasks. Cgroups below the service of the
+ * daemon would keep systemd from restarting it. Memory has no limit, because the page cache of a move or a backup
+ * counts towards it, and a limit that is too low kills the guest.
+ */
+
+import { execFile } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import { promisify } from "node:util";
+
+import { hangMs } from "../base/time-limits.ts";
+import { titleOf } from "../base/workload-name.ts";
+import type { VmSpec } from "../machine/model/records.ts";
+import { vmEnvironment } from "./guard.ts";
+import { type VmCommand, wrapped } from "./mechanism.ts";
+
+export interface Systemd {
+  /** The service of which the daemon is the main process. */
+  readonly service: string;
+  /** From version 254 on, `systemd-run` may replace `$NAME` in arguments. */
+  readonly mayExpand: boolean;
+}
+
+type Sizes = Pick<VmSpec, "name" | "cpus" | "folders">;
+
+/** Returns the command that runs in a new scope, or `command` itself if the daemon is no service of systemd. */
+export async function inScope(command: VmCommand, spec: Sizes, uuid: string): Promise<VmCommand> {
+  const systemd = await findSystemd();
+  if (systemd === null) return command;
+  // The scope of the former run may still exist for a moment.
+  const unit = `blixard-vm-${uuid}-${randomBytes(3).toString("hex")}.scope`;
+  return wrapped(command, (words) => [...scopeCommand(systemd, unit, spec), ...words]);
+}
+
+/** `systemd-run` becomes the program. The scope is removed when its last process has ended. */
+export function scopeCommand({ service, mayExpand }: Systemd, unit: string, spec: Sizes): readonly string[] {
+  const properties = {
+    // At a shutdown the daemon stops first, and has the time to move its VMs away or to shut them down.
+    Before: service,
+    CPUWeight: Math.min(10_000, 100 * spec.cpus),
+    // QEMU and each virtiofsd have pools of 64 threads. The threads of io_uring and vhost count, too.
+    TasksMax: 1_024 + 4 * spec.cpus + 128 * (spec.folders?.length ?? 0),
+  };
+  return [
+    "systemd-run",
+    "--scope",
+    "--quiet",
+    "--collect",
+    ...(mayExpand ? ["--expand-environment=no"] : []),
+    `--unit=${unit}`,
+    "--slice=blixard.slice",
+    `--description=${titleOf(spec.name)}`,
+    ...Object.entries(properties).map(([name, value]) => `--property=${name}=${value}`),
+    "--",
+  ];
+}
+
+/** Returns the system service in the text of `/proc/self/cgroup`, or null. */
+export function serviceIn(cgroups: string): string | null {
+  const path = /^\d+:name=systemd:(.*)$/m.exec(cgroups)?.[1] ?? /^0::(.*)$/m.exec(cgroups)?.[1] ?? "";
+  return path.includes("/user.slice/") ? null : (/([^/]+\.service)$/.exec(path)?.[1] ?? null);
+}
+
+/** Asks at each start, because systemd may be upgraded under a running daemon. */
+async function findSystemd(): Promise<Systemd | null> {
+  if (process.env["SYSTEMD_EXEC_PID"] !== String(process.pid) || process.geteuid?.() !== 0) return null;
+  const service = serviceIn(await readFile("/proc/self/cgroup", "utf8"));
+  if (service === null) return null;
+  const { stdout } = await promisify(execFile)("systemd-run", ["--help"], { env: vmEnvironment, timeout: hangMs });
+  return { service, mayExpand: stdout.includes("--expand-environment") };
+}
