@@ -29,7 +29,7 @@ export interface InspectedRun {
 export async function inspectRun(dir: RunDir): Promise<InspectedRun> {
   const stored = await readIdentity(dir);
   const identity = stored === null ? null : processIdentity(stored);
-  const isThere = identity !== null && recognize(identity) === "same";
+  const isThere = identity !== null && recognize(identity, dir) === "same";
   const watchdog = await readWatchdog(dir);
   const asked = (await readJson(dir, "asked.json"))?.["asked"];
   return {

@@ -9,6 +9,7 @@ import { UserError } from "../base/errors.ts";
 import type { DriverName, VmSpec } from "../machine/model/records.ts";
 import { sinceBootMs } from "./boot-clock.ts";
 import {
+  arrivingVolume,
   ensureVolume,
   makeArrivingVolume,
   removeArrivingVolume,
@@ -18,7 +19,7 @@ import {
 import type { Adoption, Probe, RunDir, VmDriver, VmHandle, VmIdentity, Waits } from "./driver.ts";
 import { establishExit } from "./establish-exit.ts";
 import { guardSupport, startGuarded, type StartedVm, vmEnvironment } from "./guard.ts";
-import type { Mechanism, VmCommand } from "./mechanism.ts";
+import { type Mechanism, type VmCommand, wrapped } from "./mechanism.ts";
 import { presentBoot } from "./present-boot.ts";
 import {
   clearRunDirectory,
@@ -31,6 +32,8 @@ import {
   startedGeneration,
   type StoredIdentity,
   uuidOf,
+  volumeDirectory,
+  volumePath,
   writeJson,
 } from "./run-directory.ts";
 import { spawned, SupervisedVm } from "./supervised-vm.ts";
@@ -39,6 +42,8 @@ import { Watchdog } from "./watchdog.ts";
 import { findVmProcess, isRunning, processState, recognize, signalVm } from "./vm-process.ts";
 import { kindOf, titleOf } from "../base/workload-name.ts";
 import { makeVolumeDirectory } from "./volume-directory.ts";
+import { withOrdinaryOomScore } from "../system/oom-score.ts";
+import { grant } from "./confined-directory.ts";
 
 /**
  * Creates a driver that runs each VM as a process in its own session. `mechanism` contains the differences between
@@ -113,6 +118,8 @@ class LocalDriver implements VmDriver {
     assert(command !== undefined, "a VM with a second copy has a driver that can link it");
     if (waits === true) await makeArrivingVolume(dir, spec.diskMib);
     if (waits === false) await ensureVolume(dir, spec);
+    if (spec.diskMib > 0)
+      await grant(dir, waits === true ? join(volumeDirectory(dir), arrivingVolume) : volumePath(dir), "write");
     const boot = presentBoot();
     const stored = { driver: this.name, name: spec.name, uuid, generation, pid: null, startTime: null, boot };
     await writeJson(dir, "identity.json", stored satisfies StoredIdentity);
@@ -120,7 +127,7 @@ class LocalDriver implements VmDriver {
     const { available: hasGuard } = await guardSupport();
     if (leaseUntilMs !== undefined) await (hasGuard ? watchdog.writeLease(leaseUntilMs) : watchdog.renew(leaseUntilMs));
     try {
-      const started = await run(command, spec.name, dir, leaseUntilMs !== undefined);
+      const started = await run(wrapped(command, withOrdinaryOomScore), spec.name, dir, leaseUntilMs !== undefined);
       const launchedMs = sinceBootMs();
       const vm = this.#supervise(
         await record({ ...stored, launchedMs }, started, dir),
@@ -186,7 +193,7 @@ class LocalDriver implements VmDriver {
 
     const stored = await readIdentity(dir);
     const identity = stored === null ? null : processIdentity(stored);
-    if (stored?.driver === this.name && identity?.uuid === uuid && recognize(identity) === "same") {
+    if (stored?.driver === this.name && identity?.uuid === uuid && recognize(identity, dir) === "same") {
       return this.#supervise(identity, dir, null, stored.launchedMs);
     }
     if (stored !== null && stored.driver !== this.name) return null;
@@ -220,7 +227,7 @@ class LocalDriver implements VmDriver {
     if (stored.driver !== this.name) return `identity.json was written by the driver ${stored.driver}`;
     const identity = processIdentity(stored);
     // After a restart of the machine, another process may have both the pid and the start time.
-    if (identity === null || isOfFormerBoot(stored) || recognize(identity) !== "other") return null;
+    if (identity === null || isOfFormerBoot(stored) || recognize(identity, dir) !== "other") return null;
     return `process ${identity.pid} is alive and does not carry the uuid ${identity.uuid} on its command line`;
   }
 }

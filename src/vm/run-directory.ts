@@ -22,6 +22,8 @@
  *     resting-marks.json    the MiB that backups lack, while the VM is stopped; inherited-marks.json: while it runs
  *     copy-server/          the other end of this link, and the copy while it is filled
  *     isolated              why the guest reaches no other machine through QEMU's user network
+ *     unconfined            why the VM has the rights of the daemon
+ *     own/                  the sockets of a confined QEMU: see `confined-directory.ts`
  *     tap.json              the tap device on a bridge of this machine
  *     agent.sock            socket of the guest's agent
  *     seed.iso              settings for the first boot of a guest that boots from its disk
@@ -38,6 +40,7 @@ import { basename, dirname, join } from "node:path";
 import { assert } from "../base/assert.ts";
 import type { VmExit } from "../machine/model/records.ts";
 import { syncDirectory } from "../system/own-directory.ts";
+import { confinedUser, connectOwn, grant, releaseDirectory } from "./confined-directory.ts";
 import type { RunDir, VmIdentity } from "./driver.ts";
 import { isUuid } from "./vm-name.ts";
 import { deleteLinked, makeVolumeDirectory, volumeDirectory, volumeFile, volumeName } from "./volume-directory.ts";
@@ -72,6 +75,8 @@ const staleFiles = [
   "ga.sock",
   "seed.iso",
   "isolated",
+  "unconfined",
+  "own",
   "events.in",
   "events.out",
   "guest-exit.json",
@@ -149,6 +154,7 @@ export function uuidOf(dir: RunDir): string {
 export async function clearRunDirectory(dir: RunDir): Promise<void> {
   uuidOf(dir);
   await mkdir(dir.path, { recursive: true, mode: 0o700 });
+  await releaseDirectory(dir);
   await chmod(dir.path, 0o700);
   for (const file of staleFiles) await rm(join(dir.path, file), { force: true, recursive: true });
   await rename(join(dir.path, "console.log"), join(dir.path, "console.previous.log")).catch(ignoreAbsent);
@@ -168,8 +174,28 @@ export async function writeIsolation(dir: RunDir, reason: string): Promise<void>
 
 /** Returns the reason, or null if the guest is not isolated. */
 export function readIsolation(dir: RunDir): string | null {
+  return readReason(dir, isolationFile);
+}
+
+const unconfinedFile = "unconfined";
+
+/** Records why the VM does not run as a user of its own. */
+export async function writeUnconfined(dir: RunDir, reason: string): Promise<void> {
+  await writeFile(join(dir.path, unconfinedFile), reason, { mode: 0o600 });
+}
+
+/** Returns why the running VM has the rights of the daemon, or null if it is confined. */
+export function readUnconfined(dir: RunDir): string | null {
+  if (confinedUser(dir) !== null) return null;
+  return (
+    readReason(dir, unconfinedFile) ??
+    "it was started below level 7; from that level on, a restart or a live move confines it"
+  );
+}
+
+function readReason(dir: RunDir, file: string): string | null {
   try {
-    return readFileSync(join(dir.path, isolationFile), "utf8");
+    return readFileSync(join(dir.path, file), "utf8");
   } catch {
     return null;
   }
@@ -299,6 +325,8 @@ export async function readAsked(dir: RunDir): Promise<"stop" | "kill" | null> {
  * relative to the directory.
  */
 export function connectIn(dir: RunDir, socketName: string): Socket {
+  const user = confinedUser(dir);
+  if (user !== null) return connectOwn(dir, socketName, user);
   const descriptor = openSync(dir.path, constants.O_RDONLY | constants.O_DIRECTORY);
   try {
     return connect({ path: `/proc/self/fd/${descriptor}/${socketName}` }); // calls connect(2) before it returns
@@ -314,6 +342,10 @@ export async function listenIn(dir: RunDir, socketName: string): Promise<Server>
     const server = createServer({ pauseOnConnect: false });
     server.listen({ path: `/proc/self/fd/${descriptor}/${socketName}` });
     await once(server, "listening");
+    await grant(dir, join(dir.path, socketName), "write").catch((error: unknown) => {
+      server.close();
+      throw error;
+    });
     return server;
   } finally {
     closeSync(descriptor);

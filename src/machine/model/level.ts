@@ -459,3 +459,6 @@ export const causeTraceLevel = 7;
 
 /** From this level on, events have the origin of their request and the uuid of their VM, and elections have a time. */
 export const historyLevel = 7;
+
+/** From this level on, the processes of VMs run without root. A former release could not control them. */
+export const confinementLevel = 7;

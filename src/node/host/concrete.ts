@@ -96,6 +96,7 @@ import {
   listRunDirectories,
   makeRunDirectory,
   readIsolation,
+  readUnconfined,
   runDirectory,
   uuidOf,
   volumePath,
@@ -221,19 +222,19 @@ export function openTrace(
 /** Creates the VM drivers. */
 export async function openDrivers(
   config: Pick<DaemonConfig, "dataDir" | "programUser" | "isolateGuests">,
-  sources: Pick<QemuDriverOptions, "images" | "cds" | "models" | "extras" | "warn">,
+  sources: Pick<QemuDriverOptions, "images" | "cds" | "models" | "extras" | "warn" | "confines">,
 ): Promise<ReadonlyMap<DriverName, VmDriver>> {
   const user = config.programUser === null ? null : await findProgramUser(config.programUser);
   return new Map<DriverName, VmDriver>([
     ["qemu", qemuDriver({ cacheDirectory: imagesOf(config), ...sources, guestAccess: !config.isolateGuests })],
     ["process", processDriver({ user })],
-    ["runner", runnerDriver({ runnersDirectory: join(config.dataDir, "runners") })],
+    ["runner", runnerDriver({ runnersDirectory: join(config.dataDir, "runners"), hasScopes: sources.confines })],
   ]);
 }
 
-export function openNetworks({ dataDir, isolateGuests }: DaemonConfig): MachineNetworks {
+export function openNetworks({ dataDir, isolateGuests }: DaemonConfig, confines: () => boolean): MachineNetworks {
   const resolvers = isolateGuests ? async () => [] : resolversHere;
-  return new MachineNetworks(dataDir, { version: `${buildText(build)} ${process.execPath}`, resolvers });
+  return new MachineNetworks(dataDir, { version: `${buildText(build)} ${process.execPath}`, resolvers, confines });
 }
 
 export { devicesOfMachine } from "../../vm/network/joined-network.ts";
@@ -247,6 +248,7 @@ export { HeldSurvey } from "../../trace/archive/held-survey.ts";
 export { NoAnswer } from "../../transport/client.ts";
 export { knock } from "../../transport/knock.ts";
 export { lockDirectory } from "../../storage/disk/directory.ts";
+export { machineObstacle as confinementObstacle } from "../../vm/confinement-support.ts";
 export { connectOnBridge } from "../../vm/qemu/bridge-port.ts";
 export { missingSoftware, pcObstacles } from "../../vm/qemu/missing-software.ts";
 export { qemuDescriber } from "../../vm/qemu/qemu-driver.ts";
@@ -308,6 +310,8 @@ export interface RunDirectories {
   readonly isFree: (dir: RunDir) => Promise<boolean>;
   /** Returns why the guest reaches no other machine, or null. */
   readonly isolation: (dir: RunDir) => string | null;
+  /** Returns why the running VM has the rights of the daemon, or null. */
+  readonly unconfined: (dir: RunDir) => string | null;
   /** Deletes the volumes that clients sent to an earlier daemon for VMs that were not created. */
   readonly removeIncoming: () => Promise<void>;
   /** Ends the server of a second copy, and deletes all that describes earlier runs. The VM must have ended. */
@@ -336,6 +340,7 @@ export function openRunDirectories(config: Pick<DaemonConfig, "dataDir">): RunDi
     isUp,
     isFree: hasNoDeadline,
     isolation: readIsolation,
+    unconfined: readUnconfined,
     removeIncoming: () => removeIncomingVolumes(parent).then(() => undoReplacements(parent)),
     forgetRuns: (dir) => new CopyServer(dir).breakLink().then(() => clearRunDirectory(dir)),
     requireVolume,

@@ -142,17 +142,19 @@ export class LocalVms {
   }
 
   /** Returns information from the run directory of a VM; nothing if the VM has no record. */
-  filesOf(uuid: string): Pick<VmHere, "hasData" | "isUp" | "isolated" | "scrub"> {
+  filesOf(uuid: string): Pick<VmHere, "hasData" | "isUp" | "isolated" | "unconfined" | "scrub"> {
     const { machine, runs } = this.#options;
     const vm = getVmByUuid(machine(), uuid);
     const dir = runs.of(uuid);
     if (vm === undefined) return {};
     const isRunning = this.#handles.has(uuid);
     const isolated = isRunning ? (runs.isolation(dir) ?? this.#bridges.obstacleOf(vm.spec)) : null;
+    const unconfined = isRunning && vm.spec.driver !== "process" ? runs.unconfined(dir) : null;
     return {
       hasData: runs.holdsData(dir, vm.spec),
       isUp: isRunning && runs.isUp(dir),
       ...(isolated === null ? {} : { isolated }),
+      ...(unconfined === null ? {} : { unconfined }),
       ...(wantsSecondCopy(vm.spec) && { scrub: readScrubProgress(dir) }),
     };
   }

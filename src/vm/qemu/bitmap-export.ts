@@ -5,6 +5,7 @@ import { join } from "node:path";
 
 import { emptyBits } from "../backup-marks.ts";
 import { chunkBytes } from "../chunk-reader.ts";
+import { ownPath } from "../confined-directory.ts";
 import type { RunDir } from "../driver.ts";
 import { connectIn } from "../run-directory.ts";
 import { bitmapsOf } from "./changed-blocks.ts";
@@ -29,7 +30,7 @@ export class BitmapExport {
   async read(name: string, bytes: number): Promise<Buffer> {
     await this.#hide(); // a former daemon may have left something
     // The hold may have started this server already.
-    const address = { addr: { type: "unix", data: { path: heldSocket } } };
+    const address = { addr: { type: "unix", data: { path: ownPath(this.#dir, heldSocket) } } };
     const isOwnServer = (await this.#qmp.withLimit(Infinity).attempt("nbd-server-start", address)) === null;
     try {
       await this.#qmp.must("blockdev-add", { driver: "null-co", "node-name": shown, size: bytes });

@@ -15,6 +15,8 @@ import type { RunDir, Waits } from "../driver.ts";
 import { volumeDirectory, volumeName, volumePath } from "../run-directory.ts";
 import { volumeBlockdev } from "./qemu-arguments.ts";
 import { isOnSoftwareRaid } from "./software-raid.ts";
+import { withRights } from "../confined-command.ts";
+import { confinedUser, grant } from "../confined-directory.ts";
 
 /** Btrfs and ZFS compute checksums of buffers that a guest may change during a direct write. */
 const fileSystems = { ext4: 0xef53, xfs: 0x58465342 };
@@ -45,6 +47,7 @@ async function supportsDirectIo(qemu: string, dir: RunDir): Promise<boolean> {
   const path = join(volumeDirectory(dir), probeFile);
   try {
     if (!(await bypassesCache(path))) return false;
+    await grant(dir, path, "write");
     await openInQemu(qemu, dir);
     return true;
   } catch {
@@ -73,7 +76,10 @@ async function openInQemu(qemu: string, dir: RunDir): Promise<void> {
     "-M", "none", "-nodefaults", "-no-user-config", "-display", "none", "-monitor", "stdio",
     "-blockdev", JSON.stringify(volumeBlockdev("probe", volumeName(dir, probeFile), true)),
   ];
-  const ended = promisify(execFile)(qemu, args, { cwd: dir.path, timeout: hangMs, killSignal: "SIGKILL" });
+  // An administrator can allow io_uring only to root.
+  const user = confinedUser(dir);
+  const [file = qemu, ...words] = user === null ? [qemu, ...args] : withRights({ user }, [qemu, ...args]);
+  const ended = promisify(execFile)(file, words, { cwd: dir.path, timeout: hangMs, killSignal: "SIGKILL" });
   ended.child.stdin?.on("error", () => undefined).end("quit\n");
   await ended;
 }

@@ -19,6 +19,7 @@ import { JoinedConnections } from "./joined-connections.ts";
 import { mirroredPrefix, rangePrefix, volumeNode } from "./qemu-arguments.ts";
 import { releaseFormerHold } from "./qemu-hold.ts";
 import type { Qmp } from "./qmp-commands.ts";
+import { ownPath } from "../confined-directory.ts";
 
 export const mirrorSocket = "mirror.sock";
 /** Names of the jobs, and of the nodes by which the source writes to the target. A number follows. */
@@ -149,7 +150,8 @@ export class DiskMirror {
   /** As the target: returns a connection over which the source can write the disks. */
   async accept(): Promise<Duplex> {
     await rm(join(this.#dir.path, mirrorSocket), { force: true });
-    await this.#qmp.must("nbd-server-start", { addr: { type: "unix", data: { path: mirrorSocket } } });
+    const path = ownPath(this.#dir, mirrorSocket);
+    await this.#qmp.must("nbd-server-start", { addr: { type: "unix", data: { path } } });
     this.#exported = rangesIn(await blockNodes(this.#qmp)) ?? [volumeNode];
     for (const node of this.#exported) {
       const options = { id: node, name: exportOf(node), "node-name": node, writable: true };

@@ -1,7 +1,6 @@
 /** Finds out whether a QEMU that has ended left its volume and the second copy equal. */
 
-import { readFile, rm } from "node:fs/promises";
-import { join } from "node:path";
+import { rm } from "node:fs/promises";
 
 import type { RunDir } from "../driver.ts";
 import { markEqual, markResting } from "../equal-mark.ts";
@@ -9,6 +8,7 @@ import { presentBoot } from "../present-boot.ts";
 import { readExit, readIdentity, readJson } from "../run-directory.ts";
 import { linkDirectory } from "./qemu-link.ts";
 import { endTpm } from "./tpm.ts";
+import { type LogTail, readTail } from "../log-tail.ts";
 
 /**
  * A QEMU whose guest ends it completes all requests and flushes both files. It records an event if any of this fails,
@@ -21,14 +21,14 @@ export async function endLink(dir: RunDir): Promise<void> {
   const hasChanged = await endTpm(dir, async () => (await eventsOfOrderlyEnd(dir)) !== null);
   if (typeof since !== "number") return;
   const events = hasChanged ? null : await eventsOfOrderlyEnd(dir);
-  const isEqual = events !== null && !/"(QUORUM_\w+|BLOCK_IO_ERROR)"/.test(events);
+  const isEqual = events?.isWhole === true && !/"(QUORUM_\w+|BLOCK_IO_ERROR)"/.test(events.text);
   await (isEqual ? markEqual(dir, since) : markResting(dir, since));
 }
 
 /** Returns the events of a QEMU whose guest has ended it; otherwise null. */
-async function eventsOfOrderlyEnd(dir: RunDir): Promise<string | null> {
+async function eventsOfOrderlyEnd(dir: RunDir): Promise<LogTail | null> {
   // A power cut may have taken the last events.
   if ((await readExit(dir))?.code !== 0 || (await readIdentity(dir))?.boot !== presentBoot()) return null;
-  const events = await readFile(join(dir.path, "events.out"), "utf8");
-  return /"reason": ?"guest-(shutdown|reset)"/.test(events) ? events : null;
+  const events = await readTail(dir, "events.out");
+  return /"reason": ?"guest-(shutdown|reset)"/.test(events.text) ? events : null;
 }

@@ -2,6 +2,7 @@
 
 import { lookup } from "node:dns/promises";
 import { stat } from "node:fs/promises";
+import { join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
 import type { CopyTarget, RunDir } from "../driver.ts";
@@ -10,6 +11,7 @@ import { keyName } from "./link-key.ts";
 import { volumeNode } from "./qemu-arguments.ts";
 import type { Qmp, QmpArguments } from "./qmp-commands.ts";
 import { whileAllowed } from "./user-network.ts";
+import { grant } from "../confined-directory.ts";
 
 /** In the run directory. It has the key. */
 export const linkDirectoryName = "link";
@@ -61,6 +63,8 @@ export class LinkNodes {
   /** Connects to the server of the copy, with the key in the directory of the link. */
   async connect({ link, host, port }: CopyTarget): Promise<void> {
     const key = { "qom-type": "tls-creds-psk", id: keyObject, endpoint: "client", username: keyName };
+    await grant(this.#dir, join(this.#dir.path, linkDirectoryName), "enter");
+    await grant(this.#dir, join(this.#dir.path, linkDirectoryName, "keys.psk"), "read");
     await this.run("object-add", { ...key, dir: linkDirectoryName });
     const { address } = await lookup(host);
     const server = { type: "inet", host: address, port: String(port) };

@@ -30,6 +30,7 @@ import { QemuLink } from "./qemu-link.ts";
 import { TpmWriter } from "./tpm.ts";
 import { UserPorts } from "./user-port.ts";
 import type { DiskFault } from "../../machine/model/volume-record.ts";
+import { ownPath } from "../confined-directory.ts";
 
 /** QMP's RunState (qapi/run-state.json) as a status of the driver. All other states mean that the guest runs. */
 const statusWords: Readonly<Record<string, "paused" | "blocked" | "internal-error">> = {
@@ -251,7 +252,7 @@ export class QemuControl implements VmControl {
 
   /** Only machines like a PC have a screen. */
   async openScreen(): Promise<Duplex | null> {
-    if (!existsSync(join(this.#dir.path, screenSocket))) return null;
+    if (!existsSync(join(this.#dir.path, ownPath(this.#dir, screenSocket)))) return null;
     const screen = connectIn(this.#dir, screenSocket);
     await once(screen, "connect");
     return screen;

@@ -24,6 +24,7 @@ import { blockNodes, rangesIn } from "./block-nodes.ts";
 import { NbdReader } from "./nbd-reader.ts";
 import { volumeNode, frontOf } from "./qemu-arguments.ts";
 import { isQmpError, type Qmp } from "./qmp-commands.ts";
+import { grant, ownPath } from "../confined-directory.ts";
 
 /** Names of the block nodes. The volume and the device are on the command line. */
 const nodes = { volume: volumeNode, copies: "held-copies", filter: "held-filter", held: "held" } as const;
@@ -84,6 +85,7 @@ class QemuHold {
     this.#files.push(file);
     try {
       await file.truncate(size);
+      await grant(this.#dir, path, "write");
       const filename = volumeName(this.#dir, files.copies);
       await this.#qmp.must("blockdev-add", { driver: "file", "node-name": nodes.copies, filename });
     } finally {
@@ -106,7 +108,8 @@ class QemuHold {
 
   async open(): Promise<HeldVolume> {
     await this.#qmp.must("blockdev-add", { driver: "snapshot-access", "node-name": nodes.held, file: nodes.filter });
-    await this.#qmp.must("nbd-server-start", { addr: { type: "unix", data: { path: files.socket } } });
+    const path = ownPath(this.#dir, files.socket);
+    await this.#qmp.must("nbd-server-start", { addr: { type: "unix", data: { path } } });
     await this.#qmp.must("block-export-add", {
       type: "nbd",
       id: nodes.held,

@@ -31,6 +31,7 @@ export interface ViewDetails extends Omit<SettingDetails, "timeoutMs" | "boot"> 
   readonly healthDetail?: string | undefined;
   readonly waiting?: string | undefined;
   readonly isolated?: string | undefined;
+  readonly unconfined?: string | undefined;
   readonly rollbacks?: number | undefined;
   readonly attempts?: number | undefined;
   readonly graceMs?: number | undefined;
@@ -131,6 +132,7 @@ function statusOf(details: ViewDetails): Init<VmStatus> {
     healthDetail,
     waiting,
     isolated,
+    unconfined: details.unconfined,
     state,
     start,
     attempts,
