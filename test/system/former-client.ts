@@ -28,7 +28,12 @@ export class FormerClient {
   readonly #services: Readonly<Record<string, ServiceClientConstructor>>;
   readonly #answers = new Map<string, CallOutcome[]>();
 
-  constructor(protoFile: string) {
+  /** The open connections by address and service; null if each call has its own. */
+  readonly #kept: Map<string, Json> | null;
+
+  /** `keepsConnections` is for many calls. Such a client needs `close`. */
+  constructor(protoFile: string, { keepsConnections = false } = {}) {
+    this.#kept = keepsConnections ? new Map() : null;
     // Messages contain only the fields that were sent.
     const loaded = loadPackageDefinition(loadSync(protoFile, { longs: Number, defaults: false }));
     const { v1 } = loaded["blixard"] as { v1: GrpcObject };
@@ -74,11 +79,17 @@ export class FormerClient {
     return outcome;
   }
 
+  close(): void {
+    for (const client of this.#kept?.values() ?? []) client.close();
+  }
+
   #callOnce(address: string, name: string, requests: readonly Json[]): Promise<CallOutcome> {
     const [service = "", method = ""] = name.split(".");
     const constructor = this.#services[service]!;
     const definition = constructor.service[method]!;
-    const client: Json = new constructor(address, credentials.createInsecure());
+    const key = `${address} ${service}`;
+    const client: Json = this.#kept?.get(key) ?? new constructor(address, credentials.createInsecure());
+    this.#kept?.set(key, client);
     const options = { deadline: Date.now() + callMs };
     const messages: Json[] = [];
     return new Promise<CallOutcome>((resolve) => {
@@ -102,7 +113,7 @@ export class FormerClient {
       const duplex = stream as ClientDuplexStream<Json, Json>;
       for (const request of requests) duplex.write(request);
       duplex.end();
-    }).finally(() => client.close());
+    }).finally(() => this.#kept ?? client.close());
   }
 }
 

@@ -8,7 +8,7 @@ import { bootDisk } from "../boot-disk.ts";
 export interface Sample {
   /**
    * One value in its spellings and orders. The first is the one that an import gives; the others are no change. `$ROOT` is the folder of the
-   * test, and `$SERVER` the URL of its server of images.
+   * test, and `$SERVER` and `$PORT` are the URL and the port of its HTTP server.
    */
   readonly to: readonly Value[];
   /** Further spellings, for which the plan shows an update: only the cluster knows that they mean the same. */
@@ -97,8 +97,8 @@ const vm: Readonly<Record<string, Sample>> = {
   offline: { ...on, unknown: ["addresses"], waits: true },
   share: {
     to: [
-      ["a=$ROOT", "b=/srv"],
-      ["b=/srv", "a=$ROOT"],
+      ["a=$ROOT", "b=$ROOT/n1"],
+      ["b=$ROOT/n1", "a=$ROOT"],
     ],
     usual: [[]],
     waits: true,
@@ -190,7 +190,7 @@ const project: Readonly<Record<string, Sample>> = {
   vms: { to: [3] },
 };
 
-const s3 = { to: "s3://backups", endpoint: "http://127.0.0.1:9", access_key: "access", secret_key: "secret" };
+const s3 = { to: "s3://backups", endpoint: "$SERVER", access_key: "access", secret_key: "secret" };
 const getsKey = { unknown: ["recovery_key", "if_destroyed"], isFinal: true } as const;
 
 const schedule: Readonly<Record<string, Sample>> = {
@@ -201,7 +201,7 @@ const schedule: Readonly<Record<string, Sample>> = {
   zone: { to: ["Europe/Berlin"], usual: ["UTC"] },
   to: { to: ["$ROOT/other", "$ROOT/other/"] },
   local: on,
-  endpoint: { to: ["http://127.0.0.1:19", "http://127.0.0.1:19/"], beside: s3 },
+  endpoint: { to: ["http://localhost:$PORT", "http://localhost:$PORT/"], beside: s3 },
   region: { to: ["eu-west-1"], usual: ["us-east-1"], beside: s3 },
   keep: { to: ["7d,4w", "4w,7d"], usual: ["all"] },
   encrypt: { ...on, ...getsKey },

@@ -27,7 +27,12 @@ test("each attribute in the schema has a sample in attribute-samples.ts", () => 
 });
 
 function resolved<Given>(given: Given): Given {
-  return JSON.parse(JSON.stringify(given).replaceAll("$ROOT", stage.root).replaceAll("$SERVER", server.url("")));
+  return JSON.parse(
+    JSON.stringify(given)
+      .replaceAll("$ROOT", stage.root)
+      .replaceAll("$SERVER", server.url(""))
+      .replaceAll("$PORT", String(server.port)),
+  );
 }
 
 /** Applies a configuration, and checks what holds for every change. Returns the plan. */

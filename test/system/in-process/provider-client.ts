@@ -1,6 +1,6 @@
 /**
  * Calls the provider in the order in which OpenTofu does, within the test process. A run of OpenTofu takes a second of
- * processor time, which is too much for hundreds of plans. The tests `provider-*.test.ts` one folder up use the real one.
+ * processor time, which is too much for hundreds of plans. The tests that use `../tofu.ts` run the real one.
  */
 
 import { mkdtempSync, rmSync } from "node:fs";
