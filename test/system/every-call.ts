@@ -250,6 +250,7 @@ async function listCalls({ row, node, client: { vm, worker } }: Round): Promise<
   await row("Worker.Usage", () => worker.usage({ name: node.id, range: "week" }));
   await row("Worker.HandOverSamples", () => refused(worker.handOverSamples({ uuid: randomUUID() }), "WRONG_STATE"));
   await row("Worker.PlanDrain", () => worker.planDrain({ node: node.id, live: true }));
+  await row("Worker.PlanFailover", () => worker.planFailover({ node: node.id }));
   await row("Worker.SetAdmin", async () => {
     for (const admin of ["draining", "active"]) await worker.setAdmin({ ...newId(), node: node.id, admin });
   });

@@ -1,7 +1,9 @@
-/** The answer of `cluster failover`. */
+/** The answers of `cluster failover`. */
 
-import type { FailoverTimes } from "../../transport/messages.generated.ts";
+import { counted } from "../../base/counted.ts";
+import type { FailoverPlan, FailoverTimes } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
+import { renderMoves } from "./move-plan-view.ts";
 
 const seconds = (ms: number): string => `${Math.round(ms / 100) / 10} s`;
 
@@ -19,4 +21,20 @@ export function failoverAnswer({ afterMs, leaseMs, killBudgetMs, workers }: Fail
   );
   const set = afterMs === 0 ? { afterMs: null, leaseMs: null, killBudgetMs: null } : { afterMs, leaseMs, killBudgetMs };
   return { json: { ...set, workers }, text: () => [...head, ...lines].join("\n") };
+}
+
+export function failoverPlanAnswer({ worker, moves, losesQuorum, secondCopies }: FailoverPlan): Answer {
+  const plan = moves ?? { moves: [], omitted: 0 };
+  const quorum = `Without ${worker} the cluster has no quorum, so nothing fails over, and all VMs that are not bound stop. The plan below applies only when it has a quorum again; see \`blixard cluster voters\`.`;
+  const copies = `${counted(secondCopies, "VM")} of other workers would lose the second copy.`;
+  return {
+    json: { worker, ...plan, losesQuorum, secondCopies },
+    notes: ["nothing was changed"],
+    text: (paint) =>
+      [
+        ...(losesQuorum ? [quorum] : []),
+        plan.moves.length === 0 ? `Worker ${worker} has no VMs.` : renderMoves(plan, paint),
+        ...(secondCopies > 0 ? [copies] : []),
+      ].join("\n"),
+  };
 }

@@ -12,7 +12,13 @@ import type { Paint, Tone } from "../terminal/paint.ts";
 import { printable } from "../../client/values/printable.ts";
 import { type Column, renderTable } from "./table.ts";
 
-const tones: Readonly<Record<string, Tone>> = { live: "good", restart: "warning", shutdown: "warning", blocked: "bad" };
+const tones: Readonly<Record<string, Tone>> = {
+  live: "good",
+  restart: "warning",
+  shutdown: "warning",
+  blocked: "bad",
+  down: "bad",
+};
 
 const columns: readonly Column<PlannedMove>[] = [
   { heading: "NAME", cell: ({ kind, name }) => (kind === "vm" ? name : `${kind} ${name}`) },

@@ -5,6 +5,7 @@ import { machineSilenceMs } from "../../base/time-limits.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type {
   GroupStatus,
+  BlockedFailovers,
   DamagedDisks,
   MissingCopies,
   NotifyTargetView,
@@ -37,6 +38,7 @@ export interface ClusterSurvey {
   readonly sharding?: Sharding | null;
   /** Only in a survey `withCopies`. */
   readonly missingCopies?: MissingCopies | null;
+  readonly blockedFailovers?: BlockedFailovers | null;
   readonly damagedDisks?: DamagedDisks | null;
   readonly failingTargets?: readonly NotifyTargetView[];
 }
@@ -58,8 +60,8 @@ export async function surveyCluster(
   // A daemon without a cluster would refuse the call.
   if (nodes.every(({ status }) => !status?.clusterId)) return { nodes, wantedVoters: 0 };
   const status = await asked.cluster.clusterStatus({ withCopies }, options);
-  const { wantedVoters, sharding, missingCopies, damagedDisks, failingTargets } = status;
-  return { nodes, wantedVoters, sharding, missingCopies, damagedDisks, failingTargets };
+  const { wantedVoters, sharding, missingCopies, blockedFailovers, damagedDisks, failingTargets } = status;
+  return { nodes, wantedVoters, sharding, missingCopies, blockedFailovers, damagedDisks, failingTargets };
 }
 
 /** Resolves when every goal is reached in every group. Rejects with the last known state. */

@@ -12,12 +12,14 @@ import type { ClusterSurvey } from "../cluster/cluster-wait.ts";
 import { importedImages, imageWarnings } from "../disks/imported-images.ts";
 import { lastRound, maintenanceWarnings } from "../workers/maintenance-round.ts";
 import { redundancyWarnings } from "../cluster/redundancy-warnings.ts";
+import { failoverWarnings } from "../cluster/failover-warnings.ts";
 import { regionWarnings } from "../cluster/region-warnings.ts";
 import { presentShutdown, shutdownWarnings } from "../cluster/cluster-shutdown.ts";
 
 export type WarningTopic =
   | "certificates"
   | "redundancy"
+  | "failover"
   | "disks"
   | "keys"
   | "regions"
@@ -43,6 +45,7 @@ export async function healthWarnings(
   const texts: Readonly<Record<WarningTopic, readonly string[]>> = {
     certificates: [...signingWarnings(nodes), ...expiryWarnings(nodes, own, Date.now())],
     redundancy: redundancyWarnings(survey),
+    failover: failoverWarnings(survey),
     disks: diskWarnings(nodes),
     keys: keyWarnings(survey),
     regions: regionWarnings(leader?.groups[0]),

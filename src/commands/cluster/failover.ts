@@ -2,7 +2,7 @@ import { Flags } from "@oclif/core";
 import { UserError } from "../../base/errors.ts";
 import { durationFlag } from "../../forms/value-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { failoverAnswer } from "../../cli/views/failover-view.ts";
+import { failoverAnswer, failoverPlanAnswer } from "../../cli/views/failover-view.ts";
 
 /** Longer than the lease of a daemon that has just restarted. */
 const waitMs = 360_000;
@@ -11,21 +11,32 @@ export default class ClusterFailover extends DaemonCommand {
   static override summary =
     "Show or set the failover timeout, after which the VMs of an unreachable worker start elsewhere.";
   static override description =
-    "The timeout applies to the whole cluster, and can be changed while VMs run. Two thirds of it are the lease: a worker that has no daemon or no quorum for so long stops its VMs. A shorter timeout applies to a worker when its previous lease has expired.";
+    "The timeout applies to the whole cluster, and can be changed while VMs run. Two thirds of it are the lease: a worker that has no daemon or no quorum for so long stops its VMs. A shorter timeout applies to a worker when its previous lease has expired. --what-if shows what would start where if a worker failed now, and changes nothing.";
   static override examples = [
     "<%= config.bin %> cluster failover",
     "<%= config.bin %> cluster failover --after 10s --wait",
     "<%= config.bin %> cluster failover --default",
+    "<%= config.bin %> cluster failover --what-if n2",
   ];
   static override flags = {
     after: durationFlag({ description: "The failover time, from 5s to 1h." }),
     default: Flags.boolean({ description: "Use the setting of each node again.", exclusive: ["after"] }),
     wait: Flags.boolean({ description: "Wait until the timeout applies to all workers that have a lease." }),
+    "what-if": Flags.string({
+      description: "Show what would happen to the VMs of this worker if it failed now.",
+      helpValue: "WORKER",
+      exclusive: ["after", "default", "wait"],
+    }),
   };
 
   override async run(): Promise<void> {
     const { flags } = await this.parse(ClusterFailover);
     const daemon = this.daemon(flags);
+    const node = flags["what-if"];
+    if (node !== undefined) {
+      const plan = await daemon.read((asked, options) => asked.worker.planFailover({ node }, options));
+      return this.print(flags, failoverPlanAnswer(plan));
+    }
     if (flags.after !== undefined && (flags.after < 5_000 || flags.after > 3_600_000))
       throw new UserError("INVALID_ARGUMENT", "--after is out of range", { next: "Give 5s to 1h." });
     const afterMs = flags.default ? 0 : flags.after && Math.round(flags.after);

@@ -6,7 +6,7 @@ import { surveyCluster } from "../../client/cluster/cluster-wait.ts";
 export default class ClusterHealth extends DaemonCommand {
   static override summary = "Check the health of every member and of the cluster.";
   static override description =
-    "Shows for each member and group whether it is formed, forming or failed, and the last error. A member has also failed if it has no leader, if its link to the leader is cut, or if it does not catch up. The exit status is 0 if all is well, 1 if a member has a problem or a trace violates the specification, 4 without a leader, and 5 without a quorum, in any group. Warnings do not change it. Warns of two voters, of slow disks, of VMs whose second copy is not in sync, of scheduled backups that have failed or are missing, of a round of maintenance, of a shutdown of the cluster, and from 30 days before a certificate expires.";
+    "Shows for each member and group whether it is formed, forming or failed, and the last error. A member has also failed if it has no leader, if its link to the leader is cut, or if it does not catch up. The exit status is 0 if all is well, 1 if a member has a problem or a trace violates the specification, 4 without a leader, and 5 without a quorum, in any group. Warnings do not change it. Warns of two voters, of slow disks, of VMs whose second copy is not in sync, of VMs that no other worker could take over, of scheduled backups that have failed or are missing, of a round of maintenance, of a shutdown of the cluster, and from 30 days before a certificate expires.";
   static override examples = ["<%= config.bin %> cluster health", "<%= config.bin %> cluster health --json"];
 
   override async run(): Promise<number> {

@@ -10,6 +10,7 @@ import { listVms } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import { Affinity, acceptsVms } from "./affinity.ts";
 import type { Planning, WorkloadPlan } from "./drain-plan.ts";
+import { failoverRisk, needOf } from "./placement.ts";
 import { planLive } from "./planned-move.ts";
 import { Ranking } from "./strategy.ts";
 
@@ -80,6 +81,7 @@ function* bestMove(
     for (const { vm, to } of options) {
       const guest = yield vm;
       if (!keepsWishes(state, vm, source.worker, to) || disturbsOthers(state, vm, to.node, wishing)) continue;
+      if (endangersFailover(state, vm, to.node)) continue;
       const plan = planLive(state, vm, to.node, { guest });
       if (plan.command !== undefined) return { ...plan, vm };
     }
@@ -108,11 +110,14 @@ function diskToSend(state: MachineState, { vm, to }: { readonly vm: VmRecord; re
 /** Returns whether the preferences and the strategy of the VM rank the target no worse than its worker, room apart. */
 function keepsWishes(state: MachineState, { spec }: VmRecord, from: WorkerRecord, to: WorkerRecord): boolean {
   const ranking = new Ranking(state, spec, new Affinity(state, spec));
-  // The second number of a round-robin is a turn, which matters only for a new place.
-  const length = spec.place?.strategy === "round-robin" ? 1 : 2;
-  const rankOf = (worker: WorkerRecord) => ranking.rank(worker, { score: 0, vms: 0 }).rank.slice(0, length);
+  const rankOf = (worker: WorkerRecord) => ranking.rank(worker, { score: 0, vms: 0 }).rank.slice(0, 2);
   const present = rankOf(from);
   return ranking.problem(to) === null && rankOf(to).every((value, at) => value <= (present[at] ?? 0));
+}
+
+function endangersFailover(state: MachineState, vm: VmRecord, to: NodeId): boolean {
+  const risk = failoverRisk(state, needOf(vm));
+  return risk !== null && risk.ofVm(to) > risk.ofVm(vm.owner);
 }
 
 /** Returns whether a VM would lose the neighbour that it wants, or get one that it prefers to avoid. */

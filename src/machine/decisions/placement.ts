@@ -6,13 +6,14 @@
 
 import { Affinity } from "./affinity.ts";
 import { refuse, type Refused, type Write } from "../model/decision.ts";
-import { levelOf, takeoverLevel } from "../model/level.ts";
+import { FailoverRisk } from "./failover-risk.ts";
+import { failoverRiskLevel, levelOf, takeoverLevel } from "../model/level.ts";
 import { portsKept, portsTaken } from "../state/ports.ts";
 import { listCopies, copyInSync } from "../state/query.ts";
 import type { NodeId, Placement, Rejection, VmRecord, VmSpec, WorkerRecord } from "../model/records.ts";
 import type { MachineState } from "../state/state.ts";
 import { firmwareMissing, machineMissing } from "./processor.ts";
-import { compareAble, Ranking, turnAfter, type Able } from "./strategy.ts";
+import { compareAble, labelMissing, Ranking, turnAfter, type Able } from "./strategy.ts";
 import { bridgeMissing } from "../model/vm-network.ts";
 import { noUsage, type Usage } from "../state/views.ts";
 import { neededSize, withNextSettings } from "../model/vm-size.ts";
@@ -54,13 +55,31 @@ export function evaluateWorkers(
   not?: NodeId,
   objection?: Objection,
 ): EvaluatedWorkers {
+  return rankWorkers(state, spec, not, objection, (nodes) => {
+    const risk = failoverRisk(state, spec);
+    return nodes.map((node) => risk?.ofVm(node) ?? 0);
+  });
+}
+
+/** Returns null if placement ignores failovers: below level 7, and for a VM that takes no processors and memory. */
+export function failoverRisk(state: MachineState, spec: VmSpec): FailoverRisk | null {
+  if (levelOf(state) < failoverRiskLevel || spec.memoryMib === 0) return null;
+  return new FailoverRisk(state, spec, (worker) => freeOn(state, worker, spec.name));
+}
+
+function rankWorkers(
+  state: MachineState,
+  spec: VmSpec,
+  not: NodeId | undefined,
+  objection: Objection | undefined,
+  risksOf: (nodes: readonly NodeId[]) => readonly number[] = () => [],
+): EvaluatedWorkers {
   const rejected: Rejection[] = [];
-  const able: Able[] = [];
+  const fit: WorkerRecord[] = [];
   const affinity = new Affinity(state, spec);
   const ranking = new Ranking(state, spec, affinity);
   for (const node of state.workers.keys()) {
     const worker = state.workers.get(node) as WorkerRecord;
-    const usage = state.usage.get(node) ?? noUsage;
     const reason =
       node === not
         ? phrase("is-owner")
@@ -69,13 +88,18 @@ export function evaluateWorkers(
           ranking.problem(worker) ??
           objection?.(worker) ??
           null);
-    if (reason !== null) {
-      rejected.push({ node, reason });
-      continue;
-    }
-    const capacity = { score: scoreOf(worker, usage, spec), vms: usage.vms };
-    able.push({ node, name: worker.name, ...capacity, ...ranking.rank(worker, capacity) });
+    if (reason === null) fit.push(worker);
+    else rejected.push({ node, reason });
   }
+  const risks = fit.length > 1 ? risksOf(fit.map(({ node }) => node)) : [];
+  const leastRisk = Math.min(...risks);
+  const able = fit.map((worker, at): Able => {
+    const { node, name } = worker;
+    const usage = state.usage.get(node) ?? noUsage;
+    const capacity = { score: scoreOf(worker, usage, spec), vms: usage.vms };
+    const risk = risks[at] === undefined ? 0 : risks[at] - leastRisk;
+    return { node, name, ...capacity, ...ranking.rank(worker, capacity, risk) };
+  });
   return { able: able.sort(compareAble), unfit: rejected };
 }
 
@@ -166,7 +190,8 @@ export function lackBeside(state: MachineState, vm: VmRecord, { node, diskMib }:
 
 /**
  * Chooses a worker for a new second copy: one on which the VM could start now, or else one that is large enough, or
- * else one with room for the copy; in another zone if possible. It overwrites no copy that may have data of its own.
+ * else one with room for the copy. Among these it prefers one that could also start the other VMs of the owner whose
+ * copies it has, and then another zone. It overwrites no copy that may have data of its own.
  */
 export function placeSecondCopy(state: MachineState, vm: VmRecord): NodeId | Refused {
   const objection: Objection = ({ node }) => {
@@ -176,13 +201,23 @@ export function placeSecondCopy(state: MachineState, vm: VmRecord): NodeId | Ref
   };
   const zoneOf = (node: NodeId): unknown => state.workers.get(node)?.labels?.find((label) => label.startsWith("zone="));
   const need = { ...needOf(vm), ...neededSize(vm) };
-  const ready = evaluateWorkers(state, need, undefined, objection);
+  const ready = rankWorkers(state, need, undefined, objection);
   const { able, unfit } =
-    ready.able.length > 0 ? ready : evaluateWorkers(state, { ...need, cpus: 0, memoryMib: 0 }, undefined, objection);
+    ready.able.length > 0 ? ready : rankWorkers(state, { ...need, cpus: 0, memoryMib: 0 }, undefined, objection);
   const isLarge = ({ node }: Able): boolean => tooSmall(state.workers.get(node) as WorkerRecord, need) === null;
   const fit = levelOf(state) >= takeoverLevel && able.some(isLarge) ? able.filter(isLarge) : able;
-  const best = fit.find(({ node }) => zoneOf(node) !== zoneOf(vm.owner)) ?? fit[0];
+  const risk = fit.length > 1 ? failoverRisk(state, need) : null;
+  const risks = fit.map(({ node }) => risk?.ofCopy(vm.owner, node) ?? 0);
+  const leastRisk = Math.min(...risks);
+  const safest = fit.filter((_, at) => risks[at] === leastRisk);
+  const best = safest.find(({ node }) => zoneOf(node) !== zoneOf(vm.owner)) ?? safest[0];
   return best?.node ?? refuse("NO_CAPACITY", "no-room-for-copy", vm.spec.name, ...reasonsOf(state, unfit));
+}
+
+/** Returns whether `evaluateWorkers` would find this worker able, without a look at the others. */
+export function isAble(state: MachineState, worker: WorkerRecord, spec: VmSpec): boolean {
+  const problem = unfitReason(state, worker, spec) ?? labelMissing(spec.place, worker);
+  return (problem ?? new Affinity(state, spec).problem(worker.node)) === null;
 }
 
 /** Returns what a VM needs on a worker. A VM that is not to run needs only its volume. */

@@ -28,7 +28,8 @@ type Ranked = Pick<Able, "rank" | "words">;
 
 /**
  * Ranks workers by unsatisfied preferences, then by the criteria of the strategy, most of which end with free memory
- * and the number of VMs.
+ * and the number of VMs. The risk for failovers counts after the labels that the user has asked for, and before
+ * the rest.
  */
 export class Ranking {
   readonly #policy: PlacementPolicy;
@@ -46,17 +47,18 @@ export class Ranking {
 
   /** Returns why the strategy excludes `worker`, or null. */
   problem(worker: WorkerRecord): Phrase | null {
-    const { strategy, label = "" } = this.#policy;
-    return strategy === "spread" && labelValue(worker.labels, label) === null ? phrase("without-label", label) : null;
+    return labelMissing(this.#policy, worker);
   }
 
-  rank(worker: WorkerRecord, capacity: Room): Ranked {
+  /** `risk`: how many more VMs could not fail over than with the safest worker; see `failover-risk.ts`. */
+  rank(worker: WorkerRecord, capacity: Room, risk = 0): Ranked {
     const unmet = this.#affinity.unmet(worker.node);
-    const { rank, words } = this.#ranked(worker, capacity);
-    return { rank: [unmet, ...rank], words: unmet === 0 ? words : phrase("rank-unmet", words, unmet) };
+    const { label = 0, rank, words } = this.#ranked(worker, capacity);
+    const wished = unmet === 0 ? words : phrase("rank-unmet", words, unmet);
+    return { rank: [unmet, label, risk, ...rank], words: risk === 0 ? wished : phrase("rank-risk", wished, risk) };
   }
 
-  #ranked(worker: WorkerRecord, { score, vms }: Room): Ranked {
+  #ranked(worker: WorkerRecord, { score, vms }: Room): Ranked & { readonly label?: number } {
     const { strategy, label = "" } = this.#policy;
     const capacity = phrase("rank-room", score, vms);
     switch (strategy) {
@@ -71,16 +73,26 @@ export class Ranking {
       case "spread": {
         const value = labelValue(worker.labels, label) ?? "";
         const similar = this.#similarByValue.get(value) ?? 0;
-        return { rank: [similar, -score, vms], words: phrase("rank-spread", similar, label, value, capacity) };
+        return { label: similar, rank: [-score, vms], words: phrase("rank-spread", similar, label, value, capacity) };
       }
       case "locality": {
         const has = worker.labels?.includes(label) === true;
-        return { rank: [has ? 0 : 1, -score, vms], words: phrase(has ? "rank-local" : "rank-remote", label, capacity) };
+        return {
+          label: has ? 0 : 1,
+          rank: [-score, vms],
+          words: phrase(has ? "rank-local" : "rank-remote", label, capacity),
+        };
       }
       default:
         return unreachable(strategy);
     }
   }
+}
+
+/** Returns why the strategy `spread` excludes the worker, or null. */
+export function labelMissing(policy: PlacementPolicy | undefined, worker: WorkerRecord): Phrase | null {
+  const { strategy, label = "" } = policy ?? {};
+  return strategy === "spread" && labelValue(worker.labels, label) === null ? phrase("without-label", label) : null;
 }
 
 /** Sorts the better worker first. Names decide between equal ranks. */

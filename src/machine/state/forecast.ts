@@ -3,7 +3,9 @@
  * updates only what placement reads, and copies no table, so it is cheap also with thousands of VMs.
  */
 
-import type { NodeId, VmRecord, WorkerRecord } from "../model/records.ts";
+import type { Write } from "../model/decision.ts";
+import type { LeaseRecord, NodeId, VmRecord, WorkerRecord } from "../model/records.ts";
+import { reservationOf } from "../model/reservation.ts";
 import { usedMib } from "../model/volume-layout.ts";
 import { copyKey, type CopyRecord } from "../model/volume-record.ts";
 import type { ReadableTable } from "../tables/table.ts";
@@ -28,9 +30,11 @@ export function withRows<R>(table: ReadableTable<R>, rows: ReadonlyMap<string, R
 export class Forecast {
   readonly state: MachineState;
   readonly #views: Store;
-  readonly #vms = new Map<string, VmRecord>();
+  readonly #vms = new Map<string, VmRecord | undefined>();
   readonly #workers = new Map<NodeId, WorkerRecord>();
   readonly #copies = new Map<string, CopyRecord | undefined>();
+  readonly #leases = new Map<NodeId, LeaseRecord>();
+  readonly #marks = new Map<string, number>();
 
   constructor(real: MachineState) {
     const copied = {
@@ -38,6 +42,8 @@ export class Forecast {
       vmsByMark: new Map([...real.vmsByMark].map(([node, marks]) => [node, new Map(marks)])),
       publishing: new Map([...real.publishing].map(([port, names]) => [port, new Set(names)])),
       secondCopies: new Map(real.secondCopies),
+      failoverLoads: new Map(real.failoverLoads),
+      replicatedDemands: new Map(real.replicatedDemands),
     };
     // The real state may change while a plan is made, and `publishing` must name only VMs that have a record.
     for (const names of real.publishing.values())
@@ -49,11 +55,33 @@ export class Forecast {
       vms: withRows(real.vms, this.#vms),
       workers: withRows(real.workers, this.#workers),
       copies: withRows(real.copies, this.#copies),
+      leases: withRows(real.leases, this.#leases),
+      marks: withRows(real.marks, this.#marks),
     };
   }
 
   setWorker(worker: WorkerRecord): void {
     this.#workers.set(worker.node, worker);
+  }
+
+  expireLease(node: NodeId): void {
+    this.#leases.set(node, {
+      node,
+      epoch: 0,
+      leaseMs: 0,
+      killBudgetMs: 0,
+      ...this.state.leases.get(node),
+      held: false,
+    });
+  }
+
+  /** Carries out the writes of a decision that placement reads. Each VM may be written once. */
+  carryOut(writes: readonly Write[]): void {
+    for (const write of writes) {
+      if (write.table === "vm") this.#setVm(write.key, write.record);
+      if (write.table === "copy") this.#setCopy(write.key, write.record ?? undefined);
+      if (write.table === "mark") this.#marks.set(write.key, write.record);
+    }
   }
 
   /** Gives a VM that is not moving another owner. The former one keeps a copy of the volume. */
@@ -70,6 +98,13 @@ export class Forecast {
     const kept = { vm: spec.name, uuid, node: owner, diskMib: usedMib(spec), sinceIndex: vm.changedIndex };
     this.#setCopy(copyKey(uuid, to), undefined);
     this.#setCopy(copyKey(uuid, owner), second?.node === to ? { ...second, node: owner } : kept);
+  }
+
+  #setVm(name: string, vm: VmRecord | null): void {
+    viewVm(this.#views, this.state.vms.get(name), vm ?? undefined);
+    this.#vms.set(name, vm ?? undefined);
+    const before = this.state.reservations.get(name);
+    viewReservation(this.#views, before, reservationOf(before, vm, { index: 0, nowMs: 0, dateMs: 0 }) ?? undefined);
   }
 
   #setCopy(key: string, copy: CopyRecord | undefined): void {

@@ -15,6 +15,7 @@ import { holdsPlace, isOver } from "../model/task-state.ts";
 import { reservedSpecs } from "../model/vm-size.ts";
 import { shareOf } from "../model/project-record.ts";
 import { portNic } from "../model/nic.ts";
+import { type FailoverViews, viewFailover, viewFailoverCopy } from "./failover-loads.ts";
 
 /** Resources in use on a worker: processors and memory by reservations, disk by all VMs that are placed there. */
 export interface Usage {
@@ -26,7 +27,7 @@ export interface Usage {
 
 export const noUsage: Usage = { cpus: 0, memoryMib: 0, diskMib: 0, vms: 0 };
 
-interface VmViews {
+interface VmViews extends FailoverViews {
   readonly projectUsage: Map<string, Usage>;
   readonly usage: Map<NodeId, Usage>;
   readonly needingAction: Map<NodeId, Set<string>>;
@@ -66,23 +67,22 @@ export function viewReservation(
   }
 }
 
-interface CopyViews extends Pick<VmViews, "usage"> {
+interface CopyViews extends Pick<VmViews, "usage">, FailoverViews {
   readonly secondCopies: Map<string, NodeId>;
   readonly copyHolders: Map<string, readonly NodeId[]>;
 }
 
 /** Updates the usage after a change of a copy. A copy takes room until its worker has deleted it. */
-export function viewCopy(
-  { usage, secondCopies, copyHolders }: CopyViews,
-  before: CopyRecord | undefined,
-  after: CopyRecord | undefined,
-): void {
+export function viewCopy(views: CopyViews, before: CopyRecord | undefined, after: CopyRecord | undefined): void {
+  const { usage, secondCopies, copyHolders } = views;
   if (before !== undefined) addUsage(usage, before.node, { ...noUsage, diskMib: -before.diskMib });
   if (after !== undefined) addUsage(usage, after.node, { ...noUsage, diskMib: after.diskMib });
-  if (before !== undefined && secondCopies.get(before.uuid) === before.node) secondCopies.delete(before.uuid);
-  if (after?.state !== undefined) secondCopies.set(after.uuid, after.node);
   const copy = after ?? before;
   if (copy === undefined) return;
+  viewFailoverCopy(views, copy.uuid, -1);
+  if (before !== undefined && secondCopies.get(before.uuid) === before.node) secondCopies.delete(before.uuid);
+  if (after?.state !== undefined) secondCopies.set(after.uuid, after.node);
+  viewFailoverCopy(views, copy.uuid, 1);
   const others = (copyHolders.get(copy.uuid) ?? []).filter((node) => node !== copy.node);
   const holders = after === undefined ? others : [...others, copy.node].sort();
   if (holders.length === 0) copyHolders.delete(copy.uuid);
@@ -107,6 +107,7 @@ export function viewVm(views: VmViews, before: VmRecord | undefined, after: VmRe
   if (before !== undefined) {
     viewArrival(views, before, -1);
     viewProject(views, before, -1);
+    viewFailover(views, before, -1);
     if (holdsPlace(before)) for (const node of holders(before)) countVm(views, before, node, -1);
     views.waiting.delete(before.spec.name);
     views.finished.delete(before.spec.name);
@@ -121,6 +122,7 @@ export function viewVm(views: VmViews, before: VmRecord | undefined, after: VmRe
   if (after !== undefined) {
     viewArrival(views, after, 1);
     viewProject(views, after, 1);
+    viewFailover(views, after, 1);
     if (holdsPlace(after)) for (const node of holders(after)) countVm(views, after, node, 1);
     if (isOver(after)) views.finished.add(after.spec.name);
     if (after.owner === "" && after.desired === "running" && after.observed === "pending")

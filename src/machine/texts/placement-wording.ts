@@ -45,6 +45,7 @@ export const placementWordings = {
     `${kin} of its kind in ${label}=${value}, ${capacity}`,
   "rank-local": (label: string, capacity: string) => `${label}, ${capacity}`,
   "rank-remote": (label: string, capacity: string) => `not ${label}, ${capacity}`,
+  "rank-risk": (rank: string, vms: number) => `${rank}, but no capacity for the failover of ${counted(vms, "more VM")}`,
   "rank-unmet": (rank: string, unmet: number) => `${rank}, with ${unmet} of the soft wishes open`,
 
   // These texts follow the word "it".

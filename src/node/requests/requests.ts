@@ -18,6 +18,7 @@ import { promiseOf } from "../host/task-promise.ts";
 import type { Clock } from "../../shell/ports.ts";
 import { type Task, wait } from "../../shell/task.ts";
 import { groupName } from "../../machine/model/shard-layout.ts";
+import { capacityAdvice } from "./capacity-advice.ts";
 
 /** Functions of the daemon that `Requests` needs. */
 export interface RequestsParts {
@@ -300,21 +301,17 @@ export class Requests {
   #error(code: ErrorCode, message: string): UserError {
     const { leader } = this.#replica.raft;
     const address = leader === null ? null : this.#parts.addressOf(leader);
+    const advice = code === "NO_CAPACITY" ? capacityAdvice(message) : undefined;
     return new UserError(code, message, {
       node: this.#parts.self,
       group: groupName(this.#group),
       ...(address === null ? {} : { leader: address }),
       ...(code === "NO_LEADER" ? { next: "Is a majority of the cluster up? See `blixard cluster status`." } : {}),
       ...(code === "NO_QUORUM" ? { next: "The same request may be sent again: it is applied once." } : {}),
-      ...(code === "NO_CAPACITY" && message.includes("lacks the driver") ? { next: driverAdvice } : {}),
+      ...(advice === undefined ? {} : { next: advice }),
     });
   }
 }
-
-/** A daemon checks its drivers when it starts, and the cluster learns of them when the worker registers. */
-const driverAdvice =
-  "`blixard node status` at that worker says what the driver needs. " +
-  "When it is installed, restart the daemon and repeat `blixard worker register` with its flags.";
 
 /** The request was never sent to a leader, so it was certainly not applied. */
 const noLeader: Attempt = {

@@ -12,9 +12,10 @@ import type { Reply } from "../../machine/model/commands.ts";
 import { LeaseBook } from "./lease-book.ts";
 import type { Expiry, FailoverPolicy, Health } from "./lease-book.ts";
 import { pendingReturns } from "../../machine/decisions/brought-disk.ts";
+import { reassignOf } from "../../machine/decisions/failover-order.ts";
 import { pendingMigrations } from "../../machine/decisions/migration.ts";
 import { Pace } from "./pace.ts";
-import type { NodeId, VmRecord } from "../../machine/model/records.ts";
+import type { NodeId } from "../../machine/model/records.ts";
 import { ReservationBook } from "./reservation-book.ts";
 import type { Lapse } from "./reservation-book.ts";
 import type { MachineState } from "../../machine/state/state.ts";
@@ -231,10 +232,6 @@ export class LeaderDuties {
     this.#busyUntilMs.set(about, nowMs + this.#noRoomPauseMs);
     return [log("warn", "no worker has room for a VM", { vm, from, code: reply.code, reason: reply.message })];
   }
-}
-
-function reassignOf({ spec, uuid, owner, generation }: VmRecord): DutyCommand {
-  return { kind: "vm-reassign", name: spec.name, uuid, from: owner, generation };
 }
 
 /** Returns the worker or VM of a command. Only one command for each is in progress at a time. */

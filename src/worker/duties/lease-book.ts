@@ -5,15 +5,13 @@
  */
 
 import { present } from "../../base/assert.ts";
-import { mayRunUnseen } from "../../machine/decisions/bond.ts";
+import { inFailoverOrder, mustLeave } from "../../machine/decisions/failover-order.ts";
 import { isExpired } from "../../machine/decisions/lease.ts";
 import { failoverAfterOf, usualLeaseMs, versionOf } from "../../machine/decisions/lease-terms.ts";
 import { Pace } from "./pace.ts";
-import { mayHaveData, failsOverToCopy } from "../../machine/decisions/local-volume.ts";
 import { listVms } from "../../machine/state/query.ts";
 import type { LeaseRecord, NodeId, VmRecord } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
-import { isOver } from "../../machine/model/task-state.ts";
 
 export interface FailoverPolicy {
   /** Time from the last acknowledged renewal until other workers may take over the VMs. */
@@ -176,20 +174,12 @@ export class LeaseBook {
 
   /**
    * Returns the VMs that must leave workers without a lease, up to the number that may move now. Each counts as moved.
-   * A VM with a volume on such a worker stays and waits for it, and so does a bound one.
    */
   moves(state: MachineState, nowMs: number, isBusy: (name: string) => boolean): readonly VmRecord[] {
     const lost = new Set([...state.usage.keys()].filter((node) => isExpired(state, node)));
     if (lost.size === 0) return [];
-    const mustLeave = (vm: VmRecord): boolean =>
-      lost.has(vm.owner) &&
-      !isOver(vm) &&
-      !mayRunUnseen(state, vm) &&
-      (vm.desired === "deleted" || !mayHaveData(vm) || failsOverToCopy(state, vm));
-    return this.#pace.allow(
-      listVms(state).filter((vm) => mustLeave(vm) && !isBusy(vm.spec.name)),
-      nowMs,
-    );
+    const leaving = listVms(state).filter((vm) => lost.has(vm.owner) && mustLeave(state, vm) && !isBusy(vm.spec.name));
+    return this.#pace.allow(inFailoverOrder(leaving), nowMs);
   }
 
   /** Returns the configured time, or a longer one if the lease of the worker requires it. */

@@ -2,6 +2,7 @@
 
 import { gzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
+import { failoverWarnings } from "../../../src/client/cluster/failover-warnings.ts";
 import { catchingUpDetail } from "../../../src/base/check-details.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
 import {
@@ -93,6 +94,17 @@ test("the overview names a worker whose VMs would find no room, and a second cop
   const { lead, needs } = overviewPage(stateOf(vms));
   expect(lead).toBe("If n1 fails, the others lack room for its VMs.");
   expect(needs.map(({ text }) => plainText(text))).toEqual(["db runs without a second copy in sync"]);
+});
+
+test("the overview names the VMs that could not fail over, although the sums of the workers would suffice", () => {
+  const blockedFailovers = { first: [{ worker: "n1", count: 2, vms: ["db", "service/web"] }], hasMore: false };
+  const warnings = failoverWarnings({ blockedFailovers }).map((text) => ({ topic: "failover", text }) as const);
+  const { lead, needs } = overviewPage(stateOf([vmOf("db")], { warnings }));
+  expect(lead).toBe("Not all VMs could fail over.");
+  expect(needs.map(({ text }) => plainText(text))).toEqual([
+    "If n1 fails, no other worker can take over VM db, service web",
+  ]);
+  expect(needs[0]?.advice).toContain("--what-if n1");
 });
 
 test("VMs that wait for the same reason get their advice once", () => {

@@ -26,6 +26,7 @@ import type { Membership } from "../../membership/membership.ts";
 import type { Command, Envelope } from "../../../machine/model/commands.ts";
 import { formerDiskLevel, levelOf, treeLimitLevel, voterLevel } from "../../../machine/model/level.ts";
 import { isCheckOn, listCheckpoints, wantedVoters } from "../../../machine/state/query.ts";
+import { blockedFailovers } from "../workers/failover-plans.ts";
 import { recordAccess } from "../logins/access-record.ts";
 import { type AddressParts, addressesFor, readdress } from "./address-service.ts";
 import { hashedEnvelope, readAs, requireCluster, requireLevel, timeoutOf } from "../service-parts.ts";
@@ -154,7 +155,8 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
       if (!withCopies) return status;
       const failingTargets = targetViews(replica.machine).filter(({ failure }) => failure !== "");
       const [missing, damaged] = await Promise.all([missingCopies(replica.machine), damagedDisks(replica.machine)]);
-      return { ...status, failingTargets, missingCopies: missing, damagedDisks: damaged };
+      const blocked = await blockedFailovers(replica.machine);
+      return { ...status, failingTargets, blockedFailovers: blocked, missingCopies: missing, damagedDisks: damaged };
     },
 
     ...traceChecks(parts),

@@ -14,6 +14,9 @@ import { guestField } from "../vms/guest-machine.ts";
 
 export type PlanParts = Parameters<typeof guestField>[0];
 
+/** A move of a drain, or the outcome of a failover. */
+type ShownPlan = Pick<WorkloadPlan, "vm" | "to" | "reason" | "waits"> & { readonly action: string };
+
 const listedMoves = 1_000;
 const listedStaying = 20;
 const defaultMoves = 10;
@@ -42,14 +45,14 @@ export async function planned<Result>(parts: PlanParts, planning: Planning<Resul
 }
 
 /** A list that is cut keeps what an operator must know. */
-export function movePlanView(machine: MachineState, plans: readonly WorkloadPlan[]): MovePlanResponse {
-  const order = ["blocked", "shutdown", "restart", "live", "offline", "stay"];
+export function movePlanView(machine: MachineState, plans: readonly ShownPlan[]): MovePlanResponse {
+  const order = ["blocked", "down", "shutdown", "restart", "live", "offline", "stay"];
   const sorted = [...plans].sort((one, other) => order.indexOf(one.action) - order.indexOf(other.action));
   const moves = sorted.slice(0, listedMoves).map((plan) => moveView(machine, plan));
   return { moves, omitted: plans.length - moves.length };
 }
 
-function moveView(machine: MachineState, { vm, action, to = "", reason, waits = "" }: WorkloadPlan) {
+function moveView(machine: MachineState, { vm, action, to = "", reason, waits = "" }: ShownPlan) {
   const nameOf = (node: NodeId): string => machine.workers.get(node)?.name ?? node;
   const { name, memoryMib } = vm.spec;
   const workload = { kind: kindOf(name), name: shortName(name), memoryMib };

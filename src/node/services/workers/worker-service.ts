@@ -27,6 +27,8 @@ import { bridgesHere } from "../../host/concrete.ts";
 import { releaseBoundVms } from "../vms/bound-vms.ts";
 import { awaitedWorker } from "../disks/brought-view.ts";
 import { clientEnvelope } from "../../requests/client-envelope.ts";
+import { configurationInForce } from "../../../raft/state.ts";
+import { failoverPlanView } from "./failover-plans.ts";
 import { balanceView, drainView, movePlanView, planned } from "./move-plans.ts";
 import { refuseDrainFromVolumes } from "../disks/volume-refusals.ts";
 import { refuseOccupied, refuseSnapshotLoss } from "../../membership/occupied-worker.ts";
@@ -73,6 +75,14 @@ export function workerService(parts: WorkerServiceParts): Omit<ServiceHandlers["
       await refuseDrain(parts, worker, context);
       const planning = planDrain(replica.machine, worker, { by: "operator", ...(live && { fallback: "restart" }) });
       return movePlanView(replica.machine, await planned(parts, planning));
+    },
+    async planFailover({ node }, context) {
+      await readAs(parts, { consistent: true }, context);
+      return failoverPlanView(
+        replica.machine,
+        configurationInForce(replica.raft).configuration,
+        workerNamed(parts, node),
+      );
     },
     async planBalance({ mostMoves }, context) {
       await readAs(parts, { consistent: true }, context);

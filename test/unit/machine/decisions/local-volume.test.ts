@@ -39,7 +39,7 @@ test("only VMs without data on their disks leave a lost worker", () => {
   log.accept(create("new", { node: "n1", diskMib: 8, memoryMib: 100, start: false }));
   expect([volumeWait(log.state, vm("db")), waitingForVolumesOf(log.state, "n1")]).toEqual([null, []]);
   loseWorker();
-  expect(moves()).toEqual(["new", "old", "plain"]);
+  expect(moves()).toEqual(["old", "plain", "new"]);
   expect(waitingForVolumesOf(log.state, "n1")).toEqual(["booting", "db"]);
   expect(volumeWait(log.state, vm("db"))).toBe("worker n1, which holds its disk and does not answer");
   expect(volumeWait(log.state, vm("new"))).toBeNull();

@@ -1,0 +1,85 @@
+/**
+ * A view of what the other workers must take over if one worker is lost. It has sums, so that placement need not look
+ * at any VM (`decisions/failover-risk.ts`).
+ */
+
+import type { NodeId, VmRecord, VmSpec } from "../model/records.ts";
+import { isTask } from "../model/task-state.ts";
+import { neededSize, type VmSize } from "../model/vm-size.ts";
+import { hasVolume, wantsSecondCopy } from "../model/volume-record.ts";
+
+/** A number of VMs, and the sum of their sizes. */
+export interface Load extends VmSize {
+  readonly vms: number;
+}
+
+/** The VMs of one worker that fail over. A change replaces the maps, so a forecast can share them. */
+export interface FailoverLoad {
+  /** Those with a disk, by the worker of their second copy. */
+  readonly replicated: ReadonlyMap<NodeId, Load>;
+  /** Those that can start on any worker, in groups of equal size. */
+  readonly diskless: ReadonlyMap<string, Load>;
+}
+
+export interface Demand extends VmSize {
+  readonly owner: NodeId;
+}
+
+export interface FailoverViews {
+  readonly failoverLoads: Map<NodeId, FailoverLoad>;
+  /** By uuid of the VM. The rows of a VM and of its copy arrive in any order, and the later one makes the sum. */
+  readonly replicatedDemands: Map<string, Demand>;
+  readonly secondCopies: ReadonlyMap<string, NodeId>;
+}
+
+export const noLoad: FailoverLoad = { replicated: new Map(), diskless: new Map() };
+
+/** Returns null for a workload that waits for its worker, and for a task, which may wait for a place. */
+export function failoverKind(spec: VmSpec): keyof FailoverLoad | null {
+  if (spec.failover === "never" || isTask({ spec })) return null;
+  if (!hasVolume(spec)) return "diskless";
+  return wantsSecondCopy(spec) ? "replicated" : null;
+}
+
+/** Returns whether a failover would start the VM, as far as its own record tells. */
+export function isInLoad(vm: VmRecord): boolean {
+  const runs = vm.desired === "running" || vm.migration?.restart === true;
+  return runs && vm.owner !== "" && failoverKind(vm.spec) !== null;
+}
+
+/** Adds or removes one VM. `copy` is the worker of its second copy; null for a VM without a disk. */
+export function withVm(load: FailoverLoad, size: VmSize, copy: NodeId | null, sign: 1 | -1): FailoverLoad {
+  const kind = copy === null ? "diskless" : "replicated";
+  const key = copy ?? `${size.cpus} ${size.memoryMib}`;
+  const groups = new Map(load[kind]);
+  const { vms = 0, cpus = 0, memoryMib = 0 } = groups.get(key) ?? {};
+  if (vms + sign <= 0) groups.delete(key);
+  else
+    groups.set(key, { vms: vms + sign, cpus: cpus + sign * size.cpus, memoryMib: memoryMib + sign * size.memoryMib });
+  return { ...load, [kind]: groups };
+}
+
+/** Enters or removes the record of a VM. */
+export function viewFailover(views: FailoverViews, vm: VmRecord, sign: 1 | -1): void {
+  if (!isInLoad(vm)) return;
+  const demand = { owner: vm.owner, ...neededSize(vm) };
+  if (failoverKind(vm.spec) === "diskless") return addDemand(views, demand, null, sign);
+  if (sign === 1) views.replicatedDemands.set(vm.uuid, demand);
+  else views.replicatedDemands.delete(vm.uuid);
+  const copy = views.secondCopies.get(vm.uuid);
+  if (copy !== undefined) addDemand(views, demand, copy, sign);
+}
+
+/** Enters or removes the second copy that `secondCopies` has for the VM. */
+export function viewFailoverCopy(views: FailoverViews, uuid: string, sign: 1 | -1): void {
+  const demand = views.replicatedDemands.get(uuid);
+  const copy = views.secondCopies.get(uuid);
+  if (demand !== undefined && copy !== undefined) addDemand(views, demand, copy, sign);
+}
+
+/** A worker without a load has no entry, so that views are equal after a restart. */
+function addDemand({ failoverLoads }: FailoverViews, demand: Demand, copy: NodeId | null, sign: 1 | -1): void {
+  const load = withVm(failoverLoads.get(demand.owner) ?? noLoad, demand, copy, sign);
+  if (load.replicated.size + load.diskless.size === 0) failoverLoads.delete(demand.owner);
+  else failoverLoads.set(demand.owner, load);
+}

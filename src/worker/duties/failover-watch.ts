@@ -1,0 +1,62 @@
+/** Finds, for the leader, the workers whose loss would leave VMs down. Each call does a limited part of the work. */
+
+import { blockedNames } from "../../base/blocked-failover-text.ts";
+import { acceptsVms } from "../../machine/decisions/affinity.ts";
+import { sliceCost, type Work } from "../../machine/decisions/failover-plan.ts";
+import { type BlockedFailover, surveyFailovers } from "../../machine/decisions/failover-survey.ts";
+import type { Problem } from "../../machine/model/incident-record.ts";
+import type { NodeId } from "../../machine/model/records.ts";
+import { runningRound } from "../../machine/model/round-record.ts";
+import { isAlive, listWorkers } from "../../machine/state/query.ts";
+import { shutdownOf } from "../../machine/state/shutdown.ts";
+import type { MachineState } from "../../machine/state/state.ts";
+
+/** A move takes capacity twice for a while, and a restart hides the lack. Neither opens or closes an incident. */
+const graceMs = 60_000;
+
+interface Finding extends BlockedFailover {
+  readonly firstMs: number;
+  readonly lastMs: number;
+}
+
+export class FailoverWatch {
+  #survey: Work<readonly BlockedFailover[]> | null = null;
+  /** Null until the first survey is complete. */
+  #findings: ReadonlyMap<NodeId, Finding> | null = null;
+
+  /** Continues the survey, and returns the problems that have lasted long enough. */
+  problems(machine: MachineState, nowMs: number): readonly Problem[] {
+    this.#survey ??= surveyFailovers(machine);
+    for (let cost = 0; this.#survey !== null && cost < 2 * sliceCost;) {
+      const step = this.#survey.next();
+      if (step.done === true) this.#complete(step.value, nowMs);
+      else cost += step.value;
+    }
+    // Machines are away on purpose.
+    if (runningRound(machine) !== undefined || shutdownOf(machine) !== undefined) return [];
+    const lasting = [...(this.#findings?.values() ?? [])].filter(({ firstMs, lastMs }) => lastMs - firstMs >= graceMs);
+    return lasting.flatMap(({ worker: { node, name }, vms }) =>
+      machine.workers.has(node)
+        ? [{ kind: "failover-blocked", about: node, subject: name, detail: blockedNames(vms, vms.length) } as const]
+        : [],
+    );
+  }
+
+  /** Returns whether the incident of this worker stays open. The failure of a worker is no cure. */
+  lasts(machine: MachineState, node: NodeId): boolean {
+    if (!machine.workers.has(node)) return false;
+    const others = listWorkers(machine).filter(({ worker }) => worker.node !== node);
+    const isAlone = others.length > 0 && !others.some(({ worker }) => acceptsVms(machine, worker));
+    return !isAlive(machine, node) || isAlone || (this.#findings?.has(node) ?? true);
+  }
+
+  #complete(blocked: readonly BlockedFailover[], nowMs: number): void {
+    const recent = [...(this.#findings ?? [])].filter(([, { lastMs }]) => nowMs - lastMs < graceMs);
+    const present = blocked.map((one): [NodeId, Finding] => {
+      const { node } = one.worker;
+      return [node, { ...one, firstMs: this.#findings?.get(node)?.firstMs ?? nowMs, lastMs: nowMs }];
+    });
+    this.#findings = new Map([...recent, ...present]);
+    this.#survey = null;
+  }
+}

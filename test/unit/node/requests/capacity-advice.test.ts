@@ -1,0 +1,16 @@
+import { expect, test } from "vitest";
+import { capacityAdvice } from "../../../../src/node/requests/capacity-advice.ts";
+import { FailoverCluster, type Options, replicated } from "../../machine/decisions/failover-cluster.ts";
+import { create } from "../../machine/machine-log.ts";
+
+test.each<[string, Options, RegExp]>([
+  ["memory", { memoryMib: 999 }, /Ask for less/],
+  ["disk on the named worker", { diskMib: 999_999, node: "n1" }, /Ask for less/],
+  ["a driver", { driver: "runner" }, /what the driver needs/],
+  ["a worker for the second copy", replicated, /needs another worker/],
+  ["a label", { place: { strategy: "spread", label: "zone" } }, /the reason names/],
+])("a create that lacks %s has a next step", (_what, options, advice) => {
+  const reply = new FailoverCluster([500]).log.run(create("web", options));
+  expect(reply).toMatchObject({ code: "NO_CAPACITY" });
+  expect(reply.ok || capacityAdvice(reply.message)).toMatch(advice);
+});
