@@ -28,6 +28,11 @@ const certificate = (of: string): string =>
 const sentences: Readonly<Record<IncidentKind, Sentences>> = {
   "worker-failed": [(it) => `worker ${it} has failed`, (it) => `worker ${it} is back, or was removed`, "worker list"],
   failover: [(it) => `${it} fails over`, (it) => `the failover of ${it} is over`, "events"],
+  "failover-blocked": [
+    (it) => `if worker ${it} fails, no other worker can take over some of its VMs`,
+    (it) => `the VMs of worker ${it} no longer lack a place for a failover`,
+    "cluster health",
+  ],
   "vm-failed": [(it) => `${it} has crashed, or cannot start`, (it) => `${it} runs again, or is stopped`, "events"],
   "vm-unhealthy": [(it) => `${it} is unhealthy`, (it) => `${it} is healthy again, or is stopped`, "events"],
   "vm-paused-by-disk": [

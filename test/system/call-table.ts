@@ -190,6 +190,7 @@ export const calls: Readonly<Record<string, CallRow>> = {
   "Worker.List": { may: `node ${users}`, sample: ({ worker }) => worker.list({ read }) },
   "Worker.PlanBalance": { may: users, sample: ({ worker }) => worker.planBalance({}) },
   "Worker.PlanDrain": { may: users },
+  "Worker.PlanFailover": { may: users },
   "Worker.Register": { may: `node ${admins}` },
   "Worker.Remove": { may: admins },
   "Worker.Reservations": { may: users, sample: ({ worker }) => worker.reservations({ read }) },

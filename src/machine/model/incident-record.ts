@@ -43,6 +43,7 @@ export interface TargetRecord {
 export const incidentLevels = {
   "worker-failed": 6,
   failover: 6,
+  "failover-blocked": 7,
   "vm-failed": 7,
   "vm-unhealthy": 7,
   "vm-paused-by-disk": 7,

@@ -397,6 +397,9 @@ export const shardLevel = 5;
 /** From this level on, the worker of a second copy keeps the ports of the VM and room for its disks (`takeover.ts`). */
 export const takeoverLevel = 6;
 
+/** From this level on, placement prefers workers that leave capacity for a failover. */
+export const failoverRiskLevel = 7;
+
 /** From this level on, a pool passes over the addresses of workers and of its name servers. */
 export const poolLevel = 6;
 

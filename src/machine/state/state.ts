@@ -38,6 +38,7 @@ import { loadChunk, settleSessions, sessionRows, type Session } from "./session.
 import { SortedKeys } from "../tables/sorted-keys.ts";
 import { SplitMap } from "../tables/split-map.ts";
 import { Table, type ReadableTable, type RowCodec } from "../tables/table.ts";
+import type { Demand, FailoverLoad } from "./failover-loads.ts";
 import { viewCopy, viewReservation, viewVm, type Usage } from "./views.ts";
 import type { ProjectRecord } from "../model/project-record.ts";
 import type { NetworkRecord } from "../model/network-record.ts";
@@ -142,6 +143,9 @@ export interface MachineState {
   readonly secondCopies: ReadonlyMap<string, NodeId>;
   /** View: the workers that have any copy of a volume, in order, by uuid of the VM. */
   readonly copyHolders: ReadonlyMap<string, readonly NodeId[]>;
+  /** View: what the others must take over from each worker, and the share of each VM with a second copy in it. */
+  readonly failoverLoads: ReadonlyMap<NodeId, FailoverLoad>;
+  readonly replicatedDemands: ReadonlyMap<string, Demand>;
   /** View: names of the VMs with a move in progress. */
   readonly migrating: ReadonlySet<string>;
   /** View: names of the VMs that have an origin. */
@@ -209,6 +213,8 @@ export interface Store extends MachineState {
   readonly networkVms: Map<string, Set<string>>;
   readonly secondCopies: Map<string, NodeId>;
   readonly copyHolders: Map<string, readonly NodeId[]>;
+  readonly failoverLoads: Map<NodeId, FailoverLoad>;
+  readonly replicatedDemands: Map<string, Demand>;
   readonly migrating: Set<string>;
   readonly displaced: Set<string>;
   readonly waiting: Set<string>;
@@ -391,6 +397,8 @@ function emptyViews() {
     networkVms: new Map(),
     secondCopies: new Map(),
     copyHolders: new Map(),
+    failoverLoads: new Map(),
+    replicatedDemands: new Map(),
     migrating: new Set(),
     displaced: new Set(),
     waiting: new Set(),

@@ -19,6 +19,7 @@ import { listIncidents } from "../../machine/state/incidents.ts";
 import { getVmByUuid, listVms, workerName } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { textOf } from "../../machine/texts/wording.ts";
+import { FailoverWatch } from "./failover-watch.ts";
 import { LastingProblems } from "./lasting-problems.ts";
 
 /** A new or restarted VM is without its copy for a moment, and may fail its health check. */
@@ -44,6 +45,7 @@ export interface Observation {
 
 export class IncidentWatch {
   readonly #lasting = new LastingProblems(graceMs);
+  readonly #failovers = new FailoverWatch();
 
   /** Returns null if the incidents are up to date. */
   report(seen: Observation): NotifyCommand | null {
@@ -52,6 +54,7 @@ export class IncidentWatch {
     const mayPass = [...missingCopies(machine, vms), ...vms.flatMap((vm) => sicknessOf(vm) ?? [])];
     const problems: readonly Problem[] = [
       ...failedWorkers(machine),
+      ...this.#failovers.problems(machine, nowMs),
       ...vms.flatMap((vm) => failureOf(machine, vm) ?? []),
       ...this.#lasting.among(mayPass, nowMs),
       ...damagedDisks(machine, vms),
@@ -63,7 +66,9 @@ export class IncidentWatch {
       (problem) => incidentLevels[problem.kind] <= levelOf(machine) && !machine.incidents.has(incidentKey(problem)),
     );
     const open = listIncidents(machine).filter(([, { over }]) => over === undefined);
-    const over = open.flatMap(([key, incident]) => (present.has(key) || lasts(incident, seen) ? [] : incident.id));
+    const over = open.flatMap(([key, incident]) =>
+      present.has(key) || lasts(incident, seen, this.#failovers) ? [] : incident.id,
+    );
     return reportOf(begun, over);
   }
 }
@@ -78,11 +83,17 @@ function lacksCopy(machine: MachineState, vm: VmRecord): boolean {
 }
 
 /** Returns whether an incident goes on although its problem is not among those that would open one. */
-function lasts({ kind, about, begun }: IncidentRecord, { machine, certificates, dateMs }: Observation): boolean {
+function lasts(
+  { kind, about, begun }: IncidentRecord,
+  { machine, certificates, dateMs }: Observation,
+  failovers: FailoverWatch,
+): boolean {
   const vm = getVmByUuid(machine, about);
   switch (kind) {
     case "failover":
       return vm?.desired === "running" && vm.observed !== "running";
+    case "failover-blocked":
+      return failovers.lasts(machine, about);
     case "vm-failed":
       return vm !== undefined && !hasRecovered(vm);
     case "vm-unhealthy":
