@@ -1,6 +1,6 @@
 /**
  * Keeps the file of a volume or of a copy as a snapshot, before something replaces it. The snapshot is a second name of
- * the file, so it takes no time. A resync or a move writes a new file, which leaves the old one to the snapshot.
+ * the file, so it takes no time. A resync or a move then writes a new file, and leaves the old one to the snapshot.
  */
 
 import { link, lstat } from "node:fs/promises";
@@ -11,6 +11,7 @@ import type { RunDir } from "./driver.ts";
 import { holdStillVolume } from "./held-volume.ts";
 import { makeRunDirectory, readJson, volumeDirectory, volumePath, writeJson } from "./run-directory.ts";
 import { placeVolume, removeVolume } from "./volume-integrity.ts";
+import { whileWhole } from "./volume-patch.ts";
 import {
   copyForVolume,
   describeSnapshot,
@@ -33,7 +34,7 @@ export async function keepVolume(dir: RunDir, wanted: string, layout: Volume): P
   for (let number = 2; name !== kept && taken.has(name); number += 1) name = `${wanted}-${number}`;
   if (kept === undefined) {
     await describeSnapshot(dir, name, { layout });
-    await link(volumePath(dir), snapshotPath(dir, name));
+    await whileWhole(volumePath(dir), () => link(volumePath(dir), snapshotPath(dir, name)));
   }
   for (const folder of [snapshotFolder(dir), volumeDirectory(dir)]) await syncDirectory(folder);
   return name;

@@ -16,6 +16,7 @@ import { syncDirectory } from "../system/own-directory.ts";
 import type { RunDir } from "./driver.ts";
 import { makeRunDirectory, readJson, volumePath, writeJson } from "./run-directory.ts";
 import { confirmPool, volumeDirectory } from "./volume-directory.ts";
+import { completePatch, replacingVolume } from "./volume-patch.ts";
 
 const recordFile = "disk.json";
 const mebibyte = 1024 * 1024;
@@ -37,10 +38,14 @@ export async function hasSizeRecord(dir: RunDir): Promise<boolean> {
   return (await readRecord(dir)) !== null;
 }
 
-/** Returns what is wrong with a file that should exist, or null. `isWritten`: a guest may write it at this moment. */
+/**
+ * Returns what is wrong with a file that should exist, or null. It first completes an interrupted resync, so it must
+ * precede each use of the file. `isWritten`: a guest may write it at this moment.
+ */
 export async function inspectVolume(dir: RunDir, isWritten = false): Promise<Damage | null> {
   const path = volumePath(dir);
   try {
+    if (!isWritten) await completePatch(path);
     // The record is read first, because the file may grow meanwhile.
     const record = await readRecord(dir);
     const { size, ino } = await (isWritten ? stat(path, { bigint: true }) : probe(path));
@@ -52,6 +57,8 @@ export async function inspectVolume(dir: RunDir, isWritten = false): Promise<Dam
     return truncation(path, cut.bytes, record.bytes);
   } catch (error) {
     await confirmPool(dir);
+    if (error instanceof UserError && error.code === "DISK_FAILED")
+      return { kind: "unreadable", detail: `the resync of the disk ${path} cannot be completed: ${error.message}` };
     const { code = "" } = error as NodeJS.ErrnoException;
     if (code === "ENOENT") return { kind: "missing", detail: `the disk ${path} is missing` };
     if (!unreadableCodes.has(code)) throw error;
@@ -103,24 +110,24 @@ export async function noteSize(dir: RunDir): Promise<void> {
 /** Takes the file as it is, or an empty one if it is missing. An operator has accepted the damage. */
 export async function acceptVolume(dir: RunDir): Promise<void> {
   await makeRunDirectory(dir);
-  const file = await open(volumePath(dir), "a", 0o600);
+  const path = volumePath(dir);
+  const file = await replacingVolume(path, () => open(path, "a", 0o600));
   const { size } = await file.stat().finally(() => file.close());
   await writeJson(dir, recordFile, { bytes: size }, "durable");
 }
 
 /** Deletes the record first, so that the file never counts as missing. */
 export async function removeVolume(dir: RunDir): Promise<void> {
-  for (const path of [join(dir.path, recordFile), volumePath(dir)]) {
-    await rm(path, { force: true });
-    await syncDirectory(dirname(path));
-  }
+  const remove = (path: string): Promise<void> => rm(path, { force: true }).then(() => syncDirectory(dirname(path)));
+  await remove(join(dir.path, recordFile));
+  await replacingVolume(volumePath(dir), () => remove(volumePath(dir)));
 }
 
 /** Makes the complete and durable `file` the volume. Every replacement of a volume ends here. */
 export async function placeVolume(dir: RunDir, file: string): Promise<void> {
   const [record, { size }] = await Promise.all([readRecord(dir), stat(file)]);
   if (record !== null && size < record.bytes) await writeJson(dir, recordFile, { ...record, bytes: size }, "durable");
-  await rename(file, volumePath(dir));
+  await replacingVolume(volumePath(dir), () => rename(file, volumePath(dir)));
   await syncDirectory(volumeDirectory(dir));
   await writeJson(dir, recordFile, { bytes: size }).catch(() => undefined); // a full disk
 }

@@ -20,7 +20,7 @@ import { chunkBytes, ChunkReader, lengthOf, zeros } from "./chunk-reader.ts";
 
 const hashBytes = 32;
 /** Number of chunks in a section. It limits the hashes that both sides keep in memory. */
-const sectionChunks = 256;
+export const sectionChunks = 256;
 /** Amount of data after which a copy is synced. */
 const syncEveryBytes = 64 * chunkBytes;
 /** Disk space that a copy must leave free, because the log needs it. */
@@ -109,7 +109,7 @@ export async function* sectionOf(
   yield { kind: "end", sha256: await digest(own) };
 }
 
-type Chunk = Extract<VolumePiece, { kind: "chunk" }>;
+export type Chunk = Extract<VolumePiece, { kind: "chunk" }>;
 
 /** Reads and hashes chunks. While one is hashed, the next one is read. */
 async function* hashedChunks(source: ChunkSource, size: number, first: number, count: number): AsyncGenerator<Chunk> {
@@ -211,7 +211,7 @@ class IncompleteCopy {
   }
 
   async run(): Promise<VolumeProgress> {
-    this.#total = await this.#askSize();
+    this.#total = await askSize(this.#options.ask);
     const { size } = await this.#file.stat();
     if (size !== this.#total) await this.#file.truncate(this.#total);
     const chunks = Math.ceil(this.#total / chunkBytes);
@@ -223,9 +223,7 @@ class IncompleteCopy {
     }
     await this.#syncing;
     await this.#file.sync();
-    // The sender answers only while the volume is not in use. If it still answers, no section was read from a volume
-    // that changed.
-    if ((await this.#askSize()) !== this.#total) throw sizeChanged();
+    await confirmSize(this.#options.ask, this.#total);
     return this.progress;
   }
 
@@ -233,38 +231,13 @@ class IncompleteCopy {
     return { bytes: Math.min(this.#total, this.#done * chunkBytes), total: this.#total, sent: this.#sent };
   }
 
-  async #askSize(): Promise<number> {
-    for await (const piece of this.#options.ask({ first: 0, hashes: noBytes }))
-      if (piece.kind === "size") return piece.bytes;
-    throw brokenOff();
-  }
-
   /** Receives a section. `isNew` is true if no earlier attempt has received a part of it. */
   async #receiveSection(first: number, count: number, isNew: boolean): Promise<void> {
     const here = isNew ? new Uint8Array(count * hashBytes) : await hashesOf(this.#part, first, count, this.#total);
     const known = await this.#withOlder(here, first, count);
-    const wanted = Uint8Array.from(known);
-    const storing = new Pair();
-    let isWhole = false;
-    try {
-      for await (const piece of this.#options.ask({ first, hashes: known })) {
-        if (piece.kind === "size" && piece.bytes !== this.#total) throw sizeChanged();
-        if (piece.kind === "chunk") {
-          const slot = piece.place - first;
-          if (slot < 0 || slot >= count) throw damaged(piece.place);
-          // Once the chunk is stored, the memory of the piece is used again.
-          wanted.set(piece.sha256, slot * hashBytes);
-          await storing.add(this.#store(piece, slotOf(here, slot)));
-        }
-        if (piece.kind === "end") {
-          if (!isEqual(piece.sha256, await digest(wanted))) throw damaged(first);
-          isWhole = true;
-        }
-      }
-    } finally {
-      await storing.settled();
-    }
-    if (!isWhole) throw brokenOff();
+    const wanted = await fetchSection(this.#options.ask, this.#total, { first, hashes: known }, (chunk) =>
+      this.#store(chunk, slotOf(here, chunk.place - first)),
+    );
     await this.#copyFromOlder(here, wanted, first, count);
   }
 
@@ -283,16 +256,13 @@ class IncompleteCopy {
     return older;
   }
 
-  /** Verifies and writes a chunk. `before`: hash of the chunk that the file has; it is replaced. */
+  /** Writes a chunk. `before`: hash of the chunk that the file has; it is replaced. */
   async #store({ place, sha256, data }: Chunk, before: Uint8Array): Promise<void> {
-    const length = lengthOf(place, this.#total);
-    const chunk = data.length === 0 ? Buffer.alloc(length) : data;
-    if (chunk.length !== length || !isEqual(sha256, await hashOf(chunk))) throw damaged(place);
+    const chunk = data.length === 0 ? zeros.subarray(0, lengthOf(place, this.#total)) : data;
     this.#sent += data.length;
     // Leave holes as they are, so that they need no disk space.
     if (!isHole(sha256) || !isHole(before)) await this.#write(chunk, place);
     before.set(sha256);
-    returnMemory(data);
   }
 
   /**
@@ -325,6 +295,61 @@ class IncompleteCopy {
     const free = this.#options.freeBytes ?? (() => freeAt(dirname(this.#options.path)));
     if ((await free()) < sparedBytes) throw new UserError("DISK_FULL", "too little room is left");
   }
+}
+
+async function askSize(ask: ReceiveOptions["ask"]): Promise<number> {
+  for await (const piece of ask({ first: 0, hashes: noBytes })) if (piece.kind === "size") return piece.bytes;
+  throw brokenOff();
+}
+
+/**
+ * Must follow the last section. The sender answers only while its volume may be copied. If it still answers, no section
+ * was read from a volume that changed unnoticed.
+ */
+export async function confirmSize(ask: ReceiveOptions["ask"], total: number): Promise<void> {
+  if ((await askSize(ask)) !== total) throw sizeChanged();
+}
+
+/**
+ * Fetches and verifies the chunks of a section that differ, and calls `store` with each; two calls may overlap. Returns
+ * the hashes of the sender's chunks.
+ */
+export async function fetchSection(
+  ask: ReceiveOptions["ask"],
+  total: number,
+  { first, hashes }: SectionRequest,
+  store: (chunk: Chunk) => Promise<void>,
+): Promise<Uint8Array> {
+  const wanted = Uint8Array.from(hashes);
+  const verifyAndStore = async (chunk: Chunk): Promise<void> => {
+    const { place, sha256, data } = chunk;
+    const hasLength = data.length === 0 || data.length === lengthOf(place, total);
+    if (!hasLength || !isEqual(sha256, await hashOf(data))) throw damaged(place);
+    await store(chunk);
+    returnMemory(data);
+  };
+  const storing = new Pair();
+  let isWhole = false;
+  try {
+    for await (const piece of ask({ first, hashes })) {
+      if (piece.kind === "size" && piece.bytes !== total) throw sizeChanged();
+      if (piece.kind === "chunk") {
+        const slot = piece.place - first;
+        if (slot < 0 || slot >= hashes.length / hashBytes) throw damaged(piece.place);
+        // Once the chunk is stored, the memory of the piece is used again.
+        wanted.set(piece.sha256, slot * hashBytes);
+        await storing.add(verifyAndStore(piece));
+      }
+      if (piece.kind === "end") {
+        if (!isEqual(piece.sha256, await digest(wanted))) throw damaged(first);
+        isWhole = true;
+      }
+    }
+  } finally {
+    await storing.settled();
+  }
+  if (!isWhole) throw brokenOff();
+  return wanted;
 }
 
 /** Runs two tasks at a time: a chunk is verified while the one before is written. */
@@ -368,7 +393,7 @@ export async function hashesAt(path: string, places: readonly number[]): Promise
   }
 }
 
-async function hashesOf(reader: ChunkReader, first: number, count: number, total: number): Promise<Uint8Array> {
+export async function hashesOf(reader: ChunkReader, first: number, count: number, total: number): Promise<Uint8Array> {
   const hashes = new Uint8Array(count * hashBytes);
   for (let slot = 0; slot < count; slot += 1)
     hashes.set(await hashOf(await reader.read(first + slot, total)), slot * hashBytes);

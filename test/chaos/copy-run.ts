@@ -3,8 +3,9 @@
  * die. No guest may lack a flushed block.
  */
 
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 
 import { Chance } from "../../src/sim/world/chance.ts";
 import type { Cluster } from "../system/cluster.ts";
@@ -23,6 +24,9 @@ export interface CopyReport {
   readonly seconds: number;
   readonly deaths: Readonly<Record<string, number>>;
   readonly failovers: number;
+  /** The rounds of resyncs that were sent as patches, and the committed patches that a death has interrupted. */
+  readonly patches: number;
+  readonly interruptedPatches: number;
   readonly flushed: number;
   readonly checks: number;
   readonly traces: string;
@@ -37,6 +41,7 @@ interface Scene {
   readonly writer: WritingVm;
   /** Waits until the guest writes, and its copy is in sync. */
   readonly recovers: () => Promise<unknown>;
+  readonly onInterruptedPatch: () => void;
 }
 
 const waitMs = 240_000;
@@ -47,6 +52,10 @@ const diskMib = 32;
 const killAll = (processes: readonly { readonly pid: number }[], signal: NodeJS.Signals): void =>
   processes.forEach(({ pid }) => killIfThere(pid, signal));
 const serversOf = ({ dataDir }: TestNode) => processesIn(dataDir).filter((it) => it.commandLine[0] === "qemu-nbd");
+
+/** Reads the log of all daemons of the node. */
+const patchesOf = ({ dataDir, name: node }: TestNode): number =>
+  readFileSync(join(dirname(dataDir), `${node}.log`), "utf8").split('"into":"patch"').length - 1;
 
 async function restart(node: TestNode, chance: Chance, withMachine = false): Promise<void> {
   await node.kill9();
@@ -81,7 +90,30 @@ async function cutPower({ cluster, owner, keeper, chance, writer, recovers }: Sc
     throw new Error(`after a power cut, the copy in sync lacks writes at ${place} MiB`);
 }
 
+/** The machine of the copy dies while it applies a patch. Afterwards, the copy must become equal again. */
+async function dieInPatch({ cluster, owner, keeper, chance, writer, recovers, onInterruptedPatch }: Scene) {
+  const mark = `${fileOn(keeper, writer)}.patch/complete.json`;
+  await keeper.kill9();
+  await endProcessesIn(keeper.dataDir);
+  const change = `dd if=/dev/urandom of=/dev/vda bs=1M seek=${areasMib} count=8 conv=notrunc,fsync`;
+  await cluster.any.cli(["vm", "exec", name, "--timeout", "120s", "--", "sh", "-c", change]);
+  const over = new AbortController();
+  await keeper.start();
+  const recovered = recovers().finally(() => over.abort());
+  recovered.catch(() => undefined); // it is awaited below
+  while (!existsSync(mark) && !over.signal.aborted) await delay(1);
+  if (!over.signal.aborted) {
+    keeper.pause();
+    if (existsSync(mark)) onInterruptedPatch();
+    await restart(keeper, chance, true);
+  }
+  await recovered;
+  if (!restOf(fileOn(keeper, writer)).equals(restOf(fileOn(owner, writer))))
+    throw new Error("after a death in a patch, the copy in sync differs from the disk");
+}
+
 const powerCut = "copy's power";
+const inPatch = "copy's machine in a patch";
 
 const deaths: Readonly<Record<string, (scene: Scene) => Promise<void> | void>> = {
   /** If the copy is in sync, it must take over, and the files of the former owner are lost. */
@@ -98,6 +130,7 @@ const deaths: Readonly<Record<string, (scene: Scene) => Promise<void> | void>> =
   },
   "copy's machine": ({ keeper, chance }) => restart(keeper, chance, true),
   [powerCut]: cutPower,
+  [inPatch]: dieInPatch,
   "owner's daemon": ({ owner, chance }) => restart(owner, chance),
   "copy's daemon": ({ keeper, chance }) => restart(keeper, chance),
   /** A policy would wait longer after each death. */
@@ -119,7 +152,7 @@ const deaths: Readonly<Record<string, (scene: Scene) => Promise<void> | void>> =
 
 /** Each live migration has one death. Every fourth goes to the third worker. Returns the deaths by party. */
 async function runMoves(
-  { cluster, chance, writer, recovers }: Omit<Scene, "owner" | "keeper">,
+  { cluster, chance, writer, recovers }: Pick<Scene, "cluster" | "chance" | "writer" | "recovers">,
   count: number,
   log: (line: string) => void,
   problems: string[],
@@ -174,12 +207,13 @@ export async function runWithCopy(
   writer.start();
   const died: Record<string, number> = {};
   let failovers = 0;
+  let interruptedPatches = 0;
   try {
     for (let at = 0, bag: string[] = []; at < count && problems.length === 0; at++) {
       if (bag.length === 0) bag = chance.shuffle(Object.keys(deaths));
       const kind = bag.pop() ?? "";
       // The other deaths come while the last one is being repaired.
-      if (chance.happens(0.6) || kind === powerCut) await recovers();
+      if (chance.happens(0.6) || kind === powerCut || kind === inPatch) await recovers();
       await pass(chance.between(0, 1_500));
       const { ownerName, secondCopy } = await eventually(() => cluster.vm(name), waitMs, "the cluster answers");
       log(`${kind}; the VM is on ${ownerName}, its copy ${secondCopy.state} on ${secondCopy.worker}`);
@@ -188,6 +222,7 @@ export async function runWithCopy(
         chance,
         writer,
         recovers,
+        onInterruptedPatch: () => void interruptedPatches++,
         owner: cluster.node(ownerName),
         keeper: cluster.node(secondCopy.worker),
       });
@@ -203,11 +238,14 @@ export async function runWithCopy(
   const traces = (await cluster.verifyTraces()).stdout.split("\n")[0] ?? "";
   const seconds = Math.round((performance.now() - start) / 1_000);
   const { checks, blocks } = writer;
+  const patches = cluster.nodes.reduce((sum, node) => sum + patchesOf(node), 0);
   return {
     seed,
     seconds,
     deaths: died,
     failovers,
+    patches,
+    interruptedPatches,
     flushed: blocks.total,
     checks,
     traces,
@@ -215,11 +253,13 @@ export async function runWithCopy(
   } satisfies CopyReport;
 }
 
-export function copyText({ seed, seconds, deaths, failovers, flushed, checks, traces, problems }: CopyReport): string {
+export function copyText(report: CopyReport): string {
+  const { seed, seconds, deaths, failovers, patches, interruptedPatches, flushed, checks, traces, problems } = report;
   const kinds = Object.entries(deaths).map(([kind, count]) => `${kind} ${count}`);
   return [
     `seed ${seed}, ${seconds} s: ${kinds.join(", ")}`,
     `disk     ${failovers} failovers, ${flushed} blocks flushed, ${checks} checks in the guests`,
+    `resyncs  ${patches} patches, ${interruptedPatches} interrupted after their commit`,
     `traces   ${traces}`,
     problems.length === 0 ? "no flushed block was lost" : `BROKEN:\n${problems.join("\n")}`,
     "",

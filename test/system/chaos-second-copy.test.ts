@@ -12,9 +12,10 @@ it.skipIf(missingForQemu("qemu-nbd") !== null)(
     const report = await chaos<CopyReport>(["--replicas", "--deaths", "10", "--moves", "3"]);
     expect([report.problems, Object.keys(report.deaths).filter((kind) => !kind.endsWith("move")).length]).toEqual([
       [],
-      9,
+      10,
     ]);
-    expect(Object.keys(report.deaths).length).toBeGreaterThan(9);
+    expect(Object.keys(report.deaths).length).toBeGreaterThan(10);
+    expect(report.patches).toBeGreaterThan(0);
     expect(report.traces).toMatch(/^Accepted/);
     expect(report.checks).toBeGreaterThan(1);
   },

@@ -3,12 +3,21 @@
  * only what the copy may lack.
  */
 
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { describe, expect, onTestFinished, test, type TestContext, vi } from "vitest";
 import { CopyServer } from "../../src/vm/qemu/copy-server.ts";
 import { volumeBlockdev } from "../../src/vm/qemu/qemu-arguments.ts";
@@ -80,7 +89,33 @@ async function pair(other?: "owner" | "copy") {
       yield piece;
     }
   }
+  const listening = { host: "127.0.0.1", ports: { first: 7300, last: 7999 } };
+  const beforeApply = vi.fn<() => unknown>();
+  /** Sends one round as a patch. Returns the sent MiB, or why the worker of the copy has not taken a patch. */
+  async function patch(isLast = false): Promise<number | "compare" | null> {
+    const { base, isNew } = await link.base();
+    const place = { ...listening, link: randomUUID(), bytes: statSync(volume).size };
+    const sizes = { usedBytes: statSync(volume).blocks * 512, changedBytes: await link.changedBytes() };
+    const served = await server.startPatch({ ...place, ...sizes, base, compare: isNew ? compare : undefined });
+    if (served === null || served === "compare") return served;
+    const target = { ...place, ...served, since: 7, forgetsFormerLinks: true };
+    let sent = 0;
+    const apply = async (sentBytes: number) => {
+      await beforeApply();
+      await server.applyPatch(place.link, base, (sent = sentBytes));
+      if (!isLast) return target;
+      name = randomUUID();
+      return { ...target, link: name, ...(await server.openPatched({ ...place, link: name })) };
+    };
+    const receiver = { apply, watched: <T>(_server: unknown, work: () => Promise<T>) => work() };
+    await (isLast ? link.sendLastPatch(target, receiver) : link.sendPatch(target, receiver, () => undefined));
+    return sent / mib;
+  }
   return {
+    patch,
+    beforeApply,
+    isEqual: () => readFileSync(copy).equals(readFileSync(volume)),
+    io: (line: string) => run("human-monitor-command", { "command-line": `qemu-io top "${line}"` }, waitMs),
     fetched,
     afterSection,
     volume,
@@ -113,12 +148,19 @@ async function pair(other?: "owner" | "copy") {
     },
     age: () => link.forgetDurable(() => server.sync(name)),
     /** Links the copy. Returns the MiB that a repair has sent, or "all". */
-    async connect(paced: { readonly pace?: FillPace } = {}): Promise<number | "all"> {
+    async connect({ usedBytes = 0, ...paced }: { readonly pace?: FillPace; readonly usedBytes?: number } = {}): Promise<
+      number | "all"
+    > {
       name = randomUUID();
       const place = { link: name, bytes: statSync(volume).size, host: "127.0.0.1" };
       const { base, isNew } = await link.base();
-      const ports = { first: 7300, last: 7999 };
-      const target = await server.start({ ...place, base, compare: isNew ? compare : undefined, usedBytes: 0, ports });
+      const target = await server.start({
+        ...place,
+        ...listening,
+        base,
+        compare: isNew ? compare : undefined,
+        usedBytes,
+      });
       let sent = 0;
       await link.attach({ ...place, ...target, ...paced, since: 7 }, ({ total }) => (sent = total / mib));
       await server.complete(name, target.base);
@@ -161,6 +203,97 @@ describe.skipIf(reason !== null)(`the repair of a second copy${reason === null ?
       expect(await connect()).toBe(4);
     },
   );
+
+  test.for(releases)("by patches changes the copy in its place (other release: %s)", async (other, context) => {
+    skipWithoutRelease(context, other);
+    const { copy, write, io, connect, patch, link, isEqual, beforeApply, restartDaemon } = await pair(other);
+    await connect();
+    await link().detach();
+    const { ino } = statSync(copy);
+    await write(20, 2);
+    await io("write -q -P 3 4097 5");
+    await io("write -q -z 2M 64k");
+    await io("discard -q 8M 2M");
+    beforeApply.mockImplementationOnce(() => write(20, 4));
+    expect([await patch(), readFileSync(copy)[20 * mib]]).toEqual([3.125, 2]);
+    // The first round is not sent again.
+    await link().detach();
+    restartDaemon();
+    expect([await patch(true), isEqual()]).toEqual([1, true]);
+    await write(22, 5);
+    expect([isEqual(), statSync(copy).ino, existsSync(`${copy}.patch`)]).toEqual([true, ino, false]);
+    await link().detach();
+    expect([await patch(true), isEqual()]).toEqual([1, true]);
+  });
+
+  test("by patches compares hashes if the changes are not known, also after an interruption", async () => {
+    const { volume, copy, write, connect, patch, link, fetched, afterSection, isEqual } = await pair();
+    await connect();
+    await link().detach();
+    await link().enlarge(0, async () => writeFileSync(volume, "new", { flag: "r+" }));
+    const former = readFileSync(copy);
+    afterSection.mockRejectedValueOnce(new Error("interrupted"));
+    await expect(patch()).rejects.toThrow("interrupted");
+    expect([await patch(), readFileSync(copy).equals(former)]).toEqual(["compare", true]);
+    await link().distrust();
+    // The second write is to a chunk that has been fetched.
+    afterSection.mockImplementationOnce(() => write(8, 3).then(() => write(0, 3)));
+    expect([await patch(), fetched, isEqual()]).toEqual([2, [0, 0], true]);
+    expect([await patch(true), isEqual()]).toEqual([0, true]);
+  });
+
+  test("refuses a patch whose server has died before it wrote its tables, and forgets nothing", async () => {
+    const { copy, write, connect, patch, link, run, server, isEqual } = await pair();
+    await connect();
+    await link().detach();
+    const former = readFileSync(copy);
+    await write(0, 2);
+    const real = run.getMockImplementation()!;
+    run.mockImplementation(async (command, args, ...more) => {
+      if (args["command-line"] === "qemu-io copy flush") await server.breakLink();
+      return real(command, args, ...more);
+    });
+    await expect(patch()).rejects.toThrow("0 of 16 ranges are there");
+    run.mockImplementation(real);
+    await link().detach();
+    expect(readFileSync(copy).equals(former)).toBe(true);
+    expect([await patch(true), isEqual()]).toEqual([1, true]);
+  });
+
+  test("does not link a guest whose disk was written after the last patch", async () => {
+    const { write, connect, patch, link, beforeApply, isEqual } = await pair();
+    await connect();
+    await link().detach();
+    beforeApply.mockImplementationOnce(() => write(0, 2));
+    await expect(patch(true)).rejects.toThrow("the disk was written while the guest stood still");
+    await link().detach();
+    expect([await patch(true), isEqual()]).toEqual([1, true]);
+  });
+
+  test.skipIf(process.getuid?.() !== 0)("by patches works on a disk that is 90 % full (needs root)", async () => {
+    const { volume, copy, run, io, write, connect, patch, link, isEqual } = await pair();
+    const keeper = dirname(copy);
+    mkdirSync(keeper);
+    execFileSync("mount", ["-t", "tmpfs", "-o", "size=800m,mode=700", "tmpfs", keeper]);
+    try {
+      truncateSync(volume, 96 * mib);
+      await run("block_resize", { "node-name": "top", size: 96 * mib }, waitMs);
+      await io("write -q -P 1 0 96M");
+      await connect();
+      await link().detach();
+      execFileSync("fallocate", ["--length", "624MiB", join(keeper, "filler")]);
+      await write(4, 2);
+      await expect(connect({ usedBytes: 96 * mib })).rejects.toMatchObject({ code: "DISK_FULL" });
+      expect([await patch(), isEqual()]).toEqual([1, true]);
+      await link().distrust();
+      await write(6, 3);
+      expect([await patch(), isEqual()]).toEqual([0, true]);
+      await io("write -q -P 4 0 9M");
+      await expect(patch()).rejects.toThrow(/has no room for 82 MiB, which the changes of the disk need/);
+    } finally {
+      execFileSync("umount", ["--lazy", keeper]);
+    }
+  });
 
   test("keeps to its window, and pauses while another one has its turn", async () => {
     const { write, connect, link, run } = await pair();

@@ -93,7 +93,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a running VM with two copi
     const logged = keeper.log.length;
     for (const { pid } of serversOf(keeper)) killIfThere(pid, "SIGKILL");
     await eventually(() => keeper.log.slice(logged).includes("being filled"), waitMs, "the repair begins");
-    expect(keeper.log.slice(logged)).toMatch(/"from":"duplicate"/);
+    expect(keeper.log.slice(logged)).toMatch(/"from":"changes"/);
   });
 
   step("gets a larger disk in both files", async () => {

@@ -24,6 +24,7 @@ let writer: WritingVm;
 const owner = async (): Promise<TestNode> => cluster.node((await cluster.vm("db")).ownerName);
 const serversOf = ({ dataDir }: TestNode) => processesIn(dataDir).filter((it) => it.commandLine[0] === "qemu-nbd");
 const fileOn = ({ dataDir }: TestNode) => readFileSync(join(dataDir, "vms", writer.uuid, "disk.raw"));
+const inodeOn = ({ dataDir }: TestNode) => statSync(join(dataDir, "vms", writer.uuid, "disk.raw")).ino;
 const events = async (): Promise<string> => succeeded(await cluster.any.cli(["events"])).stdout;
 
 /** Waits until the second copy is in sync, and written by a server other than `former`. Returns its worker. */
@@ -90,7 +91,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
       const logged = node.log.length;
       killIfThere(server, signal);
       await expectAllInCopy(server);
-      expect(node.log.slice(logged)).toMatch(/"from":"duplicate"/);
+      expect(node.log.slice(logged)).toMatch(/"from":"changes","into":"patch"/);
       expect(await events()).toMatch(
         signal === "SIGKILL" ? /falls behind: (a write|its qemu-nbd)/ : /not answered for 5 s/,
       );
@@ -110,21 +111,21 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     await eventually(async () => (await events()).includes("differs from the disk at 33 MiB"), waitMs, "the event");
     await expectAllInCopy(server);
     expect([fileOn(node)[place], fileOn(home)[place]]).toEqual([0, 0]);
-    expect(node.log.slice(before)).toMatch(/"from":"comparison"/);
+    expect(node.log.slice(before)).toMatch(/"from":"comparison","into":"new file"/);
   });
 
-  step("keeps its copy in sync through a restart, without a comparison", async () => {
+  step("keeps its copy in sync through a restart, without a comparison, although the copy was away", async () => {
     const restart = async () => {
-      const { node, server } = await expectAllInCopy();
+      const { server: failed } = await inSync();
+      killIfThere(failed, "SIGKILL");
+      const { node, server } = await expectAllInCopy(failed);
       const logged = node.log.length;
       const seen = (await events()).length;
       await cluster.any.json(["vm", "restart", "db", "--wait"]);
       await expectAllInCopy(server);
       return [(await events()).slice(seen).includes("falls behind"), node.log.slice(logged).includes("being filled")];
     };
-    // The writes of this process have failed before, so its end does not count as orderly.
-    expect(await restart()).toEqual([true, true]);
-    // On a busy machine, a link may be cut at any time.
+    // On a busy machine, a link may be cut at any time. An end right after a resync is not trusted either.
     await eventually(async () => !(await restart()).includes(true), waitMs, "a restart without an exclusion");
   });
 
@@ -207,11 +208,13 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     await cluster.any.json(["vm", "stop", "db", "--wait"]);
     expect((await cluster.vm("db")).secondCopy.state).toBe("in-sync");
     const stopped = fileOn(node);
+    const inode = inodeOn(node);
     expect(stopped.equals(fileOn(await owner()))).toBe(true);
     await cluster.any.json(["snapshot", "restore", "db", "second", "--yes"]);
     expect(await events()).toMatch(/falls behind: a snapshot is restored/);
     await eventually(async () => (await cluster.vm("db")).secondCopy.state === "in-sync", waitMs, "the copy is filled");
     expect([fileOn(node).equals(stopped), fileOn(node).equals(fileOn(await owner()))]).toEqual([false, true]);
+    expect(inodeOn(node), "the copy is changed in its place").toBe(inode);
   });
 
   step("gets another copy before its worker is drained, and moves there without copying", async () => {
@@ -241,7 +244,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     const logged = node.log.length;
     await cluster.any.json(["vm", "start", "db"]);
     await inSync(server);
-    expect(node.log.slice(logged)).toMatch(/"from":"comparison"/);
+    expect(node.log.slice(logged)).toMatch(/"from":"comparison","into":"patch"/);
     expect(fileOn(node).equals(fileOn(await owner()))).toBe(true);
   });
 

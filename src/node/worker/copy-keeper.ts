@@ -7,10 +7,11 @@ import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../base/errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
 import { isGivenUp } from "../../machine/decisions/damage.ts";
+import { levelOf, resyncLevel } from "../../machine/model/level.ts";
 import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import type { SectionRequest } from "../../vm/volume-transfer.ts";
+import type { ReceiveOptions, SectionRequest } from "../../vm/volume-transfer.ts";
 import { joinedVm, mayFill, mayReopen } from "../../worker/vms/second-copy.ts";
 import { dropRestingMarks, isFileError, scrubChunks, unwritable } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
@@ -22,6 +23,8 @@ const pollMs = 10;
 const moveCheckMs = 1_000;
 /** These steps rely on the content of the copy. */
 const usingSteps: ReadonlySet<string> = new Set(["inspect", "sync", "hash", "reopen", "grow", "join"]);
+/** These steps give the copy the content of the volume. */
+const fillingSteps: ReadonlySet<string> = new Set(["open", "fill", "apply", "apply-last"]);
 
 type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "dialNode" | "copyPlace" | "log">;
 type Answer = Promise<Init<LinkCopyResponse>>;
@@ -48,7 +51,7 @@ export class CopyKeeper {
 
   async #serve(request: LinkCopyRequest, signal: AbortSignal): Answer {
     const { runs, copyPlace } = this.#options;
-    const { step, uuid, since, bytes, usedBytes, base } = request;
+    const { step, uuid, since, bytes, base } = request;
     const vm = getVmByUuid(this.#options.machine(), uuid);
     if (vm === undefined) throw this.#refusal();
     const server = runs.copyServer(runs.of(uuid));
@@ -78,22 +81,49 @@ export class CopyKeeper {
       if (step === "grow")
         return { link, ...(await server.prepareNext({ link, bytes, ...copyPlace }, request.link, true)) };
       if (step === "complete") return server.complete(request.link, base).then(() => ({}));
-      if (step !== "open" && step !== "fill")
+      if (!fillingSteps.has(step))
         throw new UserError("INVALID_ARGUMENT", `a copy has no step ${JSON.stringify(step)}`);
       await this.#vms.disks.findInCopy(uuid); // the fill repairs it
       await this.#beforeFill(uuid);
-      if (step === "fill") return this.#withRoom(request, () => server.fill(fetch)).then(() => ({}));
-      const compare = request.isNew ? fetch : undefined;
-      const order = { link, base, compare, bytes, usedBytes, ...copyPlace };
-      const target = await this.#withRoom(request, () => server.start(order, over));
-      const from = target.base === "" ? "nothing" : request.isNew ? "comparison" : "duplicate";
-      this.#options.log.info("a second copy is being filled", { uuid, from });
-      return { link, ...target };
+      if (step === "fill") return this.#fill(request, fetch).then(() => ({}));
+      if (step === "open") return this.#open(request, link, fetch, over);
+      await server.applyPatch(request.link, base, request.changedBytes);
+      return step === "apply" ? {} : { link, ...(await server.openPatched({ link, bytes, ...copyPlace })) };
     });
-    return whileAdvancing(done, async () => pieces + (await server.duplicatedBytes()), stalled);
+    return whileAdvancing(done, async () => pieces + (await server.progress()), stalled);
   }
 
-  /** A fill writes a new file. The version that a scrub has kept gives way to it only after an acknowledgement. */
+  #mayPatch(request: LinkCopyRequest): boolean {
+    return request.mayPatch && levelOf(this.#options.machine()) >= resyncLevel;
+  }
+
+  /** Fetches the volume of a stopped VM. */
+  async #fill(request: LinkCopyRequest, fetch: ReceiveOptions["ask"]): Promise<void> {
+    const { runs } = this.#options;
+    const { uuid, bytes, usedBytes } = request;
+    const server = runs.copyServer(runs.of(uuid));
+    const order = { bytes, usedBytes, changedBytes: 0, compare: fetch };
+    await this.#withRoom(request, async () => {
+      if (!this.#mayPatch(request) || !(await server.fillByPatch(order))) await server.fill(fetch);
+    });
+  }
+
+  /** Starts a server for one round of a resync, or for a new file. */
+  async #open(request: LinkCopyRequest, link: string, fetch: ReceiveOptions["ask"], over: AbortSignal): Answer {
+    const { runs, copyPlace, log } = this.#options;
+    const { uuid, base, bytes, usedBytes, changedBytes, isNew } = request;
+    const server = runs.copyServer(runs.of(uuid));
+    const order = { link, base, compare: isNew ? fetch : undefined, bytes, usedBytes, changedBytes, ...copyPlace };
+    const patch = this.#mayPatch(request) ? await this.#withRoom(request, () => server.startPatch(order)) : null;
+    if (patch === "compare") return { needsComparison: true };
+    const isPatch = patch !== null;
+    const target = patch ?? (await this.#withRoom(request, () => server.start(order, over)));
+    const from = target.base === "" ? "nothing" : isNew ? "comparison" : isPatch ? "changes" : "duplicate";
+    log.info("a second copy is being filled", { uuid, from, into: isPatch ? "patch" : "new file" });
+    return { link, ...target, isPatch };
+  }
+
+  /** The version that a scrub has kept gives way to a new file only after an acknowledgement. */
   async #withRoom<T>({ uuid, usedBytes }: LinkCopyRequest, fill: () => Promise<T>): Promise<T> {
     const { machine, self, runs } = this.#options;
     try {

@@ -10,18 +10,19 @@ import { SerialQueues } from "../../base/serial-queue.ts";
 import { hangMs } from "../../base/time-limits.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { DiskFault } from "../../machine/model/volume-record.ts";
-import { levelOf, liveCopyLevel } from "../../machine/model/level.ts";
+import { levelOf, liveCopyLevel, resyncLevel } from "../../machine/model/level.ts";
 import { listCopies } from "../../machine/state/query.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import type { CopyTarget, VmLink, VolumeGrowth } from "../../vm/driver.ts";
+import type { CopyTarget, OnProgress, VmLink, VolumeGrowth } from "../../vm/driver.ts";
 import type { Request, VmEvent } from "../../worker/vms/event.ts";
 import { knock } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { watchLink } from "./link-watch.ts";
 import type { LocalVms } from "./local-vms.ts";
+import { isLastRound, lastPatchMs } from "./resync-rounds.ts";
 import { keepUp, type LinkedCopy } from "./link-upkeep.ts";
 
 /** Time for the other worker to accept a connection, or to check its disk. */
@@ -99,9 +100,9 @@ export class CopyLinks {
     signal.addEventListener("abort", () => peer.close(), { once: true });
     try {
       await this.#vms.disks.requireIntact(uuid);
-      const usedBytes = (await stat(runs.volumeOf(runs.of(uuid)))).blocks * 512;
-      const fill = (): Promise<unknown> => longStep(peer, { step: "fill", uuid, owner, since, usedBytes }, signal);
-      await runs.markEqual(runs.of(uuid), since, fill);
+      const { size: bytes, blocks } = await stat(runs.volumeOf(runs.of(uuid)));
+      const step = { step: "fill", uuid, owner, since, bytes, usedBytes: blocks * 512, mayPatch: this.#mayPatch };
+      await runs.markEqual(runs.of(uuid), since, () => longStep(peer, step, signal));
     } finally {
       peer.close();
     }
@@ -120,25 +121,56 @@ export class CopyLinks {
     }
   }
 
+  /** Sends rounds of changes until the guest is linked. The other worker may ask for a new file instead. */
   async #fill(link: VmLink, peer: Connection, request: LinkRequest, signal: AbortSignal, show: (text: string) => void) {
-    const { runs, self: owner } = this.#options;
+    const { runs, self: owner, pacer } = this.#options;
     const { uuid, since } = request;
-    await this.#vms.disks.requireIntact(uuid);
-    const { size: bytes, blocks } = await stat(runs.volumeOf(runs.of(uuid)));
-    const usedBytes = blocks * 512;
-    const open = { step: "open", uuid, owner, since, bytes, usedBytes, ...(await link.base()) };
-    show("is being prepared");
-    const { link: name, port, key, base } = await longStep(peer, open, signal);
-    await this.#attach(link, peer, uuid, { link: name, port, key, bytes, base, since }, signal, async (target) => {
-      await this.#options.pacer.resync(request.to, (pace) =>
-        link.attach({ ...target, pace }, ({ bytes: sent, total }) =>
-          show(`is being filled, ${Math.floor((sent / Math.max(1, total)) * 100)} %`),
-        ),
-      );
-      // QEMU reads zeros behind the end of a file that was truncated meanwhile.
-      await this.#vms.disks.requireIntact(uuid);
-      await peer.vm.linkCopy({ step: "complete", uuid, owner, since, link: name, base });
+    const { disks } = this.#vms;
+    const mayPatch = this.#mayPatch;
+    const onProgress: OnProgress = ({ bytes, total }) =>
+      show(`is being filled, ${Math.floor((bytes / Math.max(1, total)) * 100)} %`);
+    await pacer.resync(request.to, async (pace) => {
+      for (const rounds: number[] = []; ;) {
+        await disks.requireIntact(uuid);
+        const { size: bytes, blocks } = await stat(runs.volumeOf(runs.of(uuid)));
+        const known = { ...(await link.base()), changedBytes: await link.changedBytes() };
+        const asked = { uuid, owner, since, bytes };
+        if (rounds.length === 0) show(known.isNew ? "is being compared" : "is being prepared");
+        const open = { step: "open", ...asked, usedBytes: blocks * 512, mayPatch, ...known };
+        const opened = await longStep(peer, open, signal);
+        if (opened.needsComparison && !known.isNew) {
+          await link.distrust();
+          continue;
+        }
+        const reach = ({ link: name, port, key, base }: LinkCopyResponse): Promise<CopyTarget> =>
+          reachServer(peer, { link: name, port, key, bytes, base, since, pace, forgetsFormerLinks: mayPatch });
+        const target = await reach(opened);
+        const watched = <T>(server: CopyTarget, work: () => Promise<T>): Promise<T> =>
+          this.#watched(link, peer, uuid, server, signal, work);
+        const finish = async (step: string, changedBytes = 0, timeoutMs = Infinity): Promise<LinkCopyResponse> => {
+          // QEMU reads zeros behind the end of a file that was truncated meanwhile.
+          await disks.requireIntact(uuid);
+          const finishing = { step, ...asked, link: target.link, base: target.base, changedBytes };
+          return longStep(peer, finishing, signal, timeoutMs);
+        };
+        if (!opened.isPatch)
+          return watched(target, () => link.attach(target, onProgress).then(() => finish("complete", 0, hangMs)));
+        if (!known.isNew && isLastRound(known.changedBytes, rounds)) {
+          const apply = (sentBytes: number) => finish("apply-last", sentBytes, lastPatchMs(sentBytes)).then(reach);
+          return link.sendLastPatch(target, { watched, apply });
+        }
+        const apply = (sentBytes: number): Promise<unknown> => {
+          show("is applying the changes");
+          return finish("apply", sentBytes);
+        };
+        await link.sendPatch(target, { watched, apply }, onProgress);
+        rounds.push(known.isNew ? Infinity : known.changedBytes);
+      }
     });
+  }
+
+  get #mayPatch(): boolean {
+    return levelOf(this.#options.machine()) >= resyncLevel;
   }
 
   /** Links a guest that has not run yet with a copy that is equal to its volume. */
@@ -169,17 +201,23 @@ export class CopyLinks {
     signal: AbortSignal,
     attach: (target: CopyTarget) => Promise<void>,
   ): Promise<void> {
-    const { link: name, port } = server;
-    const { host } = parseAddress(peer.address);
-    // QEMU would stand still while it tries to connect.
-    if ((await knock(host, port, checkMs)) !== "accepted")
-      throw new UserError("UNREACHABLE", `${host} accepts no connection at port ${port}`, {
-        next: "Open the ports of --disk-ports between the workers.",
-      });
+    const target = await reachServer(peer, server);
+    await this.#watched(link, peer, uuid, target, signal, () => attach(target));
+  }
+
+  async #watched<T>(
+    link: VmLink,
+    peer: Connection,
+    uuid: string,
+    { link: name }: CopyTarget,
+    signal: AbortSignal,
+    work: () => Promise<T>,
+  ): Promise<T> {
     const over = new AbortController();
     const verdict = watchLink(link, this.#checkOf(peer, uuid, name), over.signal, signal);
+    let result: T;
     try {
-      await attach({ ...server, host });
+      result = await work();
     } catch (error) {
       over.abort();
       const reason = await verdict;
@@ -188,6 +226,7 @@ export class CopyLinks {
     over.abort();
     const reason = await verdict;
     if (reason !== null) throw new UserError("DRIVER_FAILED", reason);
+    return result;
   }
 
   /** Returns why the link has ended. Rejects if QEMU has, because the copy then stays in sync. */
@@ -267,14 +306,28 @@ export class CopyLinks {
   }
 }
 
-/** Runs a step that copies a volume. It has no time limit here: the other worker ends it if it does not advance. */
-function longStep(peer: Connection, step: Init<LinkCopyRequest>, signal: AbortSignal): Promise<LinkCopyResponse> {
+/** Throws if the server accepts no connection, because QEMU would stand still while it tries to connect. */
+async function reachServer(peer: Connection, server: Omit<CopyTarget, "host">): Promise<CopyTarget> {
+  const { host } = parseAddress(peer.address);
+  if ((await knock(host, server.port, checkMs)) === "accepted") return { ...server, host };
+  throw new UserError("UNREACHABLE", `${host} accepts no connection at port ${server.port}`, {
+    next: "Open the ports of --disk-ports between the workers.",
+  });
+}
+
+/** Runs a step that copies a volume. It needs no time limit here: the other worker ends it if it does not advance. */
+function longStep(
+  peer: Connection,
+  step: Init<LinkCopyRequest>,
+  signal: AbortSignal,
+  timeoutMs = Infinity,
+): Promise<LinkCopyResponse> {
   signal.throwIfAborted();
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(signal.reason as Error);
     signal.addEventListener("abort", abort, { once: true });
     peer.vm
-      .linkCopy(step, { timeoutMs: Infinity })
+      .linkCopy(step, { timeoutMs })
       .then(resolve, reject)
       .finally(() => signal.removeEventListener("abort", abort));
   });

@@ -3,24 +3,39 @@
  * a new key, and ends with its first connection. So a QEMU whose link has broken cannot connect again, which it would
  * do by itself although the copy may have lost writes in a power cut.
  *
- * Each link writes a new file, so the former copy stays whole until the new one is complete. The file begins as a
- * duplicate of the former copy if the owner knows what that lacks (`changed-blocks.ts`). After a start of the VM it
- * does not, and the chunks whose hashes differ are fetched. Without a former copy the file begins empty. Only a copy
- * that is equal to the volume of a VM that starts, moves or grows is written in its place. For the last two, the server
- * of the next link runs beside that of the present one.
+ * The former copy stays whole until the new one is complete. So a resync sends rounds of changes, each to a patch that
+ * is applied atomically (`volume-patch.ts`). The owner knows what the copy lacks (`changed-blocks.ts`); after a kill it
+ * does not, and the first patch also gets the chunks whose hashes differ.
+ *
+ * A resync writes a new file instead if the copy is missing, damaged or also a snapshot, and below level 7. That file
+ * begins as a duplicate of the former copy, as the result of a comparison, or empty.
+ *
+ * A guest writes the copy in its place only from a moment in which it is equal to the volume: after the last round, or
+ * when the VM starts, moves or grows. For the last two, the server of the next link runs beside that of the present one.
  */
 
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { open, rm, stat, writeFile, mkdir } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 
 import { UserError } from "../../base/errors.ts";
 import type { CopyTarget, RunDir } from "../driver.ts";
 import { makeRunDirectory, volumePath } from "../run-directory.ts";
-import { noteSize, placeVolume } from "../volume-integrity.ts";
-import { freeAt, type ReceiveOptions, receiveVolume, sparedBytes, hashesAt } from "../volume-transfer.ts";
+import { PatchDraft } from "../patch-draft.ts";
+import { patchProgress, removeDraft, requirePatchRoom } from "../volume-patch.ts";
+import { otherNamesOfVolume } from "../volume-snapshots.ts";
+import { inspectVolume, noteSize, placeVolume } from "../volume-integrity.ts";
+import {
+  freeAt,
+  isDiskFull,
+  isFileError,
+  type ReceiveOptions,
+  receiveVolume,
+  sparedBytes,
+  hashesAt,
+} from "../volume-transfer.ts";
 import { kill, NbdProcess, program, type ServerOrder, textOf } from "./nbd-process.ts";
 import { poolOf, volumeDirectory } from "../volume-directory.ts";
 
@@ -36,6 +51,15 @@ export interface CopyOrder extends ServerOrder {
   /** The room that the volume takes on its owner. */
   readonly usedBytes: number;
 }
+
+/** What a resync must know to choose between a patch and a new file. */
+export interface PatchOrder extends Pick<CopyOrder, "bytes" | "usedBytes" | "compare"> {
+  /** How much the owner has marked as changed. */
+  readonly changedBytes: number;
+}
+
+/** The patches that this daemon receives, by the path of the run directory. */
+const drafts = new Map<string, { readonly link: string; readonly draft: PatchDraft }>();
 
 type Served = Pick<CopyTarget, "port" | "key" | "base">;
 
@@ -62,7 +86,7 @@ export class CopyServer {
   /** Ends the former server, and starts one for a new file. The result has the base only if the file has its data. */
   async start(order: CopyOrder, signal?: AbortSignal): Promise<Served> {
     await this.#endProcess();
-    for (const path of [this.#part, `${this.#part}.part`]) await rm(path, { force: true });
+    await this.#removeParts();
     await makeRunDirectory(this.#dir);
     if ((await freeAt(volumeDirectory(this.#dir))) < order.usedBytes + sparedBytes)
       throw new UserError(
@@ -77,10 +101,80 @@ export class CopyServer {
     return { ...(await this.#servers[0].start(order, this.#part)), base };
   }
 
+  /**
+   * Ends the former server, and starts one for a patch. Returns "compare" if the changes that the owner knows are those
+   * of another copy, and null if the resync needs a new file.
+   */
+  async startPatch(order: CopyOrder & PatchOrder): Promise<Served | "compare" | null> {
+    await this.#endProcess();
+    await this.#removeParts();
+    if ((await inspectVolume(this.#dir)) !== null) return null;
+    if (order.compare === undefined && !(await this.#fits(order))) return "compare";
+    const draft = await this.#beginPatch(order, order.link);
+    if (draft === null) return null;
+    return { ...(await this.#servers[0].start(order, draft.imagePath)), base: order.base };
+  }
+
+  /** Applies the patch of this link, to which QEMU has sent `sentBytes`. Then the copy is durable, and has this base. */
+  async applyPatch(link: string, base: string, sentBytes: number): Promise<void> {
+    const received = drafts.get(this.#dir.path);
+    if (received?.link !== link) throw new UserError("NOT_FOUND", "its resync was interrupted");
+    try {
+      await this.#endServers();
+      await received.draft.commit(sentBytes);
+    } finally {
+      await this.#closeDraft();
+    }
+    await noteSize(this.#dir);
+    await writeFile(this.#base, base, { mode: 0o600 });
+  }
+
+  /** Starts a server for the copy after its last patch. The base stays, because the owner may not take the new one. */
+  async openPatched(order: ServerOrder): Promise<Served> {
+    return this.#serveCopy(order, this.#servers[0], await this.#bases());
+  }
+
+  /** Returns null if a new file is necessary or takes less room. The copy must be intact. */
+  async #beginPatch(order: PatchOrder, link: string): Promise<PatchDraft | null> {
+    const { bytes, usedBytes, changedBytes, compare } = order;
+    const volume = volumePath(this.#dir);
+    const { size, blocks, nlink } = await stat(volume);
+    // New data is stored twice for a moment, in the patch and in the copy.
+    const isMostlyNew = usedBytes > 2 * blocks * 512 + sparedBytes;
+    if (nlink !== 1 || size > bytes || isMostlyNew) return null;
+    await mkdir(this.#own, { recursive: true, mode: 0o700 });
+    try {
+      await requirePatchRoom(volume, 2 * Math.min(changedBytes, usedBytes));
+      const draft = await PatchDraft.begin(volume, bytes);
+      drafts.set(this.#dir.path, { link, draft });
+      if (compare !== undefined) await rm(this.#base, { force: true }).then(() => draft.compare(compare));
+      return draft;
+    } catch (error) {
+      await this.#closeDraft();
+      const isFull = isDiskFull(error) || (error instanceof UserError && error.code === "DISK_FULL");
+      // A new file also replaces a copy of which a part cannot be read.
+      const mayHelp = isFull ? (await freeAt(dirname(volume))) >= usedBytes + sparedBytes : isFileError(error);
+      if (mayHelp) return null;
+      throw error;
+    }
+  }
+
+  async #closeDraft(): Promise<void> {
+    const received = drafts.get(this.#dir.path);
+    drafts.delete(this.#dir.path);
+    await received?.draft.close();
+  }
+
+  /** Deletes what an interrupted resync has received. */
+  async #removeParts(): Promise<void> {
+    for (const path of [this.#part, `${this.#part}.part`]) await rm(path, { force: true });
+    await removeDraft(volumePath(this.#dir));
+  }
+
   /** Ends the former server, and starts one for the copy as it is. The link becomes its base. */
   async reopen(order: ServerOrder): Promise<Served> {
     await this.#endProcess();
-    await rm(this.#part, { force: true });
+    await this.#removeParts();
     return this.prepareNext(order, null);
   }
 
@@ -96,13 +190,24 @@ export class CopyServer {
     if (present !== null && kept === undefined) throw new UserError("NOT_FOUND", `its ${program} has ended`);
     for (const server of this.#servers) if (server !== kept) await server.end();
     const path = volumePath(this.#dir);
+    if (grows) await this.#requireOwnFile();
     if (grows && ((await sizeOf(path)) ?? Infinity) < order.bytes) await enlarge(path, order.bytes);
+    return this.#serveCopy(order, kept === first ? second : first, present === null ? [] : await this.#bases());
+  }
+
+  /** Lets a guest write the copy in its place. */
+  async #serveCopy(order: ServerOrder, server: NbdProcess, formerBases: readonly string[]): Promise<Served> {
     await this.#requireSize(order.bytes);
+    await this.#requireOwnFile();
     await noteSize(this.#dir);
     await mkdir(this.#own, { recursive: true, mode: 0o700 });
-    const bases = [...(present === null ? [] : await this.#bases()), order.link].slice(-mostBases);
-    await writeFile(this.#base, bases.join("\n"), { mode: 0o600 });
-    return { ...(await (kept === first ? second : first).start(order, path)), base: order.link };
+    await writeFile(this.#base, [...formerBases, order.link].slice(-mostBases).join("\n"), { mode: 0o600 });
+    return { ...(await server.start(order, volumePath(this.#dir))), base: order.link };
+  }
+
+  async #requireOwnFile(): Promise<void> {
+    const [snapshot] = await otherNamesOfVolume(this.#dir);
+    if (snapshot !== undefined) throw new UserError("CONFLICT", `its file is kept as snapshot ${snapshot}`);
   }
 
   async #requireSize(bytes: number): Promise<void> {
@@ -114,11 +219,18 @@ export class CopyServer {
     return (await textOf(this.#base)).split("\n").filter(Boolean);
   }
 
+  /** Returns whether the copy lacks only the changes that the owner knows. */
+  async #fits({ base, bytes }: CopyOrder): Promise<boolean> {
+    const isKnown = base !== "" && (await this.#bases()).includes(base);
+    return isKnown && (await inspectVolume(this.#dir)) === null && (await sizeOf(volumePath(this.#dir))) === bytes;
+  }
+
   /** Returns the base, or "" for an empty file. A duplicate that fails or takes too long is not tried again. */
-  async #beginFile({ base, bytes, compare }: CopyOrder, signal?: AbortSignal): Promise<string> {
+  async #beginFile(order: CopyOrder, signal?: AbortSignal): Promise<string> {
+    const { base, bytes, compare } = order;
     const former = volumePath(this.#dir);
     const formerBytes = await sizeOf(former);
-    const fits = base !== "" && (await this.#bases()).includes(base) && bytes === formerBytes;
+    const fits = await this.#fits(order);
     await rm(this.#base, { force: true });
     if (compare !== undefined && formerBytes !== undefined) {
       await receiveVolume({ path: this.#part, older: former, ask: compare, other });
@@ -134,9 +246,19 @@ export class CopyServer {
     return "";
   }
 
-  /** Returns a number that grows while the former copy is duplicated. */
-  async duplicatedBytes(): Promise<number> {
-    return (await sizeOf(this.#part)) ?? 0;
+  /** Returns a number that changes while the former copy is duplicated or patched. */
+  async progress(): Promise<number> {
+    return ((await sizeOf(this.#part)) ?? 0) + patchProgress(volumePath(this.#dir));
+  }
+
+  /** Like `fill`, by a patch. Returns false, and leaves the copy as it is, if it needs a new file. */
+  async fillByPatch(order: PatchOrder): Promise<boolean> {
+    await this.#endProcess();
+    await this.#removeParts();
+    const link = "stopped";
+    if ((await inspectVolume(this.#dir)) !== null || (await this.#beginPatch(order, link)) === null) return false;
+    await this.applyPatch(link, "", 0);
+    return true;
   }
 
   /** Fetches the volume of a stopped VM. The former copy stays whole until then, and another call resumes. */
@@ -158,9 +280,11 @@ export class CopyServer {
   }
 
   /** Throws unless the server of this link runs, and its file system can still make writes durable. */
-  check(link: string): Promise<void> {
+  async check(link: string): Promise<void> {
     // Otherwise the first flush of the guest would wait for the whole copy.
-    return this.#syncFile(link, this.#part);
+    await this.#syncFile(link, this.#part);
+    const received = drafts.get(this.#dir.path);
+    if (received?.link === link) await received.draft.check();
   }
 
   /** Makes all durable that the server of this link has written to the complete copy. */
@@ -209,10 +333,16 @@ export class CopyServer {
     if (!existsSync(this.#own)) return;
     await this.#endProcess();
     for (const path of [this.#part, `${this.#part}.part`]) await rm(path, { force: true, recursive: true });
+    await removeDraft(volumePath(this.#dir));
     await rm(this.#own, { recursive: true, force: true });
   }
 
   async #endProcess(): Promise<void> {
+    await this.#endServers();
+    await this.#closeDraft();
+  }
+
+  async #endServers(): Promise<void> {
     await Promise.all(this.#servers.map((server) => server.end()));
   }
 

@@ -6,6 +6,7 @@ import type { RunDir } from "../driver.ts";
 import { markEqual, markResting } from "../equal-mark.ts";
 import { presentBoot } from "../present-boot.ts";
 import { readExit, readIdentity, readJson } from "../run-directory.ts";
+import { mayDiffer } from "./link-events.ts";
 import { linkDirectory } from "./qemu-link.ts";
 import { endTpm } from "./tpm.ts";
 import { type LogTail, readTail } from "../log-tail.ts";
@@ -16,12 +17,13 @@ import { type LogTail, readTail } from "../log-tail.ts";
  */
 export async function endLink(dir: RunDir): Promise<void> {
   const own = linkDirectory(dir);
-  const { since } = (await readJson(own, "linked.json")) ?? {};
+  const linked = (await readJson(own, "linked.json")) ?? {};
+  const { since } = linked;
   await rm(own.path, { recursive: true, force: true });
   const hasChanged = await endTpm(dir, async () => (await eventsOfOrderlyEnd(dir)) !== null);
   if (typeof since !== "number") return;
   const events = hasChanged ? null : await eventsOfOrderlyEnd(dir);
-  const isEqual = events?.isWhole === true && !/"(QUORUM_\w+|BLOCK_IO_ERROR)"/.test(events.text);
+  const isEqual = events?.isWhole === true && !mayDiffer(events.text, linked);
   await (isEqual ? markEqual(dir, since) : markResting(dir, since));
 }
 

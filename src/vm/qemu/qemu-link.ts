@@ -18,11 +18,11 @@ import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../base/errors.ts";
 import { SerialQueue } from "../../base/serial-queue.ts";
 import { briefMs } from "../../base/time-limits.ts";
-import type { CopyTarget, OnProgress, RunDir, VmLink, VolumeGrowth } from "../driver.ts";
+import type { CopyTarget, OnProgress, PatchReceiver, RunDir, VmLink, VolumeGrowth } from "../driver.ts";
 import type { VmCommand } from "../mechanism.ts";
 import { readJson, writeJson, volumePath } from "../run-directory.ts";
 import { bitmapBytes, bitmapsOf, ChangedBlocks } from "./changed-blocks.ts";
-import { hasCopyFailed } from "./link-events.ts";
+import { hasCopyFailed, linkedMark } from "./link-events.ts";
 import { writeKey } from "./link-key.ts";
 import { failure, fileOptions, linkDirectoryName, LinkNodes, nodes, type QemuCommands } from "./link-nodes.ts";
 import { PacedJobs } from "./paced-jobs.ts";
@@ -55,6 +55,8 @@ export interface LinkedQemu extends QemuCommands {
   /** Throws if QEMU accepts no connection for some seconds, as it does while it waits for a copy that hangs. */
   requireConnection?(): Promise<void>;
 }
+
+type RunJob = (paced: QmpArguments) => Promise<void>;
 
 interface Statistics {
   readonly stats: { readonly wr_operations: number };
@@ -98,6 +100,7 @@ export class QemuLink implements VmLink {
   #beganMs = 0;
   #hasStoppedGuest = false;
   #keepsFailedWrite = false;
+  #paced: { readonly pace: CopyTarget["pace"]; readonly jobs: PacedJobs } | undefined;
   /** Changes whenever this class stops the guest or lets it go. */
   stops = 0;
   hasFailed = false;
@@ -263,6 +266,13 @@ export class QemuLink implements VmLink {
   }
 
   async attach(target: CopyTarget, onProgress: OnProgress): Promise<void> {
+    await this.#connect(target);
+    await this.#filling(() =>
+      target.isEqual === true ? this.#linkEqual(target) : this.#fillAndLink(target, onProgress),
+    );
+  }
+
+  async #connect(target: CopyTarget): Promise<void> {
     if (this.hasLostWrites) throw failure("the guest waits for its own disk");
     this.#beganMs = Date.now();
     await this.#queue.run(() => writeKey(this.#own.path, target.key));
@@ -272,13 +282,97 @@ export class QemuLink implements VmLink {
       if ((await this.#status()) === "io-error") throw failure("the guest waits for its own disk");
     });
     await this.#nodes.requireQuorum();
-    const { link } = target;
-    await writeJson(this.#own, "link.json", { link });
+    await writeJson(this.#own, "link.json", { link: target.link });
     await this.#nodes.connect(target);
+  }
+
+  #filling(work: () => Promise<void>): Promise<void> {
     this.#isFilling = true;
-    const linked = target.isEqual === true ? this.#linkEqual(link) : this.#fillAndLink(target, onProgress);
-    await linked.finally(() => (this.#isFilling = false));
-    await writeJson(this.#own, "linked.json", { since: target.since }).catch(() => undefined); // for `endLink`
+    return work().finally(() => (this.#isFilling = false));
+  }
+
+  changedBytes(): Promise<number> {
+    return this.#changes.markedBytes();
+  }
+
+  async sendPatch(target: CopyTarget, receiver: PatchReceiver<unknown>, onProgress: OnProgress): Promise<void> {
+    await receiver.watched(target, () => this.#connect(target));
+    const jobs = this.#jobsOf(target);
+    const file = await this.#nodes.belowTop();
+    const round = async (): Promise<void> => {
+      const paced = async (send: RunJob): Promise<void> => jobs.round(await this.#unsent(file), send);
+      const sentBytes = await this.#sendMarked(target, receiver, paced, onProgress);
+      await this.#run("block-dirty-bitmap-remove", { node: file, name: bitmap });
+      await receiver.apply(sentBytes);
+    };
+    await this.#filling(() => this.#changes.advance(round));
+  }
+
+  async sendLastPatch(target: CopyTarget, receiver: PatchReceiver<CopyTarget>): Promise<void> {
+    await receiver.watched(target, () => this.#connect(target));
+    const jobs = this.#jobsOf(target);
+    const file = await this.#nodes.belowTop();
+    const round = async (): Promise<void> => {
+      const next = await receiver.apply(await this.#sendMarked(target, receiver, (send) => jobs.lastRound(send)));
+      await writeKey(this.#own.path, next.key);
+      await writeJson(this.#own, "link.json", { link: next.link });
+      await receiver.watched(next, async () => {
+        await this.#nodes.connect(next);
+        if ((await this.#unsent(file)) !== 0) throw failure("the disk was written while the guest stood still");
+        await this.#run("block-dirty-bitmap-remove", { node: file, name: bitmap });
+        await this.#changes.begin(next.link);
+        await this.#enterQuorum(next);
+      });
+    };
+    await this.#filling(() => this.#whileStopped(round));
+  }
+
+  /** The rounds of one resync share their pace. */
+  #jobsOf({ pace }: CopyTarget): PacedJobs {
+    const run = (command: string, args: QmpArguments): Promise<unknown> => this.#nodes.run(command, args);
+    if (this.#paced === undefined || this.#paced.pace !== pace)
+      this.#paced = { pace, jobs: new PacedJobs(job, run, pace) };
+    return this.#paced.jobs;
+  }
+
+  /**
+   * Sends the marked blocks to a patch, and disconnects from its server. A backup job sends them as they are at its
+   * start, so the patch makes the copy the volume of that moment. Returns the number of sent bytes.
+   */
+  async #sendMarked(
+    target: CopyTarget,
+    receiver: PatchReceiver<unknown>,
+    paced: (send: RunJob) => Promise<void>,
+    onProgress?: OnProgress,
+  ): Promise<number> {
+    let sentBytes = 0;
+    const noteProgress: OnProgress = (progress) => {
+      sentBytes = progress.total;
+      onProgress?.(progress);
+    };
+    await receiver.watched(target, async () => {
+      const file = await this.#nodes.belowTop();
+      await this.#run("block-dirty-bitmap-add", { node: file, name: bitmap, granularity: bitmapBytes });
+      if (!(await this.#changes.markIn(file, bitmap, target.base))) throw failure("the disk has just changed");
+      await paced((pace) => this.#sendUnsent(file, pace, noteProgress));
+      // The server writes its tables only now. If that fails, the patch is refused.
+      await this.#run("human-monitor-command", { "command-line": `qemu-io ${nodes.copy} flush` });
+    });
+    await this.cut();
+    await this.#nodes.disconnect();
+    if (this.hasFailed) throw failure("a write of the guest has failed");
+    return sentBytes;
+  }
+
+  #sendUnsent(file: string, paced: QmpArguments, onProgress?: OnProgress): Promise<void> {
+    return this.#send("blockdev-backup", { device: file, sync: "incremental", bitmap, ...paced }, onProgress);
+  }
+
+  /** Links the stopped guest with a copy that is equal to its volume. */
+  async #enterQuorum(target: CopyTarget): Promise<void> {
+    const mark = await linkedMark(this.#dir, target);
+    await this.#nodes.enterQuorum();
+    await writeJson(this.#own, "linked.json", mark).catch(() => undefined); // for `endLink`
   }
 
   async join(target: CopyTarget): Promise<void> {
@@ -328,14 +422,14 @@ export class QemuLink implements VmLink {
   }
 
   /** Sends what the copy lacks, then in rounds what the guest has written meanwhile. */
-  async #fillAndLink({ link, base, pace }: CopyTarget, onProgress: OnProgress): Promise<void> {
+  async #fillAndLink(target: CopyTarget, onProgress: OnProgress): Promise<void> {
+    const { link, base, pace } = target;
     const jobs = new PacedJobs(job, (command, args) => this.#nodes.run(command, args), pace);
     const file = await this.#nodes.belowTop();
     await this.#run("block-dirty-bitmap-add", { node: file, name: bitmap, granularity: bitmapBytes });
     if (base === "") await jobs.mirror((paced) => this.#sendAll(paced, onProgress));
     else if (!(await this.#changes.markIn(file, bitmap, base))) throw failure("the disk has just changed");
-    const rest = (paced: QmpArguments, shown?: OnProgress): Promise<void> =>
-      this.#send("blockdev-backup", { device: file, sync: "incremental", bitmap, ...paced }, shown);
+    const rest = (paced: QmpArguments, shown?: OnProgress): Promise<void> => this.#sendUnsent(file, paced, shown);
     for (let round = 0; round < lastRound.after; round++) {
       const bytes = await this.#unsent(file);
       if (bytes <= lastRound.bytes) break;
@@ -345,14 +439,15 @@ export class QemuLink implements VmLink {
       await jobs.lastRound(rest);
       if (base === "") await this.#changes.begin(link);
       await this.#run("block-dirty-bitmap-remove", { node: file, name: bitmap });
-      await this.#nodes.enterQuorum();
+      await this.#enterQuorum(target);
     });
   }
 
-  #linkEqual(link: string): Promise<void> {
+  #linkEqual({ link, since }: CopyTarget): Promise<void> {
     return this.#whileStopped(async () => {
       if ((await this.#status()) !== "prelaunch") throw failure("the guest has run without it");
       await this.#enterEqual(link);
+      await writeJson(this.#own, "linked.json", { since }).catch(() => undefined); // for `endLink`
     });
   }
 

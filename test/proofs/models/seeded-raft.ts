@@ -40,6 +40,7 @@ export interface Planted {
     | "ReplicaMoves"
     | "LeaseTerms"
     | "Recovery"
+    | "Resync"
     | "Shards";
   readonly from: string;
   readonly to: string;
