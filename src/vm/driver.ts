@@ -143,6 +143,16 @@ export interface CopyTarget {
   readonly isEqual?: boolean;
   /** Default: the file is filled as fast as possible. */
   readonly pace?: FillPace;
+  /** Whether an orderly end counts as such although earlier links have failed. Default: no. */
+  readonly forgetsFormerLinks?: boolean;
+}
+
+/** The worker of a second copy during one round of a resync. `Next` is what it answers to the patch. */
+export interface PatchReceiver<Next> {
+  /** Runs `work`, which uses this server, and cuts the link if the server hangs. */
+  watched<T>(server: CopyTarget, work: () => Promise<T>): Promise<T>;
+  /** Resolves when the copy has the patch, which has so many bytes, and is durable. */
+  apply(sentBytes: number): Promise<Next>;
 }
 
 /** A volume with a second copy is to become larger. */
@@ -185,6 +195,12 @@ export interface VmLink {
   whileStill<T>(work: () => Promise<T>): Promise<T>;
   /** Fills the copy. Afterwards no write or flush is done before the copy has it. After an error, call `detach`. */
   attach(target: CopyTarget, onProgress: OnProgress): Promise<void>;
+  /** Returns how much the copy of `base` may lack. */
+  changedBytes(): Promise<number>;
+  /** Sends the changes up to one moment as a patch, while the guest runs. After an error, call `detach`. */
+  sendPatch(target: CopyTarget, receiver: PatchReceiver<unknown>, onProgress: OnProgress): Promise<void>;
+  /** Like `sendPatch`, while the guest stands still. It then writes the copy as after `attach`. */
+  sendLastPatch(target: CopyTarget, receiver: PatchReceiver<CopyTarget>): Promise<void>;
   /**
    * Connects a VM that waits for its memory with a file that is equal to its volume when the memory has arrived. The
    * guest writes both from `VmHandle.resume` on. If that fails, the guest waits for `detach`.

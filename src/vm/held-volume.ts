@@ -9,6 +9,7 @@ import { dirname, join } from "node:path";
 
 import { UserError } from "../base/errors.ts";
 import { chunkBytes, ChunkReader } from "./chunk-reader.ts";
+import { completePatch } from "./volume-patch.ts";
 import { type ChunkSource, syncVolume } from "./volume-transfer.ts";
 import { canShare, shareFile } from "./shared-file.ts";
 
@@ -48,6 +49,7 @@ export interface HeldVolume extends ChunkSource {
 
 /** Holds the volume of a VM that does not run. `isInUse` returns whether it runs now. */
 export async function holdStillVolume(path: string, isInUse: () => boolean): Promise<HeldVolume> {
+  await completePatch(path);
   await syncVolume(path);
   const before = await stat(path, { bigint: true });
   const reader = await ChunkReader.open(path);
@@ -55,6 +57,8 @@ export async function holdStillVolume(path: string, isInUse: () => boolean): Pro
     bytes: Number(before.size),
     read: (place, total) => reader.read(place, total),
     async check() {
+      // A resync may have failed halfway just before the hold. Its completion changes the time of the file.
+      await completePatch(path);
       const now = await stat(path, { bigint: true });
       if (!isInUse() && now.ino === before.ino && now.mtimeNs === before.mtimeNs && now.size === before.size) return;
       throw new UserError("CONFLICT", "the VM was started while its disk was read", {

@@ -29,7 +29,7 @@ import {
 } from "./volume-transfer.ts";
 import { volumePath } from "./run-directory.ts";
 import { parseDescription, type SnapshotDescription } from "./snapshot-description.ts";
-import { placeVolume } from "./volume-integrity.ts";
+import { inspectVolume, placeVolume } from "./volume-integrity.ts";
 import type { RunDir } from "./driver.ts";
 import { copyHeldVolume, type HeldCopyOptions, type OnBytes } from "./held-copy.ts";
 import { type HeldVolume, holdStillVolume } from "./held-volume.ts";
@@ -184,7 +184,8 @@ export async function* readSnapshot(
 export async function replaceVolume(dir: RunDir, copy: string, former: string, layout: Volume): Promise<void> {
   assert(former.startsWith(formerPrefix), "`undoReplacement` knows the snapshot by its name");
   await refuseExisting(dir, former);
-  // The volume may be lost.
+  // This completes an interrupted resync. The volume may be damaged or lost.
+  await inspectVolume(dir);
   const present = await lstat(volumePath(dir)).catch(() => undefined);
   try {
     if (present?.isFile() === true) {

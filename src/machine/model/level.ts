@@ -445,6 +445,9 @@ export const damageLevel = 7;
 /** From this level on, the changes since a backup outlive QEMU (`backup-marks.ts`), and archives leave out holes. */
 export const lastingMarksLevel = 7;
 
+/** From this level on, a resync changes a second copy in its place (`vm/volume-patch.ts`). */
+export const resyncLevel = 7;
+
 /** From this level on, a disk that a rollback creates again keeps its identity (`snapshot-layout.ts`). */
 export const revivalLevel = 7;
 

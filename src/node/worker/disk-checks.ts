@@ -129,10 +129,14 @@ export class DiskChecks {
     }
   }
 
-  /** Records the size of a file from an earlier release, if it is certain that the file does not wait for growth. */
+  /**
+   * Completes an interrupted resync. Records the size of a file from an earlier release, if it is certain that the file
+   * does not wait for growth.
+   */
   async adopt(uuid: string): Promise<void> {
     const { runs, machine } = this.#options;
     const dir = runs.of(uuid);
+    if (!this.#users.isRunning(uuid)) await volumeFiles.inspect(dir, false).catch(() => null); // each use tries again
     const diskMib = getVmByUuid(machine(), uuid)?.spec.diskMib ?? 0;
     const found = diskMib === 0 ? undefined : await stat(runs.volumeOf(dir)).catch(() => undefined);
     if (found !== undefined && found.size >= diskMib * 2 ** 20) await volumeFiles.noteSize(dir);

@@ -71,6 +71,27 @@ export class ChangedBlocks {
     if (all.length >= mostBitmaps - 1) await this.#remove(oldest.name);
   }
 
+  /** Returns how much the copy may lack. */
+  async markedBytes(): Promise<number> {
+    const [oldest] = await this.#all();
+    return (await bitmapsOf(this.#qmp, volumeNode)).find(({ name }) => name === oldest?.name)?.count ?? 0;
+  }
+
+  /** Forgets all earlier writes if `send` resolves, which must make them durable in the copy of the base. */
+  async advance(send: () => Promise<unknown>): Promise<void> {
+    const all = await this.#all();
+    const newest = all.at(-1);
+    if (newest === undefined) return void (await send());
+    await this.#add(newest.base, newest.number + 1);
+    try {
+      await send();
+    } catch (error) {
+      await this.#remove(`${newest.base}/${newest.number + 1}`).catch(() => undefined); // it only takes memory
+      throw error;
+    }
+    for (const { name } of all) await this.#remove(name);
+  }
+
   /** Returns the bitmaps, the oldest first. */
   async #all(): Promise<readonly { readonly name: string; readonly base: string; readonly number: number }[]> {
     return (await bitmapsOf(this.#qmp, volumeNode))

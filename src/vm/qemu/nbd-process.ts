@@ -117,7 +117,7 @@ export class NbdProcess {
       program,
       "--object", `tls-creds-psk,${option({ id: "key", endpoint: "server", dir, priority })}`, "--tls-creds", "key",
       "--bind", host, "--port", String(port), "--export-name", link, "--pid-file", join(dir, pidFile),
-      "--format", path.endsWith(".qcow2") ? "qcow2" : "raw", "--discard", "unmap", served,
+      ...formatOf(path), "--discard", "unmap", served,
     ];
     const inherited = [
       { kind: "path", descriptor: descriptors.directory, name: directory.path },
@@ -161,6 +161,11 @@ function notInstalled(): UserError {
 }
 
 export { kill };
+
+/** The daemon syncs a patch itself (`patch-draft.ts`), so that QEMU never waits for that. */
+function formatOf(path: string): readonly string[] {
+  return path.endsWith(".qcow2") ? ["--format", "qcow2", "--cache", "unsafe"] : ["--format", "raw"];
+}
 
 export function textOf(path: string): Promise<string> {
   return readFile(path, "utf8").catch(() => "");
