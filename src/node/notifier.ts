@@ -1,6 +1,6 @@
 /**
- * The leader keeps the incidents up to date, and sends their changes to the targets. Each worker reports the guests that
- * their disk pauses, and each voter says when it has no leader.
+ * The leader keeps the incidents up to date, and sends their changes to the targets. Each worker reports the guests
+ * that their disk pauses, and each voter says when it has no leader.
  */
 
 import { ownCommitMs } from "../base/time-limits.ts";

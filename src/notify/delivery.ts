@@ -30,7 +30,7 @@ export async function deliver({ settings, message }: Delivery): Promise<string |
     const secret = mail?.login?.password ?? webhook;
     const reason = cause?.message || cause?.code || text || String(code);
     const isUntrusted = /self.signed|unable to (verify|get)/.test(reason);
-    const hint = isUntrusted ? "; name the authority of the server, or its certificate, with `--ca-file`" : "";
+    const hint = isUntrusted ? "; name the authority of the server, or its certificate, with --ca-file" : "";
     return `${secret === "" ? reason : reason.replaceAll(secret, "(hidden)")}${hint}`;
   }
 }

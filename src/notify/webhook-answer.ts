@@ -24,6 +24,6 @@ export async function refusalIn(
     return inner === undefined ? null : `Teams has dropped the message with HTTP status ${inner}`;
   }
   const reason = reasonPatterns[format]?.exec(await readBody())?.[1];
-  const hint = format === "json" && status === 400 ? "; a chat service needs its `--format`" : "";
+  const hint = format === "json" && status === 400 ? "; a chat service needs its --format" : "";
   return `the server answers with HTTP status ${status}${reason === undefined ? hint : ` (${reason})`}`;
 }

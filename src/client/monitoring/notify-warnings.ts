@@ -13,6 +13,6 @@ export function formatWarnings(targets: readonly NotifyTargetView[]): readonly s
   return targets.flatMap(({ name, suggestedFormat: format }) =>
     format === ""
       ? []
-      : [`${name} gets the format json, but its address is one of ${format}; add it again with \`--format ${format}\``],
+      : [`${name} gets the format json, but its address is one of ${format}; add it again with that format`],
   );
 }

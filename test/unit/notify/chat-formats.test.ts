@@ -118,7 +118,7 @@ test.each([
   ["gotify", 401, '{"error":"Unauthorized","errorDescription":"no valid token"}', /401 \(no valid token\)$/],
   ["ntfy", 403, '{"code":40301,"http":403,"error":"forbidden"}', /403 \(forbidden\)$/],
   ["ntfy", 404, '{"error":"Cannot POST /hook?token=secret"}', /status 404$/],
-  ["json", 400, '{"message":"secret"}', /status 400; a chat service needs its `--format`$/],
+  ["json", 400, '{"message":"secret"}', /status 400; a chat service needs its --format$/],
 ] as const)("a refusal of %s with status %i says why, without the secret", async (format, status, answer, reason) => {
   expect((await post(format, messageWith([""]), [status, answer])).failure).toMatch(reason);
 });

@@ -48,7 +48,7 @@ test("a target of a former level keeps its body, with a warning, until a format 
     );
   log.accept({ kind: "cluster-level", level: targetOptionLevel });
   expect([add(log, teams, { everyMs: 5_000 }), add(log, `${teams}-renewed`)]).toEqual(["json", "json"]);
-  expect(formatWarnings(targetViews(log.state))).toEqual([expect.stringContaining("`--format teams`")]);
+  expect(formatWarnings(targetViews(log.state))).toEqual([expect.stringContaining("its address is one of teams")]);
   expect([add(log, teams, { format: "teams" }), add(log, teams)]).toEqual(["teams", "teams"]);
   expect(formatWarnings(targetViews(log.state))).toEqual([]);
   expect([add(log, discord), add(log, discord, { format: "json" })]).toEqual(["discord", "json"]);

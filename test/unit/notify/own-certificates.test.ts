@@ -68,7 +68,7 @@ async function mail(origin: string, certificate: string | null, hasLogin: boolea
 
 const smtp = `smtp://${remote}`;
 const smtps = `smtps://${remote}`;
-const untrusted = /^failed: .*certificate.*`--ca-file`$/;
+const untrusted = /^failed: .*certificate.*--ca-file$/;
 const verified = /^password by TLS, mail by TLS$/;
 
 test.for([
