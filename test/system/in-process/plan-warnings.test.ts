@@ -2,9 +2,12 @@
 
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { DaemonSession } from "../../../src/client/session/daemon-session.ts";
 import { unknownValue } from "../../../src/provider/values.ts";
 import { overlayObstacle } from "../../../src/vm/network/overlay-support.ts";
+import { Fields } from "../../../src/web/server/fields.ts";
+import { vmCalls } from "../../../src/web/server/vm-calls.ts";
 import { bootDisk, bootIso } from "../boot-disk.ts";
 import { missingForQemu } from "../qemu-here.ts";
 import { firstKey, secondKey } from "./attribute-samples.ts";
@@ -50,6 +53,21 @@ describe.skipIf(reason !== null)("before an apply", () => {
     const shown = [...answers, await stage.cli("vm status keys"), await stage.cli("events --kind vm")];
     for (const { stdout, stderr } of shown) expect(stdout + stderr).not.toContain("next start");
     expect((await apply([], "--yes")).stderr).toContain("VM keys keeps its setting ssh-key");
+  });
+
+  test("the dialog of the page says so, too, also if the last key is removed", async () => {
+    await stage.cli(`vm create dialog --driver process --wait --ssh-key ${file("first.pub", firstKey)}`);
+    const session = new DaemonSession({ address: stage.address, timeoutMs: null, notify: () => {} });
+    onTestFinished(() => session.close());
+    const { vm: view } = await session.read((asked) => asked.vm.get({ name: "dialog" }));
+    const workloads = { vm: new Map([["dialog", { view }]]) };
+    // The page sends an empty text in place of a password.
+    for (const change of [{ "ssh-key": secondKey }, { "ssh-key": "" }, { "password-file": "" }]) {
+      const fields = new Fields({ name: "dialog", isChange: true, ...change });
+      expect(await vmCalls["Vm.Plan"]?.run({ fields, session, workloads } as never)).toMatchObject({
+        notes: [expect.stringMatching(/does not reach the guest of VM dialog .* the former login works/)],
+      });
+    }
   });
 
   test("a network, a project or an ISO image that a VM would still use is not replaced", async () => {
@@ -132,3 +150,21 @@ describe.skipIf(reason !== null)("before an apply", () => {
     for (const vms of ["present", "all"]) expect((await schedule(vms)).stderr).not.toContain("do not exist");
   });
 });
+
+test.skipIf(reason !== null)(
+  "a guest moves live after a change of its SSH keys, also one without a seed disk",
+  async () => {
+    const { root, cli, stop } = await startProvider(2);
+    onTestFinished(stop);
+    writeFileSync(join(root, "setup.iso"), bootIso("setup login: "));
+    writeFileSync(join(root, "first.pub"), firstKey);
+    await cli(`image import ${root}/setup.iso --name setup`);
+    await cli("vm create moved --image setup --memory 64 --node n1 --wait");
+    await cli(`vm set moved --ssh-key ${root}/first.pub`);
+    for (const to of ["n2", "n1"]) await cli(`vm migrate moved --to ${to} --live --wait`);
+    expect(JSON.parse((await cli("vm status moved --json")).stdout)).toMatchObject({
+      observed: "running",
+      ownerName: "n1",
+    });
+  },
+);

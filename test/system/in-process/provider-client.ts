@@ -61,7 +61,7 @@ export async function startProvider(workers = 1) {
     vi.unstubAllEnvs();
     rmSync(root, { recursive: true });
   };
-  return { root, cli, stop, resource: (type: string) => new ManagedResource(provider, type) };
+  return { root, address: seed, cli, stop, resource: (type: string) => new ManagedResource(provider, type) };
 }
 
 export type ProviderStage = Awaited<ReturnType<typeof startProvider>>;
