@@ -12,6 +12,7 @@ import { FileTimes } from "./test/times/file-times.ts";
 /** These files change settings or modules of Node.js for the whole process, so each one gets its own. */
 const isolated = [
   "test/unit/trace/writer-disk.test.ts",
+  "test/unit/vm/pools/volume-relocation.test.ts",
   "test/unit/transport/socket-owner-errors.test.ts",
   "test/unit/importers/disk-image-full.test.ts",
   "test/unit/vm/qemu/disk-errors.test.ts",

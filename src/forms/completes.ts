@@ -1,6 +1,6 @@
 /** Marks arguments and flags whose values are names in the cluster, so that shell completion can offer them. */
 
-const nameKinds = ["vm", "service", "task", "image", "network", "schedule", "node", "key", "context"] as const;
+const nameKinds = ["vm", "service", "task", "image", "network", "pool", "schedule", "node", "key", "context"] as const;
 export type NameKind = (typeof nameKinds)[number];
 
 const kinds = new WeakMap<object, NameKind>();

@@ -214,7 +214,7 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
   const { config, trace, identity, requests, probes, runs, executor, leases } = parts;
   const { nodeId: id, name } = identity.stored;
   const startedMs = monotonicClock();
-  const vmHere = (uuid: string): VmHere => executor.localInfoOf(uuid);
+  const vmHere = (uuid: string): Promise<VmHere> => executor.localInfoOf(uuid);
   const pidOf = (uuid: string): number => executor.pidOf(uuid);
   return {
     ...parts,
@@ -247,7 +247,8 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
     heldVolumes: executor.heldVolumes,
     incomingVolumes: executor.incomingVolumes,
     snapshots: executor.snapshots,
-    copyKeeper: executor.copyKeeper,
+    copyKeeper: { serve: (request, signal) => executor.serveCopy(request, signal) },
+    poolDuty: executor.poolDuty,
     salvage: (vm) => executor.salvage(vm),
     builtIn: builtInOf(config),
     vmHere,

@@ -159,6 +159,7 @@ export class RunningDaemon implements Daemon {
       this.#parts.maintenance.maintain();
       this.#parts.notifier.maintain();
       executor.snapshotDuty.maintain();
+      executor.poolDuty.maintain();
       this.#parts.usage.maintain();
       this.#parts.historyKeeper.maintain();
       qemu.maintain();

@@ -30,6 +30,8 @@ export interface PoolAccess {
   require(pool: string): void;
   /** Checks the pool now. */
   confirm(pool: string): Promise<void>;
+  /** Runs a short `work` that uses the pool. Throws if the pool stalls meanwhile, so that the caller can go on. */
+  bounded<T>(pool: string, work: () => Promise<T>): Promise<T>;
 }
 
 /** Whether a driver works on this machine. `reason` explains why it does not, or contains a note for users. */

@@ -41,7 +41,7 @@ import { checkSpec } from "./vm-name.ts";
 import { Watchdog } from "./watchdog.ts";
 import { findVmProcess, isRunning, processState, recognize, signalVm } from "./vm-process.ts";
 import { kindOf, titleOf } from "../base/workload-name.ts";
-import { makeVolumeDirectory } from "./volume-directory.ts";
+import { makeVolumeDirectory, unlessStalled } from "./volume-directory.ts";
 import { withOrdinaryOomScore } from "../system/oom-score.ts";
 import { grant } from "./confined-directory.ts";
 
@@ -162,7 +162,8 @@ class LocalDriver implements VmDriver {
     const mismatch = stored === null ? null : this.#mismatch(stored, dir);
     if (mismatch !== null) return { kind: "foreign", reason: mismatch };
     const exit = await establishExit(this.#mechanism, dir, null, null);
-    await this.#mechanism.release?.(dir).catch(() => undefined); // tried again at the next start or removal
+    // This is tried again at the next start or removal.
+    await unlessStalled(dir, async () => this.#mechanism.release?.(dir)).catch(() => undefined);
     const ended = { kind: "ended", exit, generation: await startedGeneration(dir) } as const;
     return stored === null || isOfFormerBoot(stored) ? { ...ended, endedWithMachine: true } : ended;
   }

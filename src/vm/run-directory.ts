@@ -43,7 +43,15 @@ import { syncDirectory } from "../system/own-directory.ts";
 import { confinedUser, connectOwn, grant, releaseDirectory } from "./confined-directory.ts";
 import type { RunDir, VmIdentity } from "./driver.ts";
 import { isUuid } from "./vm-name.ts";
-import { deleteLinked, makeVolumeDirectory, volumeDirectory, volumeFile, volumeName } from "./volume-directory.ts";
+import {
+  deleteLinked,
+  makeVolumeDirectory,
+  otherLinks,
+  poolLink,
+  volumeDirectory,
+  volumeFile,
+  volumeName,
+} from "./volume-directory.ts";
 
 /** The identity on disk. `pid` is null until the process exists. */
 export interface StoredIdentity {
@@ -211,7 +219,7 @@ export async function makeRunDirectory(dir: RunDir): Promise<void> {
 /** Deletes the directory with its content, also that in a pool. Does nothing if it does not exist. */
 export async function deleteRunDirectory(dir: RunDir): Promise<void> {
   uuidOf(dir);
-  await deleteLinked(dir);
+  for (const name of [...Object.values(otherLinks), poolLink]) await deleteLinked(dir, name);
   await rm(dir.path, { recursive: true, force: true });
 }
 

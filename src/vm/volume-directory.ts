@@ -8,16 +8,22 @@
  * hangs neither keeps a guest alive nor blocks the daemon. For this, no synchronous call may use a path in a pool.
  */
 
-import { lstatSync, readlinkSync } from "node:fs";
-import { mkdir, readdir, rm, symlink } from "node:fs/promises";
+import { existsSync, lstatSync, readlinkSync } from "node:fs";
+import { mkdir, rm, symlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { syncDirectory } from "../system/own-directory.ts";
+import { firstDescriptor, type Inherited, inheritedPath } from "./confined-command.ts";
+import { confinedUser } from "./confined-directory.ts";
 import type { RunDir } from "./driver.ts";
 
 export const poolLink = "pool";
+/** These exist while the volume moves to another pool (`pools/volume-relocation.ts`). */
+export const otherLinks = { next: "pool.next", former: "pool.former" } as const;
 export const volumeFile = "disk.raw";
 export const snapshotFolderName = "snapshots";
+/** Above the descriptors of the images and of all network interfaces. */
+const volumeDescriptor = firstDescriptor + 100;
 
 /** Returns the directory in a pool to which the link points, or null without a link. Does not touch the pool. */
 export function linkTarget({ path }: RunDir, name = poolLink): string | null {
@@ -46,7 +52,13 @@ export function volumeDirectory(dir: RunDir): string {
 
 /** Returns the name of a file of the volume directory for a process that runs in the run directory. */
 export function volumeName(dir: RunDir, file = volumeFile): string {
-  return linkTarget(dir) === null ? file : join(poolLink, file);
+  if (linkTarget(dir) === null) return file;
+  return join(confinedUser(dir) === null ? poolLink : inheritedPath(volumeDescriptor), file);
+}
+
+/** A confined process cannot follow the link, because only root may enter a pool. So it inherits the directory. */
+export function inheritedVolume(dir: RunDir): readonly Inherited[] {
+  return linkTarget(dir) === null ? [] : [{ kind: "path", descriptor: volumeDescriptor, name: poolLink }];
 }
 
 /** Checks the pool anew. Must follow a failed search for a file, before the file counts as missing. */
@@ -55,16 +67,32 @@ export async function confirmPool(dir: RunDir): Promise<void> {
   if (pool !== null) await dir.pools?.confirm(pool);
 }
 
+/** Runs a short `work` on the volume directory, which other VMs may wait for. Throws if the pool stalls meanwhile. */
+export function unlessStalled<T>(dir: RunDir, work: () => Promise<T>): Promise<T> {
+  const pool = poolOf(dir);
+  return pool === null || dir.pools === undefined ? work() : dir.pools.bounded(pool, work);
+}
+
+/** Checks the pool that has the volume, or that will get it. */
+export async function confirmHome(dir: RunDir): Promise<void> {
+  const pool = homeOf(dir);
+  if (pool !== null) await dir.pools?.confirm(pool);
+}
+
+function homeOf(dir: RunDir): string | null {
+  return poolOf(dir) ?? (hasOwnVolume(dir) ? null : (dir.pools?.wanted() ?? null));
+}
+
 /**
  * Gives an existing run directory its directory `name` in the pool of its VM. Files that are elsewhere stay there. The
  * link comes first, so that a crash leaves nothing in the pool that no link names.
  */
 export async function makeVolumeDirectory(dir: RunDir, name: string): Promise<void> {
   const present = linkTarget(dir);
-  const pool = present !== null || (await hasOwnVolume(dir)) ? null : (dir.pools?.wanted() ?? null);
-  const target = pool === null ? present : join(pool, name);
-  if (target === null) return;
-  await dir.pools?.confirm(dirname(target));
+  const pool = homeOf(dir);
+  if (pool === null) return;
+  const target = present ?? join(pool, name);
+  await dir.pools?.confirm(pool);
   if (present === null) {
     await symlink(target, join(dir.path, poolLink)).catch(ignoreExisting);
     for (const directory of [dir.path, dirname(dir.path)]) await syncDirectory(directory);
@@ -75,8 +103,15 @@ export async function makeVolumeDirectory(dir: RunDir, name: string): Promise<vo
 }
 
 /** Returns whether the run directory itself has a volume or snapshots. */
-export async function hasOwnVolume({ path }: RunDir): Promise<boolean> {
-  return (await readdir(path)).some((name) => name === volumeFile || name === snapshotFolderName);
+export function hasOwnVolume({ path }: RunDir): boolean {
+  return [volumeFile, snapshotFolderName].some((name) => existsSync(join(path, name)));
+}
+
+/** Returns the pools into which any link of the run directory leads. */
+export function linkedPools(dir: RunDir): readonly string[] {
+  return [poolLink, ...Object.values(otherLinks)]
+    .flatMap((name) => linkTarget(dir, name) ?? [])
+    .map((to) => dirname(to));
 }
 
 /** Deletes the directory in a pool to which a link points, and then the link. Throws if the pool is unavailable. */

@@ -17,18 +17,15 @@ import { prepareVariables } from "./uefi-variables.ts";
 import { isRunFile, readIdentity, volumeFile, volumePath } from "./run-directory.ts";
 import { fitVolume, freeGaps } from "./volume-fitting.ts";
 import { noteSize, placeVolume, requireIntactVolume } from "./volume-integrity.ts";
-import { confirmPool, linkTarget, volumeDirectory } from "./volume-directory.ts";
+import { confirmPool, linkTarget, unlessStalled, volumeDirectory } from "./volume-directory.ts";
 
 /** A copy that is not complete. No VM starts from it. */
 export const arrivingVolume = `${volumeFile}.part`;
 const arrivingPath = (dir: RunDir): string => join(volumeDirectory(dir), arrivingVolume);
 
-/**
- * True when the directory contains data of the VM: its volume, or the files that a runner created. A link to a pool
- * counts as data, because the pool may not answer.
- */
+/** True when the run directory contains data of the VM: its volume, or the files that a runner created. */
 export function holdsData(dir: RunDir, { driver }: Pick<VmSpec, "driver">): boolean {
-  if (driver !== "runner") return linkTarget(dir) !== null || existsSync(join(dir.path, volumeFile));
+  if (driver !== "runner") return existsSync(join(dir.path, volumeFile));
   try {
     return readdirSync(dir.path, { withFileTypes: true }).some((file) => file.isFile() && !isRunFile(file.name));
   } catch {
@@ -36,12 +33,20 @@ export function holdsData(dir: RunDir, { driver }: Pick<VmSpec, "driver">): bool
   }
 }
 
-/** True if the VM has a volume here, or ran here and therefore had one. */
-export async function hadVolume(dir: RunDir): Promise<boolean> {
-  if ((await readIdentity(dir)) !== null) return true;
+/** Like `holdsData`, but looks into the pool. Throws if that is unavailable. */
+export async function findData(dir: RunDir, spec: Pick<VmSpec, "driver">): Promise<boolean> {
+  return linkTarget(dir) === null ? holdsData(dir, spec) : unlessStalled(dir, () => volumeExists(dir));
+}
+
+async function volumeExists(dir: RunDir): Promise<boolean> {
   if ((await stat(volumePath(dir)).catch(() => undefined)) !== undefined) return true;
   await confirmPool(dir);
   return false;
+}
+
+/** True if the VM has a volume here, or ran here and therefore had one. */
+export async function hadVolume(dir: RunDir): Promise<boolean> {
+  return (await readIdentity(dir)) !== null || volumeExists(dir);
 }
 
 /**

@@ -166,6 +166,9 @@ async function successes(
           ["project set shop --cpus none --memory 1GiB", { changed: true, limits: { cpus: null, memoryMib: 1024 } }],
           ["project list", { projects: [{ name: "shop", used: { vms: 0 } }] }],
           ["project delete shop", { name: "shop", changed: true }],
+          [`pool add fast ${directory} --size 1GiB`, { name: "fast", worker: "n1", sizeMib: 1024 }],
+          ["pool list", { pools: [{ name: "default" }, { name: "fast", state: "available" }] }],
+          ["pool remove fast", { name: "fast", worker: "n1" }],
           ["network create lan", { name: "lan", range: "10.100.0.0/16", encrypted: false, vms: 0 }],
           ["network list", { networks: [{ name: "lan", addresses: 32_766 }] }],
           ["network status lan", { name: "lan", isHealthy: true, workers: [] }],
@@ -273,6 +276,7 @@ const unknownToFormer = (directory: string): readonly (readonly [string, number,
   ...["create shop", "set shop --vms 1", "list", "delete shop"].map(
     (it) => [`project ${it}`, 1, "NOT_IMPLEMENTED"] as const,
   ),
+  ...[`add fast ${directory}`, "list", "remove fast"].map((it) => [`pool ${it}`, 1, "NOT_IMPLEMENTED"] as const),
   ...["create lan", "list", "status lan", "delete lan"].map((it) => [`network ${it}`, 1, "NOT_IMPLEMENTED"] as const),
   ...[
     `schedule daily --vms all --at 02:00 --to ${directory}`,

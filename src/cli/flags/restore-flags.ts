@@ -3,6 +3,7 @@
 import { Flags } from "@oclif/core";
 import { nodeFlag, waitFlag } from "./arguments.ts";
 import { parseName } from "../../client/values/name.ts";
+import { storageFlag } from "./pool-arguments.ts";
 
 export const restoreFlags = {
   name: Flags.custom<string>({ parse: async (text) => parseName(text, "VM") })({
@@ -10,6 +11,7 @@ export const restoreFlags = {
     helpValue: "NAME",
   }),
   node: nodeFlag({ description: "Worker to place it on, by name or id." }),
+  storage: storageFlag("Pool for its disks. [default: that of the original, if the cluster has it]"),
   publish: Flags.boolean({
     description:
       "Publish the same ports as before, or fail. [default: if the original exists, only those that are free]",

@@ -146,7 +146,7 @@ async function failureSince(daemon: DaemonSession, name: string, since: number):
   return failures.findLast((text) => text !== undefined) ?? "";
 }
 
-function watchVm(
+export function watchVm(
   daemon: DaemonSession,
   name: string,
   goal: VmGoal | "moved",
@@ -198,7 +198,7 @@ export function checkGoal(seen: VmResponse, goal: VmGoal, change: VmResponse, na
   return { done: false, state: stateOf(vm, name) };
 }
 
-function isMoving({ vm }: VmResponse): boolean {
+export function isMoving({ vm }: VmResponse): boolean {
   return (JSON.parse(vm?.details || "{}") as { moving?: true }).moving === true;
 }
 

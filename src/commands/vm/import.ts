@@ -14,6 +14,7 @@ import { createFromArchive } from "../../backup/vm-restore.ts";
 import { startWaitMs, waitForVm } from "../../client/vms/vm-wait.ts";
 import { UserError } from "../../base/errors.ts";
 import { clusterLevel } from "../../client/cluster/cluster-level.ts";
+import type { Name } from "../../machine/model/records.ts";
 
 export default class VmImport extends DaemonCommand {
   static override summary = "Create a VM from a file of `vm export`, libvirt or Proxmox VE, or from an OVA.";
@@ -88,7 +89,8 @@ export default class VmImport extends DaemonCommand {
       for (const note of disks.flatMap(({ notes }) => notes)) this.notify(note);
       if (flags["dry-run"]) return this.print(flags, foreignPlan(mapped));
       for (const note of foreignNotes(mapped)) this.notify(note);
-      const created = await sendForeign(this.daemon(flags), mapped, disks, { node, start });
+      const spec = { ...mapped.spec, ...(flags.storage !== undefined && { storage: flags.storage as Name }) };
+      const created = await sendForeign(this.daemon(flags), { ...mapped, spec }, disks, { node, start });
       const now =
         wait && start
           ? await waitForVm(this.waitingDaemon(flags, startWaitMs()), mapped.spec.name, "running", created)

@@ -2,18 +2,21 @@ import { Flags } from "@oclif/core";
 import { nodeFlag, vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
-import { awaitColdMove, awaitMoved, startWaitMs } from "../../client/vms/vm-wait.ts";
+import { awaitColdMove, awaitMoved, isMoving, startWaitMs } from "../../client/vms/vm-wait.ts";
 import { killWarnings } from "../../client/vms/stop-time.ts";
 import { failedMigrationAdvice } from "../../cli/session/advice.ts";
+import { awaitStored } from "../../client/vms/storage-wait.ts";
+import { storageFlag } from "../../cli/flags/pool-arguments.ts";
 
 export default class VmMigrate extends DaemonCommand {
-  static override summary = "Migrate a VM to another worker, live or with a restart.";
+  static override summary = "Migrate a VM to another worker or pool, live or with a restart.";
   static override description =
-    "The VM is stopped on its worker before it starts on the other one. If no other worker has room, it is not stopped. Its disk is copied while it is stopped. With --live, its disk and its memory are sent while it runs, and it pauses only for the last part; if that fails, it stays on its worker. The former worker keeps the old copy of the disk until `volume forget`.";
+    "The VM is stopped on its worker before it starts on the other one. If no other worker has room, it is not stopped. Its disk is copied while it is stopped. With --live, its disk and its memory are sent while it runs, and it pauses only for the last part; if that fails, it stays on its worker. The former worker keeps the old copy of the disk until `volume forget`. With --storage alone, the VM stays on its worker, and is stopped while its disks and snapshots move.";
   static override examples = [
     "<%= config.bin %> vm migrate web",
     "<%= config.bin %> vm migrate web --to n2 --wait",
     "<%= config.bin %> vm migrate web --to n2 --live --wait",
+    "<%= config.bin %> vm migrate web --storage fast --wait",
   ];
   static override args = { name: vmArgument };
   static override flags = {
@@ -21,17 +24,25 @@ export default class VmMigrate extends DaemonCommand {
     live: Flags.boolean({
       description: "Move the VM while it runs, with its memory and its disk. If that fails, it stays.",
     }),
+    storage: storageFlag("The pool to move its disks to. With --live, the VM also moves to another worker."),
     wait: waitFlag,
   };
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(VmMigrate);
     const { name } = args;
-    const { wait, live, to = "" } = flags;
+    const { wait, live, to = "", storage = "" } = flags;
     const daemon = this.daemon(flags);
+    // An older daemon would ignore the pool, and move the VM to another worker. It does not have this call.
+    if (storage !== "") await daemon.read((asked, options) => asked.worker.listPools({}, options));
     const changed = await daemon.write((asked, request, options) =>
-      asked.vm.migrate({ request, name, to, live }, options),
+      asked.vm.migrate({ request, name, to, live, storage }, options),
     );
+    if (storage !== "" && !isMoving(changed)) {
+      const seen = wait ? await awaitStored(this.waitingDaemon(flags, startWaitMs()), name, storage) : changed;
+      const done = `${wait ? "has" : "gets"} its disks in pool ${storage}`;
+      return this.print(flags, { ...vmChanged(name, done, seen), notes: killWarnings([seen.vm], changed.index) });
+    }
     if (live) {
       const seen = wait
         ? await awaitMoved(this.waitingDaemon(flags, startWaitMs()), name, changed, failedMigrationAdvice)

@@ -17,6 +17,7 @@ import { decideSteady } from "./vm-steady.ts";
 import { decideReport } from "./vm-report.ts";
 import { decideCreate, decideDelete, decidePause, decideRestart, decideResume, decideStart, decideStop } from "./vm.ts";
 import { decideAdmit } from "./waiting.ts";
+import { decideWithStorage } from "./pool-laws.ts";
 
 /** Decides a command about a VM at entry `index`. */
 export function decideVm(
@@ -52,10 +53,11 @@ export function decideVm(
     case "vm-migrate": {
       const { rescue } = command;
       return rescue === undefined
-        ? decideMigrate(state, command, index)
+        ? decideWithStorage(state, command, (wanted) => decideMigrate(wanted, command, index))
         : decideRescue(state, { ...command, rescue }, index);
     }
     case "vm-carry":
+      return decideWithStorage(state, command, (wanted) => decideLiveMigration(wanted, command, index));
     case "vm-hand-over":
     case "vm-keep":
       return decideLiveMigration(state, command, index);

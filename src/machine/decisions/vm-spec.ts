@@ -155,6 +155,8 @@ export function specProblem(spec: VmSpec): string | null {
     return "field boot is for a VM of the driver qemu with a disk and without an image";
   const misfit = disksProblem(spec) ?? resourcesProblem(spec) ?? kindProblem(spec) ?? unreachedPort(spec);
   if (misfit !== null) return misfit;
+  if (spec.storage !== undefined && (driver === "runner" || spec.run !== undefined))
+    return "field storage is for a VM whose disks blixard manages";
   if (publish.length > 0 && driver !== "qemu") return `cannot publish ports of a VM of the driver ${driver}`;
   return networkProblem(spec) ?? (collidesWithin(publish) ? "publishes a port twice" : placementProblem(spec.place));
 }

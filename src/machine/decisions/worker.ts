@@ -21,6 +21,8 @@ import { copyOfOverlay, isSameBridgeAddresses, isSameOverlay } from "../model/ne
 import { copyOfSnapshots, isSameSnapshots, type WorkerSnapshots } from "../model/snapshot-record.ts";
 import { copyRefusal } from "./copy-guard.ts";
 import { withDrain, withReturn } from "./origin.ts";
+import { isSamePools, poolFields } from "../model/pool-record.ts";
+import { storedWrites } from "./pool-laws.ts";
 
 export function decideWorker(state: MachineState, command: WorkerCommand, index: number): Decision {
   switch (command.kind) {
@@ -72,6 +74,7 @@ function decideRegister(
     ...overlayFields(state, before, command.overlay),
     ...snapshotFields(before?.snapshots),
     ...bridgeAddressFields(before?.bridgeAddresses),
+    ...poolFields(before?.pools),
     ...(before?.drain === undefined ? {} : { drain: before.drain }),
   };
   if (before !== undefined && isSame(before, record)) return accept({ changed: false } satisfies WorkerAnswered);
@@ -81,20 +84,30 @@ function decideRegister(
 /** Decides what a worker says about its machine. Unlike a registration, it changes nothing that an operator has set. */
 function decideReport(
   state: MachineState,
-  { node, qemu, overlay, snapshots, bridgeAddresses }: Extract<WorkerCommand, { kind: "worker-report" }>,
+  {
+    node,
+    qemu,
+    overlay,
+    snapshots,
+    bridgeAddresses,
+    pools,
+    stored = [],
+  }: Extract<WorkerCommand, { kind: "worker-report" }>,
 ): Decision {
   const worker = state.workers.get(node);
   if (worker === undefined) return refuse("NOT_FOUND", "worker-missing", node);
-  const { snapshots: former, bridgeAddresses: formerAddresses, ...rest } = worker;
+  const { snapshots: former, bridgeAddresses: formerAddresses, pools: formerPools, ...rest } = worker;
   const record: WorkerRecord = {
     ...rest,
     ...(qemu === undefined ? {} : { qemu: copyOfQemu(qemu) }),
     ...overlayFields(state, worker, overlay),
     ...snapshotFields(snapshots ?? former),
     ...bridgeAddressFields(bridgeAddresses ?? formerAddresses),
+    ...poolFields(pools ?? formerPools),
   };
-  if (isSame(worker, record)) return accept({ changed: false } satisfies WorkerAnswered);
-  return accept({ changed: true } satisfies WorkerAnswered, { table: "worker", key: node, record });
+  const own: readonly Write[] = isSame(worker, record) ? [] : [{ table: "worker", key: node, record }];
+  const writes = [...own, ...storedWrites(state, node, stored)];
+  return accept({ changed: writes.length > 0 } satisfies WorkerAnswered, ...writes);
 }
 
 /** A worker gets its number with its first report, so it does not matter at which level it was registered. */
@@ -185,6 +198,7 @@ function isSame(one: WorkerRecord, other: WorkerRecord): boolean {
     isSameOverlay(one.overlay, other.overlay) &&
     isSameBridgeAddresses(one.bridgeAddresses, other.bridgeAddresses) &&
     isSameSnapshots(one.snapshots, other.snapshots) &&
+    isSamePools(one.pools, other.pools) &&
     isSameQemu(one.qemu, other.qemu)
   );
 }

@@ -68,6 +68,8 @@ export interface Migration {
   readonly disk?: VolumeTransfer;
   /** For a live migration: the second copy, if it was in sync at the beginning. It stays so, or the move fails. */
   readonly copy?: { readonly node: NodeId; readonly since: number };
+  /** The move has given the VM another pool. If the move fails, the VM keeps its present one. */
+  readonly setsStorage?: true;
   /** The VM for which this one makes room. The room is free as soon as this VM has ended. */
   readonly preemptedBy?: Name;
   /** Set when the start was not confirmed in time. The text says on which worker, and after how long. */

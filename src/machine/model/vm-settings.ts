@@ -133,6 +133,19 @@ const table = {
     level: 5,
     remark: "With 1, the file of the second copy stays as an older copy.",
   },
+  storage: {
+    fields: ["storage"],
+    needs: "next-start",
+    // The record has the new pool at once, and `storedIn` the former one until the files have moved.
+    isAtOnce: () => true,
+    isKept: true,
+    type: { kind: "name" },
+    help: "Pool for the disks, their snapshots and their second copy. [default: default, the data directory]",
+    helpGroup: "DISK",
+    inCopies: "by-rule",
+    level: 7,
+    remark: "The disks of a stopped VM move at once. A start waits until they have moved.",
+  },
   "disk-bus": {
     ...ofPc,
     fields: ["diskBus"],

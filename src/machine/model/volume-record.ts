@@ -13,6 +13,8 @@ export interface CopyRecord {
   readonly uuid: string;
   readonly node: NodeId;
   readonly diskMib: number;
+  /** The pool in which its worker has it. Default: the data directory. */
+  readonly storage?: Name;
   /** Index of the entry since which this copy is not the primary one. */
   readonly sinceIndex: number;
   /** Set if the VM has started without this copy. It may have data that no other copy has. */

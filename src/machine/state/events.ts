@@ -20,6 +20,7 @@ import type { RowCodec } from "../tables/table.ts";
 import { isSameText, type Phrase, type Text } from "../texts/phrase.ts";
 import { phrase, storedText, textOf } from "../texts/wording.ts";
 import type { Moment } from "../model/moment.ts";
+import { poolEvents } from "./pool-events.ts";
 
 /**
  * Number of events that are kept. The oldest are deleted first. This is a constant because all nodes must keep the same
@@ -289,6 +290,7 @@ function workerEvents(
   const offer = offerOf(after, level);
   if (!isSameText(offerOf(before, level), offer) || before.name !== after.name)
     happened.push(eventOf("changed", offer));
+  happened.push(...poolEvents(before, after).map(({ what, text }) => eventOf(what, text)));
   return happened;
 }
 

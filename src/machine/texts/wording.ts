@@ -28,6 +28,7 @@ import { damageWordings } from "./damage-wording.ts";
 import { formerWordings } from "./former-wording.ts";
 import type { Phrase, Text, Value, Wording } from "./phrase.ts";
 import { notifyWordings } from "./notify-wording.ts";
+import { poolWordings } from "./pool-wording.ts";
 import { projectWordings } from "./project-wording.ts";
 import { treeLimitWordings } from "./tree-limit-wording.ts";
 import { shardWordings } from "./shard-wording.ts";
@@ -48,6 +49,7 @@ const wordings = {
   ...maintenanceWordings,
   ...processorWordings,
   ...projectWordings,
+  ...poolWordings,
   ...notifyWordings,
   ...treeLimitWordings,
   ...shardWordings,

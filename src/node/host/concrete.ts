@@ -4,14 +4,14 @@
  */
 
 import { statfsSync } from "node:fs";
-import { stat } from "node:fs/promises";
+import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { machineSilenceMs } from "../../base/time-limits.ts";
 import { buildText, readBuildInfo } from "../../system/build-info.ts";
 import type { ImageManifest } from "../../machine/model/image-record.ts";
 import { newestLevel } from "../../machine/model/level.ts";
-import type { DriverName, NodeId, VmSpec } from "../../machine/model/records.ts";
+import type { DriverName, Name, NodeId, VmSpec } from "../../machine/model/records.ts";
 import { hasDatabase, openSqliteStorage } from "../../storage/sqlite.ts";
 import { firstFormat } from "../../storage/schema.ts";
 import type { FencedStorage, StoredIdentity } from "../../storage/storage.ts";
@@ -55,8 +55,8 @@ import { runnerDriver } from "../../vm/runner-driver.ts";
 import { startedMs } from "../../vm/vm-process.ts";
 import { readChunk, readSection, receiveVolume, sectionOf } from "../../vm/volume-transfer.ts";
 import {
+  findData,
   hadVolume,
-  holdsData,
   placeArrivedVolume,
   removeArrivingVolume,
   requireVolume,
@@ -101,6 +101,11 @@ import {
   uuidOf,
   volumePath,
 } from "../../vm/run-directory.ts";
+import { defaultPool } from "../../machine/model/pool-record.ts";
+import { MachinePools } from "../../vm/pools/machine-pools.ts";
+import { spaceAt } from "../../vm/pools/pool-directory.ts";
+import { endRelocation, isRelocating, relocateVolume } from "../../vm/pools/volume-relocation.ts";
+import { confirmHome, hasOwnVolume, linkedPools, poolOf, unlessStalled } from "../../vm/volume-directory.ts";
 import { hasNoDeadline } from "../../vm/watchdog.ts";
 import { bridgesHere } from "../../vm/qemu/tap.ts";
 import { MachineNetworks } from "../../vm/network/machine-networks.ts";
@@ -282,11 +287,15 @@ export function builtInOf(config: DaemonConfig): () => Promise<BuiltInImage | nu
 
 /** Directories of the VMs on this node. */
 export interface RunDirectories {
-  readonly of: (uuid: string) => RunDir;
+  readonly dataDir: string;
+  /** `storage` is the pool for new files. Default: that of the VM. */
+  readonly of: (uuid: string, storage?: Name) => RunDir;
+  /** Returns the VMs that have a link into the pool with this directory, also those that are being created. */
+  readonly linkedTo: (pool: string) => Promise<readonly string[]>;
   readonly list: () => Promise<readonly RunDir[]>;
   readonly uuidOf: (dir: RunDir) => string;
-  /** Returns true if the directory contains data that the VM has written. */
-  readonly holdsData: (dir: RunDir, spec: VmSpec) => boolean;
+  /** Returns true if the directory contains data that the VM has written. Throws if its pool is unavailable. */
+  readonly findData: (dir: RunDir, spec: VmSpec) => Promise<boolean>;
   /** Returns true if the VM has a volume here, or ran here and therefore had one. */
   readonly hadVolume: (dir: RunDir) => Promise<boolean>;
   /** Path of the volume of a VM. */
@@ -320,13 +329,40 @@ export interface RunDirectories {
   readonly requireVolume: (dir: RunDir, spec: VmSpec) => Promise<void>;
 }
 
-export function openRunDirectories(config: Pick<DaemonConfig, "dataDir">): RunDirectories {
-  const parent = join(config.dataDir, "vms");
+export function openPools({ dataDir }: Pick<DaemonConfig, "dataDir">, log: Log): Promise<MachinePools> {
+  const recover = (pool: string): Promise<void> => removeRemains(join(dataDir, "vms"), pool);
+  return MachinePools.open({ dataDir, recover }, (problem) =>
+    log.error("the list of pools cannot be read; add them again with `blixard pool add`", { problem }),
+  );
+}
+
+async function removeRemains(parent: string, pool: string | null): Promise<void> {
+  await removeIncomingVolumes(parent, pool);
+  await undoReplacements(parent, pool);
+}
+
+/** Without `storage`, no pool is checked, and none gets new files. */
+export function openRunDirectories(
+  { dataDir }: Pick<DaemonConfig, "dataDir">,
+  storage?: { readonly pools: MachinePools; readonly poolOf: (uuid: string) => Name },
+): RunDirectories {
+  const parent = join(dataDir, "vms");
   return {
-    of: (uuid) => runDirectory(parent, uuid),
+    dataDir,
+    of: (uuid, chosen) => {
+      const wanted = (): Name | null => {
+        const pool = chosen ?? storage?.poolOf(uuid) ?? defaultPool;
+        return pool === defaultPool ? null : pool;
+      };
+      return { ...runDirectory(parent, uuid), pools: storage?.pools.access(wanted) };
+    },
+    linkedTo: async (pool) =>
+      (await readdir(parent).catch(() => [])).filter((name) =>
+        linkedPools({ path: join(parent, name) }).includes(pool),
+      ),
     list: () => listRunDirectories(parent),
     uuidOf,
-    holdsData,
+    findData,
     hadVolume,
     volumeOf: volumePath,
     newVolume: async (dir) => {
@@ -341,7 +377,7 @@ export function openRunDirectories(config: Pick<DaemonConfig, "dataDir">): RunDi
     isFree: hasNoDeadline,
     isolation: readIsolation,
     unconfined: readUnconfined,
-    removeIncoming: () => removeIncomingVolumes(parent).then(() => undoReplacements(parent)),
+    removeIncoming: () => removeRemains(parent, null),
     forgetRuns: (dir) => new CopyServer(dir).breakLink().then(() => clearRunDirectory(dir)),
     requireVolume,
   };
@@ -413,6 +449,18 @@ export const snapshotFiles = {
   replace: replaceVolume,
   setAside: setVolumeAside,
   remove: removeSnapshot,
+};
+
+/** The place of the files of a VM among the pools. */
+export const poolFiles = {
+  poolOf,
+  hasOwnVolume,
+  confirmHome,
+  unlessStalled,
+  relocate: relocateVolume,
+  isRelocating,
+  endRelocation,
+  spaceAt,
 };
 
 /** The file of a volume or of a copy in the run directory of a VM. */

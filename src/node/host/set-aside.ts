@@ -12,7 +12,7 @@ import { viewOf } from "../../machine/state/former-disks.ts";
 import { getVmByUuid, listImages, listVms, listWorkers } from "../../machine/state/query.ts";
 import { makeOwnDirectory, syncDirectory } from "../../system/own-directory.ts";
 import { type Brought, broughtName, readBrought, writeBrought } from "./brought-file.ts";
-import { lockDirectory, openRunDirectories } from "./concrete.ts";
+import { lockDirectory, openRunDirectories, poolFiles } from "./concrete.ts";
 import { type EndedVm, endLocalVms } from "./end-vms.ts";
 import { type OwnDirectory, readRecoveryState, withStorage } from "./offline.ts";
 
@@ -68,7 +68,7 @@ async function describe({ dataDir, identity, recoverable }: OwnDirectory): Promi
   const vms = (await runs.list()).flatMap((dir) => {
     const uuid = runs.uuidOf(dir);
     const vm = getVmByUuid(machine, uuid) ?? earlier.find((one) => one.uuid === uuid);
-    return vm !== undefined && existsSync(runs.volumeOf(dir))
+    return vm !== undefined && (poolFiles.poolOf(dir) !== null || existsSync(runs.volumeOf(dir)))
       ? [{ uuid, spec: vm.spec, generation: vm.generation }]
       : [];
   });

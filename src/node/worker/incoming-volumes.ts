@@ -12,6 +12,7 @@ import { volumePieces } from "./volume-pieces.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { heartbeat, reportUntil } from "./heartbeat.ts";
 import type { HeldVolumes } from "./held-volumes.ts";
+import type { Name } from "../../machine/model/records.ts";
 
 export interface AwaitedVolume {
   readonly uuid: string;
@@ -23,6 +24,8 @@ export interface AwaitedVolume {
   /** The worker that holds it. */
   readonly likeNodeId: string;
   readonly copies: boolean;
+  /** The pool that gets the volume. Default: the data directory. */
+  readonly storage?: Name;
 }
 
 /** Called with the number of bytes that this worker has. */
@@ -74,7 +77,7 @@ export class IncomingVolumes {
     if (copies && like !== "" && likeNodeId !== self) return this.#fetch(awaited, onBytes, signal);
     const copying = copies ? { signal, onBytes } : undefined;
     return this.#held.use(like, (volume) =>
-      openIncomingVolume(runs.of(uuid), { bytes, dataBytes, like: volume, copying }),
+      openIncomingVolume(runs.of(uuid, awaited.storage), { bytes, dataBytes, like: volume, copying }),
     );
   }
 
@@ -90,7 +93,7 @@ export class IncomingVolumes {
       onProgress: (progress) => onBytes(progress.bytes),
     };
     try {
-      return await openIncomingVolume(runs.of(uuid), { bytes, dataBytes, fetching });
+      return await openIncomingVolume(runs.of(uuid, awaited.storage), { bytes, dataBytes, fetching });
     } catch (error) {
       if (!(error instanceof UserError) || error.code !== "UNREACHABLE") throw error;
       throw new UserError(error.code, `the copy of the disk was interrupted: ${error.message}`, {

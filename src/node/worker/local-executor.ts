@@ -11,7 +11,7 @@ import { Executor, type MachineRequest } from "../../shell/executor.ts";
 import type { LeasedVms } from "../../shell/lease-loop.ts";
 import type { MemoryQuestion, Result } from "../../worker/vms/event.ts";
 import type { WaitingDisks } from "../../vm/driver.ts";
-import { leaseClock } from "../host/concrete.ts";
+import { isUuid, leaseClock, poolFiles } from "../host/concrete.ts";
 import { timers } from "../host/timers.ts";
 import type { VmHere } from "../peers.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
@@ -30,6 +30,9 @@ import { VmImages } from "./vm-images.ts";
 import { CopyKeeper } from "./copy-keeper.ts";
 import { VmShutdown } from "./vm-shutdown.ts";
 import { CopyLinks } from "./copy-links.ts";
+import type { LinkCopyRequest } from "../../transport/messages.generated.ts";
+import { PoolDuty } from "./pool-duty.ts";
+import { VolumeMover } from "./volume-mover.ts";
 
 /** How long a daemon that stops waits for launches. Meanwhile, the lease of the other VMs runs out. */
 const lastLaunchesMs = 5_000;
@@ -39,6 +42,8 @@ export class LocalExecutor {
   readonly #executor: Executor;
   readonly #vms: LocalVms;
   readonly #images: VmImages;
+  readonly #mover: VolumeMover;
+  readonly #copyKeeper: CopyKeeper;
   /** The uuids of the VMs whose volumes a live migration is sending. */
   readonly #mirroring = new Set<string>();
   readonly pacer: TransferPacer;
@@ -49,7 +54,7 @@ export class LocalExecutor {
   readonly snapshots: Snapshots;
   readonly snapshotDuty: SnapshotDuty;
   readonly links: CopyLinks;
-  readonly copyKeeper: CopyKeeper;
+  readonly poolDuty: PoolDuty;
   readonly shutdown: VmShutdown;
 
   constructor(options: ExecutorOptions) {
@@ -65,9 +70,14 @@ export class LocalExecutor {
     this.transfers = new VolumeTransfers(options, this.#vms);
     this.heldVolumes = new HeldVolumes(options, this.#vms);
     this.links = new CopyLinks(options, this.#vms, (event) => this.#executor.handle(event));
-    this.copyKeeper = new CopyKeeper(options, this.#vms, (uuid) => this.#keepPassedOver(uuid));
+    this.#mover = new VolumeMover(options, this.#vms, () => this.poolDuty.report());
+    this.#copyKeeper = new CopyKeeper(options, this.#vms, (uuid) => {
+      this.#mover.requireSettled(uuid);
+      return this.#keepPassedOver(uuid);
+    });
     this.snapshots = new Snapshots(options, this.#vms, this.heldVolumes, (uuid) => this.snapshotDuty.noteChange(uuid));
     this.snapshotDuty = new SnapshotDuty(options, this.snapshots);
+    this.poolDuty = new PoolDuty(options, this.#mover, this.snapshotDuty);
     this.incomingVolumes = new IncomingVolumes(options, this.heldVolumes);
     this.memory = new MemoryTransfers(options, this.#vms, this.transfers, (event) => this.#executor.handle(event));
     this.#executor = this.#newExecutor();
@@ -106,7 +116,7 @@ export class LocalExecutor {
 
   /** Adopts the VMs that an earlier daemon left running, then starts the missing ones. */
   async start(): Promise<void> {
-    await this.#options.runs.removeIncoming();
+    await Promise.all([this.#options.runs.removeIncoming(), this.poolDuty.start()]);
     this.#executor.start(await this.#vms.directories());
   }
 
@@ -120,6 +130,7 @@ export class LocalExecutor {
   stop(): void {
     this.#executor.stop();
     this.snapshotDuty.stop();
+    this.#mover.stop();
   }
 
   /**
@@ -195,10 +206,23 @@ export class LocalExecutor {
     return salvageVolume(this.#options, this.#vms, vm);
   }
 
+  /** Answers the owner of a VM. The regular checks of all copies would take all threads if their pool hangs. */
+  serveCopy(request: LinkCopyRequest, signal: AbortSignal): ReturnType<CopyKeeper["serve"]> {
+    const serve = () => this.#copyKeeper.serve(request, signal);
+    const isRegular = ["check", "sync", "hash"].includes(request.step) && isUuid(request.uuid);
+    return isRegular ? poolFiles.unlessStalled(this.#options.runs.of(request.uuid), serve) : serve();
+  }
+
   /** Returns the information about a VM that only this node has. */
-  localInfoOf(uuid: string): VmHere & JobsHere {
+  async localInfoOf(uuid: string): Promise<VmHere & JobsHere> {
+    const files = await this.#vms.filesOf(uuid);
+    const storageFailure = this.#mover.failureOf(uuid);
     const handle = this.#vms.handleOf(uuid);
-    const doing = this.#images.doingFor(uuid) || this.transfers.doingFor(uuid) || this.links.doingFor(uuid);
+    const doing =
+      this.#images.doingFor(uuid) ||
+      this.#mover.doingFor(uuid) ||
+      this.transfers.doingFor(uuid) ||
+      this.links.doingFor(uuid);
     const blocked = handle?.blocked ?? null;
     const guest = handle?.guest;
     const vm = getVmByUuid(this.#options.machine(), uuid);
@@ -209,7 +233,8 @@ export class LocalExecutor {
       doing,
       jobs: [...this.#executor.jobsOf(uuid), ...this.#executor.delayedJobsOf(uuid)],
       ...(obstacle === undefined ? {} : { obstacle }),
-      ...this.#vms.filesOf(uuid),
+      ...files,
+      ...(storageFailure === undefined ? {} : { storageFailure }),
       ...(blocked === null ? {} : { blocked }),
       ...(handle?.diskFault == null ? {} : { diskFault: handle.diskFault }),
       ...(this.#vms.hasJob(uuid, "adopt") ? { isAdopting: true } : {}),
@@ -221,6 +246,8 @@ export class LocalExecutor {
     switch (request.kind) {
       case "bring-image":
         return void (await this.#images.fetch(request.vm, signal));
+      case "await-pool":
+        return void (await this.#mover.prepareStart(request.vm, signal));
       case "bring-cd":
         return void (await this.#images.fetchCd(request.spec, signal));
       case "keep-image":

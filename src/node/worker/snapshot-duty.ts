@@ -1,7 +1,7 @@
 /** Reports the snapshots of this worker to the cluster, and fetches those of its VMs from workers that are drained. */
 
 import { randomUUID } from "node:crypto";
-import { withAdvice } from "../../base/errors.ts";
+import { UserError, withAdvice } from "../../base/errors.ts";
 import { briefMs } from "../../base/time-limits.ts";
 import { GrowingPauses } from "../../base/backoff.ts";
 import { SerialQueue } from "../../base/serial-queue.ts";
@@ -39,6 +39,7 @@ export class SnapshotDuty {
   readonly #stopped = new AbortController();
   /** Reports are made one after the other, so that the last one describes the present files. */
   readonly #reports = new SerialQueue();
+  #listed: readonly ReportedSnapshot[] | null = null;
   #reportAtMs = 0;
   #searchAtMs = 0;
   #fetchAtMs = 0;
@@ -66,6 +67,13 @@ export class SnapshotDuty {
   /** Reports a change of the snapshots of a VM. If that fails, `maintain` repeats it. */
   noteChange(uuid: string): Promise<void> {
     return this.#reportInTurn(uuid);
+  }
+
+  /** Returns the room that the snapshots of each VM took at the last look, by uuid. */
+  usedMib(): ReadonlyMap<string, number> {
+    const sums = new Map<string, number>();
+    for (const { uuid, usedMib } of this.#known()) sums.set(uuid, (sums.get(uuid) ?? 0) + usedMib);
+    return sums;
   }
 
   stop(): void {
@@ -102,12 +110,33 @@ export class SnapshotDuty {
   async #listAll(): Promise<readonly ReportedSnapshot[]> {
     const all: ReportedSnapshot[] = [];
     for (const uuid of [...this.#uuids].sort()) {
-      const found = await this.#snapshots.list(uuid);
-      if (found.length === 0) this.#uuids.delete(uuid);
-      for (const { name, usedBytes } of found)
-        if (isName(name)) all.push({ uuid, name, usedMib: Math.ceil(usedBytes / mebibyte) });
+      const found = await this.#list(uuid);
+      if (found?.length === 0) this.#uuids.delete(uuid);
+      all.push(...(found ?? this.#lastSeen(uuid)));
     }
+    this.#listed = all;
     return all;
+  }
+
+  /** Returns null if the pool of the VM is unavailable. */
+  async #list(uuid: string): Promise<readonly ReportedSnapshot[] | null> {
+    try {
+      return (await this.#snapshots.list(uuid)).flatMap(({ name, usedBytes }) =>
+        isName(name) ? [{ uuid, name, usedMib: Math.ceil(usedBytes / mebibyte) }] : [],
+      );
+    } catch (error) {
+      if (error instanceof UserError && error.code === "POOL_UNAVAILABLE") return null;
+      throw error;
+    }
+  }
+
+  #lastSeen(uuid: string): readonly ReportedSnapshot[] {
+    return this.#known().filter((one) => one.uuid === uuid);
+  }
+
+  #known(): readonly ReportedSnapshot[] {
+    const { machine, self } = this.#options;
+    return this.#listed ?? machine().workers.get(self)?.snapshots?.first ?? [];
   }
 
   async #fetchAll(): Promise<void> {

@@ -5,7 +5,7 @@ import type { VmRecord } from "../../machine/model/records.ts";
 import { layoutOf } from "../../machine/model/snapshot-layout.ts";
 import type { Volume } from "../../machine/model/volume-layout.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
-import { type VolumePiece, type VolumeSnapshot, snapshotFiles } from "../host/concrete.ts";
+import { poolFiles, type VolumePiece, type VolumeSnapshot, snapshotFiles } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { HeldVolumes } from "./held-volumes.ts";
 import type { JobClient, LocalVms, VmGrant } from "./local-vms.ts";
@@ -53,7 +53,8 @@ export class Snapshots {
   }
 
   list(uuid: string): Promise<readonly VolumeSnapshot[]> {
-    return snapshotFiles.list(this.#runs.of(uuid));
+    const dir = this.#runs.of(uuid);
+    return poolFiles.unlessStalled(dir, () => snapshotFiles.list(dir));
   }
 
   /** Also while the VM runs. The copy ends when the client has gone. */

@@ -116,6 +116,8 @@ export class VirtualVms implements MachineVms {
         return this.memory.mirror(request.question, waiting);
       case "send-memory":
         return this.memory.send(request, waiting);
+      case "await-pool":
+        return done();
       case "read-end-reason":
         return done(null);
       case "read-output":

@@ -15,8 +15,9 @@ import type { RunDir, Waits } from "../driver.ts";
 import { volumeDirectory, volumeName, volumePath } from "../run-directory.ts";
 import { volumeBlockdev } from "./qemu-arguments.ts";
 import { isOnSoftwareRaid } from "./software-raid.ts";
-import { withRights } from "../confined-command.ts";
+import { launched, type Rights, withRights } from "../confined-command.ts";
 import { confinedUser, grant } from "../confined-directory.ts";
+import { inheritedVolume } from "../volume-directory.ts";
 
 /** Btrfs and ZFS compute checksums of buffers that a guest may change during a direct write. */
 const fileSystems = { ext4: 0xef53, xfs: 0x58465342 };
@@ -78,10 +79,14 @@ async function openInQemu(qemu: string, dir: RunDir): Promise<void> {
   ];
   // An administrator can allow io_uring only to root.
   const user = confinedUser(dir);
-  const [file = qemu, ...words] = user === null ? [qemu, ...args] : withRights({ user }, [qemu, ...args]);
+  const inherited = inheritedVolume(dir);
+  const confined = (rights: Rights): readonly string[] =>
+    inherited.length === 0 ? withRights(rights, [qemu, ...args]) : launched(rights, inherited, [qemu, ...args]);
+  const [file = qemu, ...words] = user === null ? [qemu, ...args] : confined({ user });
   const ended = promisify(execFile)(file, words, { cwd: dir.path, timeout: hangMs, killSignal: "SIGKILL" });
   ended.child.stdin?.on("error", () => undefined).end("quit\n");
-  await ended;
+  // The launcher writes this file, which must name the process of the VM.
+  await ended.finally(() => rm(join(dir.path, "pid"), { force: true }));
 }
 
 /**

@@ -32,6 +32,7 @@ const looks: Readonly<Record<string, Readonly<Record<string, Look>>>> = {
     cpus: { label: "CPUs", isKept: true },
     memory: { is: "MiB", placeholder: "automatic", isKept: true },
     disk: { is: "GiB", initial: "", placeholder: "automatic", isKept: true },
+    storage: { label: "Pool", placeholder: "default" },
   },
   Login: {
     "ssh-key": { label: "Public SSH keys", placeholder: "ssh-ed25519 AAAA…", file: "KEY.pub" },

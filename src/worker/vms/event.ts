@@ -97,6 +97,8 @@ export type Request =
   | { readonly kind: "catch-up" }
   | { readonly kind: "adopt"; readonly uuid: string }
   | { readonly kind: "bring-image"; readonly vm: VmRecord }
+  /** Wait until the pool of a VM that is to start can be used, and its volume has moved there if it must. */
+  | { readonly kind: "await-pool"; readonly vm: VmRecord }
   /** Fetches the ISO image for the second CD drive. */
   | { readonly kind: "bring-cd"; readonly spec: VmSpec }
   /** Fetch all of an image, and enter this worker as one of its holders. */

@@ -10,6 +10,7 @@ export const wantedKinds = [
   "start",
   "delete",
   "restore",
+  "relocate",
   "resync",
   "link",
   "read",
@@ -42,25 +43,26 @@ const C = "cancel";
 /** Rows: the job that runs. Columns: the job that is wanted. */
 // prettier-ignore
 export const jobTable: JobTable = {
-  //         sta del res rsy lnk rea snd bak snp fet rsz mov con shu lea
-  adopt:    [W,  W,  W,  W,  _,  W,  W,  W,  W,  _,  W,  W,  W,  W,  _],
-  run:      [W,  W,  R,  R,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _],
-  start:    [W,  W,  R,  R,  W,  R,  R,  W,  W,  _,  W,  W,  _,  W,  _],
-  delete:   [W,  W,  R,  R,  W,  R,  R,  R,  R,  R,  _,  _,  _,  _,  _],
-  restore:  [W,  W,  R,  R,  W,  R,  R,  R,  R,  R,  _,  _,  _,  _,  _],
-  resync:   [W,  W,  R,  R,  W,  R,  R,  R,  R,  _,  _,  _,  _,  _,  _],
-  link:     [W,  W,  W,  W,  W,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _],
+  //         sta del res rel rsy lnk rea snd bak snp fet rsz mov con shu lea
+  adopt:    [W,  W,  W,  W,  W,  _,  W,  W,  W,  W,  _,  W,  W,  W,  W,  _],
+  run:      [W,  W,  R,  R,  R,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _],
+  start:    [W,  W,  R,  R,  R,  W,  R,  R,  W,  W,  _,  W,  W,  _,  W,  _],
+  delete:   [W,  W,  R,  R,  R,  W,  R,  R,  R,  R,  R,  _,  _,  _,  _,  _],
+  restore:  [W,  W,  R,  R,  R,  W,  R,  R,  R,  R,  R,  _,  _,  _,  _,  _],
+  relocate: [W,  C,  R,  R,  R,  W,  R,  R,  R,  R,  R,  _,  _,  _,  _,  _],
+  resync:   [W,  W,  R,  R,  R,  W,  R,  R,  R,  R,  _,  _,  _,  _,  _,  _],
+  link:     [W,  W,  W,  W,  W,  W,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _],
   // A client may stall for any time, so nothing waits for a reader. It notices a change of the file, and fails.
-  read:     [_,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _],
-  send:     [_,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _],
-  backup:   [_,  _,  _,  _,  _,  _,  _,  R,  R,  _,  R,  R,  _,  _,  C],
-  snapshot: [_,  C,  R,  _,  _,  _,  _,  R,  R,  R,  R,  R,  _,  _,  C],
-  fetch:    [_,  C,  C,  _,  _,  _,  _,  _,  C,  R,  _,  _,  _,  _,  _],
-  resize:   [W,  W,  W,  W,  _,  _,  _,  W,  W,  _,  W,  W,  _,  _,  _],
-  move:     [W,  W,  R,  R,  _,  _,  _,  R,  R,  _,  R,  W,  _,  _,  _],
-  console:  [_,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _],
-  shutdown: [_,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _],
-  leave:    [_,  _,  _,  _,  _,  _,  _,  R,  R,  _,  _,  _,  _,  _,  _],
+  read:     [_,  _,  _,  R,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _],
+  send:     [_,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _],
+  backup:   [_,  _,  _,  _,  _,  _,  _,  _,  R,  R,  _,  R,  R,  _,  _,  C],
+  snapshot: [_,  C,  R,  R,  _,  _,  _,  _,  R,  R,  R,  R,  R,  _,  _,  C],
+  fetch:    [_,  C,  C,  C,  _,  _,  _,  _,  _,  C,  R,  _,  _,  _,  _,  _],
+  resize:   [W,  W,  W,  W,  W,  _,  _,  _,  W,  W,  _,  W,  W,  _,  _,  _],
+  move:     [W,  W,  R,  R,  R,  _,  _,  _,  R,  R,  _,  R,  W,  _,  _,  _],
+  console:  [_,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _],
+  shutdown: [_,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _,  _],
+  leave:    [_,  _,  _,  _,  _,  _,  _,  _,  R,  R,  _,  _,  _,  _,  _,  _],
 };
 
 export function admit(running: JobKind, wanted: WantedKind, table = jobTable): Verdict {
@@ -74,6 +76,7 @@ export const jobNames: Readonly<Record<JobKind, string>> = {
   start: "start",
   delete: "deletion",
   restore: "restore",
+  relocate: "move to another pool",
   resync: "resync of the second copy",
   link: "change of the link to the second copy",
   read: "backup or clone",

@@ -16,6 +16,7 @@ import type { Waits } from "./event.ts";
 import { asJob } from "./jobs.ts";
 import { isOpen } from "./live-migration.ts";
 import { prepareCopy } from "./second-copy.ts";
+import { defaultPool, storageOf } from "../../machine/model/pool-record.ts";
 
 /** The start has not failed: it is left to the next check. */
 export class StartUsedUp extends RequestFailed {}
@@ -25,6 +26,8 @@ export function* launch(worker: Worker, present: VmRecord): Steps<Process> {
   const vm = withNextSettings(present);
   const isOver = (): boolean => isSuperseded(worker.machine, vm);
   yield* request(worker, { kind: "bring-image", vm }, isOver);
+  const usesPool = storageOf(vm.spec) !== defaultPool || vm.storedIn !== undefined;
+  if (usesPool) yield* request(worker, { kind: "await-pool", vm }, isOver);
   return yield* asJob(worker, { uuid: vm.uuid, kind: "start", isOver }, boot(worker, vm, isOver));
 }
 

@@ -37,6 +37,7 @@ const touched: Partial<Record<WantedKind | MachineRequest["kind"], readonly Thin
   launch: ["volume", "server"],
   "remove-directory": ["volume", "server", "snapshots"],
   restore: ["volume", "server", "snapshots"],
+  relocate: ["volume", "server", "snapshots"],
   resync: ["volume", "server"],
   link: ["server"],
   snapshot: ["snapshots", "blocks"],
@@ -54,7 +55,7 @@ const shortMs = 80;
 const longMs = 8_000;
 const promptMs = 500;
 const endMs = 24_000;
-const longJobs: readonly string[] = ["restore", "resync", "read", "send", "backup", "snapshot", "fetch"];
+const longJobs: readonly string[] = ["restore", "relocate", "resync", "read", "send", "backup", "snapshot", "fetch"];
 /** These jobs must not delay a start, a deletion or a shutdown. */
 const readers: readonly string[] = ["read", "send", "backup", "snapshot", "fetch", "console"];
 const db = name("db");

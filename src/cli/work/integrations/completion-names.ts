@@ -57,6 +57,8 @@ async function ask(daemon: Connection, kind: Exclude<NameKind, "context">, prefi
       return (await daemon.image.list(local)).images.map(({ name }) => name);
     case "network":
       return (await daemon.cluster.listNetworks(local)).networks.map(({ name }) => name);
+    case "pool":
+      return [...new Set((await daemon.worker.listPools(local)).pools.map(({ name }) => name))];
     case "schedule":
       return (await daemon.cluster.listBackups({ ...local, prefix: "/" })).schedules.map(({ name }) => name);
     case "node":

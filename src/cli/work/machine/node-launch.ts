@@ -15,6 +15,7 @@ import type { Answer } from "../../terminal/answer.ts";
 import { userErrorOf } from "../../../client/session/user-error.ts";
 import { DaemonSession, defaultRequestMs } from "../../../client/session/daemon-session.ts";
 import { commandSession } from "../../session/command-session.ts";
+import { daemonEnvironment } from "../../../system/file-threads.ts";
 
 export interface LaunchOptions {
   /** The program and its arguments, without `--daemon`. */
@@ -59,7 +60,7 @@ export async function launchDaemon(options: LaunchOptions): Promise<Answer> {
 }
 
 function start([program = process.execPath, ...rest]: readonly string[], log: number): ChildProcess {
-  return spawn(program, rest, { detached: true, stdio: ["ignore", log, log] });
+  return spawn(program, rest, { detached: true, stdio: ["ignore", log, log], env: daemonEnvironment() });
 }
 
 async function untilAnswering(

@@ -23,7 +23,7 @@ export function webCallerOf(state: MachineState, secret: string): ReturnType<Ide
 }
 
 export function limitWeb(handlers: ServiceHandlers): ServiceHandlers {
-  const { cluster, vm, service, task } = handlers;
+  const { cluster, vm, service, task, worker } = handlers;
   const isForAdmin = ({ role }: { readonly role: string }): boolean => role === "admin";
   const hasProgram = ({ run }: VmCreateRequest): boolean => run !== null;
   return {
@@ -49,6 +49,11 @@ export function limitWeb(handlers: ServiceHandlers): ServiceHandlers {
       ssh: refusing(vm.ssh, "connect by SSH"),
       create: refusing(vm.create, "name a program", hasProgram),
       set: refusing(vm.set, "change a service", ({ isService }) => isService),
+    },
+    worker: {
+      ...worker,
+      addPool: refusing(worker.addPool, "add a pool"),
+      removePool: refusing(worker.removePool, "remove a pool"),
     },
     service: { ...service, start: refusing(service.start, "name the program of a service", hasProgram) },
     task: { ...task, submit: refusing(task.submit, "submit a task") },

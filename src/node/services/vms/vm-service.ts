@@ -3,10 +3,10 @@
 import { UserError } from "../../../base/errors.ts";
 import { randomUUID } from "node:crypto";
 import type { VmAnswered, VmCommand } from "../../../machine/model/commands.ts";
-import { deletionLevel, levelOf, volumeLevel } from "../../../machine/model/level.ts";
+import { deletionLevel, levelOf, storageLevel, volumeLevel } from "../../../machine/model/level.ts";
 import { ranUnderFormerLease } from "../../../machine/decisions/lease.ts";
 import { type MigrationPlan, planMigration } from "../../../machine/decisions/migration-plan.ts";
-import { parseWorkload } from "../../../machine/model/names.ts";
+import { parseName, parseWorkload } from "../../../machine/model/names.ts";
 import { getVm, listVms } from "../../../machine/state/query.ts";
 import type { Name, NodeId, VmRecord } from "../../../machine/model/records.ts";
 import type {
@@ -60,6 +60,8 @@ import { freshness } from "../../requests/freshness.ts";
 import { knownNodes, refuseNodeClaims } from "./node-claims.ts";
 import { withKeptVariables } from "./new-vm-firmware.ts";
 import { withStopTimeout } from "./new-vm-stop-timeout.ts";
+import { clientEnvelope } from "../../requests/client-envelope.ts";
+import { localMoveOf } from "../disks/storage-move.ts";
 
 /** Executes a command through the log, and returns the VM as this node has applied it. */
 export async function changeVm(
@@ -176,11 +178,24 @@ async function migrateVm(
   await readAs(parts, { consistent: true }, context);
   const place = placeAskedFor(parts, "to", request.to);
   const name = parseWorkload("vm", request.name);
+  const pool = request.storage === "" ? undefined : { storage: parseName(request.storage, "pool name") };
+  if (pool !== undefined) requireLevel(parts, storageLevel, "disks can move to another pool");
+  const [first, last] = (pool && localMoveOf(vmNamed(parts, name), { ...pool, ...place, live: request.live })) ?? [];
+  if (first !== undefined && last !== undefined)
+    await parts.requests.execute(clientEnvelope(parts.replica.machine, first, context.caller), timeoutOf(context));
+  if (first !== undefined) return changeVm(parts, request, last ?? first, context);
   await refuseMigrationFromVolume(parts, name, place.to);
   const disk = levelOf(parts.replica.machine) >= volumeLevel ? { disk: true as const } : {};
   const command: VmCommand = request.live
-    ? { kind: "vm-carry", name, ...place, ...disk, ...(await movableGuest(parts, name, timeoutOf(context) / 2)) }
-    : { kind: "vm-migrate", name, ...place };
+    ? {
+        kind: "vm-carry",
+        name,
+        ...place,
+        ...pool,
+        ...disk,
+        ...(await movableGuest(parts, name, timeoutOf(context) / 2)),
+      }
+    : { kind: "vm-migrate", name, ...place, ...pool };
   return changeVm(parts, request, command, context);
 }
 

@@ -79,7 +79,8 @@ const drain = (how: { live?: true; asserted?: string }): Row => ({
 });
 
 const migrate = (live: boolean): Row => ({
-  give: ({ daemon, request, aim }) => daemon.vm.migrate({ request, name, to: aim.member.name, live }, context),
+  give: ({ daemon, request, aim }) =>
+    daemon.vm.migrate({ request, name, to: aim.member.name, live, storage: "" }, context),
   // A move to a worker that fails is given up, with a reason.
   means: (day, aim) =>
     waitsForVictim(day) ||

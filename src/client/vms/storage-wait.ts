@@ -1,0 +1,31 @@
+/** Waits until the disks of a VM are in its pool. */
+
+import { UserError } from "../../base/errors.ts";
+import type { VmResponse } from "../../transport/messages.generated.ts";
+import type { DaemonSession } from "../session/daemon-session.ts";
+import { awaitVm, watchVm } from "./vm-wait.ts";
+
+interface StorageDetails {
+  readonly storedIn?: string;
+  readonly storageFailure?: string;
+}
+
+/** Also waits until a VM runs that should. Throws if its disks stay where they are. */
+export async function awaitStored(daemon: DaemonSession, name: string, pool: string): Promise<VmResponse> {
+  const stored = await watchVm(daemon, name, "moved", (seen) => {
+    const { vm } = seen;
+    const { storedIn, storageFailure } = JSON.parse(vm?.details || "{}") as StorageDetails;
+    if (vm === null || storedIn === undefined) return { done: true, value: seen };
+    if (storageFailure !== undefined || vm.observed === "running")
+      throw new UserError(
+        "DRIVER_FAILED",
+        `the disks of VM ${name} are still in pool ${storedIn}: ${storageFailure ?? "another job was using them"}`,
+        {
+          node: vm.ownerId,
+          next: `They move to ${pool} when the VM is stopped or restarted, if that is possible then.`,
+        },
+      );
+    return { done: false, state: `VM ${name} is ${vm.doing || vm.observed}`, showsProgress: vm.doing !== "" };
+  });
+  return stored.vm?.desired === "running" ? awaitVm(daemon, name, "running") : stored;
+}

@@ -1,0 +1,102 @@
+/** Handlers for storage pools. */
+
+import { atNode, UserError } from "../../../base/errors.ts";
+import { poolUsers } from "../../../machine/decisions/pool-room.ts";
+import { storageLevel } from "../../../machine/model/level.ts";
+import { parseName } from "../../../machine/model/names.ts";
+import { addedPools, defaultPool, mostPools, poolOn } from "../../../machine/model/pool-record.ts";
+import type { Name, NodeId, WorkerRecord } from "../../../machine/model/records.ts";
+import type { Connection } from "../../../transport/client.ts";
+import type { AddPoolRequest, PoolResponse, RemovePoolRequest } from "../../../transport/messages.generated.ts";
+import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
+import type { Init } from "../../../transport/wire.ts";
+import type { DialNode } from "../../host/concrete.ts";
+import { clientEnvelope } from "../../requests/client-envelope.ts";
+import type { PoolDuty, SubmitReport } from "../../worker/pool-duty.ts";
+import { readAs, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { poolView, poolViews } from "./pool-view.ts";
+
+export type PoolHandlers = Pick<ServiceHandlers["worker"], "addPool" | "listPools" | "removePool">;
+
+interface Parts extends ServiceParts {
+  readonly self: { readonly id: NodeId; readonly name: string };
+  readonly resolveNode: (node: string) => NodeId;
+  readonly dialNode: DialNode;
+  readonly poolDuty: Pick<PoolDuty, "add" | "remove">;
+}
+
+const namedUsers = 5;
+
+export function poolHandlers(parts: Parts): PoolHandlers {
+  return {
+    addPool: (asked, context) => addPool(parts, asked, context),
+    removePool: (asked, context) => removePool(parts, asked, context),
+    async listPools({ read }, context) {
+      return { freshness: await readAs(parts, read, context), pools: poolViews(parts.replica.machine) };
+    },
+  };
+}
+
+async function addPool(parts: Parts, asked: AddPoolRequest, context: CallContext): Promise<Init<PoolResponse>> {
+  const { name, worker } = await poolAskedFor(parts, asked, context);
+  const { node } = worker;
+  if (node !== parts.self.id) return atWorker(parts, node, context, (to) => to.worker.addPool({ ...asked, node }));
+  if (poolOn(worker, name) === undefined && addedPools(worker).length >= mostPools)
+    throw new UserError("OVERLOADED", `worker ${worker.name} has ${mostPools} pools, which is the limit`, {
+      next: "Join disks to larger pools, for example with LVM.",
+    });
+  const pool = { pool: name, cluster: parts.clusterId(), node, path: asked.path };
+  const added = await parts.poolDuty
+    .add({ ...pool, sizeMib: asked.sizeMib || undefined }, submitAs(parts, context))
+    .catch((error: unknown) => Promise.reject(atNode(node, error)));
+  const { machine } = parts.replica;
+  const view = poolView(machine, machine.workers.get(node) ?? worker, name);
+  return { index: machine.lastIndex, pool: view, sharesBlocks: added.sharesBlocks, notes: [...added.notes] };
+}
+
+async function removePool(parts: Parts, asked: RemovePoolRequest, context: CallContext): Promise<Init<PoolResponse>> {
+  const { name, worker } = await poolAskedFor(parts, asked, context);
+  const { node } = worker;
+  if (node !== parts.self.id) return atWorker(parts, node, context, (to) => to.worker.removePool({ ...asked, node }));
+  if (poolOn(worker, name) === undefined)
+    throw new UserError("NOT_FOUND", `worker ${worker.name} has no pool ${name}`, { next: "See `blixard pool list`." });
+  const users = poolUsers(parts.replica.machine, node, name);
+  if (users.length > 0) {
+    const named = `${users.slice(0, namedUsers).join(", ")}${users.length > namedUsers ? " and others" : ""}`;
+    throw new UserError("WRONG_STATE", `the pool ${name} of worker ${worker.name} has disks or copies of ${named}`, {
+      next: "Move the VMs with `blixard vm migrate --storage`. `blixard volume list` shows the older copies.",
+    });
+  }
+  const pool = poolView(parts.replica.machine, worker, name);
+  await parts.poolDuty.remove(name, submitAs(parts, context)).catch((error) => Promise.reject(atNode(node, error)));
+  return { index: parts.replica.machine.lastIndex, pool };
+}
+
+async function poolAskedFor(
+  parts: Parts,
+  asked: RemovePoolRequest,
+  context: CallContext,
+): Promise<{ readonly name: Name; readonly worker: WorkerRecord }> {
+  await readAs(parts, { consistent: true }, context);
+  requireLevel(parts, storageLevel, "workers have storage pools");
+  const name = parseName(asked.name, "pool name");
+  if (name === defaultPool)
+    throw new UserError("INVALID_ARGUMENT", "the pool default is the data directory, which every worker has", {
+      next: "Choose another name. `blixard worker register --disk 0` keeps new disks out of the data directory.",
+    });
+  const worker = parts.replica.machine.workers.get(asked.node === "" ? parts.self.id : parts.resolveNode(asked.node));
+  if (worker !== undefined) return { name, worker };
+  throw new UserError("NOT_FOUND", `node ${asked.node || parts.self.name} is no worker`, {
+    next: "Name a worker with --node, or run `blixard worker register` first.",
+  });
+}
+
+function submitAs({ requests, replica }: Parts, context: CallContext): SubmitReport {
+  return (command) => requests.execute(clientEnvelope(replica.machine, command, context.caller), timeoutOf(context));
+}
+
+async function atWorker<T>(parts: Parts, node: NodeId, context: CallContext, ask: (to: Connection) => Promise<T>) {
+  const worker = parts.dialNode(node, Math.ceil(timeoutOf(context)), context.caller);
+  if (worker === null) throw new UserError("UNREACHABLE", `the address of node ${node} is not known`);
+  return ask(worker).finally(() => worker.close());
+}

@@ -1,0 +1,34 @@
+/** `vm migrate --storage`: decides whether a VM changes its pool on its own worker, or by a move to another one. */
+
+import { UserError } from "../../../base/errors.ts";
+import { titleOf } from "../../../base/workload-name.ts";
+import { hasNoProcess } from "../../../machine/decisions/vm-patch.ts";
+import type { VmCommand } from "../../../machine/model/commands.ts";
+import { presentPoolOf } from "../../../machine/model/pool-record.ts";
+import type { Name, NodeId, VmRecord } from "../../../machine/model/records.ts";
+import { hasVolume } from "../../../machine/model/volume-record.ts";
+
+export interface StorageMove {
+  readonly storage: Name;
+  readonly to?: NodeId;
+  readonly live: boolean;
+}
+
+/** Returns the commands that move the disks on the owner, in their order. Null: the VM moves to another worker. */
+export function localMoveOf(vm: VmRecord, { storage, to, live }: StorageMove): readonly VmCommand[] | null {
+  const { name } = vm.spec;
+  const title = titleOf(name);
+  if (to === undefined ? live : to !== vm.owner) return null;
+  if (!hasVolume(vm.spec)) throw new UserError("WRONG_STATE", `${title} has no disk that could move`);
+  const set = { kind: "vm-set", name, settings: { storage } } as const;
+  if (presentPoolOf(vm) === storage || vm.desired === "stopped" || hasNoProcess(vm)) return [set];
+  if (live)
+    throw new UserError("WRONG_STATE", `the disks of ${title} cannot move on its own worker while it runs`, {
+      next: "Name another worker with --to, or leave out --live, which restarts the VM.",
+    });
+  if (vm.desired === "paused")
+    throw new UserError("WRONG_STATE", `${title} is paused, and a restart would lose its memory`, {
+      next: "Resume it or stop it first.",
+    });
+  return [set, { kind: "vm-restart", name, force: false }];
+}

@@ -1,0 +1,164 @@
+/** Checks the pools of this worker, reports them to the cluster, and adds and removes them for admins. */
+
+import { setImmediate as nextTurn } from "node:timers/promises";
+
+import { UserError, withAdvice } from "../../base/errors.ts";
+import { SerialQueue } from "../../base/serial-queue.ts";
+import { briefMs, within } from "../../base/time-limits.ts";
+import type { Command } from "../../machine/model/commands.ts";
+import { levelOf, storageLevel } from "../../machine/model/level.ts";
+import { defaultPool, fillingShares, isFilling, isSamePools, poolOn } from "../../machine/model/pool-record.ts";
+import { mostStoredVolumes, presentPoolOf, storageOf } from "../../machine/model/pool-record.ts";
+import type { StoredVolume, WorkerPool } from "../../machine/model/pool-record.ts";
+import type { Name } from "../../machine/model/records.ts";
+import { copyKey } from "../../machine/model/volume-record.ts";
+import { getVmByUuid } from "../../machine/state/query.ts";
+import type { AddedPool, MachinePool, NewPool } from "../../vm/pools/machine-pools.ts";
+import type { PoolSpace } from "../../vm/pools/pool-directory.ts";
+import { monotonicClock, poolFiles } from "../host/concrete.ts";
+import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
+import type { ExecutorOptions } from "./executor-options.ts";
+import type { SnapshotDuty } from "./snapshot-duty.ts";
+import type { VolumeMover } from "./volume-mover.ts";
+
+type Options = Pick<ExecutorOptions, "self" | "runs" | "pools" | "machine" | "requests" | "log">;
+/** Writes a report to the log, in the name of the user who has caused it. */
+export type SubmitReport = (command: Command) => Promise<unknown>;
+
+const checkEveryMs = 5_000;
+const reviewEveryMs = 1_000;
+/** After so many, the daemon answers heartbeats and calls. */
+const directoriesInTurn = 100;
+/** A daemon that starts waits so long for its pools, because the VMs that it adopts need them. */
+const firstCheckMs = 2_000;
+/** Each report is an entry of the log, so a smaller change of the free space is not reported. */
+const reportedShare = 0.01;
+
+export class PoolDuty {
+  readonly #options: Options;
+  readonly #mover: VolumeMover;
+  readonly #snapshots: Pick<SnapshotDuty, "usedMib">;
+  /** Reports are made one after the other, so that the last one describes the present pools. */
+  readonly #reports = new SerialQueue();
+  #ownSpace: PoolSpace | null = null;
+  #checkAtMs = 0;
+  #reviewAtMs = 0;
+
+  constructor(options: Options, mover: VolumeMover, snapshots: Pick<SnapshotDuty, "usedMib">) {
+    this.#options = options;
+    this.#mover = mover;
+    this.#snapshots = snapshots;
+  }
+
+  async start(): Promise<void> {
+    await within(firstCheckMs, Promise.all(this.#options.pools.all.map(({ watch }) => watch.check())), undefined);
+  }
+
+  /** Must be called periodically. */
+  maintain(): void {
+    if (monotonicClock() >= this.#checkAtMs) {
+      this.#checkAtMs = monotonicClock() + checkEveryMs;
+      for (const { watch } of this.#options.pools.all) void watch.check();
+    }
+    if (monotonicClock() < this.#reviewAtMs) return;
+    this.#reviewAtMs = Infinity;
+    const pauseMs = this.#options.pools.all.length === 0 ? checkEveryMs : reviewEveryMs;
+    void this.report().then(() => (this.#reviewAtMs = monotonicClock() + pauseMs));
+  }
+
+  /** If this fails, `maintain` repeats it. */
+  report(): Promise<void> {
+    const { requests, log } = this.#options;
+    return this.#report((command) => requests.execute(oneTimeEnvelope(command), briefMs)).catch((error: unknown) =>
+      log.debug("the pools are not reported yet", { error: withAdvice(error) }),
+    );
+  }
+
+  async add(asked: NewPool, submit: SubmitReport): Promise<AddedPool> {
+    const added = await this.#options.pools.add(asked);
+    await this.#report(submit);
+    return added;
+  }
+
+  /** Refuses while any link leads into the pool, even that of a VM which the cluster does not know. */
+  async remove(name: string, submit: SubmitReport): Promise<void> {
+    const { pools, runs, machine } = this.#options;
+    const directory = pools.named(name)?.directory;
+    const [user] = directory === undefined ? [] : await runs.linkedTo(directory);
+    if (user !== undefined) {
+      const what = getVmByUuid(machine(), user)?.spec.name ?? user;
+      throw new UserError("WRONG_STATE", `the pool ${name} still has files of the VM ${what}`, {
+        next: "Wait until its move, restore or deletion has ended, or move it with `blixard vm migrate --storage`.",
+      });
+    }
+    await pools.remove(name);
+    await this.#report(submit);
+  }
+
+  #report(submit: SubmitReport): Promise<void> {
+    return this.#reports.run(async () => {
+      const { machine, self: node } = this.#options;
+      if (levelOf(machine()) < storageLevel || !machine().workers.has(node)) return;
+      const stored = await this.#review();
+      const pools = [
+        ...this.#options.pools.all.map((pool) => this.#described(pool)),
+        ...(await this.#fillingDefault()),
+      ];
+      if (stored.length === 0 && isSamePools(machine().workers.get(node)?.pools, pools)) return;
+      await submit({ kind: "worker-report", node, pools, ...(stored.length > 0 && { stored }) });
+    });
+  }
+
+  /** Begins the moves that are due. Returns the files that are in another pool than the state says. */
+  async #review(): Promise<readonly StoredVolume[]> {
+    const { runs, pools } = this.#options;
+    const stored: StoredVolume[] = [];
+    const uuids = (pools.all.length === 0 ? [] : await runs.list()).map(runs.uuidOf);
+    for (const [at, uuid] of uuids.entries()) {
+      if (at % directoriesInTurn === 0) await nextTurn();
+      this.#mover.maintain(uuid);
+      const pool = this.#mover.poolOf(uuid);
+      if (pool !== undefined && pool !== (this.#recordedPool(uuid) ?? pool)) stored.push({ uuid, pool });
+    }
+    return stored.slice(0, mostStoredVolumes);
+  }
+
+  #recordedPool(uuid: string): Name | undefined {
+    const { machine, self } = this.#options;
+    const vm = getVmByUuid(machine(), uuid);
+    const copy = machine().copies.get(copyKey(uuid, self));
+    return vm?.owner === self ? presentPoolOf(vm) : copy && storageOf(copy);
+  }
+
+  #described({ name, path, sizeMib, watch }: MachinePool): WorkerPool {
+    const { problem } = watch;
+    const inPool = [...this.#snapshots.usedMib()].filter(([uuid]) => this.#mover.poolOf(uuid) === name);
+    const snapshotMib = inPool.reduce((sum, [, usedMib]) => sum + usedMib, 0);
+    const sizes = { sizeMib, snapshotMib, ...this.#spaceToReport(name, watch.space) };
+    return { name: name as Name, kind: "directory", path, ...sizes, ...(problem !== null && { problem }) };
+  }
+
+  /** Returns the data directory if it has disks and fills up. Otherwise the state needs no row for it. */
+  async #fillingDefault(): Promise<readonly WorkerPool[]> {
+    const { machine, self, runs } = this.#options;
+    if ((machine().usage.get(self)?.diskMib ?? 0) === 0) return [];
+    this.#ownSpace = await poolFiles.spaceAt(runs.dataDir).catch(() => this.#ownSpace);
+    const space = this.#spaceToReport(defaultPool, this.#ownSpace);
+    const share = this.#reported(defaultPool) === undefined ? fillingShares.begin : fillingShares.end;
+    const pool = { name: defaultPool, kind: "directory", path: runs.dataDir, sizeMib: 0, snapshotMib: 0 } as const;
+    return isFilling(space, share) ? [{ ...pool, ...space }] : [];
+  }
+
+  #spaceToReport(name: string, found: PoolSpace | null): PoolSpace {
+    const { totalMib = 0, freeMib = 0 } = this.#reported(name) ?? {};
+    const reported = { totalMib, freeMib };
+    if (found === null) return reported;
+    const changeMib = Math.max(Math.abs(found.freeMib - freeMib), Math.abs(found.totalMib - totalMib));
+    const beginsToFill = isFilling(found) && !isFilling(reported);
+    return changeMib > found.totalMib * reportedShare || beginsToFill ? found : reported;
+  }
+
+  #reported(name: string): WorkerPool | undefined {
+    return poolOn(this.#options.machine().workers.get(this.#options.self), name);
+  }
+}

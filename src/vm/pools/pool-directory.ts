@@ -1,0 +1,102 @@
+/**
+ * The directory of a pool, below the path that an admin has named. Only `makePoolDirectory` creates it and its marker.
+ * Without the marker the pool is absent, so an empty mount point is neither written nor taken for an empty pool.
+ *
+ *     PATH/blixard-NODE/pool.json    the marker
+ *     PATH/blixard-NODE/probe        written by each check
+ *     PATH/blixard-NODE/UUID/        the volume directory of a VM
+ */
+
+import { constants } from "node:fs";
+import { chmod, mkdir, open, readdir, readFile, rename, rm, rmdir, statfs, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+
+import { UserError } from "../../base/errors.ts";
+import { syncDirectory } from "../../system/own-directory.ts";
+
+const markerFile = "pool.json";
+const probeFile = "probe";
+const mebibyte = 2 ** 20;
+
+export interface PoolMarker {
+  readonly cluster: string;
+  readonly node: string;
+  readonly pool: string;
+}
+
+export interface PoolSpace {
+  readonly totalMib: number;
+  readonly freeMib: number;
+}
+
+export function poolDirectory(path: string, node: string): string {
+  return join(path, `blixard-${node}`);
+}
+
+/** May be repeated. */
+export async function makePoolDirectory(directory: string, marker: PoolMarker): Promise<void> {
+  await mkdir(directory, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== "EEXIST") throw error;
+  });
+  const other = await markedPool(directory).catch(() => undefined);
+  if (other !== undefined && other !== marker.pool)
+    throw new UserError("ALREADY_EXISTS", `${directory} belongs to the pool ${other}`, {
+      next: `Name another directory, or call the pool ${other}.`,
+    });
+  await chmod(directory, 0o700);
+  const path = join(directory, markerFile);
+  await writeFile(`${path}.new`, `${JSON.stringify(marker)}\n`, { mode: 0o600, flush: true });
+  await rename(`${path}.new`, path);
+  for (const made of [directory, join(directory, "..")]) await syncDirectory(made);
+}
+
+/** Deletes the directory if it has nothing but its own files. */
+export async function removePoolDirectory(directory: string): Promise<void> {
+  const own = [probeFile, markerFile];
+  if (!(await readdir(directory)).every((name) => own.includes(name))) return;
+  for (const name of own) await rm(join(directory, name), { force: true });
+  await rmdir(directory);
+}
+
+/** Returns the space of the pool, or why it is absent. The call hangs if its disk does. */
+export async function probePool(directory: string, name: string): Promise<PoolSpace | { readonly problem: string }> {
+  const marker = join(directory, markerFile);
+  try {
+    if ((await markedPool(directory)) !== name) return { problem: `has a damaged or foreign marker ${marker}` };
+    // A pool that is full or read-only can still be read, so only a hang counts.
+    await writeProbe(directory).catch(() => undefined);
+    return await spaceAt(directory);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    return {
+      problem: code === "ENOENT" ? `is not mounted: ${marker} is missing` : `cannot be read: ${marker}: ${code}`,
+    };
+  }
+}
+
+export async function spaceAt(directory: string): Promise<PoolSpace> {
+  const { blocks, bfree, bavail, bsize } = await statfs(directory);
+  // As in `df`, the blocks that the file system reserves for root are left out.
+  const toMib = (count: number): number => Math.floor((count * bsize) / mebibyte);
+  return { totalMib: toMib(blocks - bfree + bavail), freeMib: toMib(bavail) };
+}
+
+async function markedPool(directory: string): Promise<unknown> {
+  const text = await readFile(join(directory, markerFile), "utf8");
+  try {
+    return (JSON.parse(text) as PoolMarker).pool;
+  } catch {
+    return undefined;
+  }
+}
+
+/** The page cache would answer a read, also if the disk hangs. */
+async function writeProbe(directory: string): Promise<void> {
+  const file = await open(join(directory, probeFile), constants.O_WRONLY | constants.O_CREAT, 0o600);
+  try {
+    await file.write("\n", 0);
+    await file.datasync();
+  } finally {
+    await file.close();
+  }
+}

@@ -1,0 +1,119 @@
+/**
+ * Knows whether one pool can be used. A call to a disk that hangs keeps a thread of Node.js, and the log and the leases
+ * need these threads, too. So a pool has one check at a time, a few short calls, and none at all while it is stalled.
+ */
+
+import { UserError } from "../../base/errors.ts";
+import { within } from "../../base/time-limits.ts";
+import { type PoolSpace, probePool } from "./pool-directory.ts";
+import { fileThreads } from "../../system/file-threads.ts";
+
+/** A pool is stalled if a small durable write takes longer. */
+const defaultStallMs = 10_000;
+const mostCalls = Math.ceil(fileThreads() / 8);
+
+export interface PoolWatchOptions {
+  readonly name: string;
+  readonly directory: string;
+  /** Removes what an earlier daemon has left. It runs once, before the pool is first available. */
+  readonly recover: (directory: string) => Promise<void>;
+  readonly stallMs?: number | undefined;
+}
+
+export class PoolWatch {
+  readonly #options: PoolWatchOptions;
+  #problem: string | null = "has not answered yet";
+  #space: PoolSpace | null = null;
+  #isStalled = false;
+  #isRecovered = false;
+  #check: Promise<void> = Promise.resolve();
+  #nextCheck: Promise<void> | null = null;
+  /** The calls of `bounded` that have begun, and those that wait for their turn. */
+  readonly #calls = new Set<Promise<unknown>>();
+  readonly #queued: (() => void)[] = [];
+  readonly #onStall = new Set<() => void>();
+
+  constructor(options: PoolWatchOptions) {
+    this.#options = options;
+  }
+
+  /** Why the pool cannot be used, or null. The text follows its name. */
+  get problem(): string | null {
+    return this.#problem;
+  }
+
+  /** At the last check that has succeeded. */
+  get space(): PoolSpace | null {
+    return this.#space;
+  }
+
+  require(): void {
+    if (this.#problem !== null) throw this.#error();
+  }
+
+  /** Resolves when a check has ended that began after this call, or the pool is stalled. */
+  check(): Promise<void> {
+    this.#nextCheck ??= this.#check.then(() => {
+      this.#nextCheck = null;
+      return (this.#check = this.#checkNow());
+    });
+    return this.#nextCheck;
+  }
+
+  /** Runs a short `work` in its turn. Throws when the pool stalls, which then stays so until the work has ended. */
+  bounded<T>(work: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const giveUp = (): void => reject(this.#error());
+      const begin = (): void => {
+        const call = Promise.resolve().then(work);
+        this.#calls.add(call);
+        void call.then(resolve, reject).then(() => {
+          this.#onStall.delete(giveUp);
+          this.#calls.delete(call);
+          this.#queued.shift()?.();
+        });
+      };
+      this.#onStall.add(giveUp);
+      // During a stall, the work meets `require` before it touches the pool.
+      if (this.#isStalled || this.#calls.size < mostCalls) begin();
+      else this.#queued.push(begin);
+    });
+  }
+
+  async #checkNow(): Promise<void> {
+    if (this.#isStalled) return;
+    const { stallMs = defaultStallMs } = this.#options;
+    const probing = this.#probe();
+    const found = await within(stallMs, probing, null);
+    if (found === null) return this.#stall(probing, stallMs);
+    this.#problem = "problem" in found ? found.problem : null;
+    if (!("problem" in found)) this.#space = found;
+  }
+
+  async #probe(): ReturnType<typeof probePool> {
+    const { name, directory, recover } = this.#options;
+    const found = await probePool(directory, name);
+    if ("problem" in found || this.#isRecovered) return found;
+    this.#isRecovered = true;
+    await recover(directory).catch(() => undefined); // the next daemon tries again
+    return found;
+  }
+
+  #stall(probing: Promise<unknown>, stallMs: number): void {
+    this.#isStalled = true;
+    this.#problem = `hangs: a write to ${this.#options.directory} has not returned for ${stallMs / 1_000} s`;
+    for (const giveUp of this.#onStall) giveUp();
+    this.#onStall.clear();
+    for (const begin of this.#queued.splice(0)) begin();
+    void Promise.allSettled([probing, ...this.#calls]).then(() => {
+      this.#isStalled = false;
+      return this.check();
+    });
+  }
+
+  #error(): UserError {
+    return new UserError("POOL_UNAVAILABLE", `the pool ${this.#options.name} ${this.#problem}`, {
+      next: "Mount it, or check its disk in the kernel log. Its VMs continue when it is back. See `blixard pool list`.",
+    });
+  }
+}

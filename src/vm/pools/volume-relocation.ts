@@ -1,0 +1,175 @@
+/**
+ * Moves the volume of a VM and its snapshots to another pool of this machine. No process may use them meanwhile.
+ *
+ *     mark ─► copy and sync ─► change the link `pool` ─► delete the former files ─► unmark
+ *
+ * The change of the link is one rename. After a crash the link says which files count, and `endRelocation` deletes the
+ * others: those behind the links `pool.next` and `pool.former`, and those in the run directory.
+ */
+
+import { existsSync, renameSync } from "node:fs";
+import { copyFile, mkdir, open, readdir, rm, stat, symlink, writeFile } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
+
+import { UserError } from "../../base/errors.ts";
+import { syncDirectory } from "../../system/own-directory.ts";
+import { dropRestingMarks } from "../backup-marks.ts";
+import type { RunDir } from "../driver.ts";
+import { removeEqualMark } from "../equal-mark.ts";
+import { copyHeldVolume, type OnBytes } from "../held-copy.ts";
+import { holdStillVolume } from "../held-volume.ts";
+import { confirmPool, deleteLinked, linkTarget, otherLinks, poolLink } from "../volume-directory.ts";
+import { snapshotFolderName, volumeDirectory, volumeFile } from "../volume-directory.ts";
+import { freeAt, isDiskFull, sparedBytes } from "../volume-transfer.ts";
+
+const markFile = "relocating";
+const { next: nextLink, former: formerLink } = otherLinks;
+
+export interface RelocationOptions {
+  readonly onBytes: OnBytes;
+  readonly signal: AbortSignal;
+}
+
+/** A file by its path in the volume directory. */
+interface MovedFile {
+  readonly name: string;
+  readonly ino: number;
+  readonly bytes: number;
+  readonly usedBytes: number;
+  readonly mtimeMs: number;
+}
+
+/** Returns whether a relocation runs, or has left files. */
+export function isRelocating(dir: RunDir): boolean {
+  return existsSync(join(dir.path, markFile));
+}
+
+/** `pool` is the directory of the other pool, or null for the data directory. If this fails, the files stay. */
+export async function relocateVolume(dir: RunDir, pool: string | null, options: RelocationOptions): Promise<void> {
+  await endRelocation(dir);
+  const files = await filesOf(dir);
+  if (pool !== null) await dir.pools?.confirm(pool);
+  const neededBytes = files.reduce((sum, { usedBytes }) => sum + usedBytes, 0);
+  if ((await freeAt(pool ?? dir.path)) < neededBytes + sparedBytes) throw noRoom(pool ?? dir.path);
+  await writeFile(join(dir.path, markFile), "", { mode: 0o600 });
+  await syncDirectory(dir.path);
+  try {
+    const draft = await makeDraft(dir, pool);
+    await copyFiles(dir, draft, files, options);
+    await switchLink(dir, pool, files, options.signal);
+  } catch (error) {
+    await endRelocation(dir).catch(() => undefined); // the mark stays, so it is tried again
+    throw isDiskFull(error) ? noRoom(pool ?? dir.path) : error;
+  }
+  await endRelocation(dir);
+}
+
+/** Deletes the files of a relocation that do not count. May be repeated. */
+export async function endRelocation(dir: RunDir): Promise<void> {
+  if (!isRelocating(dir)) return;
+  // The former files may be deleted only when no power cut can bring their link back.
+  await syncDirectory(dir.path);
+  const present = linkTarget(dir);
+  for (const name of [nextLink, formerLink]) {
+    if (linkTarget(dir, name) === present) await rm(join(dir.path, name), { force: true });
+    else await deleteLinked(dir, name);
+  }
+  const own = present === null ? [] : await readdir(dir.path);
+  for (const name of own.filter((it) => it.startsWith(volumeFile) || it === snapshotFolderName))
+    await rm(join(dir.path, name), { recursive: true, force: true });
+  await syncDirectory(dir.path);
+  await rm(join(dir.path, markFile));
+}
+
+/** Returns the volume, and the snapshots with their descriptions. All other files are drafts. */
+async function filesOf(dir: RunDir): Promise<readonly MovedFile[]> {
+  const directory = volumeDirectory(dir);
+  const snapshots = (await readdir(join(directory, snapshotFolderName)).catch(ifAbsent)) ?? [];
+  const names = snapshots.filter((name) => /\.(raw|json)$/.test(name)).map((name) => join(snapshotFolderName, name));
+  const files: MovedFile[] = [];
+  for (const name of [volumeFile, ...names.sort()]) {
+    const found = await stat(join(directory, name)).catch(ifAbsent);
+    if (found === undefined) continue;
+    files.push({ name, ino: found.ino, bytes: found.size, usedBytes: found.blocks * 512, mtimeMs: found.mtimeMs });
+  }
+  await confirmPool(dir);
+  return files;
+}
+
+async function makeDraft(dir: RunDir, pool: string | null): Promise<string> {
+  if (pool === null) return dir.path;
+  const target = join(pool, basename(dir.path));
+  // A directory that no link names may have data of which this node does not know.
+  await mkdir(target, { mode: 0o700 }).catch(async (error: NodeJS.ErrnoException) => {
+    if (error.code !== "EEXIST") throw error;
+    if ((await readdir(target)).length > 0)
+      throw new UserError("ALREADY_EXISTS", `${target} has files already`, { next: "Move that directory elsewhere." });
+  });
+  await symlink(target, join(dir.path, nextLink));
+  for (const directory of [dir.path, dirname(target)]) await syncDirectory(directory);
+  return target;
+}
+
+async function copyFiles(dir: RunDir, draft: string, files: readonly MovedFile[], options: RelocationOptions) {
+  const total = files.reduce((sum, { bytes }) => sum + bytes, 0);
+  const hasSnapshots = files.some(({ name }) => name !== volumeFile);
+  if (hasSnapshots) await mkdir(join(draft, snapshotFolderName), { mode: 0o700 });
+  let done = 0;
+  for (const file of files) {
+    const onBytes = (bytes: number): void => options.onBytes(done + bytes, total);
+    await copyOne(join(volumeDirectory(dir), file.name), join(draft, file.name), file, { ...options, onBytes });
+    done += file.bytes;
+  }
+  if (hasSnapshots) await syncDirectory(join(draft, snapshotFolderName));
+  await syncDirectory(draft);
+}
+
+/** The copy has the time of the file, because the time identifies a snapshot. */
+async function copyOne(from: string, to: string, { mtimeMs }: MovedFile, options: RelocationOptions): Promise<void> {
+  if (from.endsWith(".json")) await copyFile(from, to);
+  else {
+    const requireRoom = async (bytes: number): Promise<void> => {
+      if ((await freeAt(dirname(to))) < bytes + sparedBytes) throw noRoom(dirname(to));
+    };
+    const source = await holdStillVolume(from, () => false);
+    await copyHeldVolume(source, to, { ...options, requireRoom }).finally(() => source.release());
+  }
+  const file = await open(to, "r+");
+  try {
+    // The middle of the millisecond, so that no rounding changes it.
+    const seconds = (Math.floor(mtimeMs) + 0.5) / 1_000;
+    await file.utimes(seconds, seconds);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}
+
+async function switchLink(dir: RunDir, pool: string | null, copied: readonly MovedFile[], signal: AbortSignal) {
+  const at = (name: string): string => join(dir.path, name);
+  const present = linkTarget(dir);
+  if (present !== null && pool !== null) await symlink(present, at(formerLink));
+  // These marks name the inode of the volume, which the new file may have by chance.
+  await removeEqualMark(dir);
+  await dropRestingMarks(dir);
+  await syncDirectory(dir.path);
+  if (pool !== null) await dir.pools?.confirm(pool);
+  const stamps = (files: readonly MovedFile[]): string =>
+    files.map(({ name, ino, bytes, mtimeMs }) => `${name} ${ino} ${bytes} ${mtimeMs}`).join();
+  if (stamps(await filesOf(dir)) !== stamps(copied))
+    throw new UserError("CONFLICT", "the disks or their snapshots changed while they were copied");
+  // Nothing may come between this check and the change. The run directory is on the disk of the log.
+  signal.throwIfAborted();
+  if (pool === null) renameSync(at(poolLink), at(formerLink));
+  else renameSync(at(nextLink), at(poolLink));
+}
+
+function ifAbsent(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== "ENOENT") throw error;
+}
+
+function noRoom(directory: string): UserError {
+  return new UserError("DISK_FULL", `the disks and their snapshots do not fit into ${directory}`, {
+    next: "Make room there, or choose another pool.",
+  });
+}

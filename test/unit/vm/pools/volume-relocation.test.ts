@@ -1,0 +1,102 @@
+/** Moves between the pools of one machine, which a crash interrupts at each of their changes (row D7). */
+
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { expect, test, vi } from "vitest";
+import type { RunDir } from "../../../../src/vm/driver.ts";
+import { endRelocation, isRelocating, relocateVolume } from "../../../../src/vm/pools/volume-relocation.ts";
+import { deleteRunDirectory, makeRunDirectory, volumePath } from "../../../../src/vm/run-directory.ts";
+import { poolOf } from "../../../../src/vm/volume-directory.ts";
+import { describeSnapshot, listSnapshots, snapshotPath } from "../../../../src/vm/volume-snapshots.ts";
+import { TestPools } from "./test-pools.ts";
+
+/** A daemon that dies changes nothing more, not even to clean up. So all changes from `diesAt` on fail. */
+const crash = vi.hoisted(() => ({ diesAt: Infinity, calls: 0 }));
+
+vi.mock("node:fs/promises", async (original) => {
+  const real = await original<Record<string, (...given: unknown[]) => unknown>>();
+  const mortal =
+    (name: string) =>
+    (...given: unknown[]) =>
+      crash.calls++ < crash.diesAt ? real[name]?.(...given) : Promise.reject(new Error("dead"));
+  const changes = ["copyFile", "mkdir", "rm", "symlink", "writeFile"];
+  return { ...real, ...Object.fromEntries(changes.map((name) => [name, mortal(name)])) };
+});
+
+const options = { onBytes: () => undefined, signal: new AbortController().signal };
+
+async function vmIn(machine: TestPools, pool: string | null): Promise<RunDir> {
+  const dir = machine.runDir(pool);
+  await makeRunDirectory(dir);
+  writeFileSync(volumePath(dir), "present");
+  await describeSnapshot(dir, "one", { layout: { diskMib: 1 } });
+  writeFileSync(snapshotPath(dir, "one"), "former");
+  return dir;
+}
+
+async function contentOf(dir: RunDir) {
+  const texts = [volumePath(dir), snapshotPath(dir, "one")].map((path) => readFileSync(path, "utf8"));
+  return { texts, snapshots: await listSnapshots(dir) };
+}
+
+function volumesOn({ root }: TestPools): readonly string[] {
+  const found = readdirSync(root, { recursive: true, withFileTypes: true });
+  return found.filter(({ name }) => name === "disk.raw").map(({ parentPath }) => parentPath);
+}
+
+test.for([
+  [null, "fast"],
+  ["fast", "slow"],
+  ["fast", null],
+] as const)("from %s to %s, the link names complete files after every crash", async ([from, to]) => {
+  const machine = await TestPools.with(["fast", "slow"]);
+  const target = to === null ? null : machine.directory(to);
+  const places = new Set<string | null>();
+  for (let step = 0, hasDied = true; hasDied; step += 1) {
+    const dir = await vmIn(machine, from);
+    const before = await contentOf(dir);
+    Object.assign(crash, { diesAt: step, calls: 0 });
+    await relocateVolume(dir, target, options).catch((error: Error) => expect(error.message).toBe("dead"));
+    hasDied = crash.calls > step;
+    crash.diesAt = Infinity;
+    expect(await contentOf(dir), `step ${step}`).toEqual(before);
+    if (hasDied) places.add(poolOf(dir));
+
+    await endRelocation(dir);
+    expect(isRelocating(dir)).toBe(false);
+    expect(volumesOn(machine), `step ${step}`).toHaveLength(1);
+    if (poolOf(dir) !== target) await relocateVolume(dir, target, options);
+    expect(await contentOf(dir), `step ${step}`).toEqual(before);
+    expect(volumesOn(machine)).toEqual([target === null ? dir.path : join(target, basename(dir.path))]);
+    await deleteRunDirectory(dir);
+  }
+  expect(places.size).toBe(2);
+});
+
+test("a move that is cancelled, or whose snapshots change, leaves the files where they are", async () => {
+  const machine = await TestPools.with(["fast"]);
+  const dir = await vmIn(machine, null);
+  const cancellation = new AbortController();
+  const cancelled = { onBytes: () => cancellation.abort(new Error("cancelled")), signal: cancellation.signal };
+  await expect(relocateVolume(dir, machine.directory("fast"), cancelled)).rejects.toThrow("cancelled");
+  const changing = { ...options, onBytes: () => writeFileSync(snapshotPath(dir, "two"), "new") };
+  await expect(relocateVolume(dir, machine.directory("fast"), changing)).rejects.toThrow(/changed while/);
+  expect(volumesOn(machine)).toEqual([dir.path]);
+  expect(await listSnapshots(dir)).toHaveLength(2);
+});
+
+test("a move neither leaves nor enters an unmounted pool, and overwrites no files that it has not made", async () => {
+  const machine = await TestPools.with(["fast", "slow"]);
+  const dir = await vmIn(machine, "fast");
+  for (const pool of ["fast", "slow"]) {
+    const mount = machine.unmount(pool);
+    await expect(relocateVolume(dir, machine.directory("slow"), options)).rejects.toThrow(/is not mounted/);
+    mount();
+    await machine.pools.named(pool)?.watch.check();
+  }
+  const foreign = join(machine.directory("slow"), basename(dir.path));
+  mkdirSync(foreign);
+  writeFileSync(join(foreign, "disk.raw"), "unknown");
+  await expect(relocateVolume(dir, machine.directory("slow"), options)).rejects.toThrow(/has files already/);
+  expect(volumesOn(machine)).toHaveLength(2);
+});
