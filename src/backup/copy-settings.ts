@@ -21,6 +21,8 @@ export interface Copying extends Wishes {
   readonly isClone: boolean;
   /** The user data has run on the disk, and must not run again. */
   readonly skipsUserData?: boolean;
+  /** No worker of the cluster has the pool of the original. */
+  readonly lacksPool?: boolean;
   /** Returns whether the original is in the cluster. */
   readonly isBeside: () => Promise<boolean>;
   /** Returns why the cluster would not create this VM now, or null. */
@@ -89,6 +91,12 @@ const rules: Readonly<Record<Exclude<SettingName, SameInCopies>, Rule | typeof s
     without: (spec) => patched(spec, { protect: null }),
     verdict: ({ isClone }) => (isClone ? "drop" : "keep"),
     reason: "a clone is another machine; `vm set --protect` protects it",
+  },
+  storage: {
+    part: ({ storage }) => (storage === undefined ? "" : `the pool ${storage}`),
+    without: (spec) => patched(spec, { storage: null }),
+    verdict: ({ lacksPool }) => (lacksPool === true ? "drop" : "keep"),
+    reason: "no worker has it, so the disks are in the data directory; `vm migrate --storage` moves them",
   },
   cdrom: {
     part: ({ cdrom }) => (cdrom === undefined ? "" : `the CD ${cdrom}`),

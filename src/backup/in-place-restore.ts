@@ -47,7 +47,7 @@ export async function restoreInPlace(
   const dataBytes = places.length * pieceBytes;
   const { former } = await withSentVolume(
     daemon,
-    { node: nodeId, bytes: wanted.diskMib * pieceBytes, dataBytes, replaces: true },
+    { node: nodeId, bytes: wanted.diskMib * pieceBytes, dataBytes, replaces: true, replacedVm: name },
     async (send) => {
       for (const [done, place] of places.entries()) {
         progress.show("sending the disk", shareDone(done * pieceBytes, dataBytes));

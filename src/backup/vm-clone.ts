@@ -22,6 +22,8 @@ export interface CloneOptions {
   /** The snapshot to use instead of the disk. */
   readonly snapshot?: string;
   readonly node: string;
+  /** The pool. Default: that of the original. */
+  readonly storage?: string | undefined;
   readonly publish: boolean | undefined;
   readonly runsUserData: boolean;
   readonly start: boolean;
@@ -37,7 +39,7 @@ export async function cloneVm(
   options: CloneOptions,
   progress = daemon.newProgress(),
 ): Promise<Clone> {
-  const { vm, name, from, snapshot = "", node, publish, runsUserData, start } = options;
+  const { vm, name, from, snapshot = "", node, storage, publish, runsUserData, start } = options;
   const source = { name: vm, node: from, snapshot };
   for await (const held of daemon.stream((asked, options) => asked.vm.holdDisk(source, options))) {
     // An older daemon ignores the field, and holds the present disk.
@@ -46,7 +48,12 @@ export async function cloneVm(
         next: "Upgrade this daemon, and that of the worker with the snapshot.",
       });
     const { cloudInit, ...others } = JSON.parse(held.spec) as VmSpec;
-    const original = { ...others, ...(cloudInit && { cloudInit: withoutOrigin(cloudInit) }), name } as VmSpec;
+    const original = {
+      ...others,
+      ...(cloudInit && { cloudInit: withoutOrigin(cloudInit) }),
+      ...(storage && { storage }),
+      name,
+    } as VmSpec;
     const { spec, leftOut } = await copyOf(original, {
       publish,
       address: false,

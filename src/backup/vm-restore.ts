@@ -14,11 +14,14 @@ import type { FileStore } from "./file-store.ts";
 import { checkMs, uploadFile } from "../client/disks/image-import.ts";
 import { VmArchive } from "./vm-archive.ts";
 import { waitForVm } from "../client/vms/vm-wait.ts";
+import { listedPools } from "../client/disks/pool-warnings.ts";
 
 interface RestoreOptions extends Wishes {
   readonly name: string;
   /** The worker. Empty: the cluster chooses it. */
   readonly node: string;
+  /** The pool. Default: that of the backup, if the cluster has it. */
+  readonly storage?: string | undefined;
   readonly start: boolean;
   /** Changes the settings of the new VM. */
   readonly adapt?: (spec: VmSpec) => VmSpec;
@@ -27,6 +30,7 @@ interface RestoreOptions extends Wishes {
 interface CreateFlags extends Wishes {
   readonly name?: string | undefined;
   readonly node?: string | undefined;
+  readonly storage?: string | undefined;
   readonly start: boolean;
   readonly wait: boolean;
 }
@@ -36,13 +40,13 @@ export async function createFromArchive(
   daemon: DaemonSession,
   waiting: () => DaemonSession,
   path: string,
-  { name: chosen, node = "", publish, address, start, wait }: CreateFlags,
+  { name: chosen, node = "", storage, publish, address, start, wait }: CreateFlags,
   store?: FileStore,
 ): Promise<CopiedVm> {
   const archive = await VmArchive.open(path, store);
   try {
     const name = chosen ?? archive.head.spec.name;
-    const copied = await restoreVm(daemon, archive, { name, node, publish, address, start });
+    const copied = await restoreVm(daemon, archive, { name, node, storage, publish, address, start });
     if (!wait || !start) return copied;
     return { ...copied, created: await waitForVm(waiting(), name, "running", copied.created) };
   } finally {
@@ -59,17 +63,19 @@ export async function restoreVm(
   progress = daemon.newProgress(),
 ): Promise<CopiedVm> {
   const { head } = archive;
-  const { name, node, publish, address, adapt = (spec) => spec } = options;
+  const { name, node, storage, publish, address, adapt = (spec) => spec } = options;
   const bytes = archive.fileOf("disk")?.bytes ?? 0;
   const original: VmSpec = {
     ...(bytes > 0 && (await hadSeed(daemon, head)) ? withIdentity(head.spec, head.uuid) : head.spec),
     ...(head.image === undefined ? {} : await provideImage(daemon, archive, head.image, progress)),
     name: name as VmSpec["name"],
+    ...(storage !== undefined && { storage: storage as VmSpec["name"] }),
   };
   const { spec, leftOut } = await copyOf(adapt(original), {
     publish,
     address,
     isClone: false,
+    lacksPool: storage === undefined && (await lacksPool(daemon, head.spec)),
     isBeside: () => hasOriginal(daemon, head),
     refusalOf: (wanted) => placeRefusal(daemon, wanted, node),
   });
@@ -93,6 +99,13 @@ async function hadSeed(daemon: DaemonSession, { spec, image }: ArchiveHead): Pro
   const { images } = await daemon.read((asked, options) => asked.image.list({ read: { consistent: true } }, options));
   const found = images.find(({ digest }) => digest === spec.imageDigest);
   return found !== undefined && needsSeed(spec, JSON.parse(found.manifest) as ImageManifest);
+}
+
+/** A backup may be restored in another cluster. */
+async function lacksPool(daemon: DaemonSession, { storage }: VmSpec): Promise<boolean> {
+  if (storage === undefined) return false;
+  const pools = await daemon.read(listedPools);
+  return pools !== null && !pools.some(({ name }) => name === storage);
 }
 
 /** Returns whether the cluster has the VM of the archive. An earlier restore has given it another uuid. */

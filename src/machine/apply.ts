@@ -80,6 +80,7 @@ import { decideShard, isShardCommand } from "./decisions/shard.ts";
 import { decideStopReport } from "./decisions/stop-report.ts";
 import type { StopReport } from "./model/stop-timeout.ts";
 import { shutdownRefusal } from "./decisions/cluster-shutdown.ts";
+import { withPools } from "./decisions/pool-laws.ts";
 
 export type { LeaseChange, OfferChange, ReservationChange, VmChange, VmState } from "./state/write.ts";
 
@@ -279,7 +280,7 @@ function decide(state: MachineState, command: Command, moment: Moment, newest: n
   const untimely = shutdownRefusal(state, command);
   if (untimely !== null) return untimely;
   const decision = withinLimits(state, command, decideByKind(state, command, moment, newest));
-  return withIncident(state, command, withCopyOrder(state, decision, moment.index), moment);
+  return withIncident(state, command, withPools(state, command, withCopyOrder(state, decision, moment.index)), moment);
 }
 
 function decideByKind(state: MachineState, command: Command, moment: Moment, newest: number): Decision {

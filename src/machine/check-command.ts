@@ -67,6 +67,7 @@ import { shardShapes } from "./model/shard-record.ts";
 import { batchShapes } from "./check-batch.ts";
 import { isWorkerSnapshots } from "./model/snapshot-record.ts";
 import { shutdownShapes } from "./model/shutdown-record.ts";
+import { areStoredVolumes, areWorkerPools } from "./model/pool-record.ts";
 
 const voterLimit = 99;
 const ttlLimitMs = 3_600_000;
@@ -153,9 +154,18 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
     ),
   ],
   ["vm-rename", shape({ kind: isKind, name: isName, newName: isName })],
-  ["vm-migrate", shape({ kind: isKind, name: isWorkloadName }, { to: isIdentifier, rescue: isShape(rescueShape) })],
+  [
+    "vm-migrate",
+    shape({ kind: isKind, name: isWorkloadName }, { to: isIdentifier, rescue: isShape(rescueShape), storage: isName }),
+  ],
   ["vm-switch", shape({ kind: isKind, name: isWorkloadName, uuid: isIdentifier, generation: isCount(1) })],
-  ["vm-carry", shape({ kind: isKind, name: isName }, { to: isIdentifier, disk: isTrue, guest: orNull(isSeenGuest) })],
+  [
+    "vm-carry",
+    shape(
+      { kind: isKind, name: isName },
+      { to: isIdentifier, disk: isTrue, guest: orNull(isSeenGuest), storage: isName },
+    ),
+  ],
   [
     "vm-hand-over",
     shape({
@@ -267,6 +277,8 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
         qemu: isWorkerQemu,
         overlay: isWorkerOverlay,
         snapshots: isWorkerSnapshots,
+        pools: areWorkerPools,
+        stored: areStoredVolumes,
         bridgeAddresses: isBridgeAddresses,
       },
     ),

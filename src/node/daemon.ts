@@ -18,6 +18,7 @@ import {
   openKeys,
   openNetworks,
   openPieceReader,
+  openPools,
   openRunDirectories,
   openStorage,
   openTraceWithUpkeep,
@@ -73,6 +74,8 @@ import { UsageKeeper } from "./worker/usage-keeper.ts";
 import { parseAddress } from "../transport/address.ts";
 import { Groups } from "./shards/groups.ts";
 import { Shards } from "./shards/shards.ts";
+import { storageOf } from "../machine/model/pool-record.ts";
+import { getVmByUuid } from "../machine/state/query.ts";
 
 export type { DaemonOptions } from "./host/config.ts";
 export type { Daemon } from "./running-daemon.ts";
@@ -165,12 +168,15 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const qemu = new LocalQemu({ ...node, requests, describe: qemuDescriber(), log: log.for("qemu") });
   const confines = (): boolean => levelOf(node.machine()) >= confinementLevel;
   const { drivers, probes } = await probedDrivers(config, images, qemu, confines, log.for("qemu"));
-  const runs = openRunDirectories(config);
+  const pools = await openPools(config, log.for("disks"));
+  const poolOf = (uuid: string) => storageOf(getVmByUuid(node.machine(), uuid)?.spec ?? {});
+  const runs = openRunDirectories(config, { pools, poolOf });
   const networking = networksOf(node, requests, confines, log.for("networks"));
   const executor: LocalExecutor = new LocalExecutor({
     ...node,
     drivers,
     runs,
+    pools,
     images,
     networks: networking.networks,
     requests,

@@ -31,6 +31,8 @@ export interface VmHere {
   readonly doing: string;
   /** The worker has data that the VM has written. Absent: not known. */
   readonly hasData?: boolean;
+  /** Why its disks have not moved to its pool. */
+  readonly storageFailure?: string;
   /** The process runs, and the guest has reported that it is up. Absent: not known. */
   readonly isUp?: boolean;
   /** The worker has neither a process of the VM nor a lease, so the state may still say that the VM runs. */
@@ -58,7 +60,7 @@ export interface PeerParts {
   readonly log: Log;
   readonly shards: Shards;
   /** Returns what this node knows about a VM. */
-  readonly vmHere: (uuid: string) => VmHere;
+  readonly vmHere: (uuid: string) => Promise<VmHere>;
   /** Returns false for a message that must not be processed yet. The sender repeats it. */
   readonly mayReceive: (message: RaftMessage) => boolean;
   /** Carries out a task from the leader for a change of the level. */
@@ -104,7 +106,7 @@ export function peerHandlers(parts: PeerParts): PeerHandlers {
     async forward(group, body, peer, timeoutMs) {
       const asked = decode<Asked>(body);
       trace.observe(asked.clock);
-      if ("vmHere" in asked) return encode({ clock: trace.clock, ...parts.vmHere(asked.vmHere) });
+      if ("vmHere" in asked) return encode({ ...(await parts.vmHere(asked.vmHere)), clock: trace.clock });
       if ("rollbackQuestion" in asked)
         return encode({ answer: parts.rollbackCheck.answer(peer, group, asked.rollbackQuestion) });
       if ("levelTask" in asked) {

@@ -50,6 +50,12 @@ const sentences: Readonly<Record<IncidentKind, Sentences>> = {
     (it) => `the damage of the disk of VM ${it} is acknowledged`,
     "cluster health",
   ],
+  "pool-filling": [
+    (it) => `pool ${it} fills up; guests pause when it is full`,
+    (it) => `pool ${it} has room again`,
+    "pool list",
+  ],
+  "pool-unavailable": [(it) => `pool ${it} cannot be used`, (it) => `pool ${it} is back, or was removed`, "pool list"],
   "backup-failed": [
     (it) => `the backup of ${it} has failed`,
     (it) => `the backup of ${it} no longer fails`,

@@ -37,6 +37,7 @@ import type { Evidence } from "./vm-exit.ts";
 import { isRunning, signalKnown } from "./vm-process.ts";
 import { readFenced, type Watchdog } from "./watchdog.ts";
 import { kindOf, shortName, titleOf } from "../base/workload-name.ts";
+import { unlessStalled } from "./volume-directory.ts";
 
 /** Time limits of a forced stop: `quit`, then SIGTERM, then SIGKILL. A kill budget must allow for their sum. */
 export const forcedEnd = { quitMs: 500, terminateMs: 500, killMs: 10_000 } as const;
@@ -356,8 +357,10 @@ export class SupervisedVm implements VmHandle {
     this.#isReporting = true;
     const exit = await establishExit(this.#mechanism, this.#dir, waited, this.#asked);
     // If this fails, it is tried again when the VM starts again or is removed.
-    await this.#mechanism.release?.(this.#dir).catch(() => undefined);
-    await removeArrivingVolume(this.#dir).catch(() => undefined); // the next live migration replaces it
+    await unlessStalled(this.#dir, async () => {
+      await this.#mechanism.release?.(this.#dir).catch(() => undefined);
+      await removeArrivingVolume(this.#dir); // or the next live migration replaces it
+    }).catch(() => undefined);
     this.#lostGuard = exit.how === "lease-expired" && (await readFenced(this.#dir)) === null;
     this.#exit = exit;
     this.close();

@@ -36,6 +36,8 @@ interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts" | "killed"
   readonly guest?: GuestMachine;
   readonly secondCopy?: SecondCopyView;
   readonly damages?: readonly DiskDamage[];
+  readonly storedIn?: string;
+  readonly storageFailure?: string;
   readonly scrub?: VmScrub;
   /** `to` is null until the worker is chosen. */
   readonly move?: { readonly to: string | null; readonly live: boolean };
@@ -222,6 +224,7 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
       details.killed === undefined ? null : { text: killText(vm.name, details.killed.afterMs), tone: "warning" },
     ],
     ...machineFields(vm, details),
+    ["stored in", storedInCell(vm, details)],
     ["second copy", secondCopyCell(vm, details)],
     ["scrub", scrubText(details)],
     ...(details.damages ?? []).map((one) => ["damage", { text: damageText(one), tone: "bad" }] as const),
@@ -247,6 +250,14 @@ function moveCell({ doing }: VmView, { move }: VmDetails): Cell {
   if (move === undefined) return null;
   const text = `${move.live ? "live" : "cold"}, to ${move.to ?? "another worker"}${doing === "" ? "" : `: ${doing}`}`;
   return { text, tone: "warning" };
+}
+
+function storedInCell({ jobs }: VmView, { storedIn, storageFailure, move }: VmDetails): Cell {
+  if (storedIn === undefined) return null;
+  const isMoving = move !== undefined || jobs.some(({ kind }) => kind === "relocate");
+  const until = isMoving ? "its disks have moved" : "the VM is stopped or restarted";
+  const why = storageFailure === undefined ? `, until ${until}` : `: ${storageFailure}`;
+  return { text: `pool ${storedIn}${why}`, tone: "warning" };
 }
 
 function secondCopyCell({ doing }: VmView, { secondCopy }: VmDetails): Cell {

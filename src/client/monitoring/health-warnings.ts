@@ -15,6 +15,7 @@ import { redundancyWarnings } from "../cluster/redundancy-warnings.ts";
 import { failoverWarnings } from "../cluster/failover-warnings.ts";
 import { regionWarnings } from "../cluster/region-warnings.ts";
 import { presentShutdown, shutdownWarnings } from "../cluster/cluster-shutdown.ts";
+import { listedPools, poolWarnings } from "../disks/pool-warnings.ts";
 
 export type WarningTopic =
   | "certificates"
@@ -46,7 +47,7 @@ export async function healthWarnings(
     certificates: [...signingWarnings(nodes), ...expiryWarnings(nodes, own, Date.now())],
     redundancy: redundancyWarnings(survey),
     failover: failoverWarnings(survey),
-    disks: diskWarnings(nodes),
+    disks: [...diskWarnings(nodes), ...poolWarnings((await daemon.read(listedPools)) ?? [])],
     keys: keyWarnings(survey),
     regions: regionWarnings(leader?.groups[0]),
     notifications: failureWarnings(survey.failingTargets ?? []),

@@ -22,6 +22,8 @@ import { usedMib } from "../model/volume-layout.ts";
 import { phrase } from "../texts/wording.ts";
 import { copyKey, type CopyRecord } from "../model/volume-record.ts";
 import { overlayMissing } from "./network-addresses.ts";
+import { storageOf } from "../model/pool-record.ts";
+import { poolMissing, poolUnavailable, unassignedMib } from "./pool-room.ts";
 
 /** Maximum number of workers that a refusal or a placement lists. A refusal gives the number of the others. */
 const explainedLimit = 64;
@@ -255,12 +257,13 @@ export function weighForPreemption(
 
 /**
  * Returns the resources of a worker that are free for the VM `name`. If another VM waits there for preempted VMs to
- * end, the resources that it needs are not free, so no other VM can take them.
+ * end, the resources that it needs are not free, so no other VM can take them. The disk is that of `pool`.
  */
 export function freeOn(
   state: MachineState,
   worker: WorkerRecord,
   name: string,
+  pool = storageOf(state.vms.get(name)?.spec ?? {}),
 ): Pick<Usage, "cpus" | "memoryMib" | "diskMib"> {
   const usage = state.usage.get(worker.node) ?? noUsage;
   let cpus = worker.cpus - usage.cpus;
@@ -271,7 +274,7 @@ export function freeOn(
     cpus -= vm.spec.cpus;
     memoryMib -= vm.spec.memoryMib;
   }
-  const diskMib = worker.diskMib - usage.diskMib - (worker.snapshots?.usedMib ?? 0);
+  const diskMib = unassignedMib(state, worker, pool);
   // Less than nothing would also refuse the start and the takeover of a VM whose disk is there already.
   return { cpus, memoryMib, diskMib: levelOf(state) < takeoverLevel ? diskMib : Math.max(0, diskMib) };
 }
@@ -287,7 +290,8 @@ function unfitReason(state: MachineState, worker: WorkerRecord, spec: VmSpec): P
     equipmentMissing(state, worker, spec) ??
     (levelOf(state) < takeoverLevel ? null : firmwareMissing(state, worker, spec)) ??
     (hasCopyOn(state, spec, worker.node) ? null : portsKept(state, worker.node, spec)) ??
-    lacking(freeOn(state, worker, spec.name), spec)
+    poolUnavailable(worker, storageOf(spec)) ??
+    lacking(freeOn(state, worker, spec.name, storageOf(spec)), spec)
   );
 }
 
@@ -296,11 +300,12 @@ function hasCopyOn(state: MachineState, { name }: VmSpec, node: NodeId): boolean
   return state.secondCopies.get(state.vms.get(name)?.uuid ?? "") === node;
 }
 
-/** Returns which driver, machine type, network or port of the VM the worker cannot provide, or null. */
+/** Returns which driver, machine type, pool, network or port of the VM the worker cannot provide, or null. */
 export function equipmentMissing(state: MachineState, worker: WorkerRecord, spec: VmSpec): Phrase | null {
   if (!worker.drivers.includes(spec.driver)) return phrase("without-driver", spec.driver);
   return (
     machineMissing(state, worker, spec) ??
+    poolMissing(worker, storageOf(spec)) ??
     bridgeMissing(worker, spec) ??
     overlayMissing(state, worker, spec) ??
     portsTaken(state, worker.node, spec)
@@ -316,12 +321,16 @@ export function tooSmall({ cpus, memoryMib }: WorkerRecord, spec: VmSpec): Phras
 
 export function lacking(
   { cpus, memoryMib, diskMib }: ReturnType<typeof freeOn>,
-  spec: Pick<VmSpec, "cpus" | "memoryMib" | "diskMib">,
+  spec: Pick<VmSpec, "cpus" | "memoryMib" | "diskMib" | "storage">,
 ): Phrase | null {
   const lacks: Phrase[] = [];
   if (spec.cpus > cpus) lacks.push(phrase("free-cpus", Math.max(0, cpus), spec.cpus));
   if (spec.memoryMib > memoryMib) lacks.push(phrase("free-memory", Math.max(0, memoryMib), spec.memoryMib));
-  if (spec.diskMib > diskMib) lacks.push(phrase("free-disk", Math.max(0, diskMib), spec.diskMib));
+  const room = [Math.max(0, diskMib), spec.diskMib] as const;
+  if (spec.diskMib > diskMib)
+    lacks.push(
+      spec.storage === undefined ? phrase("free-disk", ...room) : phrase("free-in-pool", ...room, spec.storage),
+    );
   return lacks.length === 0 ? null : phrase("lacks-room", ...lacks);
 }
 

@@ -14,6 +14,9 @@ import { phrase, textOf } from "../texts/wording.ts";
 import { findImage } from "./image.ts";
 import { equipmentMissing, tooSmall } from "./placement.ts";
 import { firmwareMissing } from "./processor.ts";
+import { storageOf } from "../model/pool-record.ts";
+import { copyKey } from "../model/volume-record.ts";
+import { poolUnavailable } from "./pool-room.ts";
 
 /** Returns the image that `node` must fetch before the VM can boot there. A VM that has its disk may need none. */
 export function missingImage(state: MachineState, vm: VmRecord, node: NodeId): ImageRecord | undefined {
@@ -41,7 +44,12 @@ export function takeoverProblem(state: MachineState, vm: VmRecord): Phrase | nul
   const node = state.secondCopies.get(vm.uuid);
   if (node === undefined) return null;
   const image = missingImage(state, vm, node);
-  return lastingLack(state, vm, node) ?? (image === undefined ? null : phrase("without-image", image.name));
+  const pool = storageOf(state.copies.get(copyKey(vm.uuid, node)) ?? vm.spec);
+  return (
+    lastingLack(state, vm, node) ??
+    poolUnavailable(state.workers.get(node), pool) ??
+    (image === undefined ? null : phrase("without-image", image.name))
+  );
 }
 
 /** Returns `takeoverProblem` in words. */

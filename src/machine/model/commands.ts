@@ -39,6 +39,7 @@ import type { Phrase } from "../texts/phrase.ts";
 import type { Rescue } from "./volume-record.ts";
 import type { WorkerSnapshots } from "./snapshot-record.ts";
 import type { StopCommand, StopReport } from "./stop-timeout.ts";
+import type { StoredVolume, WorkerPool } from "./pool-record.ts";
 
 /** One operation on the tree (row S1). `ifVersion` 0 means that the key must be absent. */
 export type KvOperation =
@@ -82,7 +83,13 @@ export type VmCommand =
   /** Gives a stopped VM another name. */
   | { readonly kind: "vm-rename"; readonly name: Name; readonly newName: Name }
   /** Begins a move to worker `to`, or to one that the scheduler chooses. */
-  | { readonly kind: "vm-migrate"; readonly name: Name; readonly to?: NodeId; readonly rescue?: Rescue }
+  | {
+      readonly kind: "vm-migrate";
+      readonly name: Name;
+      readonly to?: NodeId;
+      readonly rescue?: Rescue;
+      readonly storage?: Name;
+    }
   /** Assigns the new owner to a VM that is being moved and has ended on its former worker. */
   | { readonly kind: "vm-switch"; readonly name: Name; readonly uuid: string; readonly generation: number }
   /** Assigns a worker for the next attempt of a task, after an attempt failed or while the task waits for a place. */
@@ -92,6 +99,8 @@ export type VmCommand =
       readonly kind: "vm-carry";
       readonly name: Name;
       readonly to?: NodeId;
+      /** The pool that the VM has on the target. */
+      readonly storage?: Name;
       /** The volume of the VM moves as well. Without this field, a VM with a volume is refused. */
       readonly disk?: true;
       /** What the owner has said about the process of this generation; null: nothing. Absent before level 5. */
@@ -293,6 +302,9 @@ export type WorkerCommand =
       readonly qemu?: WorkerQemu;
       readonly overlay?: WorkerOverlay;
       readonly snapshots?: WorkerSnapshots;
+      readonly pools?: readonly WorkerPool[];
+      /** The files whose pool the state does not have right. */
+      readonly stored?: readonly StoredVolume[];
       readonly bridgeAddresses?: readonly BridgeAddress[];
     }
   | AdminCommand

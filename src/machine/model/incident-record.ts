@@ -49,6 +49,8 @@ export const incidentLevels = {
   "vm-paused-by-disk": 7,
   "copy-missing": 6,
   "disk-damaged": 7,
+  "pool-filling": 7,
+  "pool-unavailable": 7,
   "backup-failed": 6,
   violation: 6,
   "certificate-expires": 6,

@@ -261,7 +261,7 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   7: {
     summary:
-      "the cluster knows which copy of a disk is the newest, starts a VM from it after a loss, and keeps the copies that it passes over; it records damaged and replaced disks; former members bring their disks; VMs can be protected from deletion; guests have their own time to shut down; the whole cluster shuts down and starts in order; events name the credential and the address of a request; and traces have the terms of leases and the reasons of kills and refusals",
+      "the cluster knows which copy of a disk is the newest, starts a VM from it after a loss, and keeps the copies that it passes over; it records damaged and replaced disks; former members bring their disks; disks can be in storage pools; VMs can be protected from deletion; guests have their own time to shut down; the whole cluster shuts down and starts in order; events name the credential and the address of a request; and traces have the terms of leases and the reasons of kills and refusals",
     commands: [
       "worker-leave",
       "volume-damage",
@@ -284,6 +284,10 @@ export const levels: Readonly<Record<number, Level>> = {
       "vm-start.startup",
       "vm-set.revived",
       "worker-report.bridgeAddresses",
+      "worker-report.pools",
+      "worker-report.stored",
+      "vm-migrate.storage",
+      "vm-carry.storage",
       "notify-set.settings.format",
       "notify-set.settings.authorities",
       "envelope.origin",
@@ -450,6 +454,9 @@ export const resyncLevel = 7;
 
 /** From this level on, a disk that a rollback creates again keeps its identity (`snapshot-layout.ts`). */
 export const revivalLevel = 7;
+
+/** From this level on, workers have storage pools (`pool-record.ts`). */
+export const storageLevel = 7;
 
 /** From this level on, a former member can join with its disks (`former-record.ts`). */
 export const formerDiskLevel = 7;

@@ -6,6 +6,7 @@ import type { DamageRecord } from "./damage-record.ts";
 import type { Drain, Origin } from "./drain-record.ts";
 import type { DiskBoot } from "./image-record.ts";
 import type { Migration, Placement, PlacementPolicy } from "./placement-record.ts";
+import type { StoredIn, WorkerPool } from "./pool-record.ts";
 import type { WorkerQemu } from "./qemu-record.ts";
 import type { Name, NodeId } from "./names.ts";
 import type { WorkerSnapshots } from "./snapshot-record.ts";
@@ -66,6 +67,8 @@ export interface VmSpec extends PcSettings {
   readonly failover?: "never" | "lease";
   /** Number of workers that have the volume (`second-copy.ts`). Default: 1. */
   readonly replicas?: number;
+  /** The pool in which the volume and its second copy belong (`pool-record.ts`). Default: the data directory. */
+  readonly storage?: Name;
   /** The project against whose limits it counts. */
   readonly project?: string;
   /** The guest has no network interface. */
@@ -281,6 +284,7 @@ export interface VmRecord {
    * Absent if the VM has no volume, or if its owner has not reported yet whether a volume from before level 4 exists.
    */
   readonly disk?: VolumeState;
+  readonly storedIn?: StoredIn;
   /** Only while the volume is given up: the worker of the copy from which the VM starts. */
   readonly source?: NodeId;
   /** Damage of its volume or of a copy that no operator has acknowledged, the oldest first. */
@@ -339,6 +343,8 @@ export interface WorkerRecord {
   readonly overlay?: WorkerOverlay;
   /** Decides its address in each private network. It gets the lowest free one, from 1, with its first `overlay`. */
   readonly number?: number;
+  /** By name. Absent if the worker has none to report. */
+  readonly pools?: readonly WorkerPool[];
   /** Absent if the worker stores no snapshots. */
   readonly snapshots?: WorkerSnapshots;
   /** Absent if the worker has none. */

@@ -12,6 +12,7 @@ import type { ReadableTable } from "../tables/table.ts";
 import { secondCopyOf } from "./query.ts";
 import { emptyState, type MachineState, type Store } from "./state.ts";
 import { viewCopy, viewReservation, viewVm } from "./views.ts";
+import { presentPoolOf } from "../model/pool-record.ts";
 
 /** Returns a table in which `rows` replace those of `table`. Its keys stay those of `table`. */
 export function withRows<R>(table: ReadableTable<R>, rows: ReadonlyMap<string, R | undefined>): ReadableTable<R> {
@@ -95,7 +96,14 @@ export class Forecast {
       viewReservation(this.#views, { ...reservation, node: owner }, { ...reservation, node: to });
     if (vm.disk !== "made") return;
     const second = secondCopyOf(this.state, uuid);
-    const kept = { vm: spec.name, uuid, node: owner, diskMib: usedMib(spec), sinceIndex: vm.changedIndex };
+    const kept = {
+      vm: spec.name,
+      uuid,
+      node: owner,
+      diskMib: usedMib(spec),
+      sinceIndex: vm.changedIndex,
+      storage: presentPoolOf(vm),
+    };
     this.#setCopy(copyKey(uuid, to), undefined);
     this.#setCopy(copyKey(uuid, owner), second?.node === to ? { ...second, node: owner } : kept);
   }

@@ -5,7 +5,8 @@
 
 import { usedMib } from "../model/volume-layout.ts";
 import { marksOf } from "../model/labels.ts";
-import type { NodeId, VmRecord } from "../model/records.ts";
+import { storageOf, usageKey } from "../model/pool-record.ts";
+import type { Name, NodeId, VmRecord } from "../model/records.ts";
 import { connectionsFor } from "../model/vm-network.ts";
 import { requiredAction } from "./required-actions.ts";
 import { everyNode, portKey } from "./ports.ts";
@@ -17,7 +18,10 @@ import { shareOf } from "../model/project-record.ts";
 import { portNic } from "../model/nic.ts";
 import { type FailoverViews, viewFailover, viewFailoverCopy } from "./failover-loads.ts";
 
-/** Resources in use on a worker: processors and memory by reservations, disk by all VMs that are placed there. */
+/**
+ * Resources in use on a worker: processors and memory by reservations, disk by all VMs that are placed there. The disk
+ * is that of the pool `default`; other pools have entries of their own (`usageKey`).
+ */
 export interface Usage {
   readonly cpus: number;
   readonly memoryMib: number;
@@ -75,8 +79,8 @@ interface CopyViews extends Pick<VmViews, "usage">, FailoverViews {
 /** Updates the usage after a change of a copy. A copy takes room until its worker has deleted it. */
 export function viewCopy(views: CopyViews, before: CopyRecord | undefined, after: CopyRecord | undefined): void {
   const { usage, secondCopies, copyHolders } = views;
-  if (before !== undefined) addUsage(usage, before.node, { ...noUsage, diskMib: -before.diskMib });
-  if (after !== undefined) addUsage(usage, after.node, { ...noUsage, diskMib: after.diskMib });
+  if (before !== undefined) addDisk(usage, before.node, storageOf(before), -before.diskMib);
+  if (after !== undefined) addDisk(usage, after.node, storageOf(after), after.diskMib);
   const copy = after ?? before;
   if (copy === undefined) return;
   viewFailoverCopy(views, copy.uuid, -1);
@@ -92,7 +96,7 @@ export function viewCopy(views: CopyViews, before: CopyRecord | undefined, after
 /** Updates the usage for a volume that moves: it needs room on both workers. `countVm` counts live migrations. */
 function viewArrival({ usage }: VmViews, { migration, spec }: VmRecord, sign: 1 | -1): void {
   if (migration?.disk !== undefined && migration.live !== true)
-    addUsage(usage, migration.disk.to, { ...noUsage, diskMib: sign * usedMib(spec) });
+    addDisk(usage, migration.disk.to, storageOf(spec), sign * usedMib(spec));
 }
 
 function viewProject({ projectUsage }: VmViews, vm: VmRecord, sign: 1 | -1): void {
@@ -170,7 +174,18 @@ export function holders({ owner, migration }: VmRecord): readonly NodeId[] {
 
 function countVm(views: VmViews, vm: VmRecord, node: NodeId, sign: 1 | -1): void {
   countMarks(views, vm, node, sign);
-  addUsage(views.usage, node, { ...noUsage, diskMib: sign * usedMib(vm.spec), vms: sign });
+  addUsage(views.usage, node, { ...noUsage, vms: sign });
+  for (const pool of reservedPools(vm, node)) addDisk(views.usage, node, pool, sign * usedMib(vm.spec));
+}
+
+/** A volume that is to move to another pool of its worker needs room in both. */
+function reservedPools({ spec, storedIn, owner, migration }: VmRecord, node: NodeId): readonly Name[] {
+  if (storedIn === undefined || node !== owner) return [storageOf(spec)];
+  return migration?.setsStorage === true ? [storedIn.pool] : [storedIn.pool, storageOf(spec)];
+}
+
+function addDisk(usage: Map<NodeId, Usage>, node: NodeId, pool: Name, diskMib: number): void {
+  addUsage(usage, usageKey(node, pool), { ...noUsage, diskMib });
 }
 
 /** Adds to the usage of a worker. A worker without usage has no entry, so that views are equal after a restart. */

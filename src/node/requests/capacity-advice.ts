@@ -10,6 +10,10 @@ const advice: readonly (readonly [RegExp, string])[] = [
     "`blixard node status` at that worker says what the driver needs. When it is installed, restart the daemon and repeat `blixard worker register` with its flags.",
   ],
   [
+    /has no pool|cannot use its pool|MiB in pool/,
+    "`blixard pool list` shows the pools of each worker with their state and their room. `blixard pool add` adds one, or changes its size.",
+  ],
+  [
     /^no worker can keep a second copy/,
     "A second copy needs another worker with enough free disk. `blixard worker list` shows what is free. Add a worker, or use one replica.",
   ],

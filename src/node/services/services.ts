@@ -64,6 +64,8 @@ import { shardHandlers } from "./kv/shard-service.ts";
 import type { AddressParts } from "./cluster/address-service.ts";
 import type { ClaimParts } from "./vms/node-claims.ts";
 import { shutdownHandlers } from "./cluster/shutdown-service.ts";
+import type { PoolDuty } from "../worker/pool-duty.ts";
+import { poolHandlers } from "./disks/pool-service.ts";
 
 export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimParts, AddressParts, HistoryParts {
   readonly self: { readonly id: NodeId; readonly name: string };
@@ -113,7 +115,8 @@ export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimPar
   readonly encryption: Encryption;
   readonly overlay: LocalOverlay;
   readonly builtIn: () => Promise<BuiltInImage | null>;
-  readonly vmHere: (uuid: string) => VmHere;
+  readonly vmHere: (uuid: string) => Promise<VmHere>;
+  readonly poolDuty: PoolDuty;
   readonly askOwner: (vm: VmRecord, mostMs?: number) => Promise<VmHere>;
   /** VM drivers that work on this machine. */
   readonly drivers: () => readonly DriverName[];
@@ -153,7 +156,11 @@ export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
     vm: { ...vmService(vm), ...usage.vm, importVolume: (asked, context) => importVolume(vm, asked, context) },
     service: serviceService(vm),
     task: taskService(vm),
-    worker: { ...workerService({ ...parts, resolveNode }), ...usage.worker },
+    worker: {
+      ...workerService({ ...parts, resolveNode }),
+      ...poolHandlers({ ...parts, resolveNode }),
+      ...usage.worker,
+    },
     image: imageService({ ...parts, self: parts.self.id, resolveNode }),
   };
 }

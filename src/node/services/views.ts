@@ -43,6 +43,9 @@ import { preferredRegionOf, regionOf } from "../../machine/decisions/region.ts";
 import { treeLimitOf } from "../../machine/decisions/tree-limit.ts";
 import { lagOf } from "../requests/freshness.ts";
 import { groupName } from "../../machine/model/shard-layout.ts";
+import { snapshotMibIn } from "../../machine/decisions/pool-room.ts";
+import { defaultPool } from "../../machine/model/pool-record.ts";
+import { poolWait } from "./disks/pool-view.ts";
 
 /** Role of this node as operators see it. A node outside of the configuration is `unknown` (row M9). */
 function roleOf(raft: RaftState): string {
@@ -132,7 +135,8 @@ export function vmView(
   machine: MachineState,
   record: VmRecord,
   ownerName: string,
-  here: Pick<VmHere, "pid" | "blocked" | "isolated" | "unconfined" | "guest" | "isGone" | "scrub"> & Silence,
+  here: Pick<VmHere, "pid" | "blocked" | "isolated" | "unconfined" | "guest" | "isGone" | "scrub" | "storageFailure"> &
+    Silence,
   isTyped = true,
 ): Init<VmView> {
   const { pid, blocked, isolated, unconfined } = here;
@@ -143,14 +147,17 @@ export function vmView(
   const image = spec.boot === undefined ? spec.image : "";
   const wait = volumeWait(machine, vm) ?? workerWait(machine, vm);
   const unseen = unseenText(machine, vm);
-  const reported = unseen === null ? observedState(vm, wait, blocked) : "unreachable";
+  const poolLack = poolWait(machine, vm);
+  const awaitsPool = poolLack !== null && vm.observedGeneration !== generation && desired === "running";
+  const reported = unseen !== null ? "unreachable" : awaitsPool ? "waiting" : observedState(vm, wait, blocked);
   const doubt = doubtAbout(reported, ownerName, here);
   const isOutdated = doubt !== undefined || unseen !== null || wait !== null;
   const details: ViewDetails = Object.assign(
-    detailsOf(vm, unseen ?? (wait === null ? (doubt?.reason ?? blocked) : `waits for ${wait}`)),
+    detailsOf(vm, unseen ?? (wait === null ? (doubt?.reason ?? poolLack ?? blocked) : `waits for ${wait}`)),
     isOutdated ? doubtedDetails(vm, doubt) : {},
     { isolated, unconfined, secondCopy: secondCopyView(machine, record), guest: here.guest, scrub: here.scrub },
     record.damages === undefined ? {} : { damages: damageViews(machine, record) },
+    vm.storedIn === undefined ? {} : { storedIn: vm.storedIn.pool, storageFailure: here.storageFailure },
     moveDetails(machine, vm),
   );
   // If an object began with a spread and got more fields, V8 would leave 7 kB of old garbage for each VM of a list.
@@ -297,7 +304,7 @@ export function workerView({ worker, usage }: Worker): Init<WorkerView> {
     diskMib: worker.diskMib,
     freeCpus: Math.max(0, worker.cpus - usage.cpus),
     freeMemoryMib: Math.max(0, worker.memoryMib - usage.memoryMib),
-    freeDiskMib: Math.max(0, worker.diskMib - usage.diskMib - (worker.snapshots?.usedMib ?? 0)),
+    freeDiskMib: Math.max(0, worker.diskMib - usage.diskMib - snapshotMibIn(worker, defaultPool)),
     snapshotCount: worker.snapshots?.count ?? 0,
     snapshotMib: worker.snapshots?.usedMib ?? 0,
     drivers: [...worker.drivers],

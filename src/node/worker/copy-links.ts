@@ -18,7 +18,7 @@ import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages
 import type { Init } from "../../transport/wire.ts";
 import type { CopyTarget, OnProgress, VmLink, VolumeGrowth } from "../../vm/driver.ts";
 import type { Request, VmEvent } from "../../worker/vms/event.ts";
-import { knock } from "../host/concrete.ts";
+import { knock, poolFiles } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { watchLink } from "./link-watch.ts";
 import type { LocalVms } from "./local-vms.ts";
@@ -288,7 +288,8 @@ export class CopyLinks {
     let reported: DiskFault | null = null;
     let ticks = 0;
     let isDamaged = false;
-    const inspect = async (): Promise<void> => void (isDamaged = (await this.#vms.disks.find(uuid)) !== null);
+    const find = () => poolFiles.unlessStalled(this.#options.runs.of(uuid), () => this.#vms.disks.find(uuid));
+    const inspect = async (): Promise<void> => void (isDamaged = (await find()) !== null);
     const timer = setInterval(() => {
       if (over.aborted || this.#vms.handleOf(uuid) !== handle) return clearInterval(timer);
       if (!isDamaged && ++ticks % inspectEveryTicks === 0) inspect().catch(() => undefined); // the next one follows

@@ -4,6 +4,7 @@ import type { DriverName, NodeId } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { TraceWriter } from "../../trace/writer-contract.ts";
 import type { VmDriver } from "../../vm/driver.ts";
+import type { MachinePools } from "../../vm/pools/machine-pools.ts";
 import type { DialNode, RunDirectories } from "../host/concrete.ts";
 import type { LocalImages } from "./local-images.ts";
 import type { LocalNetworks } from "./local-networks.ts";
@@ -18,6 +19,7 @@ export interface ExecutorOptions {
   readonly group: string;
   readonly drivers: ReadonlyMap<DriverName, VmDriver>;
   readonly runs: RunDirectories;
+  readonly pools: MachinePools;
   readonly images: Pick<LocalImages, "recordOf" | "ensure" | "cdOf" | "cdPath">;
   readonly networks: Pick<LocalNetworks, "prepare" | "connect" | "reach">;
   readonly machine: () => MachineState;

@@ -1,7 +1,7 @@
 /** The VM processes on this machine, with their drivers and directories. */
 
 import { atNode, UserError } from "../../base/errors.ts";
-import { briefMs, hangMs } from "../../base/time-limits.ts";
+import { briefMs, hangMs, within } from "../../base/time-limits.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { DriverName } from "../../machine/model/records.ts";
 import { portNic } from "../../machine/model/nic.ts";
@@ -12,7 +12,15 @@ import type { JobKind } from "../../worker/vms/job-table.ts";
 import type { VmDriver, VmHandle } from "../../vm/driver.ts";
 import type { ProbeOnce, Reach } from "../../vm/health-probe.ts";
 import type { FoundVm, Request, Result } from "../../worker/vms/event.ts";
-import { endOfConsole, endReason, probeOf, readScrubProgress, snapshotFiles, startedMs } from "../host/concrete.ts";
+import {
+  endOfConsole,
+  endReason,
+  poolFiles,
+  probeOf,
+  readScrubProgress,
+  snapshotFiles,
+  startedMs,
+} from "../host/concrete.ts";
 import type { VmHere } from "../peers.ts";
 import { BridgeChecks } from "./bridge-checks.ts";
 import { type DiskCheckOptions, DiskChecks } from "./disk-checks.ts";
@@ -21,11 +29,24 @@ import { usesVolume } from "../../worker/vms/second-copy.ts";
 
 /** Maximum number of characters of a task's output in its result. */
 const outputLimit = 4_000;
+/** The status of a VM does not wait longer for its pool. */
+const dataLookMs = 1_000;
+
+const jobsWithFiles: ReadonlySet<JobKind> = new Set([
+  "restore",
+  "resync",
+  "read",
+  "send",
+  "backup",
+  "snapshot",
+  "fetch",
+]);
 
 type LocalRequest = Exclude<
   Request,
   | { kind: "catch-up" | "submit" | "bring-image" | "fetch-memory" | "send-memory" | "mirror-volume" | "copy-volume" }
   | { kind: "link-copy" | "join-copy" | "fill-copy" | "watch-link" | "unlink-copy" | "keep-image" | "bring-cd" }
+  | { kind: "await-pool" }
 >;
 
 type LocalVmsOptions = DiskCheckOptions & Pick<ExecutorOptions, "drivers" | "networks">;
@@ -103,7 +124,10 @@ export class LocalVms {
   }
 
   /** Waits until the worker admits a job (`worker/vms/job-table.ts`). The caller must end it. */
-  beginJob<Kind extends JobRequest["kind"]>(uuid: string, kind: Kind, client = noClient): Promise<VmGrant<Kind>> {
+  async beginJob<Kind extends JobRequest["kind"]>(uuid: string, kind: Kind, client = noClient): Promise<VmGrant<Kind>> {
+    const dir = jobsWithFiles.has(kind) ? this.#options.runs.of(uuid) : null;
+    // If the pool has just begun to hang, all jobs wait for one check, instead of taking a thread each.
+    if (dir !== null && poolFiles.poolOf(dir) !== null) await poolFiles.confirmHome(dir);
     return new Promise((resolve, reject) =>
       this.#worker().grants.ask(
         { uuid, kind, user: client.user, signal: client.signal },
@@ -142,16 +166,18 @@ export class LocalVms {
   }
 
   /** Returns information from the run directory of a VM; nothing if the VM has no record. */
-  filesOf(uuid: string): Pick<VmHere, "hasData" | "isUp" | "isolated" | "unconfined" | "scrub"> {
+  async filesOf(uuid: string): Promise<Pick<VmHere, "hasData" | "isUp" | "isolated" | "unconfined" | "scrub">> {
     const { machine, runs } = this.#options;
     const vm = getVmByUuid(machine(), uuid);
     const dir = runs.of(uuid);
     if (vm === undefined) return {};
+    // A volume that cannot be seen does not count, so that its last copy is not given up for it.
+    const hasData = await within(dataLookMs, runs.findData(dir, vm.spec), false).catch(() => false);
     const isRunning = this.#handles.has(uuid);
     const isolated = isRunning ? (runs.isolation(dir) ?? this.#bridges.obstacleOf(vm.spec)) : null;
     const unconfined = isRunning && vm.spec.driver !== "process" ? runs.unconfined(dir) : null;
     return {
-      hasData: runs.holdsData(dir, vm.spec),
+      hasData,
       isUp: isRunning && runs.isUp(dir),
       ...(isolated === null ? {} : { isolated }),
       ...(unconfined === null ? {} : { unconfined }),
@@ -177,7 +203,7 @@ export class LocalVms {
         return this.directories();
       case "adopt": {
         const found = await this.#adopt(request.uuid);
-        void this.disks.adopt(request.uuid);
+        this.disks.adopt(request.uuid).catch(() => undefined); // its pool is unavailable; each use checks the file
         return found;
       }
       case "renew":
@@ -196,7 +222,7 @@ export class LocalVms {
         return undefined;
       case "check-data":
         return (
-          runs.holdsData(runs.of(request.uuid), request.spec) ||
+          (await runs.findData(runs.of(request.uuid), request.spec)) ||
           (await snapshotFiles.list(runs.of(request.uuid))).length > 0
         );
       case "remove-directory":

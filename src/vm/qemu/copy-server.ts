@@ -295,15 +295,16 @@ export class CopyServer {
   async #syncFile(link: string, path: string): Promise<void> {
     const pid = await this.#pid(link);
     if (pid === null) throw new UserError("NOT_FOUND", `its ${program} has ended`);
+    const beside = dirname(this.#part);
     try {
-      await writeFile(join(this.#own, "probe"), link, { mode: 0o600, flush: true });
+      await writeFile(join(beside, "probe"), link, { mode: 0o600, flush: true });
       const file = await open(path, "r");
       await file.sync().finally(() => file.close());
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === "ENOENT" && path === this.#part) return; // the copy is complete
       // The kernel reports a lost write only once, so no later call may succeed.
       kill(pid);
-      throw new UserError("DISK_FAILED", `${this.#own} cannot be written: ${(error as Error).message}`);
+      throw new UserError("DISK_FAILED", `${beside} cannot be written: ${(error as Error).message}`);
     }
   }
 

@@ -71,7 +71,7 @@ export async function imagePath(dir: RunDir, images: string, path: string): Prom
   return join(inheritedPath(imagesDescriptor), relative(images, path));
 }
 
-/** Returns the command that opens the images and the taps as root, and then runs `command` with these rights. */
+/** Returns the command that opens the images, the pool and the taps as root, and then runs `command` with these rights. */
 export function confinedQemu(
   command: VmCommand,
   rights: Rights,
@@ -79,9 +79,15 @@ export function confinedQemu(
     images,
     nics,
     hasVhost,
-  }: { readonly images: string; readonly nics: readonly QemuNic[]; readonly hasVhost: boolean },
+    volume,
+  }: {
+    readonly volume: readonly Inherited[];
+    readonly images: string;
+    readonly nics: readonly QemuNic[];
+    readonly hasVhost: boolean;
+  },
 ): VmCommand {
-  const inherited: Inherited[] = [{ kind: "path", descriptor: imagesDescriptor, name: images }];
+  const inherited: Inherited[] = [{ kind: "path", descriptor: imagesDescriptor, name: images }, ...volume];
   for (const [index, { tap }] of nics.entries()) {
     if (tap === undefined) continue;
     const descriptors = nicDescriptors(index);

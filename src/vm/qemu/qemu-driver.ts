@@ -59,6 +59,7 @@ import { type Access, endConfined, grant, releaseDirectory } from "../confined-d
 import { readTail } from "../log-tail.ts";
 import { inScope } from "../vm-scope.ts";
 import { confinedQemu, confineRun, imagePath, vhostDevice } from "./qemu-confinement.ts";
+import { inheritedVolume } from "../volume-directory.ts";
 
 export interface QemuDriverOptions {
   /** Directory for the built-in guest image. */
@@ -216,7 +217,7 @@ async function prepare(
   };
   const command = { file: program(options), ...(group === undefined ? {} : { group }) };
   const confined = (plain: VmCommand): VmCommand =>
-    rights === null ? plain : confinedQemu(plain, rights, { images, nics, hasVhost });
+    rights === null ? plain : confinedQemu(plain, rights, { images, nics, hasVhost, volume: inheritedVolume(dir) });
   if (image.boot !== undefined) {
     await prepareDiskBoot(spec, uuid, image.boot, dir);
     const obstacle = spec.firmware === "secure" ? await certificateObstacle() : null;

@@ -6,6 +6,7 @@
 const startsProgram = "starts a program on a worker";
 const opensWorker = "gives the guest access to its worker";
 const readsDataDirectory = "reads trace files in the data directory of a node; an audit export has their lines";
+const namesDirectory = "decides in which directories of a worker the daemon writes";
 const makesCredential = "creates a credential that could start programs on the workers, and would outlive the token";
 
 /** By `Service.Call`: why the call is not offered. */
@@ -21,6 +22,8 @@ export const withheldCalls: Readonly<Record<string, string>> = {
   "Cluster.SetWeb": "decides who can log in, and names files on the nodes",
   "Cluster.CreateToken": makesCredential,
   "Cluster.CreateUserToken": makesCredential,
+  "Worker.AddPool": namesDirectory,
+  "Worker.RemovePool": namesDirectory,
   "Cluster.ListHeldFiles": readsDataDirectory,
   "Cluster.ReadHeldFile": readsDataDirectory,
 };

@@ -21,6 +21,7 @@ import type { MachineState } from "../../machine/state/state.ts";
 import { textOf } from "../../machine/texts/wording.ts";
 import { FailoverWatch } from "./failover-watch.ts";
 import { LastingProblems } from "./lasting-problems.ts";
+import { poolProblems } from "./pool-problems.ts";
 
 /** A new or restarted VM is without its copy for a moment, and may fail its health check. */
 const graceMs = 60_000;
@@ -58,6 +59,7 @@ export class IncidentWatch {
       ...vms.flatMap((vm) => failureOf(machine, vm) ?? []),
       ...this.#lasting.among(mayPass, nowMs),
       ...damagedDisks(machine, vms),
+      ...poolProblems(machine),
       ...failedBackups(machine),
       ...expiringCertificates(seen),
     ];
@@ -115,6 +117,8 @@ function lasts(
       return dateMs - begun.timeMs < duplicateShownMs;
     case "worker-failed":
     case "disk-damaged":
+    case "pool-filling":
+    case "pool-unavailable":
     case "backup-failed":
       return false;
   }

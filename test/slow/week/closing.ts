@@ -22,6 +22,10 @@ export async function deleteEverything(site: Site): Promise<void> {
       expect(machine.do("ss -Hltn sport != 7100"), machine.name).toBe("");
     }
   });
+  for (const { name } of site.members) {
+    await until("the pool is empty", () => site.give(`pool remove fast --node ${name}`));
+    expect(readdirSync(site.path(`${name}-nvme`)), name).toEqual([]);
+  }
   const { health, warnings } = await site.give("cluster health");
   expect({ health, warnings: unexplainedIn(warnings) }).toEqual({ health: "healthy", warnings: [] });
 }

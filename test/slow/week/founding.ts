@@ -1,5 +1,6 @@
 /** Monday: the cluster is founded and gets its VMs. */
 
+import { mkdirSync } from "node:fs";
 import { expect } from "vitest";
 import { settingValue } from "../../../src/machine/model/vm-settings.ts";
 import type { Json } from "../../system/program.ts";
@@ -18,6 +19,8 @@ export async function join(site: Site, machine: SmallMachine, flags = ""): Promi
 
 export async function register(site: Site, { name }: SmallMachine): Promise<void> {
   await site.give(`worker register --node ${name} --cpus 16 --memory 2048 --disk 1024 --label zone=${name}`);
+  mkdirSync(site.path(`${name}-nvme`), { recursive: true });
+  await site.give(`pool add fast ${site.path(`${name}-nvme`)} --node ${name} --size 1024`);
 }
 
 async function formCluster(site: Site): Promise<void> {
@@ -74,6 +77,7 @@ async function readEverything(site: Site): Promise<void> {
     "image list --filter origin=imported": { images: [{ name: "linux" }, { name: "loader" }] },
     "image inspect linux": { vms: ["db"] },
     "project list": { projects: [{ name: "shop", used: { vms: 3, cpus: 3, diskMib: 24 } }] },
+    "pool list --filter name=fast": { pools: three.map(() => ({ state: "available" })) },
     "network list": { networks: [{ name: "lan", vms: 2 }] },
     "backup list": { schedules: [{ name: "nightly" }] },
     "cluster status": { group: { members: three } },

@@ -129,7 +129,7 @@ export class Inspection {
     const files = ({ ownerName, secondCopy, uuid }: Json): readonly Buffer[] =>
       [ownerName, secondCopy.worker]
         .filter((name) => name !== site.absent?.name)
-        .map((name) => readFileSync(site.path(name, "vms", uuid, "disk.raw")));
+        .map((name) => readFileSync(site.diskOn(name, uuid)));
     for (const file of files(statuses.db)) expect(textsIn(file).filter((text) => text === this.#text)).toHaveLength(2);
     for (const file of files(statuses.pc)) expect(file.indexOf(pcDisk)).toBe(pcDiskOffset);
   }

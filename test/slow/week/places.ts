@@ -20,6 +20,7 @@ export const settingPlaces: Readonly<Record<SettingName, Place>> = {
   disk: both("--disk 4"),
   volume: both("--volume data=2"),
   replicas: both("--replicas 2"),
+  storage: both("--storage fast"),
   "disk-bus": { pc: "--disk-bus virtio" },
   cdrom: { reason: "The week has no ISO image. pc.test.ts changes the CD, and moves the VM with it." },
   firmware: { pc: "--firmware bios" },

@@ -70,6 +70,11 @@ export class Site {
     return join(this.directory, ...parts);
   }
 
+  /** The volume or the copy of a VM in the pool `fast` of a machine. */
+  diskOn(machine: string, uuid: string): string {
+    return this.path(machine, "vms", uuid, "pool", "disk.raw");
+  }
+
   /** Gives a command at the workstation, or as root `on` a machine. Spaces separate its words. */
   async outcome(line: string, on?: SmallMachine): Promise<Outcome> {
     const timeoutMs = waitMs();

@@ -118,7 +118,7 @@ async function backUp(site: Site, { entries }: Inspection): Promise<void> {
   for (const name of copies) {
     const { ownerName, uuid, ...status } = await site.give(`vm status ${name} --consistent`);
     expect(status).toMatchObject({ project: "shop", replicas: 2, desired: "stopped" });
-    const disk = readFileSync(site.path(ownerName, "vms", uuid, "disk.raw"));
+    const disk = readFileSync(site.diskOn(ownerName, uuid));
     expect(disk.indexOf(pcDisk), `the disk of ${name}`).toBe(pcDiskOffset);
   }
   // The original keeps its port and its address, and so the health check of that port.
@@ -158,6 +158,14 @@ async function moveCold(site: Site): Promise<void> {
   await site.give("service migrate api --wait");
 }
 
+/** The second copy follows each time. */
+async function changePool(site: Site): Promise<void> {
+  await site.give("vm stop pc --wait");
+  for (const storage of ["default", "fast"])
+    expect(await site.give(`vm migrate pc --storage ${storage} --wait`)).toMatchObject({ vm: { storage } });
+  await site.give("vm start pc --wait");
+}
+
 /** The VM moves to its second copy and back, and then past it. */
 async function moveLive(site: Site): Promise<void> {
   const { ownerName: from } = await site.give("vm status db --consistent");
@@ -176,5 +184,6 @@ export const vmWork: readonly Step[] = [
   { name: "stopped VMs are changed and moved", run: changeStoppedVms, boots: ["db", "pc"], settings: true },
   { name: "a VM is restored in place", run: restoreInPlace, boots: ["db"] },
   { name: "a running VM and the service move", run: moveCold, boots: ["pc"] },
+  { name: "a VM moves to another pool and back", run: changePool, boots: ["pc"] },
   { name: "a VM moves live", run: moveLive },
 ];

@@ -90,7 +90,8 @@ describe.skipIf(reason !== null)("a confined QEMU", () => {
 
   test("uses its disk in a pool, and reaches no other one there", async () => {
     const pool = programDirectory(root, "pool");
-    const pools = { wanted: () => pool, require: () => undefined, confirm: async () => undefined };
+    const bounded = <T>(_pool: string, work: () => Promise<T>): Promise<T> => work();
+    const pools = { wanted: () => pool, require: () => undefined, confirm: async () => undefined, bounded };
     const inPool = (vm: TestVm): TestVm => ({ ...vm, dir: { ...vm.dir, pools } });
     const one = inPool(newVm());
     const other = inPool(newVm());

@@ -39,6 +39,8 @@ import { askOwner } from "../consoles/vm-streams.ts";
 import { requireVolumeLevel } from "../disks/volume-service.ts";
 import { needsNvram } from "../../../machine/model/pc-settings.ts";
 import { withStopTimeout } from "../vms/new-vm-stop-timeout.ts";
+import { presentPoolOf, storageOf } from "../../../machine/model/pool-record.ts";
+import { getVm } from "../../../machine/state/query.ts";
 
 type ArchiveHandlers = Pick<
   ServiceHandlers["vm"],
@@ -153,8 +155,13 @@ async function* receiveDisk(
   if (bytes > 0) requireVolumeLevel(parts);
   const node = request.replaces ? parts.resolveNode(request.node) : placeFor(parts, request);
   if (bytes === 0) return yield { uuid: randomUUID(), nodeId: node };
-  if (node === parts.self)
-    return yield* parts.incomingVolumes.receive({ ...request, uuid: randomUUID() }, context.signal);
+  if (node === parts.self) {
+    // A volume that replaces another one is renamed to it, so both must be in the same pool.
+    const replaced = request.replaces ? getVm(parts.replica.machine, request.replacedVm) : undefined;
+    const wanted = request.replaces ? {} : specOf(parts, request.spec);
+    const storage = replaced === undefined ? storageOf(wanted) : presentPoolOf(replaced);
+    return yield* parts.incomingVolumes.receive({ ...request, uuid: randomUUID(), storage }, context.signal);
+  }
   const worker = dialWorker(parts, node, context);
   try {
     yield* worker.vm.receiveDisk({ ...request, node });

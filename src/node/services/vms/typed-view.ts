@@ -43,6 +43,9 @@ export interface ViewDetails extends Omit<SettingDetails, "timeoutMs" | "boot"> 
   readonly secondCopy?: SecondCopyView | undefined;
   readonly guest?: GuestMachine | undefined;
   readonly damages?: DiskDamage[];
+  /** The pool that has the disks, if that is not the one of `storage`, and why they have not moved. */
+  readonly storedIn?: string;
+  readonly storageFailure?: string | undefined;
   readonly scrub?: ScrubProgress | undefined;
   readonly moving?: true;
   readonly move?: { readonly to: string | null; readonly live: boolean };
@@ -144,6 +147,7 @@ function statusOf(details: ViewDetails): Init<VmStatus> {
     guest,
     boot,
     damages: details.damages,
+    storedIn: details.storedIn,
     scrub: details.scrub,
     killed: details.killed,
     startsWithCluster: details.startsWithCluster,

@@ -201,6 +201,8 @@ export function changeNotes(state: MachineState, before: VmRecord, after: VmReco
     const move = `blixard ${kindOf(spec.name)} migrate ${shortName(spec.name)}`;
     notes.push(`${title} stays on ${worker}, which ${textOf(misplaced, levelOf(state))}; \`${move}\` moves it`);
   }
+  if (changed.includes("storage") && after.storedIn !== undefined && after.desired !== "stopped")
+    notes.push(`the disks of ${title} stay in pool ${after.storedIn.pool} until it is stopped or restarted`);
   if (changed.includes("firmware") && (after.generation > 1 || after.desired === "running"))
     notes.push(`the disk of ${title} needs a boot loader for this firmware, and boot entries are not carried over`);
   if (changed.includes("replicas") && wantsSecondCopy(spec) && spec.failover === "never")

@@ -44,6 +44,7 @@ import { reservationView, workerNames, workerView } from "../views.ts";
 import { healthByNode, type HealthParts } from "./worker-health.ts";
 import { isExpired } from "../../../machine/decisions/lease.ts";
 import { snapshotObstacle, storedSnapshots } from "../../../machine/decisions/snapshot-drain.ts";
+import type { PoolHandlers } from "../disks/pool-service.ts";
 
 /** Guests are idle most of the time, and the kernel shares the processors among those that are not. */
 const cpusPerProcessor = 4;
@@ -64,7 +65,9 @@ export interface WorkerServiceParts extends ServiceParts, HealthParts {
   readonly overlay: Pick<LocalOverlay, "describe" | "correct">;
 }
 
-export function workerService(parts: WorkerServiceParts): Omit<ServiceHandlers["worker"], "usage" | "handOverSamples"> {
+export function workerService(
+  parts: WorkerServiceParts,
+): Omit<ServiceHandlers["worker"], "usage" | "handOverSamples" | keyof PoolHandlers> {
   const { replica } = parts;
   return {
     register: (request, context) => register(parts, request, context),
