@@ -25,6 +25,7 @@ export const benchmarks: ReadonlyMap<string, Benchmark> = new Map([
   ["disk", { file: "disk-copies.ts", about: "copies of a disk" }],
   ["backup", { file: "backup-reads.ts", about: "how much a backup reads after a change" }],
   ["copy", { file: "second-copy.ts", about: "what a second copy of a disk costs a guest" }],
+  ["events", { file: "event-costs.ts", about: "what a reboot, a restart, a move and a failover read and write" }],
   ["sampling", { file: "sampling.ts", about: "what the samples for graphs cost a worker" }],
   ["web", { file: "web-page.ts", about: "the time until a browser paints the overview" }],
   ["history", { file: "history.ts", about: "the history of one VM among a million events" }],

@@ -12,6 +12,7 @@
  */
 
 import { execFile } from "node:child_process";
+import { randomUUID } from "node:crypto";
 import { type FileHandle, open, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
@@ -26,6 +27,7 @@ import { freeAt, isDiskFull, sparedBytes } from "./volume-transfer.ts";
 
 export const patchFiles = { chunks: "chunks", blocks: "blocks.qcow2" } as const;
 const markFile = "complete.json";
+const permitPrefix = "permit-";
 /** Amount of data after which the copy is synced, so that the log of the daemon never waits long for the disk. */
 const syncEveryBytes = 64 * chunkBytes;
 
@@ -130,6 +132,7 @@ async function hasMark(volume: string): Promise<boolean> {
 
 async function complete(volume: string): Promise<void> {
   if (!(await hasMark(volume))) return;
+  await revokePermits(volume);
   const mark = parseMark(await readFile(join(patchDirectory(volume), markFile), "utf8"));
   const { size } = await stat(volume);
   if (size !== mark.formerBytes && size !== mark.bytes) throw damagedPatch("they are for a file of another size");
@@ -220,9 +223,10 @@ async function apply(volume: string, mark: PatchMark): Promise<void> {
 
 async function writeExtents(volume: string, copy: FileHandle, file: FileHandle, extents: AsyncIterable<Extent>) {
   const buffer = Buffer.allocUnsafe(chunkBytes);
+  const permit = join(patchDirectory(volume), `${permitPrefix}${randomUUID()}`);
   let unsyncedBytes = 0;
   for await (const extent of extents) {
-    if (becomesHole(extent) && (await punchHole(volume, extent))) continue;
+    if (becomesHole(extent) && (await punchHole(volume, permit, extent))) continue;
     for (let done = 0; done < extent.length; done += chunkBytes) {
       const length = Math.min(chunkBytes, extent.length - done);
       const data = (extent.offset === null ? zeros : buffer).subarray(0, length);
@@ -237,13 +241,30 @@ async function writeExtents(volume: string, copy: FileHandle, file: FileHandle, 
   }
 }
 
-/** Returns false if the file system cannot do that. */
-function punchHole(volume: string, { position, length }: Extent): Promise<boolean> {
-  const range = ["--offset", String(position), "--length", String(length)];
-  return promisify(execFile)("fallocate", ["--punch-hole", ...range, "--", volume]).then(
-    () => true,
-    () => false,
-  );
+/**
+ * Returns false if the file system cannot do that. The program may outlive a killed daemon. So it holds a lock on the
+ * patch, and does nothing once its permit is revoked.
+ */
+async function punchHole(volume: string, permit: string, { position, length }: Extent): Promise<boolean> {
+  const script = 'test -e "$1" && exec fallocate --punch-hole --offset "$2" --length "$3" -- "$4"';
+  try {
+    await writeFile(permit, "", { mode: 0o600 });
+    await whileLocked(volume, ["sh", "-c", script, "sh", permit, String(position), String(length), volume]);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Afterwards, no program of an earlier attempt changes the copy. */
+async function revokePermits(volume: string): Promise<void> {
+  const directory = patchDirectory(volume);
+  for (const name of await readdir(directory))
+    if (name.startsWith(permitPrefix)) await whileLocked(volume, ["rm", "-f", "--", join(directory, name)]);
+}
+
+function whileLocked(volume: string, command: readonly string[]): Promise<unknown> {
+  return promisify(execFile)("flock", [join(patchDirectory(volume), patchFiles.chunks), ...command]);
 }
 
 /** The mark goes first, and durably, because a part of a patch would make the copy a mixture. */

@@ -96,6 +96,20 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a running VM with two copi
     expect(keeper.log.slice(logged)).toMatch(/"from":"changes"/);
   });
 
+  step("restarts after a move without a resync", async () => {
+    const exclusions = async (): Promise<number> => (await events()).split("falls behind").length;
+    const staysInSync = async (): Promise<boolean> => {
+      await places();
+      const seen = await exclusions();
+      await move();
+      await cluster.any.json(["vm", "restart", "db", "--wait"]);
+      await places();
+      return (await exclusions()) === seen;
+    };
+    // On a busy machine, a link may be cut at any time.
+    await eventually(staysInSync, waitMs, "a move and a restart without an exclusion");
+  });
+
   step("gets a larger disk in both files", async () => {
     const { owner, keeper } = await places();
     await undisturbed(() => cluster.any.json(["vm", "set", "db", "--disk", "80"]));

@@ -254,6 +254,8 @@ export class CopyServer {
   /** Like `fill`, by a patch. Returns false, and leaves the copy as it is, if it needs a new file. */
   async fillByPatch(order: PatchOrder): Promise<boolean> {
     await this.#endProcess();
+    // An interrupted `fill` is resumed.
+    if ((await sizeOf(`${this.#part}.part`)) !== undefined) return false;
     await this.#removeParts();
     const link = "stopped";
     if ((await inspectVolume(this.#dir)) !== null || (await this.#beginPatch(order, link)) === null) return false;

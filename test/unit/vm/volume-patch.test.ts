@@ -1,5 +1,6 @@
 /** A resync changes a copy in its place, and no reader ever finds a mixture (row D5, `spec/Resync.tla`). */
 
+import { spawnSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import {
   existsSync,
@@ -61,8 +62,8 @@ function pair(former: number[], next: number[]) {
 }
 
 /** Returns a copy whose resync has failed after the first of two chunks. */
-async function mixture() {
-  const both = pair([1, 1, 1], [2, 1, 3]);
+async function mixture(first = 2) {
+  const both = pair([1, 1, 1], [first, 1, 3]);
   const draft = await PatchDraft.begin(both.copy, both.bytes);
   await draft.compare(both.compare);
   const handle = await open(both.copy);
@@ -76,7 +77,7 @@ async function mixture() {
   await expect(draft.commit(0).finally(() => spy.mockRestore())).rejects.toMatchObject({ code: "DISK_FULL" });
   await draft.close();
   await both.server.end();
-  expect(chunksOf(both.copy)).toEqual([2, 1, 1]);
+  expect(chunksOf(both.copy)).toEqual([first, 1, 1]);
   return both;
 }
 
@@ -150,6 +151,35 @@ test.for(Object.entries(damages))(
     expect([await inspectVolume(dir), chunksOf(copy)]).toEqual([null, [2, 1, 3]]);
   },
 );
+
+test("a program that makes a hole, and outlives its daemon, does not change the copy later", async () => {
+  const programs = mkdtempSync(join(tmpdir(), "blixard-programs-"));
+  onTestFinished(() => rmSync(programs, { recursive: true }));
+  const late = join(programs, "arguments");
+  writeFileSync(join(programs, "flock"), `#!/bin/sh\nprintf '%s\\n' "$@" >${late}\nexit 1\n`, { mode: 0o755 });
+  vi.stubEnv("PATH", `${programs}:${process.env["PATH"]}`);
+  const { dir, copy } = await mixture(0).finally(() => vi.unstubAllEnvs());
+  // The next attempt gets no further than to revoke the permit.
+  truncateSync(join(`${copy}.patch`, "complete.json"));
+  await inspectVolume(dir);
+  writeFileSync(copy, contentOf(5), { flag: "r+" });
+  const { status } = spawnSync("flock", readFileSync(late, "utf8").trimEnd().split("\n"));
+  expect([status, chunksOf(copy)]).toEqual([1, [5, 1, 1]]);
+});
+
+test("the new file of an interrupted fill is resumed, not replaced by a patch", async () => {
+  const { copy, server, fill, compare } = pair([1, 1], [2, 3]);
+  async function* breaking(section: SectionRequest) {
+    for await (const piece of compare(section)) if (piece.kind !== "end") yield piece;
+  }
+  await expect(server.fill(breaking)).rejects.toThrow("the sender stopped");
+  expect(await fill()).toBe(false);
+  const sent: string[] = [];
+  await server.fill(async function* (section) {
+    for await (const piece of compare(section)) yield (sent.push(piece.kind), piece);
+  });
+  expect([sent.includes("chunk"), chunksOf(copy)]).toEqual([false, [2, 3]]);
+});
 
 test("a patch is never applied to the file that replaces its copy", async () => {
   const { dir, copy } = await mixture();
