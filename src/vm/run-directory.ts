@@ -15,6 +15,7 @@
  *     lease                 until when the VM may run; watchdog.json: its watchdog; fenced.json: what that killed
  *     guard                 the processes of the VM and its guard, and the exit status: see guard.sh
  *     disk.raw              the volume, sparse; or pool: a link to the directory that has it (`volume-directory.ts`)
+ *     disk.raw.patch/       beside a second copy: changes that its resync has received (`volume-patch.ts`)
  *     disk.json             the size that the volume must have; scrub.json: how far its scrub has come
  *     link/                 key and name of the link to the second copy, on the owner
  *     tpm/                  socket and present state of the TPM
