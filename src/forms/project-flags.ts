@@ -1,7 +1,8 @@
 /** Arguments and flags of the commands about projects. */
 
 import { Args, Flags } from "@oclif/core";
-import type { ProjectResource } from "../transport/messages.generated.ts";
+import { parsePortRanges } from "../base/port-ranges.ts";
+import type { ProjectRequest, ProjectResource } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";
 import { parseName, parseWholeNumber } from "../client/values/name.ts";
 import { sizeText, withoutEmpty, type Words } from "./setting-forms.ts";
@@ -31,22 +32,39 @@ const size = Flags.custom<Limit>({
   parse: async (text) => (text === none ? none : parseMebibytes(text, { least: 0, most })),
 });
 
-export const limitFlags = {
+const limitFlags = {
   cpus: count({ description: "Limit of the virtual CPUs." }),
   memory: size({ description: "Limit of the memory." }),
   disk: size({ description: "Limit of the disks. One with a second copy counts twice." }),
   vms: count({ description: "Limit of the number of VMs, services and unfinished tasks." }),
 };
 
-export function limitsOf(flags: Record<keyof typeof limitFlags, Limit | undefined>): Init<ProjectResource>[] {
+export const projectFlags = {
+  ...limitFlags,
+  ports: Flags.custom<string>({ parse: async (text) => (text === none ? none : parsePortRanges(text)) })({
+    description: "Ports that the users of the project may publish, such as 8000-8099,9000. Replaces the former ones.",
+    helpValue: `PORTS|${none}`,
+  }),
+};
+
+type Limits = Record<keyof typeof limitFlags, Limit | undefined>;
+
+/** What a request changes of a project, or what a project has. */
+export type ProjectSettings = Pick<Init<ProjectRequest>, "limits" | "ports">;
+
+export function projectSettingsOf(flags: Limits & { readonly ports?: string | undefined }): ProjectSettings {
+  return { limits: limitsOf(flags), ports: flags.ports === none ? "" : flags.ports };
+}
+
+function limitsOf(flags: Limits): Init<ProjectResource>[] {
   const { cpus, memory: memoryMib, disk: diskMib, vms } = flags;
   return Object.entries({ cpus, memoryMib, diskMib, vms }).flatMap(([resource, limit]) =>
     limit === undefined ? [] : [limit === none ? { resource } : { resource, isLimited: true, limit }],
   );
 }
 
-/** Returns the flags that give a project these limits. */
-export function limitWords(limits: readonly Init<ProjectResource>[]): Words {
+/** Returns the flags that give a project these settings. */
+export function projectWords({ limits = [], ports }: ProjectSettings): Words {
   const limitOf = (name: string) => limits.find(({ resource, isLimited }) => resource === name && isLimited)?.limit;
   const sizeOf = (name: string) => (limitOf(name) === undefined ? undefined : sizeText(limitOf(name) as number));
   return withoutEmpty({
@@ -54,5 +72,6 @@ export function limitWords(limits: readonly Init<ProjectResource>[]): Words {
     memory: sizeOf("memoryMib"),
     disk: sizeOf("diskMib"),
     vms: limitOf("vms"),
+    ports: ports || undefined,
   });
 }

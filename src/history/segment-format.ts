@@ -3,7 +3,7 @@
  *
  *     member 0        {"format":1,"after":120,"upTo":988,"counts":[131,127,…]}
  *     members 1 to 8  [index, place, timeMs, kind, what, subject, node, text, by, request, credential, source, vmUuid]
- *                     …
+ *                     … with the project as a further item, if the VM has one
  *
  * All events of a VM are in the same one of the eight buckets, so a search inflates an eighth of a file. The extra
  * field of the first header (RFC 1952, 2.3.1.1) is the index of the file. The checksum of gzip does not cover it:
@@ -152,12 +152,13 @@ function lineOf(event: ShownEvent): string {
   const { index, place, timeMs, kind, what, subject, node, text, by, request } = event;
   const { credential = null, source = null, vmUuid = null } = event;
   const line: Line = [index, place, timeMs, kind, what, subject, node, text, by, request, credential, source, vmUuid];
-  return JSON.stringify(line);
+  return JSON.stringify(event.project === undefined ? line : [...line, event.project]);
 }
 
 function eventIn(line: string, { after, upTo }: IndexRange): ShownEvent {
-  const fields = JSON.parse(line) as Line;
-  const [index, place, timeMs, kind, what, subject, node, text, by, request, credential, source, vmUuid] = fields;
+  const fields = JSON.parse(line) as [...Line, string?];
+  const [index, place, timeMs, kind, what, subject, node, text, by, request, credential, source, vmUuid, project] =
+    fields;
   if (!(index > after && index <= upTo) || vmUuid === undefined) throw new Error("a line is not one of its events");
   return {
     index,
@@ -173,6 +174,7 @@ function eventIn(line: string, { after, upTo }: IndexRange): ShownEvent {
     ...(credential !== null && { credential }),
     ...(source !== null && { source }),
     ...(vmUuid !== null && { vmUuid }),
+    ...(project !== undefined && { project }),
   };
 }
 

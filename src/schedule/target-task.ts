@@ -22,6 +22,16 @@ export interface RestoreOrder {
 /** The first line on stdin. It is no argument, because it contains the keys. Without `restore`, it asks for a list. */
 export interface TargetTask extends TargetOfSchedule {
   readonly restore?: RestoreOrder;
+  /** For a list: the tags of the VMs that the cluster has. The files of all other VMs then get `owner`. */
+  readonly presentTags?: readonly string[];
+}
+
+/** The VM in a backup. */
+export interface SavedVmHead {
+  readonly uuid: string;
+  readonly spec: VmSpec;
+  /** The cluster whose schedule has written the file. */
+  readonly clusterId?: string | undefined;
 }
 
 export interface TargetFile {
@@ -32,12 +42,14 @@ export interface TargetFile {
   readonly tag: string;
   readonly takenMs: number;
   readonly bytes: number;
+  /** As the newest file of its VM says. Absent if that was not asked for, or cannot be read. */
+  readonly owner?: { readonly project?: string | undefined; readonly clusterId?: string | undefined } | undefined;
 }
 
 export type TargetLine =
   | { readonly kind: "files"; readonly files: readonly TargetFile[] }
-  /** The process has changed nothing yet, and waits for a line on stdin. `spec` is that of the VM in the backup. */
-  | { readonly kind: "asks"; readonly spec: VmSpec }
+  /** The process has changed nothing yet, and waits for a line on stdin. */
+  | ({ readonly kind: "asks" } & SavedVmHead)
   | { readonly kind: "progress"; readonly text: string }
   | { readonly kind: "restored"; readonly notes: readonly string[] }
   | { readonly kind: "failed"; readonly code: ErrorCode; readonly message: string; readonly next?: string | undefined };

@@ -24,6 +24,8 @@ export type Caller =
       readonly name: string;
       readonly role: Role;
       readonly number: number;
+      /** The role holds only for the VMs of these projects. Absent: for the whole cluster. */
+      readonly projects?: readonly string[];
       readonly byWeb?: true;
       /** The secret of the call is an API token. */
       readonly byToken?: true;

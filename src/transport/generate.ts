@@ -180,7 +180,7 @@ function serviceText({ name, methods }: Schema["services"][number], packageName:
     lines([
       `  ${lower(method.name)}: method(`,
       `    "/${packageName}.${name}/${method.name}",`,
-      `    ${JSON.stringify(method.may)},`,
+      `    { may: ${JSON.stringify(method.may)}, project: "${method.project}" },`,
       `    [${method.requestStream}, ${method.responseStream}] as const,`,
       `    [write${method.request}, read${method.request}],`,
       `    [write${method.response}, read${method.response}],`,

@@ -52,7 +52,7 @@ function healthMethod<Response, IsStream extends boolean>(
   const path = `/grpc.health.v1.Health/${name}`;
   return method<HealthRequest, Response, false, IsStream>(
     path,
-    ["stranger"],
+    { may: ["stranger"], project: "open" },
     [false, isStream],
     [ofClient, readRequest],
     [write, ofClient],

@@ -1,12 +1,16 @@
 /** Decides which callers may call a method. `blixard.proto` names the roles beside each method. */
 
 import { UserError } from "../base/errors.ts";
+import { rightsInWords } from "../base/rights-text.ts";
 import type { Role } from "../machine/model/role.ts";
 import type { Caller } from "./caller.ts";
 
 /** Each of these is one bit. A method has the bits of the roles that it names, a caller those that it satisfies. */
 const bits = { stranger: 1, former: 32, web: 64, node: 2, viewer: 4, operator: 8, admin: 16 } as const;
 export type Requirement = keyof typeof bits;
+
+/** A user of projects satisfies none of these requirements. Only methods that are open to such users get these bits. */
+const projectBits = { viewer: 128, operator: 256 } as const;
 
 /** The meaning of a method for a user who is limited to projects. The head of `blixard.proto` explains the words. */
 export type ProjectAccess = "closed" | "open" | "checked" | `vm ${string}`;
@@ -31,7 +35,8 @@ export function rightsOf(caller: Caller): number {
     case "web":
       return bits.web;
     case "user":
-      return rightsOfRole[caller.role];
+      if (caller.projects === undefined) return rightsOfRole[caller.role];
+      return bits.stranger | projectBits.viewer | (caller.role === "viewer" ? 0 : projectBits.operator);
     case "local":
       return rightsOfRole[caller.role] | (caller.mayBeNode === true ? bits.node : 0);
   }
@@ -53,6 +58,16 @@ export function parseRequirements(text: string): readonly Requirement[] | undefi
 interface RestrictedMethod {
   readonly path: string;
   readonly may: readonly Requirement[];
+  /** Default: closed. */
+  readonly project?: ProjectAccess;
+}
+
+function bitsOf({ may, project = "closed" }: RestrictedMethod): number {
+  const ofRoles = may.reduce((sum, each) => sum | bits[each], 0);
+  if (project === "closed") return ofRoles;
+  return (
+    ofRoles | (may.includes("viewer") ? projectBits.viewer : 0) | (may.includes("operator") ? projectBits.operator : 0)
+  );
 }
 
 export class Permissions {
@@ -62,7 +77,7 @@ export class Permissions {
   /** `node` is the name of this node, for error messages. */
   constructor(node: string, methods: readonly RestrictedMethod[]) {
     this.#node = node;
-    this.#bits = new Map(methods.map(({ path, may }) => [path, may.reduce((sum, each) => sum | bits[each], 0)]));
+    this.#bits = new Map(methods.map((method) => [method.path, bitsOf(method)]));
   }
 
   /** The name of this node. */
@@ -91,6 +106,11 @@ export class Permissions {
       const { next = "Ask an administrator for a token, and run `blixard login`." } = caller;
       return new UserError("UNAUTHENTICATED", `${node} does not know you${reason}`, { node, next });
     }
+    if (caller.kind === "user" && ((this.of(path) ?? 0) & rightsOfRole[caller.role]) !== 0)
+      return new UserError("FORBIDDEN", `${nameOf(caller)}; ${wordsOf(path)} concerns the whole cluster`, {
+        node,
+        next: "Ask a user who is not limited to projects.",
+      });
     const needed = (Object.keys(bits) as Requirement[]).findLast((name) => ((this.of(path) ?? 0) & bits[name]) !== 0);
     return new UserError("FORBIDDEN", `${nameOf(caller)}; ${wordsOf(path)} needs ${needed}`, { node });
   }
@@ -105,7 +125,7 @@ function nameOf(caller: Exclude<Caller, { kind: "stranger" }>): string {
     case "web":
       return "the web console has no rights of its own";
     case "user":
-      return `${caller.name} is ${caller.role}`;
+      return `${caller.name} is ${rightsInWords(caller)}`;
     case "local":
       return `this is a connection for ${caller.role}s`;
   }

@@ -13,6 +13,7 @@ import type { Requirement } from "./permissions.ts";
 export const reflectionMethods = ["v1", "v1alpha"].map((version) => ({
   path: `/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`,
   may: ["viewer"] satisfies Requirement[],
+  project: "open" as const,
 }));
 
 /** The encoded response to a request; null if the request is malformed. */

@@ -36,6 +36,7 @@ import {
   vmMethods,
   workerMethods,
 } from "./messages.generated.ts";
+import { methodsByService } from "./methods-by-service.ts";
 import { OpenCalls } from "./open-calls.ts";
 import type { PeerService } from "./peer.ts";
 import type { Page } from "./pages.ts";
@@ -97,16 +98,7 @@ export interface RunningServer {
   close(graceMs: number): Promise<void>;
 }
 
-const services: readonly Readonly<Record<string, AnyMethod>>[] = [
-  peerMethods,
-  clusterMethods,
-  kvMethods,
-  vmMethods,
-  serviceMethods,
-  taskMethods,
-  workerMethods,
-  imageMethods,
-];
+const services: readonly Readonly<Record<string, AnyMethod>>[] = [peerMethods, ...Object.values(methodsByService)];
 
 /** Upper limit of the deadline of a call, also for calls without one. */
 const longestCallMs = 10 * 60 * 1000;
@@ -134,6 +126,8 @@ function definitionOf(methods: Readonly<Record<string, AnyMethod>>): ServiceDefi
 
 /** Context of a call. The signal is created on demand: few handlers use it, and it costs a tenth of a call. */
 class ServedCall implements CallContext {
+  /** A field, not a getter: a handler that copies the context must not lose the user for whom it calls another node. */
+  readonly caller: Caller;
   readonly deadlineMs: number;
   readonly #call: AnyCall;
   #controller: AbortController | undefined;
@@ -143,14 +137,8 @@ class ServedCall implements CallContext {
     const deadline = call.getDeadline();
     const leftMs = (typeof deadline === "number" ? deadline : deadline.getTime()) - Date.now();
     this.deadlineMs = leftMs === Infinity ? defaultMs : Math.max(0, Math.min(leftMs, longestCallMs));
+    this.caller = callerOf(call);
     this.#call = call;
-  }
-
-  get caller(): Caller {
-    const { caller, metadata } = this.#call;
-    if (caller !== undefined) return caller;
-    const [text] = metadata?.get(callerField) ?? [];
-    return typeof text === "string" ? readCaller(text) : stranger;
   }
 
   get signal(): AbortSignal {
@@ -161,6 +149,12 @@ class ServedCall implements CallContext {
     else this.#call.on("cancelled", () => controller.abort());
     return controller.signal;
   }
+}
+
+function callerOf({ caller, metadata }: AnyCall): Caller {
+  if (caller !== undefined) return caller;
+  const [text] = metadata?.get(callerField) ?? [];
+  return typeof text === "string" ? readCaller(text) : stranger;
 }
 
 function statusOf(error: unknown, method: string, report: Report): ReturnType<typeof toStatus> {

@@ -1,5 +1,6 @@
 /** The secrets with which the web process has made calls on one connection. */
 
+import { rightsInWords } from "../base/rights-text.ts";
 import type { Caller } from "./caller.ts";
 
 /** Returns the user for whom a secret stands now. */
@@ -12,16 +13,19 @@ const misplaced: Caller = { kind: "stranger", reason: "only the web console may 
 
 export class WebSecrets {
   readonly #identify: IdentifySecret;
-  /** The role that each secret had at its first call. */
-  readonly #roles = new Map<string, string>();
+  /** The rights that each secret had at its first call. */
+  readonly #rights = new Map<string, string>();
 
   constructor(identify: IdentifySecret) {
     this.#identify = identify;
   }
 
-  /** True if a login has ended, or its role has changed. Then its streams must end, too. */
+  /** True if a login has ended, or its rights have changed. Then its streams must end, too. */
   get isRevoked(): boolean {
-    return [...this.#roles].some(([secret, role]) => this.#identify(secret)?.role !== role);
+    return [...this.#rights].some(([secret, rights]) => {
+      const user = this.#identify(secret);
+      return user === undefined || rightsInWords(user) !== rights;
+    });
   }
 
   /** Returns who makes a call with `secret` on a connection of `caller`. It never has the rights of the connection. */
@@ -29,9 +33,9 @@ export class WebSecrets {
     if (caller.kind !== "web") return misplaced;
     const user = this.#identify(secret);
     if (user === undefined) return ended;
-    if (this.#roles.has(secret)) return user;
-    if (this.#roles.size >= mostSecrets) return { kind: "stranger", reason: "the connection has too many logins" };
-    this.#roles.set(secret, user.role);
+    if (this.#rights.has(secret)) return user;
+    if (this.#rights.size >= mostSecrets) return { kind: "stranger", reason: "the connection has too many logins" };
+    this.#rights.set(secret, rightsInWords(user));
     return user;
   }
 }

@@ -5,7 +5,7 @@
  */
 
 import { fileURLToPath } from "node:url";
-import type { Requirement } from "./permissions.ts";
+import type { ProjectAccess, Requirement } from "./permissions.ts";
 import { Reader, Writer } from "./wire-buffer.ts";
 
 /** A message as input for encoding: omitted fields are zero. */
@@ -27,6 +27,8 @@ export interface Method<Request, Response, RequestStream extends boolean, Respon
   readonly path: string;
   /** Roles that may call the method. */
   readonly may: readonly Requirement[];
+  /** Default: closed. */
+  readonly project?: ProjectAccess;
   readonly requestStream: RequestStream;
   readonly responseStream: ResponseStream;
   readonly requestSerialize: (message: Init<Request>) => Buffer;
@@ -39,6 +41,7 @@ export interface Method<Request, Response, RequestStream extends boolean, Respon
 export interface AnyMethod {
   readonly path: string;
   readonly may: readonly Requirement[];
+  readonly project?: ProjectAccess;
   readonly requestStream: boolean;
   readonly responseStream: boolean;
   readonly requestSerialize: (message: never) => Buffer;
@@ -62,7 +65,7 @@ export function decode<T>(read: ReadMessage<T>, bytes: Buffer): T {
 /** Defines a method; called by the generated code. */
 export function method<Request, Response, RequestStream extends boolean, ResponseStream extends boolean>(
   path: string,
-  may: readonly Requirement[],
+  { may, project }: { readonly may: readonly Requirement[]; readonly project: ProjectAccess },
   [requestStream, responseStream]: readonly [RequestStream, ResponseStream],
   [writeRequest, readRequest]: readonly [WriteMessage<Request>, ReadMessage<Request>],
   [writeResponse, readResponse]: readonly [WriteMessage<Response>, ReadMessage<Response>],
@@ -70,6 +73,7 @@ export function method<Request, Response, RequestStream extends boolean, Respons
   return {
     path,
     may,
+    project,
     requestStream,
     responseStream,
     requestSerialize: (message) => encode(writeRequest, message),

@@ -91,12 +91,28 @@ export const limitNames = ["vms", "cpus", "memory", "disk"] as const;
 export interface ProjectRow {
   readonly name: string;
   readonly use: Readonly<Record<(typeof limitNames)[number], ResourceUse>>;
+  /** The ports that its users may publish. */
+  readonly ports: string;
 }
 
 export interface UserRow {
   readonly name: string;
   readonly role: string;
+  /** Empty: the role holds for the whole cluster. */
+  readonly projects: readonly string[];
   readonly access: string;
+  readonly tokens: readonly TokenRow[];
+}
+
+/** A token for the HTTP API, without its secret. */
+export interface TokenRow {
+  readonly user: string;
+  readonly id: string;
+  readonly label: string;
+  /** Its role and projects, in words. */
+  readonly rights: string;
+  readonly expiresAtMs: number;
+  readonly isExpired: boolean;
 }
 
 export interface Invitation {

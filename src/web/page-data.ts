@@ -44,12 +44,14 @@ export interface Frame {
   readonly cluster: string;
   /** The flags that a command needs to reach it. */
   readonly commandFlags: readonly string[];
+  /** The projects to which the user is limited. Empty: the user sees the whole cluster. */
+  readonly projects: readonly string[];
   /** The state in a few words, for the title of the tab. */
   readonly summary: string;
   readonly verdict: { readonly tone: "good" | "bad" | "none"; readonly word: string; readonly text: string };
   readonly notices: readonly { readonly text: Sentence; readonly link?: Link }[];
-  /** Why the user cannot change the cluster, type into guests, or act as administrator. Empty: the user can. */
-  readonly refusals: { readonly change: string; readonly type: string; readonly admin: string };
+  /** Why the user cannot change VMs, change workers or images, type into guests, or administer. Empty: it can. */
+  readonly refusals: Readonly<Record<"change" | "cluster" | "type" | "admin", string>>;
 }
 
 export interface State {

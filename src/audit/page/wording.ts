@@ -62,7 +62,7 @@ export class Wording {
     const { node, vm, what, text } = event;
     // The tables of sentences are plain objects, and a file can have any word.
     const word = what in Object.prototype ? `“${what}”` : what;
-    const shown = { ...event, what: word, text: this.text(text), nodeId: node, vmUuid: vm };
+    const shown = { ...event, what: word, text: this.text(text), nodeId: node, vmUuid: vm, project: "" };
     const parts = eventSentence(shown, (id) => this.#names.get(id) ?? id);
     return markup`${parts.map((part) => (typeof part === "string" ? part : "bold" in part && part.bold))}`;
   }

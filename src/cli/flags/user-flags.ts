@@ -16,6 +16,14 @@ export const userArgument = Args.custom<string>({ parse: async (text) => parseNa
 
 export const roleFlag = Flags.string({ description: "Role of the user.", required: true, options: roles });
 
+const projects = Flags.custom<string>({ parse: async (text) => parseName(text, "project"), helpValue: "NAME" });
+
+export const projectsFlag = projects({
+  description: "Let the role hold only for the VMs of this project. Not for admins. Can be repeated.",
+  multiple: true,
+  multipleNonGreedy: true,
+});
+
 export const ttlFlag = Flags.custom<number>({ parse: async (text) => parseDuration(text, longestTtlMs) })({
   description: "Lifetime of the token, at most 24h. [default: 1h]",
   helpValue: "DURATION",
@@ -34,6 +42,12 @@ export const tokenFlags = {
     description: "Create a token for the HTTP API. It can be used until it expires or is revoked.",
   }),
   role: Flags.string({ ...forApi, description: "Role of the API token. [default: that of the user]", options: roles }),
+  project: projects({
+    ...forApi,
+    description: "Limit the API token to this project. Can be repeated. [default: the projects of the user]",
+    multiple: true,
+    multipleNonGreedy: true,
+  }),
   label: Flags.custom<string>({ parse: async (text) => parseName(text, "label") })({
     ...forApi,
     description: "Name that says where the API token is used.",

@@ -5,17 +5,26 @@ import type { ApiTokenInfo, CreateApiTokenResponse, ListUsersResponse } from "..
 import type { Answer } from "../terminal/answer.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { type Column, renderTable } from "./table.ts";
+import { rightsInWords } from "../../base/rights-text.ts";
 
 interface TokenRow {
   readonly name: string;
   readonly id: string;
   readonly role: string;
+  readonly projects?: readonly string[];
   readonly label: string | null;
   readonly expiresAt: string;
 }
 
-function rowOf(name: string, { id, role, label, expiresAtMs }: ApiTokenInfo): TokenRow {
-  return { name, id, role, label: label || null, expiresAt: new Date(expiresAtMs).toISOString() };
+function rowOf(name: string, { id, role, projects, label, expiresAtMs }: ApiTokenInfo): TokenRow {
+  return {
+    name,
+    id,
+    role,
+    ...(projects.length > 0 && { projects }),
+    label: label || null,
+    expiresAt: new Date(expiresAtMs).toISOString(),
+  };
 }
 
 /** Prints only the token on stdout, so that scripts can read it. */
@@ -25,7 +34,7 @@ export function apiTokenCreated(name: string, { token, info }: CreateApiTokenRes
     json: { token, ...row },
     text: () => token,
     notes: [
-      `lets ${name} use the HTTP API as ${row.role} until ${row.expiresAt}; it is shown only once`,
+      `lets ${name} use the HTTP API as ${rightsInWords(row)} until ${row.expiresAt}; it is shown only once`,
       `revoke it with \`blixard user revoke ${name} ${row.id}\``,
     ],
   };
@@ -40,7 +49,7 @@ export function apiTokenList({ users, freshness }: ListUsersResponse, nowMs: num
   const columns: readonly Column<TokenRow>[] = [
     { heading: "USER", cell: ({ name }) => name },
     { heading: "ID", cell: ({ id }) => id },
-    { heading: "ROLE", cell: ({ role }) => role },
+    { heading: "ROLE", cell: rightsInWords },
     { heading: "LABEL", cell: ({ label }) => label },
     { heading: "EXPIRES", cell: ({ expiresAt }) => (Date.parse(expiresAt) > nowMs ? expiresAt : "expired") },
   ];

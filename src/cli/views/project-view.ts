@@ -24,16 +24,25 @@ export const projectListing: Listing<ProjectView> = {
     cpus: { cell: (project) => useOf(project, "cpus"), right: true },
     memory: { cell: (project) => useOf(project, "memoryMib"), right: true },
     disk: { cell: (project) => useOf(project, "diskMib"), right: true },
+    ports: { cell: ({ ports }) => ports },
   },
-  usual: () => ["name", "vms", "cpus", "memory", "disk"],
+  usual: (projects) => [
+    "name",
+    "vms",
+    "cpus",
+    "memory",
+    "disk",
+    ...(projects.some(({ ports }) => ports) ? ["ports"] : []),
+  ],
   filters: ["name"],
 };
 
-function projectJson({ name, resources }: ProjectView) {
+function projectJson({ name, resources, ports }: ProjectView) {
   return {
     name,
     limits: Object.fromEntries(resources.map(({ resource, isLimited, limit }) => [resource, isLimited ? limit : null])),
     used: Object.fromEntries(resources.map(({ resource, used }) => [resource, used])),
+    ...(ports !== "" && { ports }),
   };
 }
 
@@ -47,11 +56,18 @@ export function projectList({ projects, freshness }: ListProjectsResponse, choic
   };
 }
 
-export function projectChanged(name: string, what: string, { index, changed, project }: ProjectResponse): Answer {
+export function projectChanged(
+  name: string,
+  what: string,
+  { index, changed, project, warnings }: ProjectResponse,
+): Answer {
   const isOver = project?.resources.some(({ isLimited, used, limit }) => isLimited && used > limit) === true;
   return {
     json: { name, ...(project && projectJson(project)), index, changed },
     text: () => `project ${name} ${changed ? what : "has these limits already"}`,
-    notes: isOver ? ["it uses more than a limit allows; its workloads run on, and cannot get more of that"] : [],
+    notes: [
+      ...(isOver ? ["it uses more than a limit allows; its workloads run on, and cannot get more of that"] : []),
+      ...warnings.map((text) => `warning: ${text}`),
+    ],
   };
 }

@@ -8,6 +8,7 @@ import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
 import { type Column, renderTable } from "./table.ts";
 import type { LoggedIn } from "../../client/logins/login.ts";
+import { rightsInWords } from "../../base/rights-text.ts";
 
 /** The columns of `user list`. */
 export const userListing: Listing<UserInfo> = {
@@ -15,6 +16,7 @@ export const userListing: Listing<UserInfo> = {
   columns: {
     name: { cell: ({ name }) => name },
     role: { cell: ({ role }) => role },
+    projects: { cell: ({ projects }) => projects.join(",") },
     keys: { cell: ({ keys }) => String(keys.length), right: true },
     token: { cell: ({ invited }) => (invited ? "not used" : "") },
     web: { cell: ({ hasPassword, issuer }) => (hasPassword ? "password" : issuer) },
@@ -22,6 +24,7 @@ export const userListing: Listing<UserInfo> = {
   usual: (users) => [
     "name",
     "role",
+    ...(users.some(({ projects }) => projects.length > 0) ? ["projects"] : []),
     "keys",
     "token",
     ...(users.some((user) => user.hasPassword || user.issuer) ? ["web"] : []),
@@ -59,8 +62,11 @@ export function scrapeDirectory(name: string, { path, targets }: ScrapeDirectory
   };
 }
 
-export function roleSet(name: string, role: string, changed: boolean): Answer {
-  return { json: { name, role, changed }, text: () => `${name} is ${changed ? "" : "already "}${role}` };
+export function roleSet(name: string, role: string, changed: boolean, projects?: readonly string[]): Answer {
+  return {
+    json: { name, role, changed, ...(projects && { projects }) },
+    text: () => `${name} is ${changed ? "" : "already "}${rightsInWords({ role, projects })}`,
+  };
 }
 
 export function userRemoved(name: string): Answer {

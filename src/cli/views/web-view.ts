@@ -18,7 +18,9 @@ export function webAnswer(status: WebStatus): Answer {
   const { isOn, port, loginSeconds, urls, proxies, files, oidc, authority, authorityNames } = status;
   const servers = status.servers.map(({ settingsIndex: _index, ...server }) => server);
   const fingerprint = authority === "" ? "" : new X509Certificate(authority).fingerprint256;
-  const groups = oidc?.roles.map(({ group, role }) => `${group}=${role}`).join(", ");
+  const groups = oidc?.roles
+    .map(({ group, role, projects }) => `${group}=${role}${projects.length === 0 ? "" : `:${projects.join()}`}`)
+    .join(", ");
   const fields = [
     ["port", port === 0 ? "a free one on each node" : String(port)],
     ["also at", urls.join(", ")],
@@ -34,7 +36,7 @@ export function webAnswer(status: WebStatus): Answer {
     issuer: oidc.issuer,
     clientId: oidc.clientId,
     groupsClaim: oidc.groupsClaim,
-    roles: oidc.roles,
+    roles: oidc.roles.map(({ projects, ...role }) => (projects.length === 0 ? role : { ...role, projects })),
   };
   return {
     json: { isOn, port, loginSeconds, urls, proxies, files, oidc: provider, authority, authorityNames, servers },

@@ -2,31 +2,13 @@
 
 import { randomUUID } from "node:crypto";
 import { type CallOptions, type Connection, type StreamOptions, isRepeatable } from "../../transport/client.ts";
-import {
-  type KvBatchRequest,
-  clusterMethods,
-  imageMethods,
-  kvMethods,
-  serviceMethods,
-  taskMethods,
-  vmMethods,
-  workerMethods,
-} from "../../transport/messages.generated.ts";
+import type { KvBatchRequest } from "../../transport/messages.generated.ts";
+import { methodsByService } from "../../transport/methods-by-service.ts";
 import type { AnyMethod, Init } from "../../transport/wire.ts";
 import { realClock } from "./clock.ts";
 import { type RequestKind, withRetries } from "./retry.ts";
 
 export type ServiceName = Exclude<keyof Connection, "address" | "connectTo" | "openDisk" | "close">;
-
-const services: Readonly<Record<ServiceName, Readonly<Record<string, AnyMethod>>>> = {
-  cluster: clusterMethods,
-  kv: kvMethods,
-  vm: vmMethods,
-  service: serviceMethods,
-  task: taskMethods,
-  worker: workerMethods,
-  image: imageMethods,
-};
 
 /** A method by the names that a `Connection` has for it. */
 export interface AnyCall {
@@ -38,8 +20,8 @@ export interface AnyCall {
 
 /** Returns all calls that have one request. */
 export function allCalls(): readonly AnyCall[] {
-  return (Object.keys(services) as ServiceName[]).flatMap((service) =>
-    Object.entries(services[service])
+  return (Object.keys(methodsByService) as ServiceName[]).flatMap((service) =>
+    Object.entries(methodsByService[service])
       .filter(([, method]) => !method.requestStream)
       .map(([name, method]) => ({ service, name, method, kind: kindOf(method) })),
   );

@@ -54,7 +54,8 @@ export default class ClusterWeb extends DaemonCommand {
     "oidc-client": Flags.string({ description: "The client id that the provider knows.", helpValue: "ID" }),
     "oidc-secret-file": Flags.string({ description: "Read the client secret from this file.", helpValue: "FILE" }),
     "oidc-role": Flags.string({
-      description: "Give a role to the members of a group. Replaces all former ones.",
+      description:
+        "Give a role to the members of a group; with GROUP=ROLE:PROJECT,PROJECT only in these projects. Replaces all former ones.",
       multiple: true,
       multipleNonGreedy: true,
       helpValue: "GROUP=ROLE",
@@ -120,8 +121,8 @@ async function providerOf(flags: Given): Promise<NonNullable<Init<SetWebRequest>
   const { "oidc-issuer": issuer = "", "oidc-client": clientId = "", "oidc-secret-file": file } = flags;
   // The name of a group may contain `=`, as in LDAP.
   const roles = (flags["oidc-role"] ?? []).map((text) => {
-    const [, group = text, role = ""] = /^(.*)=([^=]*)$/s.exec(text) ?? [];
-    return { group, role };
+    const [, group = text, role = "", projects] = /^(.*)=([^=:]*)(?::([^=]*))?$/s.exec(text) ?? [];
+    return { group, role, projects: projects?.split(",") ?? [] };
   });
   const clientSecret = file === undefined ? "" : secretIn(file);
   return { issuer, clientId, clientSecret, groupsClaim: flags["oidc-groups-claim"] ?? "", roles };

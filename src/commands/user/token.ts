@@ -2,6 +2,7 @@ import { tokenFlags, tokenSecondsOf, userArgument } from "../../cli/flags/user-f
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { apiTokenCreated } from "../../cli/views/api-token-view.ts";
 import { userToken } from "../../cli/views/user-view.ts";
+import { requireProjectLevel } from "../../client/logins/project-level.ts";
 
 export default class UserToken extends DaemonCommand {
   static override summary = "Create another token for a user, to log in on a further machine, or for the HTTP API.";
@@ -19,9 +20,11 @@ export default class UserToken extends DaemonCommand {
     const { name } = args;
     const ttlSeconds = tokenSecondsOf(flags);
     if (flags.api) {
-      const { role, label } = flags;
-      const created = await this.daemon(flags).write((daemon, request, options) =>
-        daemon.cluster.createApiToken({ request, name, role, label, ttlSeconds }, options),
+      const { role, label, project: projects } = flags;
+      const session = this.daemon(flags);
+      await requireProjectLevel(session, projects);
+      const created = await session.write((daemon, request, options) =>
+        daemon.cluster.createApiToken({ request, name, role, projects, label, ttlSeconds }, options),
       );
       return this.print(flags, apiTokenCreated(name, created));
     }

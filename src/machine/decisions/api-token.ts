@@ -1,5 +1,6 @@
 /** Decisions about tokens for the HTTP API. */
 
+import { rightsInWords } from "../../base/rights-text.ts";
 import { type ApiToken, type ApiTokenCommand, idOfToken, lowerRole } from "../model/api-token.ts";
 import { userSubject } from "../model/credential-record.ts";
 import { type Decision, type Write, accept, refuse } from "../model/decision.ts";
@@ -7,29 +8,44 @@ import type { Moment } from "../model/moment.ts";
 import { recordEvent } from "../state/events.ts";
 import type { User } from "../state/query.ts";
 import { phrase } from "../texts/wording.ts";
+import { projectsField } from "../model/project-rights.ts";
+import type { MachineState } from "../state/state.ts";
+import { grantRefusal } from "./project-rights.ts";
 
 /** Of one user. */
 const mostTokens = 32;
 
-export function decideApiToken(known: User, command: ApiTokenCommand, moment: Moment): Decision {
+export function decideApiToken(state: MachineState, known: User, command: ApiTokenCommand, moment: Moment): Decision {
   return command.kind === "api-token-create"
-    ? decideCreation(known, command, moment)
+    ? decideCreation(state, known, command, moment)
     : decideRevocation(known, command.id);
 }
 
 /** It also deletes the expired tokens of the user. */
 function decideCreation(
+  state: MachineState,
   known: User,
-  { sha256, ttlMs, role = known.user.role, label, replaces }: Extract<ApiTokenCommand, { kind: "api-token-create" }>,
+  command: Extract<ApiTokenCommand, { kind: "api-token-create" }>,
   { dateMs }: Moment,
 ): Decision {
   const { name, user } = known;
+  const { sha256, ttlMs, role = user.role, projects = user.projects, label, replaces } = command;
   // The provider decides the role of such a user at each login.
   if (user.oidc !== undefined) return refuse("WRONG_STATE", "user-of-provider", name);
   if (lowerRole(role, user.role) !== role) return refuse("INVALID_ARGUMENT", "api-token-role", name, user.role, role);
+  const foreign = projects?.find((project) => user.projects?.includes(project) === false);
+  if (foreign !== undefined) return refuse("INVALID_ARGUMENT", "api-token-projects", name, foreign);
+  const refusal = grantRefusal(state, role, projects);
+  if (refusal !== null) return refusal;
   const kept = (user.apiTokens ?? []).filter((token) => token.expiresAtMs > dateMs && token.sha256 !== replaces);
   if (kept.length >= mostTokens) return refuse("CONFLICT", "too-many-api-tokens", name, mostTokens);
-  const token: ApiToken = { sha256, role, expiresAtMs: dateMs + ttlMs, ...(label === undefined ? {} : { label }) };
+  const token: ApiToken = {
+    sha256,
+    role,
+    expiresAtMs: dateMs + ttlMs,
+    ...(label === undefined ? {} : { label }),
+    ...projectsField(projects),
+  };
   return accept(token, tokensWrite(known, [...kept, token]), eventOf(name, "api-token-created", token));
 }
 
@@ -46,6 +62,6 @@ function tokensWrite({ name, keys, user }: User, apiTokens: readonly ApiToken[])
 }
 
 function eventOf(subject: string, what: string, token: ApiToken): Write {
-  const text = phrase("api-token", idOfToken(token), token.role);
+  const text = phrase("api-token", idOfToken(token), rightsInWords(token));
   return recordEvent({ kind: "user", what, subject, node: null, text });
 }

@@ -2,13 +2,14 @@
 
 import type { Command, WorkerAnswered } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
-import { type ProjectCommand, type ProjectRecord, resources, shareOf } from "../model/project-record.ts";
-import type { VmRecord } from "../model/records.ts";
+import { type ProjectCommand, type ProjectRecord, type Resource, resources, shareOf } from "../model/project-record.ts";
+import type { VmSpec } from "../model/records.ts";
 import { recordEvent } from "../state/events.ts";
 import type { MachineState } from "../state/state.ts";
 import { noUsage } from "../state/views.ts";
 import { phrase } from "../texts/wording.ts";
-import { listNetworks } from "../state/query.ts";
+import { webSettingsOf } from "../state/logins.ts";
+import { listNetworks, listUsers } from "../state/query.ts";
 
 const projectLimit = 10_000;
 
@@ -23,19 +24,33 @@ export function decideProject(state: MachineState, command: ProjectCommand): Dec
     const network = listNetworks(state).find(({ project }) => project === name);
     if (network !== undefined) return refuse("WRONG_STATE", "project-with-network", name, network.name);
     const count = state.projectUsage.get(name)?.vms ?? 0;
-    return count > 0 ? refuse("WRONG_STATE", "project-in-use", name, count) : written(name, null, "deleted");
+    if (count > 0) return refuse("WRONG_STATE", "project-in-use", name, count);
+    return holderRefusal(state, name) ?? written(name, null, "deleted");
   }
   const wanted = { ...before, ...command.limits };
-  const record: ProjectRecord = Object.fromEntries(
-    resources.flatMap((it) => (wanted[it] == null ? [] : [[it, wanted[it]]])),
-  );
+  const { ports = before?.ports ?? null } = command;
+  const record: ProjectRecord = {
+    ...Object.fromEntries(resources.flatMap((it) => (wanted[it] == null ? [] : [[it, wanted[it]]]))),
+    ...(ports !== null && { ports }),
+  };
   if (JSON.stringify(before) === JSON.stringify(record)) return accept({ changed: false } satisfies WorkerAnswered);
   return written(name, record, before === undefined ? "created" : "changed");
 }
 
+/** A later project of the same name must not inherit the users of this one. */
+function holderRefusal(state: MachineState, project: string): Refused | null {
+  const holder = listUsers(state).find(({ user }) =>
+    [user, ...(user.apiTokens ?? [])].some(({ projects }) => projects?.includes(project)),
+  );
+  if (holder !== undefined) return refuse("WRONG_STATE", "project-with-user", project, holder.name);
+  const role = webSettingsOf(state).oidc?.projectRoles?.find(({ projects }) => projects.includes(project));
+  return role === undefined ? null : refuse("WRONG_STATE", "project-with-group", project, role.group);
+}
+
 function written(name: string, record: ProjectRecord | null, what: string): Decision {
-  const { cpus = null, memoryMib = null, diskMib = null, vms = null } = record ?? {};
-  const text = record === null ? "" : phrase("project-limits", cpus, memoryMib, diskMib, vms);
+  const { cpus = null, memoryMib = null, diskMib = null, vms = null, ports } = record ?? {};
+  const limits = record === null ? "" : phrase("project-limits", cpus, memoryMib, diskMib, vms);
+  const text = ports === undefined ? limits : phrase("project-ports", limits, ports);
   const event = recordEvent({ kind: "project", what, subject: name, node: null, text });
   return accept({ changed: true } satisfies WorkerAnswered, { table: "project", key: name, record }, event);
 }
@@ -47,20 +62,26 @@ const growing: ReadonlySet<Command["kind"]> = new Set(["vm-create", "vm-set", "v
 export function withinLimits(state: MachineState, { kind }: Command, decision: Decision): Decision {
   if (!growing.has(kind) || !decision.accepted) return decision;
   for (const write of decision.writes) {
-    const refusal = write.table === "vm" && write.record !== null ? excessOf(state, write.record) : null;
+    const refusal =
+      write.table === "vm" && write.record !== null
+        ? quotaRefusal(state, write.record.spec, shareOf(write.record))
+        : null;
     if (refusal !== null) return refusal;
   }
   return decision;
 }
 
-function excessOf(state: MachineState, vm: VmRecord): Refused | null {
-  const { name, project } = vm.spec;
+/** Returns why the project has no room for a workload that needs `wants` in all, or null. */
+export function quotaRefusal(
+  state: MachineState,
+  { name, project }: VmSpec,
+  wants: Readonly<Record<Resource, number>>,
+): Refused | null {
   if (project === undefined) return null;
   const limits = state.projects.get(project);
   if (limits === undefined) return refuse("NOT_FOUND", "project-missing", project);
   const before = state.vms.get(name);
   const had = before?.spec.project === project ? shareOf(before) : noUsage;
-  const wants = shareOf(vm);
   const usage = state.projectUsage.get(project) ?? noUsage;
   for (const resource of resources) {
     const more = wants[resource] - had[resource];

@@ -8,6 +8,8 @@ import { listLogins } from "../state/logins.ts";
 import type { MachineState } from "../state/state.ts";
 import type { Moment } from "../model/moment.ts";
 import { decideApiToken } from "./api-token.ts";
+import { projectsField } from "../model/project-rights.ts";
+import { grantRefusal } from "./project-rights.ts";
 
 /** Maximum number of users, and of keys for each. */
 const userLimit = 1_000;
@@ -38,11 +40,9 @@ export function decideUser(state: MachineState, command: UserCommand, moment: Mo
       return decideLogin(known, command, moment);
     case "api-token-create":
     case "api-token-revoke":
-      return decideApiToken(known, command, moment);
-    case "user-role": {
-      const { role } = command;
-      return accept({ changed: role !== user.role }, userWrite({ ...known, user: { ...user, role } }));
-    }
+      return decideApiToken(state, known, command, moment);
+    case "user-role":
+      return decideRole(state, known, command);
     case "user-remove": {
       const ends = loginEnds(state, ({ number }) => number === user.number);
       return accept({ changed: true }, { table: "credential", key: userSubject(name), record: null }, ...ends);
@@ -74,9 +74,19 @@ export function tokenRefusal({ name, user: { token } }: KnownUser, sha256: strin
 }
 
 function decideAdd(state: MachineState, command: Command<"user-add">, moment: Moment): Decision {
-  const { name, role } = command;
-  const user = { number: moment.index, role, token: tokenOf(command, moment) };
-  return fullRefusal(state) ?? accept(issued(command, moment), userWrite({ name, keys: [], user }));
+  const { name, role, projects } = command;
+  const user = { number: moment.index, role, token: tokenOf(command, moment), ...projectsField(projects) };
+  const refusal = fullRefusal(state) ?? grantRefusal(state, role, projects);
+  return refusal ?? accept(issued(command, moment), userWrite({ name, keys: [], user }));
+}
+
+function decideRole(state: MachineState, known: KnownUser, command: Command<"user-role">): Decision {
+  const { role } = command;
+  const { projects: before, ...others } = known.user;
+  const projects = command.projects === null ? undefined : (command.projects ?? before);
+  const changed = role !== known.user.role || projects?.join() !== before?.join();
+  const user = { ...others, role, ...projectsField(projects) };
+  return grantRefusal(state, role, projects) ?? accept({ changed }, userWrite({ ...known, user }));
 }
 
 /** A login may be repeated with the same key, because the reply may have been lost. */

@@ -9,6 +9,8 @@ import { listLogins, oidcUserOf, webSettingsOf } from "../state/logins.ts";
 import { type User, getUser } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import { fullRefusal, loginEnds, tokenRefusal, userWrite } from "./user.ts";
+import { projectsField } from "../model/project-rights.ts";
+import { grantRefusal } from "./project-rights.ts";
 
 type Of<Kind extends WebCommand["kind"]> = Extract<WebCommand, { kind: Kind }>;
 
@@ -41,6 +43,10 @@ export function decideWeb(state: MachineState, command: WebCommand, moment: Mome
 function decideSettings(state: MachineState, { settings }: Of<"web-set">, { index }: Moment): Decision {
   const before = webSettingsOf(state);
   if (JSON.stringify(before) === JSON.stringify(settings)) return accept({ changed: false });
+  for (const { role, projects } of settings.oidc?.projectRoles ?? []) {
+    const refusal = grantRefusal(state, role, projects);
+    if (refusal !== null) return refusal;
+  }
   const isOidcChanged = JSON.stringify(before.oidc) !== JSON.stringify(settings.oidc);
   const ends = loginEnds(
     state,
@@ -68,15 +74,16 @@ function decidePassword(state: MachineState, command: Of<"web-password">, moment
 
 /** Issuer and subject are the identity. A name from the provider never leads to another user. */
 function decideOidc(state: MachineState, command: Of<"web-oidc-login">, moment: Moment): Decision {
-  const { issuer, subject, names, role, login } = command;
+  const { issuer, subject, names, role, projects, login } = command;
   if (webSettingsOf(state).oidc?.issuer !== issuer) return refuse("CONFLICT", "provider-changed");
   const before = oidcUserOf(state, issuer, subject);
   const name = before?.name ?? names.find((one) => !state.credentials.has(userSubject(one)));
   if (name === undefined) return refuse("ALREADY_EXISTS", "user-exists", names.at(-1) ?? "");
-  const user = { number: before?.user.number ?? moment.index, role, token: null, oidc: { issuer, subject } };
+  const number = before?.user.number ?? moment.index;
+  const user = { number, role, token: null, oidc: { issuer, subject }, ...projectsField(projects) };
   const known = { name, keys: [], user };
-  const full = before === undefined ? fullRefusal(state) : null;
-  return full ?? opened(state, known, login, moment, mostLogins - 1, userWrite(known));
+  const refusal = (before === undefined ? fullRefusal(state) : null) ?? grantRefusal(state, role, projects);
+  return refusal ?? opened(state, known, login, moment, mostLogins - 1, userWrite(known));
 }
 
 function decideMove(state: MachineState, { from, login }: Of<"web-move">, { dateMs }: Moment): Decision {

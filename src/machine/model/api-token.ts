@@ -3,6 +3,7 @@
 import { type Shape, isCount, isMessage, isName, isOneOf, isSha256, shape } from "./check-value.ts";
 import type { Name } from "./records.ts";
 import { type Role, roles } from "./role.ts";
+import { areProjects, type Projects } from "./project-rights.ts";
 
 export interface ApiToken {
   /** SHA-256 of the whole token. */
@@ -11,16 +12,19 @@ export interface ApiToken {
   readonly role: Role;
   readonly expiresAtMs: number;
   readonly label?: Name;
+  /** The token has only these projects, and only while its user has them. */
+  readonly projects?: Projects;
 }
 
 export type ApiTokenCommand =
-  /** Without `role`, the token gets that of the user. `replaces`: the hash of a token whose secret was lost. */
+  /** Without `role` or `projects`, it gets those of the user. `replaces`: the hash of a token whose secret was lost. */
   | {
       readonly kind: "api-token-create";
       readonly name: Name;
       readonly sha256: string;
       readonly ttlMs: number;
       readonly role?: Role;
+      readonly projects?: Projects;
       readonly label?: Name;
       readonly replaces?: string;
     }
@@ -33,8 +37,8 @@ export const idOfToken = ({ sha256 }: Pick<ApiToken, "sha256">): string => sha25
 
 /** What viewers may know about a token. */
 export function apiTokenInfo(token: ApiToken) {
-  const { role, label = "", expiresAtMs } = token;
-  return { id: idOfToken(token), role, label, expiresAtMs };
+  const { role, label = "", expiresAtMs, projects = [] } = token;
+  return { id: idOfToken(token), role, label, expiresAtMs, projects };
 }
 
 export const lowerRole = (one: Role, other: Role): Role => (roles.indexOf(one) < roles.indexOf(other) ? one : other);
@@ -44,7 +48,7 @@ export const apiTokenShapes: readonly (readonly [string, Shape])[] = [
     "api-token-create",
     shape(
       { kind: isMessage, name: isName, sha256: isSha256, ttlMs: isCount(1, longestApiTokenMs) },
-      { role: isOneOf(...roles), label: isName, replaces: isSha256 },
+      { role: isOneOf(...roles), label: isName, replaces: isSha256, projects: areProjects },
     ),
   ],
   ["api-token-revoke", shape({ kind: isMessage, name: isName, id: isName })],

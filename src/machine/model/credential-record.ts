@@ -18,6 +18,7 @@ import {
 import { type ApiToken, type ApiTokenCommand, apiTokenShapes } from "./api-token.ts";
 import type { Name } from "./records.ts";
 import { type Role, roles } from "./role.ts";
+import { areProjects, type Projects } from "./project-rights.ts";
 
 /** By subject: `node/UUID` or `user/NAME`. */
 export interface CredentialRecord {
@@ -31,6 +32,7 @@ export interface UserRecord {
   /** Index of the entry that added the user. It distinguishes the user from a former one of the same name. */
   readonly number: number;
   readonly role: Role;
+  readonly projects?: Projects;
   readonly apiTokens?: readonly ApiToken[];
   /** With this token the user registers a key. Null if it was used. */
   readonly token: LoginToken | null;
@@ -76,6 +78,7 @@ export type UserCommand =
       readonly kind: "user-add";
       readonly name: Name;
       readonly role: Role;
+      readonly projects?: Projects;
       readonly sha256: string;
       readonly ttlMs: number;
     }
@@ -83,7 +86,8 @@ export type UserCommand =
   | { readonly kind: "user-token"; readonly name: Name; readonly sha256: string; readonly ttlMs: number }
   /** Registers the key that the owner of the token has proved to have. `publicKey` is its SHA-256. */
   | { readonly kind: "user-login"; readonly name: Name; readonly sha256: string; readonly publicKey: string }
-  | { readonly kind: "user-role"; readonly name: Name; readonly role: Role }
+  /** Without `projects`, the user keeps those that it has. Null gives it the whole cluster. */
+  | { readonly kind: "user-role"; readonly name: Name; readonly role: Role; readonly projects?: Projects | null }
   | { readonly kind: "user-remove"; readonly name: Name };
 
 /** `value` of an accepted command about credentials. */
@@ -121,10 +125,16 @@ export const credentialShapes: readonly (readonly [string, Shape])[] = [
   ],
   ["authority-remove", shape({ kind: isMessage, pin: isSha256 })],
   ["credential-set", shape({ kind: isMessage, subject: isSubject, publicKey: isSha256 })],
-  ["user-add", shape({ kind: isMessage, name: isName, role: isRole, sha256: isSha256, ttlMs: isCount(1, dayMs) })],
+  [
+    "user-add",
+    shape(
+      { kind: isMessage, name: isName, role: isRole, sha256: isSha256, ttlMs: isCount(1, dayMs) },
+      { projects: areProjects },
+    ),
+  ],
   ["user-token", shape({ kind: isMessage, name: isName, sha256: isSha256, ttlMs: isCount(1, dayMs) })],
   ["user-login", shape({ kind: isMessage, name: isName, sha256: isSha256, publicKey: isSha256 })],
   ...apiTokenShapes,
-  ["user-role", shape({ kind: isMessage, name: isName, role: isRole })],
+  ["user-role", shape({ kind: isMessage, name: isName, role: isRole }, { projects: orNull(areProjects) })],
   ["user-remove", shape({ kind: isMessage, name: isName })],
 ];

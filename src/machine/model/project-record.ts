@@ -1,8 +1,9 @@
 /** Projects: groups of VMs, services and tasks that share limits (row W11). */
 
+import { portRangesIn } from "../../base/port-ranges.ts";
 import { usedMib } from "./volume-layout.ts";
 import { isCount, isMessage, isName, isShape, orNull, shape, type Shape } from "./check-value.ts";
-import type { Name, VmRecord } from "./records.ts";
+import type { Name, VmRecord, VmSpec } from "./records.ts";
 import { isOver, isTask } from "./task-state.ts";
 import { neededSize } from "./vm-size.ts";
 import { wantsSecondCopy } from "./volume-record.ts";
@@ -12,7 +13,10 @@ export const resources = ["cpus", "memoryMib", "diskMib", "vms"] as const;
 export type Resource = (typeof resources)[number];
 
 /** A resource that is absent has no limit. */
-export type ProjectRecord = { readonly [R in Resource]?: number };
+export type ProjectRecord = { readonly [R in Resource]?: number } & {
+  /** The ports that users of the project may publish (`base/port-ranges.ts`). Absent: none. */
+  readonly ports?: string;
+};
 
 export type ProjectCommand =
   /** Null removes a limit. `project-set` keeps those that it does not name. */
@@ -20,19 +24,29 @@ export type ProjectCommand =
       readonly kind: "project-create" | "project-set";
       readonly name: Name;
       readonly limits: { readonly [R in Resource]?: number | null };
+      readonly ports?: string | null;
     }
   | { readonly kind: "project-delete"; readonly name: Name };
 
 const limits = isShape(shape({}, Object.fromEntries(resources.map((name) => [name, orNull(isCount(0, 2 ** 40))]))));
 
+const ports = orNull((value) =>
+  typeof value === "string" && portRangesIn(value) !== null ? null : "must be ports such as 8000-8099,9000",
+);
+
 export const projectShapes: ReadonlyMap<string, Shape> = new Map([
-  ["project-create", shape({ kind: isMessage, name: isName, limits })],
-  ["project-set", shape({ kind: isMessage, name: isName, limits })],
+  ["project-create", shape({ kind: isMessage, name: isName, limits }, { ports })],
+  ["project-set", shape({ kind: isMessage, name: isName, limits }, { ports })],
   ["project-delete", shape({ kind: isMessage, name: isName })],
 ]);
 
 /** Returns what a workload takes of its project. A stopped VM counts, so that no start or failover is refused. */
 export function shareOf(vm: VmRecord): Readonly<Record<Resource, number>> {
   if (isOver(vm) || (isTask(vm) && vm.desired === "deleted")) return { cpus: 0, memoryMib: 0, diskMib: 0, vms: 0 };
-  return { ...neededSize(vm), diskMib: usedMib(vm.spec) * (wantsSecondCopy(vm.spec) ? 2 : 1), vms: 1 };
+  return { ...shareOfNew(vm.spec), ...neededSize(vm) };
+}
+
+export function shareOfNew(spec: VmSpec): Readonly<Record<Resource, number>> {
+  const { cpus, memoryMib } = spec;
+  return { cpus, memoryMib, diskMib: usedMib(spec) * (wantsSecondCopy(spec) ? 2 : 1), vms: 1 };
 }

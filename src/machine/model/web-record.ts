@@ -7,6 +7,7 @@ import { isBoolean, isCount, isListOf, isMessage, isName, isOneOf, isSha256, isS
 import { type Check, type Shape, orNull, shape } from "./check-value.ts";
 import type { Name } from "./names.ts";
 import { type Role, roles } from "./role.ts";
+import { areProjects, type Projects } from "./project-rights.ts";
 
 export interface OidcSettings {
   readonly issuer: string;
@@ -15,6 +16,8 @@ export interface OidcSettings {
   /** The claim that lists the groups of a user. */
   readonly groupsClaim: string;
   readonly roles: readonly { readonly group: string; readonly role: Role }[];
+  /** The groups whose role holds only in some projects. */
+  readonly projectRoles?: readonly { readonly group: string; readonly role: Role; readonly projects: Projects }[];
 }
 
 export interface WebSettings {
@@ -82,6 +85,7 @@ export type WebCommand =
       readonly subject: string;
       readonly names: readonly Name[];
       readonly role: Role;
+      readonly projects?: Projects;
       readonly login: string;
     }
   /** Gives the login `from` another secret. It ends at the same time as before. */
@@ -102,15 +106,19 @@ const kind = isMessage;
 const isRole = isOneOf(...roles);
 const isCertificate: Check = (value) =>
   typeof value === "string" && /^[A-Za-z0-9+/=]{1,65536}$/.test(value) ? null : "must be a certificate in base64";
+const areGroupRoles = isListOf(isShape(shape({ group: isMessage, role: isRole })), 100);
 const isOidc = isShape(
   shape(
     {
       issuer: isMessage,
       clientId: isMessage,
       groupsClaim: isMessage,
-      roles: isListOf(isShape(shape({ group: isMessage, role: isRole })), 100),
+      roles: (value) => (Array.isArray(value) && value.length === 0 ? null : areGroupRoles(value)),
     },
-    { clientSecret: isMessage },
+    {
+      clientSecret: isMessage,
+      projectRoles: isListOf(isShape(shape({ group: isMessage, role: isRole, projects: areProjects })), 100),
+    },
   ),
 );
 const settingsShape = shape(
@@ -131,7 +139,10 @@ export const webShapes: readonly (readonly [string, Shape])[] = [
   ["web-login", shape({ kind, name: isName, password: isMessage, login: isSha256 })],
   [
     "web-oidc-login",
-    shape({ kind, issuer: isMessage, subject: isMessage, names: isListOf(isName, 4), role: isRole, login: isSha256 }),
+    shape(
+      { kind, issuer: isMessage, subject: isMessage, names: isListOf(isName, 4), role: isRole, login: isSha256 },
+      { projects: areProjects },
+    ),
   ],
   ["web-move", shape({ kind, from: isSha256, login: isSha256 })],
   ["web-logout", shape({ kind, login: isSha256 })],

@@ -1,7 +1,7 @@
 /** Finds the workload that an event is about. */
 
 import { fullName } from "../../base/workload-name.ts";
-import type { Happening } from "../model/records.ts";
+import type { Happening, VmRecord } from "../model/records.ts";
 import type { MachineState } from "./state.ts";
 
 /** Requests whose subject is the full name of a workload. */
@@ -24,9 +24,13 @@ export function workloadOf({ kind, what, subject, text }: Happening): string | n
   }
 }
 
-/** Adds the uuid of the workload that has the name at this moment. */
+/** Adds the uuid and the project of the workload that has the name at this moment. */
 export function withVmUuid(state: MachineState, happening: Happening): Happening {
   const name = workloadOf(happening);
-  const vmUuid = name === null ? undefined : state.vms.peek(name)?.uuid;
-  return vmUuid === undefined ? happening : { ...happening, vmUuid };
+  const vm = name === null ? undefined : state.vms.peek(name);
+  return vm === undefined ? happening : { ...happening, ...identityOf(vm) };
+}
+
+export function identityOf({ uuid: vmUuid, spec: { project } }: VmRecord): Pick<Happening, "vmUuid" | "project"> {
+  return project === undefined ? { vmUuid } : { vmUuid, project };
 }

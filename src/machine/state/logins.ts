@@ -4,11 +4,13 @@ import type { Role } from "../model/role.ts";
 import { type LoginRecord, type WebSettings, defaultWebSettings, webKey } from "../model/web-record.ts";
 import { type User, getUser, listUsers } from "./query.ts";
 import type { MachineState } from "./state.ts";
+import { type Projects, projectsField } from "../model/project-rights.ts";
 
 export interface Holder {
   readonly name: string;
   readonly role: Role;
   readonly number: number;
+  readonly projects?: Projects;
 }
 
 export function webSettingsOf(state: MachineState): WebSettings {
@@ -20,7 +22,8 @@ export function holderOf(state: MachineState, sha256: string, dateMs: number): H
   const login = state.logins.get(sha256);
   if (login === undefined || dateMs >= login.expiresAtMs) return undefined;
   const { user } = getUser(state, login.name) ?? {};
-  return user?.number === login.number ? { name: login.name, role: user.role, number: user.number } : undefined;
+  if (user?.number !== login.number) return undefined;
+  return { name: login.name, role: user.role, number: user.number, ...projectsField(user.projects) };
 }
 
 /** Returns all logins with their keys, also the expired ones. */

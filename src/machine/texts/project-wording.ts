@@ -27,4 +27,29 @@ export const projectWordings = {
     Object.entries({ cpus, memoryMib, diskMib, vms })
       .flatMap(([resource, limit]) => (limit === null ? [] : [`at most ${amountOf(resource, limit)}`]))
       .join("; ") || "no limits",
+  "project-ports": (limits: string, ports: string) => `${limits}; ports ${ports}`,
+  "project-with-user": (project: string, user: string) =>
+    `user ${user} or one of its API tokens is limited to project ${project}; change or remove the user, or revoke the token`,
+  "project-with-group": (project: string, group: string) =>
+    `the group ${group} of OpenID Connect has a role in project ${project}; change it with \`blixard cluster web --oidc-role\``,
+  "admin-of-projects": () =>
+    "an admin controls the whole cluster, and cannot be limited to projects; choose the role operator or viewer, or no projects",
+  "api-token-projects": (user: string, project: string) =>
+    `${user} has no rights in project ${project}, so a token cannot have them`,
+  "closed-to-projects": (command: string) =>
+    `a user of projects cannot make this change (${command}); ask an operator of the whole cluster`,
+  "vm-of-others": (vm: string) => `${titleOf(vm)} is in none of your projects`,
+  "outside-of-projects": (vm: string, projects: string) =>
+    `${titleOf(vm)} must be in one of your projects (${projects}); name it with --project`,
+  "driver-closed": (vm: string, driver: string) =>
+    `${titleOf(vm)} cannot have the driver ${driver}, which runs programs on a worker; users of projects need --driver qemu`,
+  "worker-resources-closed": (vm: string) =>
+    `a user of projects cannot give ${titleOf(vm)} folders or devices of a worker; leave out --share and --device`,
+  "preempt-closed": (vm: string) => `a user of projects cannot let ${titleOf(vm)} preempt others; leave out --preempt`,
+  "bridge-closed": (vm: string, bridge: string, project: string) =>
+    `a user of projects cannot connect ${titleOf(vm)} to the bridge ${bridge}; choose a network of project ${project} from \`blixard network list\``,
+  "network-closed": (vm: string, network: string, project: string) =>
+    `${titleOf(vm)} cannot join ${network}, which is no network of project ${project}; choose one from \`blixard network list\`, or ask an admin for one`,
+  "port-closed": (vm: string, port: number, project: string, ports: string) =>
+    `${titleOf(vm)} cannot publish port ${port}: project ${project} has ${ports === "" ? "no ports" : `only the ports ${ports}`}; an admin gives it ports with \`blixard project set ${project} --ports\``,
 } as const satisfies Readonly<Record<string, Wording>>;

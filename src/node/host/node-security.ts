@@ -1,6 +1,8 @@
 /** Decides with the replicated state and the keys of this node which other nodes are genuine. */
 
 import { X509Certificate } from "node:crypto";
+import { rightsInWords } from "../../base/rights-text.ts";
+import { projectsField } from "../../machine/model/project-rights.ts";
 import { nodeSubject } from "../../machine/model/credential-record.ts";
 import { getUser, listAuthorities } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
@@ -72,14 +74,16 @@ export function nodeSecurity(
 
 function userIn(machine: MachineState, name: string): KnownUser | undefined {
   const found = getUser(machine, name);
-  return found === undefined ? undefined : { keys: found.keys, role: found.user.role, number: found.user.number };
+  if (found === undefined) return undefined;
+  const { role, number, projects } = found.user;
+  return { keys: found.keys, role, number, ...projectsField(projects) };
 }
 
 function isRevoked(replica: Replica, caller: Caller): boolean {
   if (caller.kind === "node") return replica.machine.former.has(caller.id);
   if (caller.kind !== "user") return false;
   const user = userIn(replica.machine, caller.name);
-  return user?.number !== caller.number || user.role !== caller.role;
+  return user?.number !== caller.number || rightsInWords(user) !== rightsInWords(caller);
 }
 
 function isMemberHere({ raft }: Replica, node: NodeId): boolean {

@@ -8,18 +8,20 @@ import type { MachineState } from "../../machine/state/state.ts";
 import type { Caller } from "../../transport/caller.ts";
 import { clientIdOf } from "./client-id.ts";
 import { oneTimeEnvelope } from "./one-time-envelope.ts";
+import { type Projects, projectsField } from "../../machine/model/project-rights.ts";
 
 interface Sender {
   readonly credential?: string | undefined;
   readonly source?: string | undefined;
+  readonly projects?: Projects;
 }
 
-/** Adds the origin if the level of the cluster allows it. Nodes have none. */
+/** Adds the origin and the projects of the sender, if the level of the cluster allows it. Nodes have neither. */
 export function withOrigin(state: MachineState, envelope: Envelope, sender: Sender | Caller): Envelope {
   if (levelOf(state) < historyLevel || envelope.command.kind.startsWith("kv-")) return envelope;
-  const { credential, source } = sender as Sender;
+  const { credential, source, projects } = sender as Sender;
   const origin = requestOrigin(credential, source);
-  return Object.keys(origin).length === 0 ? envelope : { ...envelope, origin };
+  return { ...envelope, ...(Object.keys(origin).length > 0 && { origin }), ...projectsField(projects) };
 }
 
 /** Returns an envelope with a session of its own, for a command that `caller` has caused. */

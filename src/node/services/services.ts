@@ -66,6 +66,7 @@ import type { ClaimParts } from "./vms/node-claims.ts";
 import { shutdownHandlers } from "./cluster/shutdown-service.ts";
 import type { PoolDuty } from "../worker/pool-duty.ts";
 import { poolHandlers } from "./disks/pool-service.ts";
+import { limitToProjects } from "./projects/project-wall.ts";
 
 export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimParts, AddressParts, HistoryParts {
   readonly self: { readonly id: NodeId; readonly name: string };
@@ -124,6 +125,10 @@ export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimPar
 }
 
 export function serviceHandlers(parts: DaemonParts): ServiceHandlers {
+  return limitToProjects(parts, unlimitedHandlers(parts));
+}
+
+function unlimitedHandlers(parts: DaemonParts): ServiceHandlers {
   const resolveNode = (node: string): NodeId => parts.membership().resolve(node).id;
   const vm = { ...parts, self: parts.self.id, resolveNode };
   const usage = usageHandlers(parts, resolveNode);

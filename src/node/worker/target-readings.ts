@@ -2,8 +2,13 @@
 
 import { present } from "../../base/assert.ts";
 import { UserError, withAdvice } from "../../base/errors.ts";
-import type { VmSpec } from "../../machine/model/records.ts";
-import type { RestoreOrder, TargetFile, TargetOfSchedule, TargetTask } from "../../schedule/target-task.ts";
+import type {
+  RestoreOrder,
+  SavedVmHead,
+  TargetFile,
+  TargetOfSchedule,
+  TargetTask,
+} from "../../schedule/target-task.ts";
 import { minuteMs } from "../../schedule/time-zone.ts";
 import { startTargetProcess, type TargetProcess } from "./target-process.ts";
 
@@ -45,7 +50,7 @@ export class TargetReadings {
   }
 
   /** Calls at the same time share one process. */
-  async list(target: TargetOfSchedule): Promise<readonly TargetFile[]> {
+  async list(target: Omit<TargetTask, "restore">): Promise<readonly TargetFile[]> {
     const running = this.#listings.get(target.schedule);
     const text = JSON.stringify(target);
     if (running?.target === text) return running.files;
@@ -58,18 +63,22 @@ export class TargetReadings {
     return files;
   }
 
-  /** Resolves when the file is open, and `permit` has accepted its VM. Until then nothing is changed. */
+  /**
+   * Resolves when the file is open, and `permit` has accepted its VM. Until then nothing is changed. The restore ends
+   * if `recheck` throws, which is called at each step.
+   */
   restore(
     target: TargetOfSchedule,
     asked: RestoreOrder & Pick<Restore, "id" | "by">,
-    permit: (spec: VmSpec) => Promise<void>,
+    permit: (saved: SavedVmHead) => Promise<void>,
+    recheck: () => void = () => {},
   ): Promise<Restore> {
     const { id, by, ...order } = asked;
     const begin = async (): Promise<Restore> => {
       const reader = this.#start({ ...target, restore: order });
       try {
         const line = await reader.next();
-        await permit(present(line.kind === "asks" ? line.spec : undefined, "the question of a restore"));
+        await permit(present(line.kind === "asks" ? line : undefined, "the question of a restore"));
       } catch (error) {
         reader.kill();
         throw error;
@@ -78,7 +87,7 @@ export class TargetReadings {
       const facts = { ...order, id, by, schedule: target.schedule, begunMs: Date.now() };
       const restore: Restore = { ...facts, state: "running", text: "", notes: [] };
       this.#keep(restore);
-      void follow(reader, restore);
+      void follow(reader, restore, recheck);
       return restore;
     };
     const begun = this.#beginnings.get(id) ?? begin();
@@ -109,10 +118,13 @@ export class TargetReadings {
   }
 }
 
-async function follow(reader: TargetProcess, restore: Restore): Promise<void> {
+async function follow(reader: TargetProcess, restore: Restore, recheck: () => void): Promise<void> {
   try {
     let line = await reader.next();
-    for (; line.kind === "progress"; line = await reader.next()) restore.text = line.text;
+    for (; line.kind === "progress"; line = await reader.next()) {
+      recheck();
+      restore.text = line.text;
+    }
     const notes = present(line.kind === "restored" ? line.notes : undefined, "the end of a restore");
     Object.assign(restore, { state: "done", text: "", notes });
   } catch (error) {

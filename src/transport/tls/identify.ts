@@ -23,6 +23,7 @@ export interface KnownUser {
   readonly keys: readonly string[];
   readonly role: Role;
   readonly number: number;
+  readonly projects?: readonly string[];
 }
 
 /** Reason for not knowing a node whose certificate has expired, or is not valid yet. One of the clocks may be wrong. */
@@ -46,7 +47,9 @@ export function identify(certificate: X509Certificate | undefined, known: KnownK
     // A user can sign the certificate, because only the key counts.
     const user = known.userOf(id);
     if (user?.keys.includes(publicKey) !== true) return { ...unknown, reason: `no user ${id} has this key` };
-    return { kind: "user", name: id, role: user.role, number: user.number, credential: credentialId("key", publicKey) };
+    const { role, number, projects } = user;
+    const credential = credentialId("key", publicKey);
+    return { kind: "user", name: id, role, number, credential, ...(projects && { projects }) };
   }
   // The cluster has deleted the key of a removed node. Its certificate is enough to learn of the removal.
   if (known.isFormer(id)) return isCertified(certificate, subject, known) ? { kind: "former", id } : unknown;

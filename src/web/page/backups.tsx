@@ -50,7 +50,7 @@ const scheduleActions = (schedule: ScheduleRow) => {
       <a class="button small" href={filesHref(name)} aria-label={`Backups of ${name}`} data-row>
         Backups
       </a>
-      <Opener text="Run" of={name} needs="change" dialog={<RunDialog schedule={schedule} />} />
+      <Opener text="Run" of={name} needs="cluster" dialog={<RunDialog schedule={schedule} />} />
       <Opener text="Change" of={name} dialog={<ScheduleDialog schedule={schedule} />} />
       <Removal verb="Remove" noun="schedule" topic="backup" name={name} call="Schedule.Remove">
         No further backups are made. Its files stay in the target, but this page lists only the files of schedules.

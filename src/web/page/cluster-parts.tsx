@@ -85,7 +85,7 @@ interface OpenerProps {
   readonly text: string;
   /** The name of the row, for screen readers. */
   readonly of?: string;
-  readonly needs?: "change" | "admin";
+  readonly needs?: "change" | "cluster" | "admin";
   readonly refusal?: string;
   readonly dialog: ComponentChildren;
 }
@@ -158,6 +158,8 @@ export function asCheck({ value, onInput }: { value: string; onInput: (value: st
 
 const sections = { networks: "Networks", projects: "Projects", users: "Users", maintenance: "Maintenance" };
 
+const openToProjects = ["networks", "projects"];
+
 export function ClusterHead({
   section,
   lead,
@@ -167,10 +169,12 @@ export function ClusterHead({
   lead: string;
   children: ComponentChildren;
 }) {
+  const isOfProjects = useShell().frame.projects.length > 0;
+  const shown = Object.entries(sections).filter(([name]) => !isOfProjects || openToProjects.includes(name));
   return (
     <>
       <nav class="choice subpages" aria-label="Cluster">
-        {Object.entries(sections).map(([name, title]) => (
+        {shown.map(([name, title]) => (
           <a href={`/${name}`} aria-current={name === section ? "page" : undefined}>
             {title}
           </a>

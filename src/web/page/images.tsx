@@ -27,7 +27,7 @@ export function Images() {
           <ChangeButton needs="admin" onClick={() => open(<UrlDialog taken={taken} />)}>
             Fetch from a URL…
           </ChangeButton>
-          <ChangeButton class="main" onClick={() => open(<UploadDialog taken={taken} />)}>
+          <ChangeButton class="main" needs="cluster" onClick={() => open(<UploadDialog taken={taken} />)}>
             Upload…
           </ChangeButton>
         </div>
@@ -81,6 +81,7 @@ function OwnImages({ images }: Pick<ImagesData, "images">) {
                 </ChangeButton>{" "}
                 <ChangeButton
                   class="small"
+                  needs="cluster"
                   label={`Remove ${name}…`}
                   refusal={vms.length === 0 ? "" : `It is used by ${listed(vms)}.`}
                   onClick={() => open(<RemoveDialog name={name} />)}
@@ -122,6 +123,7 @@ function Catalogue({ rows }: { rows: ImagesData["catalogue"] }) {
               <td class="number">
                 <ChangeButton
                   class="small"
+                  needs="cluster"
                   label={`${verbOf(row)} ${row.name}…`}
                   onClick={() => open(<FetchDialog row={row} />)}
                 >

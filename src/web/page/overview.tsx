@@ -39,7 +39,7 @@ export function Overview({ page }: { page: OverviewPage }) {
       )}
       {hasVms ? (
         <>
-          <section>
+          <section hidden={workers.length === 0}>
             <WorkerTable workers={workers} />
             {moreWorkers > 0 && (
               <p class="note">

@@ -81,7 +81,11 @@ function App() {
 function frameOf({ update, lostMs }: Live): Frame | null {
   if (update === null || lostMs === null) return update?.frame ?? null;
   const refusal = "The page has no connection.";
-  return { ...update.frame, summary: "No connection", refusals: { change: refusal, type: refusal, admin: refusal } };
+  return {
+    ...update.frame,
+    summary: "No connection",
+    refusals: { change: refusal, cluster: refusal, type: refusal, admin: refusal },
+  };
 }
 
 function titleOf(page: PageData | null): string {

@@ -1,5 +1,7 @@
 /** The page about projects, with what each uses of its limits. */
 
+import { cookieWarning } from "../../base/port-ranges.ts";
+import { asSentence } from "../sentence.ts";
 import { limitNames, type ProjectRow, type ResourceUse } from "../cluster-data.ts";
 import { ClusterHead, flagWords, Opener, Read, Removal, Rows } from "./cluster-parts.tsx";
 import { CallDialog, Field, SizeField, useForm } from "./dialog.tsx";
@@ -21,6 +23,7 @@ const columns = [
     class: "use",
     cell: ({ use }: ProjectRow) => <Use {...use[name]} />,
   })),
+  { title: "Ports", cell: ({ ports }: ProjectRow) => ports || <span class="quiet">none</span> },
 ];
 
 function Use({ text, share }: ResourceUse) {
@@ -45,7 +48,7 @@ const actions = (project: ProjectRow) => (
   <>
     <Opener text="Change" of={project.name} dialog={<ProjectDialog project={project} />} />
     <Removal verb="Delete" noun="project" name={project.name} call="Project.Delete">
-      Only a project without VMs, services and unfinished tasks can be deleted.
+      Only a project without users, VMs, services and unfinished tasks can be deleted.
     </Removal>
   </>
 );
@@ -78,11 +81,14 @@ export function Projects() {
 }
 
 function ProjectDialog({ project }: { project?: ProjectRow }) {
-  const before = Object.fromEntries(limitNames.map((name) => [name, project?.use[name].limit ?? ""]));
+  const before: Readonly<Record<string, string>> = {
+    ...Object.fromEntries(limitNames.map((name) => [name, project?.use[name].limit ?? ""])),
+    ports: project?.ports ?? "",
+  };
   const [values, field] = useForm(before);
   const name = project?.name ?? values["name"] ?? "";
   const valueOf = (limit: string): string => (values[limit] ?? "").replaceAll(" ", "");
-  const changed = limitNames.filter((limit) => valueOf(limit) !== before[limit]);
+  const changed = Object.keys(before).filter((limit) => valueOf(limit) !== before[limit]);
   const limits = Object.fromEntries(changed.map((limit) => [limit, valueOf(limit) || "none"]));
   const isNew = project === undefined;
   return (
@@ -107,6 +113,10 @@ function ProjectDialog({ project }: { project?: ProjectRow }) {
       <p class="quiet">
         An empty field means no limit. A disk with a second copy counts twice. A limit below the present use stops
         nothing.
+      </p>
+      <Field label="Ports that its users may publish" {...field("ports")} />
+      <p class={valueOf("ports") === "" ? "quiet" : "state wait"}>
+        {valueOf("ports") === "" ? "For example 8000-8099,9000. An empty field means none." : asSentence(cookieWarning)}
       </p>
     </CallDialog>
   );

@@ -20,10 +20,14 @@ const pages = {
   "/timeline": "Timeline",
 };
 
+const closedToProjects = ["/services", "/tasks", "/workers"];
+
 /** `page` is null until the content of the present address has arrived. */
 export function Top({ frame, page }: { frame: Frame | null; page: PageData | null }) {
   const first = location.pathname.split("/")[1];
   const section = ["projects", "users", "maintenance"].includes(first ?? "") ? "/networks" : `/${first}`;
+  const isOfProjects = frame !== null && frame.projects.length > 0;
+  const shown = Object.entries(pages).filter(([href]) => !isOfProjects || !closedToProjects.includes(href));
   return (
     <header class="top">
       <button class="unseen skip" onClick={() => document.querySelector("main")?.focus()}>
@@ -33,14 +37,14 @@ export function Top({ frame, page }: { frame: Frame | null; page: PageData | nul
         blixard
       </a>
       <nav aria-label="Pages">
-        {Object.entries(pages).map(([href, title]) => (
+        {shown.map(([href, title]) => (
           <a href={href} aria-current={href === section ? "page" : undefined}>
             {title}
           </a>
         ))}
       </nav>
       <Find page={page} />
-      {frame && (
+      {frame && !isOfProjects && (
         <a class={`verdict ${frame.verdict.tone}`} href="/timeline" title={frame.verdict.text.replaceAll("`", "")}>
           {frame.verdict.word}
         </a>

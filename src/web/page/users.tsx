@@ -1,10 +1,11 @@
 /** The page about users. */
 
 import { useState } from "preact/hooks";
-import type { Invitation, UserRow } from "../cluster-data.ts";
+import { rightsInWords } from "../../base/rights-text.ts";
+import type { Invitation, ProjectRow, TokenRow, UserRow } from "../cluster-data.ts";
 import { useShell } from "./action.ts";
 import { ClusterHead, Opener, Read, Removal, Rows, Secret } from "./cluster-parts.tsx";
-import { CallDialog, CloseButton, Dialog, Field, Option } from "./dialog.tsx";
+import { CallDialog, Check, CloseButton, Dialog, Field, Option } from "./dialog.tsx";
 import { timeText } from "./parts.tsx";
 import { useRead } from "./read.ts";
 
@@ -16,7 +17,7 @@ const roles = {
 
 const columns = [
   { title: "User", cell: ({ name }: UserRow) => <b>{name}</b> },
-  { title: "Role", cell: ({ role }: UserRow) => role },
+  { title: "Role", cell: (user: UserRow) => rightsInWords(user) },
   { title: "Logs in by", cell: ({ access }: UserRow) => access },
 ];
 
@@ -30,14 +31,30 @@ const actions = (user: UserRow) => (
   </>
 );
 
+const tokenColumns = [
+  { title: "Token", cell: ({ id }: TokenRow) => <code>{id}</code> },
+  { title: "User", cell: ({ user }: TokenRow) => user },
+  { title: "Role", cell: ({ rights }: TokenRow) => rights },
+  { title: "Label", cell: ({ label }: TokenRow) => label },
+  {
+    title: "Expires",
+    cell: ({ expiresAtMs, isExpired }: TokenRow) => (isExpired ? "expired" : new Date(expiresAtMs).toLocaleString()),
+  },
+];
+
+const tokenActions = (token: TokenRow) => (
+  <Opener text="Revoke" of={token.id} dialog={<RevokeDialog token={token} />} />
+);
+
 export function Users() {
+  const read = useRead<readonly UserRow[]>("User.Rows", {});
   return (
     <>
       <ClusterHead section="users" lead="Each user has one role for the page, the command line and the API.">
         <Opener text="Add user" dialog={<AddDialog />} />
       </ClusterHead>
       <section>
-        <Read read={useRead<readonly UserRow[]>("User.Rows", {})} loading="Reading the users…">
+        <Read read={read} loading="Reading the users…">
           {(rows) => (
             <Rows
               label="Users"
@@ -50,8 +67,81 @@ export function Users() {
           )}
         </Read>
       </section>
+      {read.value !== null && (
+        <section>
+          <h2>API tokens</h2>
+          <Rows
+            label="API tokens"
+            keyOf={({ id }) => id}
+            empty="There is no API token. An admin creates one on the command line: blixard user token NAME --api"
+            rows={read.value.flatMap(({ tokens }) => tokens)}
+            columns={tokenColumns}
+            actions={tokenActions}
+          />
+        </section>
+      )}
     </>
   );
+}
+
+function RevokeDialog({ token: { user, id, label } }: { token: TokenRow }) {
+  return (
+    <CallDialog
+      title={`Revoke the API token ${label || id} of ${user}`}
+      button="Revoke"
+      call="User.RevokeToken"
+      fields={{ name: user, token: id }}
+      needs="admin"
+      command={["user", "revoke", user, id]}
+    >
+      <p>Programs that use this token lose their access at once, and their streams end. This cannot be undone.</p>
+    </CallDialog>
+  );
+}
+
+interface ProjectsProps {
+  readonly projects: readonly string[];
+  readonly setProjects: (projects: readonly string[]) => void;
+}
+
+function ProjectChoice({ projects, setProjects }: ProjectsProps) {
+  const names = useRead<readonly ProjectRow[]>("Project.Rows", {}).value?.map(({ name }) => name) ?? [];
+  if (names.length === 0) return null;
+  const choose = (name: string, isChecked: boolean): void =>
+    setProjects(names.filter((one) => (one === name ? isChecked : projects.includes(one))));
+  return (
+    <fieldset>
+      <legend>Only in these projects</legend>
+      {names.map((name) => (
+        <Check label={name} isChecked={projects.includes(name)} onChange={(isChecked) => choose(name, isChecked)} />
+      ))}
+      <p class="quiet">Without a project, the role holds for the whole cluster.</p>
+    </fieldset>
+  );
+}
+
+/** The fields and the flags that give a role. An admin has no projects. */
+function useRights(before: Pick<UserRow, "role" | "projects">) {
+  const [role, setRole] = useState(before.role);
+  const [chosen, setProjects] = useState(before.projects);
+  const projects = role === "admin" ? [] : chosen;
+  const allProjects = projects.length === 0 && before.projects.length > 0;
+  return {
+    fields: { role, projects: projects.join(), allProjects },
+    flags: [
+      "--role",
+      role,
+      ...projects.flatMap((name) => ["--project", name]),
+      ...(allProjects ? ["--all-projects"] : []),
+    ],
+    isChanged: rightsInWords({ role, projects }) !== rightsInWords(before),
+    choices: (
+      <>
+        <Roles role={role} setRole={setRole} />
+        {role !== "admin" && <ProjectChoice projects={projects} setProjects={setProjects} />}
+      </>
+    ),
+  };
 }
 
 function Roles({ role, setRole }: { role: string; setRole: (role: string) => void }) {
@@ -70,37 +160,38 @@ function Roles({ role, setRole }: { role: string; setRole: (role: string) => voi
 function AddDialog() {
   const { open } = useShell();
   const [name, setName] = useState("");
-  const [role, setRole] = useState("viewer");
+  const rights = useRights({ role: "viewer", projects: [] });
   return (
     <CallDialog<Invitation>
       title="Add a user"
       button="Add"
       call="User.Add"
-      fields={{ name, role }}
+      fields={{ name, ...rights.fields }}
       isReady={name !== ""}
       needs="admin"
-      command={["user", "add", name || "NAME", "--role", role]}
+      command={["user", "add", name || "NAME", ...rights.flags]}
       onDone={(invitation) => open(<InvitationDialog name={name} invitation={invitation} />)}
     >
       <Field label="Name" value={name} onInput={setName} />
-      <Roles role={role} setRole={setRole} />
+      {rights.choices}
     </CallDialog>
   );
 }
 
-function RoleDialog({ user: { name, role: before } }: { user: UserRow }) {
-  const [role, setRole] = useState(before);
+function RoleDialog({ user }: { user: UserRow }) {
+  const { name } = user;
+  const rights = useRights(user);
   return (
     <CallDialog
       title={`Change the role of ${name}`}
       button="Change"
       call="User.SetRole"
-      fields={{ name, role }}
+      fields={{ name, ...rights.fields }}
       needs="admin"
-      isReady={role !== before}
-      command={["user", "set", name, "--role", role]}
+      isReady={rights.isChanged}
+      command={["user", "set", name, ...rights.flags]}
     >
-      <Roles role={role} setRole={setRole} />
+      {rights.choices}
     </CallDialog>
   );
 }

@@ -92,6 +92,7 @@ function WorkerButtons({ worker }: { worker: WorkerRow }) {
     return (
       <ChangeButton
         class="small"
+        needs="cluster"
         label={`${node} is off…`}
         refusal={worker.offRefusal}
         onClick={() => open(<OffDialog worker={worker} />)}
@@ -103,6 +104,7 @@ function WorkerButtons({ worker }: { worker: WorkerRow }) {
     return (
       <ChangeButton
         class="small"
+        needs="cluster"
         label={`Undrain ${node}`}
         onClick={() => action.run("Worker.SetAdmin", { node, admin: "active" })}
       >
@@ -124,7 +126,7 @@ function WorkerButtons({ worker }: { worker: WorkerRow }) {
     </CallDialog>
   );
   return (
-    <ChangeButton class="small" label={`Drain ${node}…`} onClick={() => open(dialog)}>
+    <ChangeButton class="small" needs="cluster" label={`Drain ${node}…`} onClick={() => open(dialog)}>
       Drain…
     </ChangeButton>
   );

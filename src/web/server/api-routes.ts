@@ -43,9 +43,13 @@ function refusing(fields: readonly string[]): Refuse {
 
 const refuse = refusing([]);
 
-const revoked = new UserError("UNAUTHENTICATED", "the token has ended, or the role of its user has changed", {
-  next: "Open the stream again with a valid token.",
-});
+const revoked = new UserError(
+  "UNAUTHENTICATED",
+  "the token has ended, or the role or the projects of its user have changed",
+  {
+    next: "Open the stream again with a valid token.",
+  },
+);
 
 /** Returns the names of the fields of a request, and of the messages in it. */
 function fieldsOf({ mapping }: Api, { request }: Operation): readonly string[] {

@@ -2,7 +2,7 @@
 
 import { parseName } from "../../client/values/name.ts";
 import { networkFlags, networkSettingsOf } from "../../forms/network-flags.ts";
-import { limitFlags, limitsOf } from "../../forms/project-flags.ts";
+import { projectFlags, projectSettingsOf } from "../../forms/project-flags.ts";
 import { ttlSecondsOf } from "../../client/logins/token-lifetime.ts";
 import { planMs } from "../../client/workers/worker-drain.ts";
 import type { UserTokenResponse } from "../../transport/messages.generated.ts";
@@ -12,6 +12,8 @@ import { roundData, roundPlan } from "../views/round-rows.ts";
 import type { Call, CallParts } from "./call.ts";
 import type { Fields } from "./fields.ts";
 import { flagsIn } from "./form-flags.ts";
+import { changeProject } from "../../client/vms/project-change.ts";
+import { requireProjectLevel } from "../../client/logins/project-level.ts";
 
 /** A worker waits some seconds for packets that are lost. */
 const probesMs = 20_000;
@@ -29,18 +31,37 @@ function removal(what: string, method: "deleteNetwork" | "deleteProject" | "remo
 }
 
 function projectChange(method: "createProject" | "setProject"): Call {
-  return forAdmins(async ({ fields, write }) => {
+  return forAdmins(async ({ fields, session, write }) => {
     const name = parseName(fields.text("name"), "project");
-    const limits = limitsOf(await flagsIn(fields, limitFlags));
-    return write((daemon, request, options) => daemon.cluster[method]({ request, name, limits }, options));
+    const settings = projectSettingsOf(await flagsIn(fields, projectFlags));
+    return changeProject({ read: session.read.bind(session), write }, method, { name, ...settings });
   });
 }
 
+async function projectsIn({ fields, session }: CallParts): Promise<readonly string[]> {
+  const projects = fields.text("projects").split(",").filter(Boolean);
+  await requireProjectLevel(session, projects);
+  return projects;
+}
+
+async function setRole(parts: CallParts): Promise<unknown> {
+  const { fields, write } = parts;
+  const asked = {
+    name: parseName(fields.text("name"), "user"),
+    role: fields.text("role"),
+    projects: await projectsIn(parts),
+    allProjects: fields.flag("allProjects"),
+  };
+  return write((daemon, request, options) => daemon.cluster.setUserRole({ request, ...asked }, options));
+}
+
 function invitation(method: "addUser" | "createUserToken"): Call {
-  return forAdmins(async ({ fields, write }): Promise<Invitation> => {
+  return forAdmins(async (parts): Promise<Invitation> => {
+    const { fields, write } = parts;
     const asked = {
       name: parseName(fields.text("name"), "user"),
       role: fields.text("role"),
+      projects: await projectsIn(parts),
       ttlSeconds: ttlSecondsOf({}),
     };
     const made: UserTokenResponse = await write((daemon, request, options) =>
@@ -80,13 +101,16 @@ export const clusterCalls: Readonly<Record<string, Call>> = {
   "Project.Delete": removal("project", "deleteProject"),
 
   "User.Rows": reading(async ({ session }) =>
-    (await session.read((daemon, options) => daemon.cluster.listUsers({}, options))).users.map(userRow),
+    (await session.read((daemon, options) => daemon.cluster.listUsers({}, options))).users.map((user) =>
+      userRow(user, Date.now()),
+    ),
   ),
   "User.Add": invitation("addUser"),
   "User.Invite": invitation("createUserToken"),
-  "User.SetRole": forAdmins(({ fields, write }) => {
-    const asked = { name: parseName(fields.text("name"), "user"), role: fields.text("role") };
-    return write((daemon, request, options) => daemon.cluster.setUserRole({ request, ...asked }, options));
+  "User.SetRole": forAdmins(setRole),
+  "User.RevokeToken": forAdmins(({ fields, write }) => {
+    const asked = { name: parseName(fields.text("name"), "user"), id: parseName(fields.text("token"), "token") };
+    return write((daemon, request, options) => daemon.cluster.revokeApiToken({ request, ...asked }, options));
   }),
   "User.Remove": removal("user", "removeUser"),
 

@@ -3,7 +3,7 @@
 import { userErrorOf } from "../../client/session/user-error.ts";
 import { holdersOf } from "../../client/cluster/shard-health.ts";
 import type { ClusterEvent, NodeStatusResponse, ShardStatus, WorkerView } from "../../transport/messages.generated.ts";
-import { type ClusterState, membersOf, votes } from "../views/cluster-state.ts";
+import { type ClusterState, membersOf, projectsOf, votes } from "../views/cluster-state.ts";
 import type { DaemonLink } from "./daemon-link.ts";
 import { HealthMirror } from "./health-mirror.ts";
 import { Repeater } from "./repeater.ts";
@@ -106,6 +106,8 @@ export class ClusterMirror implements ClusterState {
       await this.#lookForLeader();
       const { workers } = await this.#link.session.once((daemon, options) => daemon.worker.list({}, options));
       if (this.lost !== null) this.workloadMirror.readAll();
+      // No event tells a user of projects that a VM has left them.
+      if (projectsOf(this).length > 0) this.workloadMirror.seeList("vm");
       this.#setWorkers(workers);
       this.lost = null;
       this.#answeredMs = Date.now();

@@ -1,7 +1,7 @@
 /** Keeps the warnings of `cluster health` while an overview is open. */
 
 import { type HealthWarning, healthWarnings } from "../../client/monitoring/health-warnings.ts";
-import { type ClusterState, reachedNodes } from "../views/cluster-state.ts";
+import { type ClusterState, projectsOf, reachedNodes } from "../views/cluster-state.ts";
 import type { DaemonLink } from "./daemon-link.ts";
 import { Repeater } from "./repeater.ts";
 
@@ -15,7 +15,8 @@ export class HealthMirror {
   /** The statuses of the members come from `state`, so that no member is asked twice. */
   constructor(link: DaemonLink, state: ClusterState, changed: () => void, signal: AbortSignal) {
     const poll = async (): Promise<void> => {
-      if (!this.#isInSight) return;
+      // The warnings are about the whole cluster.
+      if (!this.#isInSight || projectsOf(state).length > 0) return;
       const status = await link.session.once((daemon, options) =>
         daemon.cluster.clusterStatus({ withCopies: true }, options),
       );

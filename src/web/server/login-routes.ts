@@ -36,7 +36,8 @@ export function loginRoutes(parts: LoginParts): readonly Route[] {
 }
 
 async function sendState({ visitors, orders }: LoginParts, { request, response }: Exchange): Promise<void> {
-  const value: LoginState = { user: await visitors.userOf(cookieOf(request, "login")), provider: orders().provider };
+  const user = await visitors.userOf(cookieOf(request, "login"));
+  const value: LoginState = { user: user && { name: user.name, role: user.role }, provider: orders().provider };
   sendJson(response, 200, { value });
 }
 

@@ -11,9 +11,11 @@ import { Repeater, inParallel, reportBug } from "./repeater.ts";
 import { requestSource } from "./request-source.ts";
 import type { Exchange } from "./route.ts";
 import { Visitor } from "./visitor.ts";
+import { rightsInWords } from "../../base/rights-text.ts";
 
 interface Visit {
-  readonly role: string;
+  /** The role and the projects, in words. */
+  readonly rights: string;
   readonly visitor: Promise<Visitor>;
   readonly open: Set<Exchange>;
   usedMs: number;
@@ -60,7 +62,7 @@ export class Visitors {
     }
     if (ranks.indexOf(user.role) < ranks.indexOf(role))
       throw new UserError("FORBIDDEN", `${user.name} is ${user.role}; this needs ${role}`, { next: "Ask an admin." });
-    const visit = this.#visitOf(secret, user.role);
+    const visit = this.#visitOf(secret, rightsInWords(user));
     if (visit.open.size >= mostOpen)
       throw new UserError("OVERLOADED", `a login may have ${mostOpen} requests at a time`, { next: "Try again." });
     if (!exchange.signal.aborted) visit.open.add(exchange);
@@ -68,27 +70,28 @@ export class Visitors {
     return visit.visitor;
   }
 
-  #visitOf(secret: string, role: string): Visit {
+  #visitOf(secret: string, rights: string): Visit {
     const known = this.#visits.get(secret);
-    if (known?.role === role) return known;
+    if (known?.rights === rights) return known;
     if (known !== undefined) void this.#end(secret, known);
     const connect = (member: string | null) =>
       member === null ? sessionOfLogin(this.#endpoint, secret, requestSource) : null;
     // If the daemon does not answer, nothing is known about the login.
     const verify = (): Promise<void> => this.#check(secret, visit).catch(reportBug);
     const visitor = DaemonLink.open(connect).then((link) => new Visitor(link, settings, verify));
-    const visit: Visit = { role, visitor, open: new Set<Exchange>(), usedMs: performance.now() };
+    const visit: Visit = { rights, visitor, open: new Set<Exchange>(), usedMs: performance.now() };
     visitor.catch(() => this.#visits.get(secret) === visit && this.#visits.delete(secret));
     this.#visits.set(secret, visit);
     return visit;
   }
 
-  /** The mirror has what the former role could read, so it ends with a change of the role, too. */
+  /** The mirror has what the former rights could read, so it ends with a change of the rights, too. */
   async #check(secret: string, visit: Visit): Promise<void> {
     // A download goes on when its tab is closed.
     if ((await visit.visitor.catch(() => null))?.isBusy === true) visit.usedMs = performance.now();
     const isIdle = visit.open.size === 0 && performance.now() - visit.usedMs > idleMs;
-    if (isIdle || (await this.userOf(secret))?.role !== visit.role) await this.#end(secret, visit);
+    const user = isIdle ? null : await this.userOf(secret);
+    if (user === null || rightsInWords(user) !== visit.rights) await this.#end(secret, visit);
   }
 
   async #end(secret: string, visit: Visit): Promise<void> {

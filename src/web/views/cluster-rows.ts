@@ -1,9 +1,10 @@
 /** The content of the pages about networks, projects and users. */
 
+import { rightsInWords } from "../../base/rights-text.ts";
 import { formatMebibytes } from "../../client/values/size.ts";
 import { networkKind, isNote } from "../../client/networks/network-text.ts";
 import type { NetworkStatusResponse, NetworkView, ProjectView, UserInfo } from "../../transport/messages.generated.ts";
-import type { Finding, NetworkRow, ProjectRow, ResourceUse, UserRow } from "../cluster-data.ts";
+import type { Finding, NetworkRow, ProjectRow, ResourceUse, TokenRow, UserRow } from "../cluster-data.ts";
 import { asSentence, counted, digits, listed } from "../sentence.ts";
 
 const mostNotes = 8;
@@ -36,7 +37,7 @@ export function networkFindings({ workers, findings }: NetworkStatusResponse): r
   return [verdict, ...found];
 }
 
-export function projectRow({ name, resources }: ProjectView): ProjectRow {
+export function projectRow({ name, resources, ports }: ProjectView): ProjectRow {
   const useOf = (wanted: string): ResourceUse => {
     const { used = 0, limit = 0, isLimited = false } = resources.find(({ resource }) => resource === wanted) ?? {};
     const isSize = wanted.endsWith("Mib");
@@ -47,15 +48,26 @@ export function projectRow({ name, resources }: ProjectView): ProjectRow {
     const share = limit === 0 ? 1 + used : used / limit;
     return { text: `${format(used)} of ${format(limit)}`, share, limit: exact };
   };
-  return { name, use: { vms: useOf("vms"), cpus: useOf("cpus"), memory: useOf("memoryMib"), disk: useOf("diskMib") } };
+  return {
+    name,
+    ports,
+    use: { vms: useOf("vms"), cpus: useOf("cpus"), memory: useOf("memoryMib"), disk: useOf("diskMib") },
+  };
 }
 
-export function userRow({ name, role, keys, invited, hasPassword, issuer }: UserInfo): UserRow {
+export function userRow(user: UserInfo, nowMs: number): UserRow {
+  const { name, role, projects, keys, invited, hasPassword, issuer } = user;
+  const tokens = user.apiTokens.map((token): TokenRow => {
+    const { id, label, expiresAtMs } = token;
+    return { user: name, id, label, rights: rightsInWords(token), expiresAtMs, isExpired: expiresAtMs <= nowMs };
+  });
+  const valid = tokens.filter(({ isExpired }) => !isExpired).length;
   const ways = [
     ...(hasPassword ? ["password"] : []),
     ...(issuer === "" ? [] : [issuer]),
     ...(keys.length === 0 ? [] : [`command line (${counted(keys.length, "key")})`]),
+    ...(valid === 0 ? [] : [counted(valid, "API token")]),
     ...(invited ? ["a link that was not used"] : []),
   ];
-  return { name, role, access: ways.join(", ") || "none" };
+  return { name, role, projects, access: ways.join(", ") || "none", tokens };
 }

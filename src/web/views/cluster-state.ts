@@ -98,7 +98,11 @@ export function troubledShards(state: ClusterState) {
     }));
 }
 
-export const mayTrace = ({ own }: ClusterState): boolean => own.caller?.role !== "viewer";
+export const mayTrace = (state: ClusterState): boolean =>
+  state.own.caller?.role !== "viewer" && projectsOf(state).length === 0;
+
+/** Returns the projects to which the user is limited; none for a user of the whole cluster. */
+export const projectsOf = ({ own }: Pick<ClusterState, "own">): readonly string[] => own.caller?.projects ?? [];
 
 /** Below level 7, an election has the time of an earlier entry. */
 export function datesElections({ own }: Pick<ClusterState, "own">): boolean {

@@ -8,6 +8,7 @@ import {
   type ClusterState,
   mayTrace,
   membersOf,
+  projectsOf,
   silentMembers,
   troubledShards,
   votes,
@@ -19,6 +20,7 @@ export function frameOf(state: ClusterState, check: CheckState, settings: WebSet
   return {
     cluster: settings.context ?? state.own.clusterId,
     commandFlags: settings.commandFlags,
+    projects: projectsOf(state),
     summary: summaryOf(state, check),
     verdict: check.verdict,
     notices: [...connectionNotices(state), ...violationNotices(state, check)],
@@ -77,9 +79,13 @@ function refusalsOf({ own, lost, lacksLeader }: ClusterState, { isReadOnly }: We
   const needs = (what: string, needed: string): string =>
     `You are ${role} in this cluster. To ${what}, you need the role ${needed}.`;
   const closed = isReadOnly ? "This page was started with --read-only." : lost === null ? "" : "No daemon answers.";
+  const ofProjects =
+    projectsOf({ own }).length === 0 ? "" : "This concerns the whole cluster, and you are a user of projects.";
   const stopped = lacksLeader ? "Nothing can be changed without a leader." : "";
+  const change = closed || (role === "viewer" ? needs("change it", "operator") : stopped);
   return {
-    change: closed || (role === "viewer" ? needs("change it", "operator") : stopped),
+    change,
+    cluster: ofProjects || change,
     type: closed || (role === "viewer" ? needs("type", "operator") : ""),
     admin: closed || (role === "admin" ? stopped : needs("add nodes or start services", "admin")),
   };

@@ -12,7 +12,7 @@ import { messageRows } from "../timeline/message-rows.ts";
 import { mostRows } from "../timeline/step-context.ts";
 import { storyOf } from "../timeline/story.ts";
 import type { CheckState } from "./check-state.ts";
-import { type ClusterState, datesElections, mayTrace } from "./cluster-state.ts";
+import { type ClusterState, datesElections, mayTrace, projectsOf } from "./cluster-state.ts";
 import { eventsAbout } from "./workload-page.ts";
 
 /** What the server has read of the traces. */
@@ -65,7 +65,7 @@ function common(state: ClusterState, { verdict }: CheckState, about: string, lev
     verdict,
     lead: "",
     notes: [],
-    refusal: mayTrace(state) ? "" : "You are viewer in this cluster. To read traces, you need the role operator.",
+    refusal: mayTrace(state) ? "" : traceRefusal(state),
     suggestions: [...new Set(recent.reverse())].slice(0, mostSuggestions),
   };
 }
@@ -207,4 +207,10 @@ export function messagesPage(
 function missingNotes({ missing }: Reading<unknown>, { nameOf }: CheckState): readonly string[] {
   const [reason] = missing.values();
   return reason === undefined ? [] : [`Lines of ${listed([...missing.keys()].map(nameOf))} are missing: ${reason}`];
+}
+
+function traceRefusal(state: ClusterState): string {
+  return projectsOf(state).length > 0
+    ? "Traces concern the whole cluster, and are closed to users of projects."
+    : "You are viewer in this cluster. To read traces, you need the role operator.";
 }

@@ -7,7 +7,7 @@ import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { resourceKinds } from "../../../src/apply/resource-kinds.ts";
 import { wantedWorkloads } from "../../../src/apply/workloads.ts";
 import { networkSettingsOf, networkWords } from "../../../src/forms/network-flags.ts";
-import { limitsOf, limitWords } from "../../../src/forms/project-flags.ts";
+import { projectSettingsOf, projectWords } from "../../../src/forms/project-flags.ts";
 import { scheduleRequestOf, scheduleWords } from "../../../src/forms/schedule-flags.ts";
 import { readItems, requestOf } from "../../../src/commands/apply.ts";
 
@@ -27,7 +27,11 @@ const limits = { parallel: "2", bandwidth: "50MiB", test: "weekly" };
 const pool = { bridge: "br0", vlan: 7, pool: "10.0.0.5-10.0.0.9", gateway: "10.0.0.1", dns: ["10.0.0.2", "10.0.0.3"] };
 
 test.each([
-  ["project", (flags: never) => limitWords(limitsOf(flags)), [{ cpus: 0, memory: "1GiB", disk: "0MiB", vms: 3 }]],
+  [
+    "project",
+    (flags: never) => projectWords(projectSettingsOf(flags)),
+    [{ cpus: 0, memory: "1GiB", disk: "0MiB", vms: 3, ports: "80,8000-8099" }],
+  ],
   [
     "network",
     (flags: never) => networkWords(networkSettingsOf(flags)),

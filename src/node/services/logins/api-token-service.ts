@@ -12,6 +12,7 @@ import { createSecret, hashOfSecret } from "../../host/concrete.ts";
 import { clientEnvelope } from "../../requests/client-envelope.ts";
 import { type ServiceParts, hashedEnvelope, requireLevel, timeoutOf } from "../service-parts.ts";
 import { roleOf } from "./user-service.ts";
+import { askedProjects } from "../projects/asked-projects.ts";
 
 export type ApiTokenHandlers = Pick<ServiceHandlers["cluster"], "createApiToken" | "revokeApiToken">;
 
@@ -51,6 +52,7 @@ async function createToken(
     ttlMs,
     ...(asked.role === "" ? {} : { role: roleOf(asked.role) }),
     ...(asked.label === "" ? {} : { label: parseName(asked.label, "label") }),
+    ...askedProjects(parts, asked.projects),
   };
   const { requests } = parts;
   const first = await requests.execute<ApiToken>(hashedEnvelope(parts, asked, command, context), timeoutOf(context));

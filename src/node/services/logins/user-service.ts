@@ -7,6 +7,7 @@ import { validateCommand } from "../../../machine/apply.ts";
 import { apiTokenInfo } from "../../../machine/model/api-token.ts";
 import type { Command } from "../../../machine/model/commands.ts";
 import { type CredentialAnswered, type TokenIssued, nodeSubject } from "../../../machine/model/credential-record.ts";
+import { levelOf, projectRightsLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import { clientOfUser } from "../../../machine/model/requester.ts";
 import { type Role, roles } from "../../../machine/model/role.ts";
@@ -17,6 +18,7 @@ import type {
   ContactsResponse,
   LoginRequest,
   LoginResponse,
+  SetUserRoleRequest,
   UserTokenResponse,
 } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
@@ -26,6 +28,7 @@ import { type Asked, type ServiceParts, hashedEnvelope, readAs, requireCluster, 
 import { clientEnvelope, withOrigin } from "../../requests/client-envelope.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import { type WebParts, welcomeLink } from "./web-service.ts";
+import { askedProjects } from "../projects/asked-projects.ts";
 
 export type UserServiceParts = WebParts;
 
@@ -43,7 +46,8 @@ export function userHandlers(parts: UserServiceParts): UserHandlers {
     addUser(asked, context) {
       const name = nameOf(asked.name);
       const role = roleOf(asked.role);
-      return issueToken(parts, asked, context, (token) => ({ kind: "user-add", name, role, ...token }));
+      const projects = askedProjects(parts, asked.projects);
+      return issueToken(parts, asked, context, (token) => ({ kind: "user-add", name, role, ...projects, ...token }));
     },
     createUserToken(asked, context) {
       const name = nameOf(asked.name);
@@ -54,6 +58,7 @@ export function userHandlers(parts: UserServiceParts): UserHandlers {
       const users = listUsers(replica.machine).map(({ name, keys, user }) => ({
         name,
         role: user.role,
+        projects: user.projects,
         keys,
         invited: user.token !== null,
         hasPassword: user.password !== undefined,
@@ -64,7 +69,12 @@ export function userHandlers(parts: UserServiceParts): UserHandlers {
     },
     async setUserRole(asked, context) {
       requireCluster(parts);
-      const command: Command = { kind: "user-role", name: nameOf(asked.name), role: roleOf(asked.role) };
+      const command: Command = {
+        kind: "user-role",
+        name: nameOf(asked.name),
+        role: roleOf(asked.role),
+        ...newProjects(parts, asked),
+      };
       const envelope = hashedEnvelope(parts, asked, command, context);
       const { index, value } = await requests.execute<CredentialAnswered>(envelope, timeoutOf(context));
       return { index, changed: value.changed };
@@ -78,6 +88,15 @@ export function userHandlers(parts: UserServiceParts): UserHandlers {
     login: (request, context) => login(parts, request, context),
     contacts: () => Promise.resolve(contactsOf(parts)),
   };
+}
+
+/** Below the level of projects, every user has the whole cluster already. */
+function newProjects(parts: ServiceParts, { projects, allProjects }: SetUserRoleRequest) {
+  if (!allProjects) return askedProjects(parts, projects);
+  if (projects.length === 0) return levelOf(parts.replica.machine) < projectRightsLevel ? {} : { projects: null };
+  throw new UserError("INVALID_ARGUMENT", "the request asks for some projects and for all of them", {
+    next: "Leave out one of the two.",
+  });
 }
 
 export function roleOf(text: string): Role {

@@ -28,6 +28,8 @@ import {
   type ServiceParts,
   timeoutOf,
 } from "../service-parts.ts";
+import { sortedProjects } from "../../../machine/model/project-rights.ts";
+import { askedProjects } from "../projects/asked-projects.ts";
 
 export interface WebParts extends ServiceParts {
   readonly webDuty: Pick<WebDuty, "status">;
@@ -44,6 +46,7 @@ export function webHandlers(parts: WebParts): WebHandlers {
     async setWeb(asked, context) {
       await readAs(parts, { consistent: true }, context);
       requireLevel(parts, webLevel, "voters serve the web console");
+      for (const { projects } of asked.oidc?.roles ?? []) askedProjects(parts, projects);
       const { oidc } = changedSettings(webSettingsOf(replica.machine), asked);
       if (asked.oidc !== null && oidc !== undefined) await new OidcProvider().check(oidc);
       if (asked.isOn === true) await certificates.settle(timeoutOf(context));
@@ -87,7 +90,8 @@ async function statusOf(parts: WebParts, context: CallContext): Promise<Init<mes
     proxies,
     files,
     servers,
-    oidc: oidc === undefined ? null : { ...oidc, clientSecret: "" },
+    oidc:
+      oidc === undefined ? null : { ...oidc, clientSecret: "", roles: [...oidc.roles, ...(oidc.projectRoles ?? [])] },
     authority: authority === undefined ? "" : certificateOf(authority).toString(),
     authorityNames: authority?.names ?? [],
   };
@@ -165,11 +169,28 @@ function oidcOf(asked: messages.OidcProvider, before: OidcSettings | undefined):
     );
   const clientId = asked.clientId || (kept?.clientId ?? "");
   const clientSecret = asked.clientSecret || kept?.clientSecret;
-  const mapped = asked.roles.length > 0 ? asked.roles.map(roleOf) : (kept?.roles ?? []);
+  const { roles: mapped = [], projectRoles = [] } = asked.roles.length > 0 ? rolesOf(asked.roles) : (kept ?? {});
   if (clientId === "") throw wrong("the provider needs the id of a client", "Give --oidc-client.");
-  if (mapped.length === 0) throw wrong("no group has a role, so nobody could log in", "Give --oidc-role GROUP=ROLE.");
+  if (mapped.length + projectRoles.length === 0)
+    throw wrong("no group has a role, so nobody could log in", "Give --oidc-role GROUP=ROLE.");
   const groupsClaim = asked.groupsClaim || (kept?.groupsClaim ?? "groups");
-  return { issuer, clientId, groupsClaim, roles: mapped, ...(clientSecret !== undefined && { clientSecret }) };
+  return {
+    issuer,
+    clientId,
+    groupsClaim,
+    roles: mapped,
+    ...(clientSecret !== undefined && { clientSecret }),
+    ...(projectRoles.length > 0 && { projectRoles }),
+  };
+}
+
+function rolesOf(asked: readonly messages.OidcRole[]): Pick<OidcSettings, "roles" | "projectRoles"> {
+  return {
+    roles: asked.filter(({ projects }) => projects.length === 0).map(roleOf),
+    projectRoles: asked
+      .filter(({ projects }) => projects.length > 0)
+      .map((one) => ({ ...roleOf(one), projects: sortedProjects(one.projects) })),
+  };
 }
 
 function roleOf({ group, role: text }: messages.OidcRole): OidcSettings["roles"][number] {

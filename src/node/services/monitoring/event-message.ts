@@ -18,7 +18,7 @@ export function visibleTo(caller: Caller, event: ShownEvent): ShownEvent {
 
 export function eventOf(event: ShownEvent, caller: Caller): ClusterEvent {
   const { index, place, timeMs, kind, what, subject, node, text, by, request } = event;
-  const { credential = "", source = "", vmUuid = "" } = visibleTo(caller, event);
+  const { credential = "", source = "", vmUuid = "", project = "" } = visibleTo(caller, event);
   return {
     index,
     place,
@@ -33,5 +33,6 @@ export function eventOf(event: ShownEvent, caller: Caller): ClusterEvent {
     credential,
     source,
     vmUuid,
+    project,
   };
 }

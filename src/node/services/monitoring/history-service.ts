@@ -23,6 +23,8 @@ import { type DialNode, wallClock } from "../../host/concrete.ts";
 import { memberTimeOf, requireCluster, type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { eventOf, maySeeSources } from "./event-message.ts";
 import type { HistoryKeeper } from "./history-keeper.ts";
+import type { ShownEvent } from "../../../machine/state/events.ts";
+import { leftProjects, ProjectScope } from "../projects/project-scope.ts";
 
 export interface HistoryParts extends ServiceParts {
   readonly historyKeeper: HistoryKeeper;
@@ -43,11 +45,15 @@ export async function* readHistory(
   if (!parts.historyKeeper.isVoter) return yield* askVoter(parts, request, context);
   const { caller } = context;
   const reader = await openReader(parts, context);
-  const lives = request.vm ? await findLives(parts, reader, request.vm) : [];
+  const scope = ProjectScope.of(parts.replica, caller);
+  const lives = request.vm ? await findLives(parts, reader, request.vm, scope) : [];
   const empty = { epoch: 0, events: [], gap: null, sourcesOmitted: !maySeeSources(caller), vms: [], members: [] };
   const members = Object.entries(parts.historyKeeper.history.notes.names).map(([id, name]) => ({ id, name }));
   yield { ...empty, epoch: parts.epoch(), vms: lives.slice(0, mostNamedVms).map(vmOf), members };
-  for await (const item of reader.read({ ...query, life: lives[0] ?? null })) {
+  const [life = null] = lives;
+  const isVisible = (event: ShownEvent): boolean => scope?.hasEvent(event) !== false;
+  for await (const item of reader.read({ ...query, life, isVisible })) {
+    if (life !== null && scope !== null && !hasLife(scope, life)) throw leftProjects(request.vm ?? "");
     if ("gap" in item) yield { ...empty, gap: gapOf(item.gap) };
     else yield { ...empty, epoch: item.epoch, events: item.events.map((event) => eventOf(event, caller)) };
   }
@@ -89,17 +95,28 @@ async function openReader({ historyKeeper: keeper, requests }: HistoryParts, con
   });
 }
 
-async function findLives(parts: HistoryParts, reader: HistoryReader, id: string): Promise<readonly Life[]> {
-  const lives = await reader.lives(id, (one) => {
+async function findLives(
+  parts: HistoryParts,
+  reader: HistoryReader,
+  id: string,
+  scope: ProjectScope | null,
+): Promise<readonly Life[]> {
+  const all = await reader.lives(id, (one) => {
     const { machine } = parts.replica;
     const vm = machine.vms.get(one) ?? getVmByUuid(machine, one);
     return vm && { uuid: vm.uuid, name: vm.spec.name };
   });
+  const lives = scope === null ? all : all.filter((life) => hasLife(scope, life));
   if (lives.length > 0) return lives;
   throw new UserError("NOT_FOUND", `the history has no ${titleOf(id.slice(0, 80))}`, {
     node: parts.replica.raft.self,
     next: "Check the name. `blixard events --from 400d --kind vm` shows all VMs, and the gaps of the history.",
   });
+}
+
+/** A deleted VM belongs to the project that it had last. */
+function hasLife(scope: ProjectScope, { uuid, deleted }: Life): boolean {
+  return scope.hasUuid(uuid ?? "") || (deleted !== null && scope.hasEvent(deleted));
 }
 
 /** Tries the next voter only before the first message, because a second answer would repeat events. */

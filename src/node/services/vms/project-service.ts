@@ -2,7 +2,8 @@
 
 import { UserError } from "../../../base/errors.ts";
 import type { WorkerAnswered } from "../../../machine/model/commands.ts";
-import { projectLevel } from "../../../machine/model/level.ts";
+import { cookieWarning, parsePortRanges } from "../../../base/port-ranges.ts";
+import { levelOf, projectLevel, projectRightsLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import { type ProjectCommand, resources } from "../../../machine/model/project-record.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
@@ -21,11 +22,20 @@ export function projectHandlers(parts: ServiceParts): ProjectHandlers {
   const change = (kind: ProjectCommand["kind"]) => async (asked: ProjectRequest, context: CallContext) => {
     requireLevel(parts, projectLevel, "there are projects");
     const name = parseName(asked.name, "project name");
-    const command = kind === "project-delete" ? { kind, name } : { kind, name, limits: limitsOf(asked.limits) };
+    const command =
+      kind === "project-delete"
+        ? { kind, name }
+        : { kind, name, limits: limitsOf(asked.limits), ...portsOf(parts, asked) };
     const envelope = hashedEnvelope(parts, asked, command, context);
     const { index, value } = await requests.execute<WorkerAnswered>(envelope, timeoutOf(context));
     const { machine } = replica;
-    return { index, changed: value.changed, project: machine.projects.has(name) ? viewOf(machine, name) : null };
+    const project = machine.projects.has(name) ? viewOf(machine, name) : null;
+    return {
+      index,
+      changed: value.changed,
+      project,
+      warnings: kind !== "project-delete" && asked.ports ? [cookieWarning] : [],
+    };
   };
   return {
     createProject: change("project-create"),
@@ -48,11 +58,20 @@ function limitsOf(asked: readonly ProjectResource[]): Readonly<Record<string, nu
   return Object.fromEntries(asked.map(({ resource, isLimited, limit }) => [resource, isLimited ? limit : null]));
 }
 
+/** Below the level of such ports, no project has any that could be removed. */
+function portsOf(parts: ServiceParts, { ports }: ProjectRequest): { readonly ports?: string | null } {
+  if (ports === null) return {};
+  if (ports === "") return levelOf(parts.replica.machine) < projectRightsLevel ? {} : { ports: null };
+  requireLevel(parts, projectRightsLevel, "projects can have ports");
+  return { ports: parsePortRanges(ports) };
+}
+
 function viewOf(machine: MachineState, name: string): ProjectView {
   const limits = machine.projects.get(name) ?? {};
   const usage = machine.projectUsage.get(name) ?? noUsage;
   return {
     name,
+    ports: limits.ports ?? "",
     resources: resources.map((resource) => ({
       resource,
       used: usage[resource],

@@ -89,18 +89,33 @@ test("every account of a provider gets a valid name, and a role only from a whol
   expect(given).toEqual(["operator", "operator", null, null, null, null]);
 });
 
+test("the highest role of the groups counts, in the projects of the groups that give it", () => {
+  const projectRoles = [
+    { group: "shop", role: "operator", projects: ["shop"] },
+    { group: "blog", role: "operator", projects: ["blog"] },
+    { group: "audit", role: "viewer", projects: ["bank"] },
+  ] as const;
+  const rightsOf = (...groups: string[]) => {
+    const { role, projects } = identityOf({ ...provider, projectRoles }, { sub: "s", groups });
+    return [role, projects];
+  };
+  expect(rightsOf("shop", "blog", "audit")).toEqual(["operator", ["blog", "shop"]]);
+  expect(rightsOf("shop", "ops")).toEqual(["operator", undefined]);
+  expect(rightsOf("audit")).toEqual(["viewer", ["bank"]]);
+});
+
 const unchanged = { isOn: null, port: null, loginSeconds: null, urls: null, proxies: null, files: null, oidc: null };
 
 test("the client secret stays with its issuer, and wrong settings are refused", () => {
   const before = { ...defaultWebSettings, oidc: { ...provider, clientSecret: "secret" } };
-  const asked = { ...provider, clientSecret: "" };
+  const asked = { ...provider, clientSecret: "", roles: roles.map((role) => ({ ...role, projects: [] })) };
   expect(changedSettings(before, unchanged)).toEqual(before);
   expect(changedSettings(before, { ...unchanged, oidc: asked })).toEqual(before);
   const moved = changedSettings(before, { ...unchanged, oidc: { ...asked, issuer: "https://other.example" } });
   expect(moved.oidc).not.toHaveProperty("clientSecret");
   for (const wrong of [
     ...["http://id.example", "id.example", "https://a:b@id.example"].map((issuer) => ({ oidc: { ...asked, issuer } })),
-    { oidc: { ...asked, roles: [{ group: "ops", role: "root" }] } },
+    { oidc: { ...asked, roles: [{ group: "ops", role: "root", projects: [] }] } },
     ...["https://vms.example/console", "vms.example"].map((url) => ({ urls: { values: [url] } })),
     { proxies: { values: ["proxy"] } },
     { files: { certificate: "a.pem", key: "/a.key" } },

@@ -1,0 +1,35 @@
+/** Finds out to which project and cluster the backups of deleted VMs belong. The name of a file says neither. */
+
+import type { TargetFile } from "../schedule/target-task.ts";
+import type { ArchiveHead } from "./archive-format.ts";
+import { type FileStore, firstLine } from "./file-store.ts";
+
+const readsAtOnce = 8;
+
+/** Reads one head for each VM that is not among `presentTags`. */
+export async function withOwners(
+  store: FileStore,
+  folder: string,
+  files: readonly TargetFile[],
+  presentTags: ReadonlySet<string>,
+): Promise<readonly TargetFile[]> {
+  const ofDeleted = files.filter(({ vm, tag }) => vm !== "" && !presentTags.has(tag));
+  const newest = new Map(
+    ofDeleted.sort((one, other) => one.takenMs - other.takenMs).map(({ tag, file }) => [tag, file]),
+  );
+  const owners = new Map<string, TargetFile["owner"]>();
+  const waiting = newest.entries();
+  const readAll = async (): Promise<void> => {
+    // A file that cannot be read belongs to no project. It must not hide the others.
+    for (const [tag, file] of waiting)
+      owners.set(tag, await ownerOf(store, `${folder}/${file}`).catch(() => undefined));
+  };
+  await Promise.all(Array.from({ length: readsAtOnce }, readAll));
+  return files.map((file) => (file.vm === "" ? file : { ...file, owner: owners.get(file.tag) }));
+}
+
+async function ownerOf(store: FileStore, path: string): Promise<TargetFile["owner"]> {
+  const file = await store.open(path);
+  const { spec, schedule } = JSON.parse((await firstLine(file).finally(() => file.close())).toString()) as ArchiveHead;
+  return { project: spec.project, clusterId: schedule?.clusterId };
+}

@@ -1,0 +1,41 @@
+/** Decides which backups a user of projects may list and restore. The workers do that with rights of their own. */
+
+import { UserError } from "../../../base/errors.ts";
+import { getVmByUuid, listImages } from "../../../machine/state/query.ts";
+import type { RestoreOrder, SavedVmHead, TargetFile } from "../../../schedule/target-task.ts";
+import { requireQuota, requireSettings } from "./new-vm-rights.ts";
+import type { ProjectScope } from "./project-scope.ts";
+
+/** It says neither whose the file is, nor why it is refused. */
+function foreignBackup(): UserError {
+  return new UserError("FORBIDDEN", "the file is no backup that this cluster has taken of a VM of your projects", {
+    next: "Choose another file, or ask an operator of the whole cluster.",
+  });
+}
+
+/** The VM must have been in a project of the user then, and must not have left the projects since. */
+export function requireOwnBackup(scope: ProjectScope, { uuid, spec }: Pick<SavedVmHead, "uuid" | "spec">): void {
+  const present = getVmByUuid(scope.machine, uuid);
+  if (!scope.hasProject(spec.project) || (present !== undefined && !scope.hasVm(present))) throw foreignBackup();
+}
+
+/** `presentName` is that of the VM of the file; "" if the cluster does not have it. */
+export function mayListFile(scope: ProjectScope, clusterId: string, file: TargetFile, presentName: string): boolean {
+  if (presentName !== "") return scope.hasName(presentName);
+  return file.owner?.clusterId === clusterId && scope.hasProject(file.owner.project);
+}
+
+/** Throws unless the user may restore the file with this head from the target of a schedule. */
+export function requireRestore(scope: ProjectScope, clusterId: string, saved: SavedVmHead, order: RestoreOrder): void {
+  if (saved.clusterId !== clusterId) throw foreignBackup();
+  requireOwnBackup(scope, saved);
+  if (order.inPlace) return scope.requireName(order.name);
+  const spec = { ...saved.spec, name: order.name as typeof saved.spec.name };
+  requireSettings(scope, spec);
+  requireQuota(scope, spec, 0);
+  const { imageDigest } = spec;
+  if (imageDigest === undefined || listImages(scope.machine).some(({ digest }) => digest === imageDigest)) return;
+  throw new UserError("FORBIDDEN", `the restore would import the image ${spec.image}, which the cluster lacks`, {
+    next: "Ask an operator of the whole cluster to import the image, or to restore the VM.",
+  });
+}

@@ -1,0 +1,142 @@
+/** What a user of projects gets from the calls about the cluster, its workers and its images. */
+
+import { UserError } from "../../../base/errors.ts";
+import type { GroupStatus, ListBackupsResponse, ScheduleView } from "../../../transport/messages.generated.ts";
+import type { Init } from "../../../transport/wire.ts";
+import type { ProjectScope } from "./project-scope.ts";
+import { byHandler, firstVisiblePage, only, type Rules } from "./rule.ts";
+
+/** Clients need these to find the leader, to repeat requests, and to choose a driver. */
+const ofNode = [
+  "nodeId",
+  "name",
+  "address",
+  "clusterId",
+  "incarnation",
+  "epoch",
+  "version",
+  "commit",
+  "program",
+  "drivers",
+  "stopping",
+  "retired",
+  "caller",
+  "opened",
+] as const;
+/** A plan shows the same to those who create a VM. */
+const ofWorker = [
+  "nodeId",
+  "name",
+  "admin",
+  "health",
+  "silentMs",
+  "labels",
+  "drivers",
+  "qemu",
+  "cpus",
+  "memoryMib",
+  "diskMib",
+  "freeCpus",
+  "freeMemoryMib",
+  "freeDiskMib",
+] as const;
+const eventKinds = ["vm", "access", "backup"];
+
+const withoutKeys = (group: Init<GroupStatus>): Init<GroupStatus> => ({ ...group, tree: null });
+
+export const clusterRules: Rules<"cluster"> = {
+  async nodeStatus(request, { pass, scope }) {
+    const status = await pass({ ...request, keys: [] });
+    const { groups = [], use, secondCopies = [] } = status;
+    return {
+      ...only(status, ofNode),
+      groups: groups.map(withoutKeys),
+      use: use && { ...use, vms: use.vms?.filter(({ uuid }) => scope.hasUuid(uuid)) },
+      secondCopies: secondCopies.filter(({ vm }) => scope.hasName(vm)),
+    };
+  },
+  async clusterStatus(request, { pass }) {
+    const status = await pass({ ...request, withCopies: false });
+    const group = status.group && withoutKeys(status.group);
+    return { ...only(status, ["freshness", "clusterId", "epoch", "level", "wantedVoters"]), group };
+  },
+  async *events(request, { pass, scope }) {
+    if (request.kinds.includes("key"))
+      throw new UserError("FORBIDDEN", "requests about keys concern the whole cluster", {
+        next: "Leave out --kind key.",
+      });
+    for await (const message of pass({ ...request, kinds: request.kinds.length > 0 ? request.kinds : eventKinds })) {
+      const { events = [] } = message;
+      // Without its events, a message is a marker of progress.
+      yield { ...message, events: events.filter((event) => scope.hasEvent(event)) };
+    }
+  },
+  history: byHandler,
+  async listProjects(request, { pass, scope }) {
+    const { freshness, projects = [] } = await pass(request);
+    return { freshness, projects: projects.filter(({ name }) => scope.hasProject(name)) };
+  },
+  async listNetworks(request, { pass, scope }) {
+    const { freshness, networks = [] } = await pass(request);
+    return { freshness, networks: networks.filter(({ settings }) => scope.hasProject(settings?.project)) };
+  },
+  async getWeb(request, { pass }) {
+    const status = await pass(request);
+    const servers = status.servers?.map((server) => only(server, ["name", "state", "url", "restriction"]));
+    return { ...only(status, ["isOn", "port", "loginSeconds", "urls", "authority", "authorityNames"]), servers };
+  },
+  async listBackups(request, { pass, scope }) {
+    const pageOf = ({ backups = [], truncated }: Init<ListBackupsResponse>) => ({
+      items: backups,
+      next: truncated === true ? backups.at(-1)?.key : undefined,
+    });
+    const first = await pass(request);
+    const { items: backups, truncated } = await firstVisiblePage(
+      pageOf(first),
+      async (after) => pageOf(await pass({ ...request, after })),
+      ({ uuid }) => scope.hasUuid(uuid),
+    );
+    const schedules = first.schedules?.flatMap((schedule) => ownSchedule(scope, schedule));
+    return { freshness: first.freshness, schedules, backups, truncated };
+  },
+  async runSchedule(request, { pass, scope }) {
+    if (request.vm === "")
+      throw new UserError("FORBIDDEN", "a whole run of a schedule concerns the whole cluster", {
+        next: "Name one of your VMs with --vm.",
+      });
+    scope.requireName(request.vm);
+    return pass(request);
+  },
+  listBackupFiles: byHandler,
+  async restoreBackup(request, { pass, scope }) {
+    if (request.inPlace) scope.requireName(request.name);
+    // The worker checks the file when it has opened it (`backup-rights.ts`).
+    return pass(request);
+  },
+  async listRestores(request, { pass, scope }) {
+    const { restores = [] } = await pass(request);
+    return { restores: restores.filter(({ by, name = "" }) => by === scope.user.name && !scope.isForeign(name)) };
+  },
+};
+
+function ownSchedule(scope: ProjectScope, schedule: Init<ScheduleView>): readonly Init<ScheduleView>[] {
+  const vms = schedule.vms?.filter((name) => scope.hasName(name)) ?? [];
+  return schedule.all === true || vms.length > 0 ? [{ ...schedule, vms }] : [];
+}
+
+export const workerRules: Rules<"worker"> = {
+  async list(request, { pass }) {
+    const { freshness, workers = [] } = await pass(request);
+    return { freshness, workers: workers.map((worker) => only(worker, ofWorker)) };
+  },
+};
+
+export const imageRules: Rules<"image"> = {
+  async list(request, { pass, scope }) {
+    const { freshness, images = [] } = await pass(request);
+    return {
+      freshness,
+      images: images.map((image) => ({ ...image, vms: image.vms?.filter((vm) => scope.hasName(vm)) })),
+    };
+  },
+};

@@ -1,0 +1,89 @@
+/** What a user of projects sees of the cluster (row Y8). Each answer is that of the present state. */
+
+import { UserError } from "../../../base/errors.ts";
+import { kindOf } from "../../../base/workload-name.ts";
+import { isInProjects, type Projects } from "../../../machine/model/project-rights.ts";
+import type { VmRecord } from "../../../machine/model/records.ts";
+import { getVmByUuid } from "../../../machine/state/query.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
+import type { Caller } from "../../../transport/caller.ts";
+
+type User = Extract<Caller, { kind: "user" }>;
+
+/** A snapshot replaces the state of a replica, so a scope asks for it each time. */
+interface StateSource {
+  readonly machine: MachineState;
+}
+
+interface EventFacts {
+  readonly kind?: string | undefined;
+  readonly subject?: string | undefined;
+  readonly vmUuid?: string | undefined;
+  readonly project?: string | undefined;
+}
+
+export class ProjectScope {
+  readonly user: User;
+  readonly projects: Projects;
+  readonly #source: StateSource;
+
+  /** Returns null for a caller whose rights hold for the whole cluster. */
+  static of(source: StateSource, caller: Caller): ProjectScope | null {
+    return caller.kind === "user" && caller.projects !== undefined
+      ? new ProjectScope(source, caller, caller.projects)
+      : null;
+  }
+
+  private constructor(source: StateSource, user: User, projects: Projects) {
+    this.#source = source;
+    this.user = user;
+    this.projects = projects;
+  }
+
+  get machine(): MachineState {
+    return this.#source.machine;
+  }
+
+  hasProject(project = ""): boolean {
+    return this.projects.includes(project);
+  }
+
+  hasVm(vm: VmRecord | undefined): boolean {
+    return vm !== undefined && isInProjects(vm.spec, this.projects);
+  }
+
+  hasName(name = ""): boolean {
+    return this.hasVm(this.machine.vms.peek(name));
+  }
+
+  hasUuid(uuid = ""): boolean {
+    return this.hasVm(getVmByUuid(this.machine, uuid));
+  }
+
+  /** Returns whether a workload has this full name, and is not one of the user. */
+  isForeign(name: string): boolean {
+    return this.machine.vms.has(name) && !this.hasName(name);
+  }
+
+  /** A VM takes its history along to another project. The events of a deleted VM stay in the project that they name. */
+  hasEvent({ kind, subject = "", vmUuid = "", project }: EventFacts): boolean {
+    if (vmUuid === "" || kind === "service" || kind === "task" || kindOf(subject) !== "vm") return false;
+    const vm = getVmByUuid(this.machine, vmUuid);
+    return vm === undefined ? this.hasProject(project) : this.hasVm(vm);
+  }
+
+  /** The VM of another project gets the same refusal as one that does not exist. */
+  requireName(name: string): void {
+    if (!this.hasName(name)) throw missingVm(name);
+  }
+}
+
+export function missingVm(name: string): UserError {
+  return new UserError("NOT_FOUND", `there is no VM ${name.slice(0, 80)} in your projects`, {
+    next: "See `blixard vm list`.",
+  });
+}
+
+export function leftProjects(name: string): UserError {
+  return new UserError("FORBIDDEN", `VM ${name} has left your projects`, { next: "See `blixard vm list`." });
+}
