@@ -1,33 +1,37 @@
-/** Projects in the file of `apply`. A limit that the file omits is removed. */
+/** Projects in the file of `apply`. Limits and ports that the file omits are removed. */
 
-import { limitFlags, limitsOf, limitWords } from "../forms/project-flags.ts";
+import { projectFlags, projectSettingsOf, projectWords } from "../forms/project-flags.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import type { ProjectView } from "../transport/messages.generated.ts";
 import { byNames, changeOf, type ResourceKind } from "./resource.ts";
+import { cookieWarning } from "../base/port-ranges.ts";
+import { changeProject } from "../client/vms/project-change.ts";
 
 async function listed(daemon: DaemonSession, consistent: boolean): Promise<readonly ProjectView[]> {
   return (await daemon.read((asked, options) => asked.cluster.listProjects({ read: { consistent } }, options)))
     .projects;
 }
 
-const noLimits = { cpus: "none", memory: "none", disk: "none", vms: "none" } as const;
+const noLimits = { cpus: "none", memory: "none", disk: "none", vms: "none", ports: "none" } as const;
+
+const wordsOf = ({ resources, ports }: ProjectView) => projectWords({ limits: resources, ports });
 
 export const projects: ResourceKind = {
-  flags: limitFlags,
+  flags: projectFlags,
   level: 5,
   needsAdmin: true,
-  exported: async (daemon, consistent) =>
-    byNames(await listed(daemon, consistent), ({ resources }) => limitWords(resources)),
+  exported: async (daemon, consistent) => byNames(await listed(daemon, consistent), wordsOf),
   async plan(daemon, items) {
     const views = new Map((await listed(daemon, true)).map((view) => [view.name, view]));
     return items.map((item) => {
       const { name } = item;
       const view = views.get(item.name);
-      const limits = limitsOf({ ...noLimits, ...item.flags });
+      const settings = projectSettingsOf({ ...noLimits, ...item.flags });
       const call = view === undefined ? "createProject" : "setProject";
-      return changeOf(item, view && limitWords(view.resources), limitWords(limits), () =>
-        daemon.write((asked, request, options) => asked.cluster[call]({ request, name, limits }, options)),
+      const change = changeOf(item, view && wordsOf(view), projectWords(settings), () =>
+        changeProject(daemon, call, { name, ...settings }),
       );
+      return settings.ports && settings.ports !== view?.ports ? { ...change, notes: [cookieWarning] } : change;
     });
   },
 };

@@ -29,8 +29,8 @@ class SentProgress extends ProgressLines {
 const input = createInterface(process.stdin).once("close", () => process.exit(exitStatus.failed));
 const lines = input[Symbol.asyncIterator]();
 
-async function carryOut({ restore, ...target }: TargetTask): Promise<TargetLine> {
-  if (restore === undefined) return { kind: "files", files: await listTarget(target) };
+async function carryOut({ restore, presentTags, ...target }: TargetTask): Promise<TargetLine> {
+  if (restore === undefined) return { kind: "files", files: await listTarget(target, presentTags) };
   const notes = await restoreFromTarget(target, restore, {
     daemon: new DaemonSession({
       address: process.argv[2] ?? "",
@@ -39,8 +39,8 @@ async function carryOut({ restore, ...target }: TargetTask): Promise<TargetLine>
       notify,
     }),
     progress: new SentProgress(notify),
-    async permit(spec) {
-      await send({ kind: "asks", spec });
+    async permit({ uuid, spec, schedule }) {
+      await send({ kind: "asks", uuid, spec, clusterId: schedule?.clusterId });
       if ((await lines.next()).done === true) throw new UserError("FAILED", "the daemon has not allowed the restore");
     },
   });

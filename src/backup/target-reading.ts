@@ -2,7 +2,6 @@
 
 import { UserError } from "../base/errors.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import type { VmSpec } from "../machine/model/records.ts";
 import type { RestoreOrder, TargetFile, TargetOfSchedule } from "../schedule/target-task.ts";
 import { isMissing } from "./file-store.ts";
 import { restoreInPlace } from "./in-place-restore.ts";
@@ -14,28 +13,35 @@ import { copyNotes } from "./copy-notes.ts";
 import type { ProgressReport } from "../client/session/progress.ts";
 import { ownText } from "../client/session/own-advice.ts";
 import { failureText } from "./program-output.ts";
+import type { ArchiveHead } from "./archive-format.ts";
+import { withOwners } from "./file-owners.ts";
 
 const folderOf = ({ schedule, settings }: TargetOfSchedule): string => `${settings.to}/${schedule}`;
 
-export async function listTarget(target: TargetOfSchedule): Promise<readonly TargetFile[]> {
+export async function listTarget(
+  target: TargetOfSchedule,
+  presentTags?: readonly string[],
+): Promise<readonly TargetFile[]> {
   const folder = folderOf(target);
-  const entries = await (await openTarget(target)).list(folder).catch((error: unknown) => {
+  const store = await openTarget(target);
+  const entries = await store.list(folder).catch((error: unknown) => {
     if (!isMissing(error) || target.settings.s3 !== undefined) throw error;
     // A local folder exists only on the workers that have written to it.
     if (!target.isUsed || target.settings.local) return [];
     throw new UserError("NOT_FOUND", `the folder ${folder} is not there`, { next: "Mount its share on this worker." });
   });
-  return entries.flatMap(({ name: file, bytes, isFolder }) => {
+  const files = entries.flatMap(({ name: file, bytes, isFolder }) => {
     const parsed = isFolder ? null : parseFileName(file);
     return parsed === null ? [] : [{ ...parsed, file, bytes }];
   });
+  return presentTags === undefined ? files : withOwners(store, folder, files, new Set(presentTags));
 }
 
 export interface RestoreParts {
   readonly daemon: DaemonSession;
   readonly progress: ProgressReport;
   /** Is called before the first change, and throws if the user may not restore this VM. */
-  readonly permit: (spec: VmSpec) => Promise<void>;
+  readonly permit: (head: ArchiveHead) => Promise<void>;
 }
 
 /** Returns what the user should know about the result. */
@@ -53,7 +59,7 @@ export async function restoreFromTarget(
   const archive = await VmArchive.open(`${folderOf(target)}/${file}`, await openTarget(target));
   try {
     if (order.inPlace) return await replaceDisks(archive, order, parts);
-    await parts.permit(archive.head.spec);
+    await parts.permit(archive.head);
     const copied = await restoreVm(parts.daemon, archive, { name, node: "", start }, parts.progress);
     return copyNotes(copied).map((note) => ownText(note));
   } finally {
@@ -63,7 +69,7 @@ export async function restoreFromTarget(
 
 async function replaceDisks(archive: VmArchive, { name, start }: RestoreOrder, parts: RestoreParts) {
   const { daemon, permit, progress } = parts;
-  const { former, notes } = await restoreInPlace(daemon, archive, name, () => permit(archive.head.spec), progress);
+  const { former, notes } = await restoreInPlace(daemon, archive, name, () => permit(archive.head), progress);
   const all = [...notes, `the former content of its disks is in snapshot ${former}`];
   if (!start) return all;
   return daemon

@@ -81,6 +81,7 @@ import { decideStopReport } from "./decisions/stop-report.ts";
 import type { StopReport } from "./model/stop-timeout.ts";
 import { shutdownRefusal } from "./decisions/cluster-shutdown.ts";
 import { withPools } from "./decisions/pool-laws.ts";
+import { rightsRefusal } from "./decisions/project-rights.ts";
 
 export type { LeaseChange, OfferChange, ReservationChange, VmChange, VmState } from "./state/write.ts";
 
@@ -125,7 +126,8 @@ export function apply(state: MachineState, entry: AppliedEntry, newest: number =
   if (known !== undefined) return unwritten(known);
   if (held !== null) return unwritten(refusalOf(held, index, levelOf(store)));
   const moment = momentOf(store, index, entry.timeMs);
-  const decision = decide(store, command, moment, newest);
+  const forbidden = envelope.projects === undefined ? null : rightsRefusal(store, command, envelope.projects);
+  const decision = forbidden ?? decide(store, command, moment, newest);
   if (!decision.accepted && decision.message[0] === "level-unknown") throw unsupportedLevel(command, newest);
   const writes = decision.accepted ? decision.writes : nothing;
   const [only] = writes;

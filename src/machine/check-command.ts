@@ -68,6 +68,7 @@ import { batchShapes } from "./check-batch.ts";
 import { isWorkerSnapshots } from "./model/snapshot-record.ts";
 import { shutdownShapes } from "./model/shutdown-record.ts";
 import { areStoredVolumes, areWorkerPools } from "./model/pool-record.ts";
+import { areProjects } from "./model/project-rights.ts";
 
 const voterLimit = 99;
 const ttlLimitMs = 3_600_000;
@@ -391,7 +392,7 @@ export const envelopeShapes: readonly Shape[] = Array.from({ length: lastLevel +
         acknowledged: isCount(0),
         command: (value) => commandProblem(value, level),
       },
-      { opened: isCount(0), request: isCount(1, requestHashes - 1), origin: isRequestOrigin },
+      { opened: isCount(0), request: isCount(1, requestHashes - 1), origin: isRequestOrigin, projects: areProjects },
     ),
   ),
 );
@@ -434,6 +435,10 @@ function meaningProblem(command: Command): string | null {
     }
     case "vm-set":
       return kindOf(command.name) === "task" ? "field name must not be that of a task: a task does not change" : null;
+    case "web-set": {
+      const { oidc } = command.settings;
+      return oidc?.roles.length === 0 && oidc.projectRoles === undefined ? "gives no group a role" : null;
+    }
     case "image-add":
       return manifestProblem(command.manifest)?.replace("field ", "field manifest.") ?? null;
     case "vm-start":

@@ -1,21 +1,25 @@
 /** `blixard_project`. */
 
 import { counted } from "../base/counted.ts";
-import { limitFlags, limitsOf, limitWords } from "../forms/project-flags.ts";
+import { projectFlags, projectSettingsOf, projectWords } from "../forms/project-flags.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
 import type { ProjectView } from "../transport/messages.generated.ts";
 import { attributesOf, flagsIn, refreshed, valuesOf } from "./attributes.ts";
 import { consistent, type Operation } from "./operation.ts";
 import { existsAlready, nameAttribute, nullIfAbsent, type Obstacle, type Resource } from "./resource.ts";
 import { textIn, type Values } from "./values.ts";
+import { changeProject } from "../client/vms/project-change.ts";
 
-const limits = attributesOf(limitFlags).map((attribute) => ({ ...attribute, fallback: "none" }));
+const limits = attributesOf(projectFlags).map((attribute) => ({ ...attribute, fallback: "none" }));
 const attributes = [nameAttribute("project"), ...limits];
 
 /** The request names every limit, because the cluster keeps those that it lacks. */
-async function requestOf(planned: Values) {
+async function change(operation: Operation, call: "createProject" | "setProject", planned: Values): Promise<Values> {
   const all = Object.fromEntries(limits.map(({ name, fallback }) => [name, planned[name] ?? fallback]));
-  return { name: textIn(planned, "name"), limits: limitsOf(await flagsIn(limits, all)) };
+  const name = textIn(planned, "name");
+  const { warnings } = await changeProject(operation, call, { name, ...projectSettingsOf(await flagsIn(limits, all)) });
+  for (const warning of warnings) operation.warn(`The users of project ${name} may publish ports`, warning);
+  return {};
 }
 
 export const projectResource: Resource = {
@@ -23,25 +27,18 @@ export const projectResource: Resource = {
     "A project: VMs that share limits. Without an attribute, there is no such limit. A project with VMs cannot be renamed.",
   attributes,
   obstacle,
-  async create(operation, planned) {
-    const project = await requestOf(planned);
-    await operation
-      .write((asked, request, options) => asked.cluster.createProject({ request, ...project }, options))
-      .catch((error: unknown) => {
-        const exists = userErrorOf(error)?.code === "ALREADY_EXISTS";
-        throw exists ? existsAlready("blixard_project", "project", project.name) : error;
-      });
-    return {};
-  },
+  create: (operation, planned) =>
+    change(operation, "createProject", planned).catch((error: unknown) => {
+      const exists = userErrorOf(error)?.code === "ALREADY_EXISTS";
+      throw exists ? existsAlready("blixard_project", "project", textIn(planned, "name")) : error;
+    }),
   async read(operation, state) {
     const found = await findProject(operation, state);
-    return found ? refreshed(limits, state, valuesOf(limits, limitWords(found.resources))) : null;
+    return found
+      ? refreshed(limits, state, valuesOf(limits, projectWords({ limits: found.resources, ports: found.ports })))
+      : null;
   },
-  async update(operation, planned) {
-    const project = await requestOf(planned);
-    await operation.write((asked, request, options) => asked.cluster.setProject({ request, ...project }, options));
-    return {};
-  },
+  update: (operation, planned) => change(operation, "setProject", planned),
   remove(operation, state) {
     const name = textIn(state, "name");
     return operation

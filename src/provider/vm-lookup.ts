@@ -10,6 +10,7 @@ import type { Init } from "../transport/wire.ts";
 import { consistent, type Operation } from "./operation.ts";
 import { nullIfAbsent } from "./resource.ts";
 import { textIn, type Values } from "./values.ts";
+import { derivedUuid } from "../system/derived-uuid.ts";
 
 export async function vmNamed(operation: Operation, name: string): Promise<VmView | null> {
   const found = await operation
@@ -22,7 +23,8 @@ export async function vmNamed(operation: Operation, name: string): Promise<VmVie
 export async function findVm(operation: Operation, state: Values): Promise<VmView | null> {
   const id = textIn(state, "id");
   const named = await vmNamed(operation, textIn(state, "name"));
-  if (named !== null && (id === "" || named.uuid === id)) return named;
+  // After a creation without an answer, `id` is that of the request.
+  if (named !== null && (id === "" || [id, derivedUuid(id)].includes(named.uuid))) return named;
   const { vms } = await listWorkloads(operation.daemon, "vm", true);
   return vms.find(({ uuid }) => uuid === (id || textIn(state, "name"))) ?? null;
 }

@@ -147,3 +147,12 @@ test("no answer has the client secret; a wrong issuer is refused; other roles en
   expect(await userOf(await logIn("s-5", claims))).toEqual({ name: "ida", role: "admin" });
   await site.web("--oidc-role", "staff=viewer", "--oidc-role", "cn=ops=operator");
 });
+
+test("a group can have its role in some projects only", async () => {
+  for (const project of ["shop", "blog"]) await site.cluster.any.json(["project", "create", project]);
+  const { oidc } = await site.web("--oidc-role", "cn=shop=operator:shop");
+  expect(oidc.roles).toEqual([{ group: "cn=shop", role: "operator", projects: ["shop"] }]);
+  const answer = await logIn("s-9", { preferred_username: "pia", groups: ["cn=shop"] });
+  const { value } = await site.call("Project.Rows", {}, { name: "pia", password: "", cookie: cookieIn(answer) });
+  expect(value).toMatchObject([{ name: "shop" }]);
+});

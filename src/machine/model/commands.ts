@@ -426,6 +426,8 @@ export interface Envelope {
   readonly request?: number;
   /** From level 7 on, for the events of the request. Operations on the tree have no events, and so no origin. */
   readonly origin?: RequestOrigin;
+  /** From level 7 on: the sender may change only the VMs of these projects (`decisions/project-rights.ts`). */
+  readonly projects?: readonly string[];
   readonly command: Command;
 }
 

@@ -261,7 +261,7 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   7: {
     summary:
-      "the cluster knows which copy of a disk is the newest, starts a VM from it after a loss, and keeps the copies that it passes over; it records damaged and replaced disks; former members bring their disks; disks can be in storage pools; VMs can be protected from deletion; guests have their own time to shut down; the whole cluster shuts down and starts in order; events name the credential and the address of a request; and traces have the terms of leases and the reasons of kills and refusals",
+      "the cluster knows which copy of a disk is the newest, starts a VM from it after a loss, and keeps the copies that it passes over; it records damaged and replaced disks; former members bring their disks; disks can be in storage pools; VMs can be protected from deletion; guests have their own time to shut down; the whole cluster shuts down and starts in order; users can be limited to projects; events name the credential and the address of a request; and traces have the terms of leases and the reasons of kills and refusals",
     commands: [
       "worker-leave",
       "volume-damage",
@@ -291,6 +291,14 @@ export const levels: Readonly<Record<number, Level>> = {
       "notify-set.settings.format",
       "notify-set.settings.authorities",
       "envelope.origin",
+      "envelope.projects",
+      "user-add.projects",
+      "user-role.projects",
+      "api-token-create.projects",
+      "web-oidc-login.projects",
+      "web-set.settings.oidc.projectRoles",
+      "project-create.ports",
+      "project-set.ports",
     ],
     tables: ["former-worker", "former-disk"],
     entryKinds: [],
@@ -385,6 +393,9 @@ export function laterFields(level: number, kind: string): readonly string[] {
   const added = Object.entries(levels).flatMap(([other, { fields }]) => (Number(other) > level ? fields : []));
   return added.filter((path) => path.startsWith(`${kind}.`)).map((path) => path.slice(kind.length + 1));
 }
+
+/** From this level on, users, API tokens and groups can be limited to projects (`project-rights.ts`). */
+export const projectRightsLevel = 7;
 
 /** From this level on, a deletion can name the uuid of its VM. */
 export const deletionLevel = 6;

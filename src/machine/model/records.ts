@@ -459,6 +459,8 @@ export interface Happening {
   readonly text: Text;
   /** The workload that the event is about. Rows have it from level 7 on. */
   readonly vmUuid?: string;
+  /** The project of that workload at this time. It decides who reads the events of a deleted VM. */
+  readonly project?: string;
 }
 
 export interface EventRecord extends Happening {

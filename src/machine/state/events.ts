@@ -5,6 +5,7 @@
  */
 
 import { present } from "../../base/assert.ts";
+import { rightsInWords } from "../../base/rights-text.ts";
 import { kindOf, shortName } from "../../base/workload-name.ts";
 import { hashRow } from "../tables/hash.ts";
 import type { Write } from "../model/decision.ts";
@@ -14,7 +15,7 @@ import type { ImageRecord } from "../model/image-record.ts";
 import type { EventRecord, Happening, TokenRecord, VmRecord, WorkerRecord } from "../model/records.ts";
 import type { RowChange } from "../tables/row-change.ts";
 import type { Author } from "./author.ts";
-import { withVmUuid } from "./event-subject.ts";
+import { identityOf, withVmUuid } from "./event-subject.ts";
 import type { MachineState, Store } from "./state.ts";
 import type { RowCodec } from "../tables/table.ts";
 import { isSameText, type Phrase, type Text } from "../texts/phrase.ts";
@@ -94,7 +95,9 @@ export function keepEvents(
 ): void {
   const level = levelOf(store);
   const { by = null, request = null, ...origin } = author;
-  for (const [place, { kind, what, subject, node, text, vmUuid }] of happened.slice(0, perEntryLimit).entries()) {
+  for (const [place, { kind, what, subject, node, text, vmUuid, project }] of happened
+    .slice(0, perEntryLimit)
+    .entries()) {
     const key = eventKey(index, place);
     changes.push(
       store.events.set(key, {
@@ -110,6 +113,7 @@ export function keepEvents(
         request,
         ...origin,
         ...(level >= historyLevel && vmUuid !== undefined && { vmUuid }),
+        ...(level >= historyLevel && project !== undefined && { project }),
       }),
     );
     store.eventKeys.add(key);
@@ -184,14 +188,14 @@ export function eventsAfter(state: MachineState, since: number, limit: number): 
   return { events, reached: events.at(-1)?.index ?? since, more: false };
 }
 
-type EventDetails = Pick<EventRecord, "credential" | "source" | "vmUuid">;
+type EventDetails = Pick<EventRecord, "credential" | "source" | "vmUuid" | "project">;
 
 /** The author is present from level 4 on, and the details from level 7 on. */
 function eventText(event: EventRecord): string {
-  const { timeMs, kind, what, subject, node, text, by, request, credential, source, vmUuid } = event;
+  const { timeMs, kind, what, subject, node, text, by, request, credential, source, vmUuid, project } = event;
   const fields = [timeMs, kind, what, subject, node, text];
   if ((credential ?? source ?? vmUuid) !== undefined)
-    return JSON.stringify([...fields, by, request, { credential, source, vmUuid }]);
+    return JSON.stringify([...fields, by, request, { credential, source, vmUuid, project }]);
   return JSON.stringify(by === null ? fields : [...fields, by, request]);
 }
 
@@ -229,7 +233,7 @@ function vmEvents(state: MachineState, before: VmRecord | undefined, after: VmRe
     subject: shortName(vm.spec.name),
     node: vm.owner || null,
     text,
-    vmUuid: vm.uuid,
+    ...identityOf(vm),
   });
   if (before === undefined) return [eventOf("created", phrase("vm-placed", vm.placement.strategy, vm.desired))];
   if (after === null) return [eventOf("deleted")];
@@ -333,7 +337,7 @@ function userEvents(
 ): readonly Happening[] {
   const { user } = after ?? before ?? {};
   if (user === undefined) return [];
-  const eventOf = (what: string, text: Text = phrase("user-role", user.role)): Happening => ({
+  const eventOf = (what: string, text: Text = phrase("user-role", rightsInWords(user))): Happening => ({
     kind: "user",
     what,
     node: null,
@@ -344,7 +348,9 @@ function userEvents(
   if (after === null) return [eventOf("removed", "")];
   return [
     ...(after.keys.length > before.keys.length ? [eventOf("logged-in")] : []),
-    ...(before.user?.role === user.role ? [] : [eventOf("role-changed")]),
+    ...(before.user !== undefined && rightsInWords(before.user) === rightsInWords(user)
+      ? []
+      : [eventOf("role-changed")]),
   ];
 }
 

@@ -482,6 +482,7 @@ export { noteScrubProgress, readScrubProgress } from "../../vm/scrub-progress.ts
 export { parseDescription, requireWholeSnapshot } from "../../vm/snapshot-description.ts";
 export { local } from "../../transport/caller.ts";
 export { vmViewBytes } from "../../transport/message-size.ts";
+export { methodsByService } from "../../transport/methods-by-service.ts";
 export { refusingHandlers } from "../../transport/refusing-handlers.ts";
 export { temporaryKeys } from "../../transport/tls/node-keys.ts";
 export { servePages } from "../../transport/pages.ts";

@@ -121,7 +121,7 @@ function plan(parts: CallParts): Promise<unknown> {
 }
 
 async function clone({ fields, session, workloads, jobs }: CallParts): Promise<object> {
-  await requireRole(session, "operator", "clone a VM");
+  await requireRole(session, "operator", "clone a VM", "vm");
   const vm = parseName(fields.text("name"), "VM");
   const name = parseName(fields.text("newName"), "VM");
   if (workloads.vm.get(name) !== undefined)

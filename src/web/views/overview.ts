@@ -8,6 +8,7 @@ import {
   datesElections,
   type ClusterState,
   membersOf,
+  projectsOf,
   namesIn,
   silentMembers,
   troubledShards,
@@ -23,7 +24,9 @@ const latestEvents = 7;
 const notableKinds = ["vm", "service", "worker", "member", "leader", "trace"];
 
 export function overviewPage(state: ClusterState): OverviewPage {
-  const { workers, silentSinceMs } = state;
+  const { silentSinceMs } = state;
+  // The load of a worker would show only the VMs of the user.
+  const workers = projectsOf(state).length > 0 ? [] : state.workers;
   const silentFirst = workers.toSorted(
     (a, b) => Number(silentSinceMs.has(b.nodeId)) - Number(silentSinceMs.has(a.nodeId)),
   );
@@ -99,6 +102,7 @@ function roomText({ workers }: ClusterState): string {
 
 /** Says what the next failure would mean. */
 function riskText(state: ClusterState): string {
+  if (projectsOf(state).length > 0) return "";
   const voters = membersOf(state).filter(votes).length;
   const silent = silentMembers(state).filter(votes).length;
   if ((voters - silent - 1) * 2 <= voters)

@@ -183,6 +183,7 @@ const network: Readonly<Record<string, Sample>> = {
 };
 
 const project: Readonly<Record<string, Sample>> = {
+  ports: { to: ["8000-8099,9000", "9000,8000-8099"], usual: ["none"] },
   name: { to: ["renamed"], replaces: true },
   cpus: { to: [0] },
   memory: { to: ["2GiB", "2048"], usual: ["none"] },

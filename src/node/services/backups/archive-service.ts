@@ -186,7 +186,7 @@ function placeFor(parts: VmServiceParts, { spec: text, node, likeNodeId }: Recei
 }
 
 /** Parses the specification in an archive, which may have been written by another cluster or changed by hand. */
-function specOf(parts: VmServiceParts, text: string): VmSpec {
+export function specOf(parts: Pick<VmServiceParts, "replica">, text: string): VmSpec {
   let spec: unknown;
   try {
     spec = JSON.parse(text);

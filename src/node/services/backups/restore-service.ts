@@ -4,9 +4,9 @@ import { createHash } from "node:crypto";
 import { UserError, withAdvice } from "../../../base/errors.ts";
 import { backupLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
-import type { NodeId, VmSpec } from "../../../machine/model/records.ts";
+import type { NodeId } from "../../../machine/model/records.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
-import type { TargetOfSchedule } from "../../../schedule/target-task.ts";
+import type { SavedVmHead, TargetFile, TargetOfSchedule } from "../../../schedule/target-task.ts";
 import type { Connection } from "../../../transport/client.ts";
 import type {
   BackupFileView,
@@ -22,6 +22,8 @@ import type { TargetReadings } from "../../worker/target-readings.ts";
 import { recordAccess } from "../logins/access-record.ts";
 import { requireResources } from "../consoles/host-access.ts";
 import { readAs, requireCluster, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { mayListFile, requireRestore } from "../projects/backup-rights.ts";
+import { ProjectScope } from "../projects/project-scope.ts";
 
 export type RestoreHandlers = Pick<ServiceHandlers["cluster"], "listBackupFiles" | "restoreBackup" | "listRestores">;
 
@@ -41,7 +43,7 @@ export function restoreHandlers(parts: Parts): RestoreHandlers {
   return {
     async listBackupFiles(asked, context) {
       const target = await targetOf(parts, asked.schedule, context);
-      return asked.onlyHere ? ownFiles(parts, target, asked) : allFiles(parts, target, asked, context);
+      return asked.onlyHere ? ownFiles(parts, target, asked, context) : allFiles(parts, target, asked, context);
     },
     async restoreBackup(asked, context) {
       const target = await targetOf(parts, asked.schedule, context);
@@ -105,23 +107,39 @@ function pageOf(files: readonly BackupFileView[], after: string, hasMore = false
   return { files: page.map((key) => distinct.get(key) as BackupFileView), truncated, failures: [] };
 }
 
-async function ownFiles(parts: Parts, target: TargetOfSchedule, { vm: wanted, after }: ListBackupFilesRequest) {
-  const listed = await parts.targetReadings.list(target);
-  const { vms } = parts.replica.machine;
-  const names = new Map<string, string>();
-  for (const name of vms.keys()) {
-    const vm = vms.peek(name);
-    if (vm !== undefined && vm.desired !== "deleted") names.set(vm.uuid.slice(0, 8), name);
-  }
-  const files = listed.map(({ file, vm, tag, takenMs, bytes }): BackupFileView => {
+async function ownFiles(
+  parts: Parts,
+  target: TargetOfSchedule,
+  { vm: wanted, after }: ListBackupFilesRequest,
+  { caller }: CallContext,
+) {
+  const scope = ProjectScope.of(parts.replica, caller);
+  const forScope = scope === null ? {} : { presentTags: [...namesByTag(parts.replica.machine).keys()] };
+  const listed = await parts.targetReadings.list({ ...target, ...forScope });
+  const names = namesByTag(parts.replica.machine);
+  const presentNameOf = ({ vm, tag }: TargetFile): string => (vm === "" ? "" : (names.get(tag) ?? ""));
+  const visible = listed.filter(
+    (file) => scope === null || mayListFile(scope, parts.clusterId(), file, presentNameOf(file)),
+  );
+  const files = visible.map((found): BackupFileView => {
+    const { file, vm, tag, takenMs, bytes } = found;
     const key = `${String(takenMs).padStart(15, "0")} ${file}`;
-    const presentName = vm === "" ? "" : (names.get(tag) ?? "");
-    return { key, file, vm, source: tag, presentName, takenMs, bytes, worker: parts.self.name };
+    return { key, file, vm, source: tag, presentName: presentNameOf(found), takenMs, bytes, worker: parts.self.name };
   });
   return pageOf(
     files.filter(({ vm, presentName }) => wanted === "" || vm === wanted || presentName === wanted),
     after,
   );
+}
+
+/** Returns the names of the VMs, by the start of their uuids. */
+function namesByTag({ vms }: MachineState): ReadonlyMap<string, string> {
+  const names = new Map<string, string>();
+  for (const name of vms.keys()) {
+    const vm = vms.peek(name);
+    if (vm !== undefined && vm.desired !== "deleted") names.set(vm.uuid.slice(0, 8), name);
+  }
+  return names;
 }
 
 async function allFiles(parts: Parts, target: TargetOfSchedule, asked: ListBackupFilesRequest, context: CallContext) {
@@ -136,7 +154,7 @@ async function allFiles(parts: Parts, target: TargetOfSchedule, asked: ListBacku
     try {
       answers.push(
         await (node === parts.self.id
-          ? ownFiles(parts, target, asked)
+          ? ownFiles(parts, target, asked, context)
           : atWorker(parts, node, each, (worker) => worker.cluster.listBackupFiles({ ...asked, onlyHere: true }))),
       );
     } catch (error) {
@@ -166,9 +184,12 @@ async function restoreHere(parts: Parts, target: TargetOfSchedule, asked: Restor
     throw new UserError("INVALID_ARGUMENT", "the request has no id, so it could not be repeated safely", {
       next: "Send `request` with a client id.",
     });
-  const permit = async (spec: VmSpec): Promise<void> => {
+  const order = { file, name, inPlace, start };
+  const scope = ProjectScope.of(parts.replica, caller);
+  const permit = async (saved: SavedVmHead): Promise<void> => {
+    if (scope !== null) requireRestore(scope, parts.clusterId(), saved, order);
     const present = parts.replica.machine.vms.get(name);
-    requireResources(caller, spec);
+    requireResources(caller, saved.spec);
     if (present !== undefined && inPlace) requireResources(caller, present.spec);
     if (present !== undefined && !inPlace)
       throw new UserError("ALREADY_EXISTS", `VM ${name} exists already`, { next: "Give the new VM another name." });
@@ -176,10 +197,10 @@ async function restoreHere(parts: Parts, target: TargetOfSchedule, asked: Restor
       throw new UserError("CONFLICT", `VM ${name} is being restored already`, { next: "Wait for that restore." });
     await recordAccess(parts, context, "backup-restore", name);
   };
-  const order = { file, name, inPlace, start };
+  const recheck = (): void => (inPlace ? scope?.requireName(name) : undefined);
   const same = JSON.stringify([clientIdOf(caller, request.client), request.sequence, target.schedule, order]);
   const id = createHash("sha256").update(same).digest("hex").slice(0, 32);
   const by = caller.kind === "user" ? caller.name : "@local";
-  const restore = await parts.targetReadings.restore(target, { ...order, id, by }, permit);
+  const restore = await parts.targetReadings.restore(target, { ...order, id, by }, permit, recheck);
   return { ...restore, worker: parts.self.name } satisfies RestoreView;
 }

@@ -307,9 +307,9 @@ function daemonItself(
   };
 }
 
-function callerStatus({ caller }: CallContext): CallerStatus | null {
+function callerStatus({ caller }: CallContext): Init<CallerStatus> | null {
   if (caller.kind === "local") return { name: "@local", role: caller.role };
-  return caller.kind === "user" ? { name: caller.name, role: caller.role } : null;
+  return caller.kind === "user" ? { name: caller.name, role: caller.role, projects: caller.projects } : null;
 }
 
 async function statusOfMember(

@@ -31,6 +31,7 @@ import { OidcProvider } from "./oidc-provider.ts";
 import { deviceMark, hashPassword, isDeviceMark, isPassword, requireGoodPassword } from "./passwords.ts";
 import { memberTimeOf, type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { webCallerOf } from "./web-limits.ts";
+import { projectsField } from "../../../machine/model/project-rights.ts";
 
 export interface LoginParts extends ServiceParts {
   readonly log: Log;
@@ -58,8 +59,8 @@ export function loginHandlers(parts: LoginParts): LoginHandlers {
     async checkLogin({ secret }, context) {
       // A follower may not have applied a login that another node has just opened.
       if (holder(secret) === undefined) await requests.linearize(memberTimeOf(context)).catch(() => undefined);
-      const { name, role } = holder(secret) ?? {};
-      if (name !== undefined && role !== undefined) return { name, role };
+      const { name, role, projects } = holder(secret) ?? {};
+      if (name !== undefined && role !== undefined) return { name, role, projects };
       throw new UserError("UNAUTHENTICATED", "the login or token is not valid, or has ended", {
         next: "Log in again.",
       });
@@ -163,11 +164,11 @@ class Logins {
     // Each attempt makes this daemon call the provider.
     const guesser = { source, name: `/${hashOfSecret(seed)}`, device: null };
     this.#begin(guesser);
-    const { subject, names, groups, role } = await this.#provider.finish(settings, seed, url);
+    const { subject, names, groups, role, projects } = await this.#provider.finish(settings, seed, url);
     this.#limit.succeed(guesser);
     const known = oidcUserOf(replica.machine, issuer, subject);
     if (role !== null) {
-      const command = { kind: "web-oidc-login", issuer, subject, names, role } as const;
+      const command = { kind: "web-oidc-login", issuer, subject, names, role, ...projectsField(projects) } as const;
       return this.#open((login) => ({ ...command, login }), known?.user.number, source, context);
     }
     // An admin needs the spelling of the provider, such as a path or an id.

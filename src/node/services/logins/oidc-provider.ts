@@ -6,6 +6,7 @@ import { UserError } from "../../../base/errors.ts";
 import { type Name, isName } from "../../../machine/model/names.ts";
 import { type Role, roles } from "../../../machine/model/role.ts";
 import type { OidcSettings } from "../../../machine/model/web-record.ts";
+import { mostProjects, type Projects, sortedProjects } from "../../../machine/model/project-rights.ts";
 import { isClientRefusal, secretProof, withFormFallback } from "./oidc-client-secret.ts";
 import { groupsIn, requireKnownGroups } from "./oidc-groups.ts";
 
@@ -17,6 +18,8 @@ export interface OidcIdentity {
   readonly groups: readonly string[] | null;
   /** Null: none of the groups has a role. */
   readonly role: Role | null;
+  /** Absent: the role holds for the whole cluster. */
+  readonly projects?: Projects;
 }
 
 type Claims = Readonly<Record<string, unknown>> & { readonly sub: string };
@@ -146,9 +149,9 @@ function secretsOf(seed: string): Readonly<Record<"state" | "nonce" | "verifier"
   return { state: derived("state"), nonce: derived("nonce"), verifier: derived("verifier") };
 }
 
-export function identityOf({ issuer, groupsClaim, roles: mapped }: OidcSettings, claims: Claims): OidcIdentity {
+export function identityOf(settings: OidcSettings, claims: Claims): OidcIdentity {
+  const { issuer, groupsClaim } = settings;
   const groups = groupsIn(claims, groupsClaim);
-  const role = roles.findLast((one) => mapped.some((entry) => entry.role === one && groups?.includes(entry.group)));
   const wish = [claims["preferred_username"], claims["email"]].find((one) => typeof one === "string") ?? "";
   const plain = (wish.split("@")[0] ?? "").normalize("NFKD").replaceAll(/\p{M}/gu, "").toLowerCase();
   const name = plain
@@ -157,7 +160,18 @@ export function identityOf({ issuer, groupsClaim, roles: mapped }: OidcSettings,
     .replaceAll(/^-|-$/g, "");
   const hash = createHash("sha256").update(`${issuer} ${claims.sub}`).digest("hex");
   const names = [name, `${name}-${hash.slice(0, 6)}`, `user-${hash.slice(0, 20)}`].filter(isName);
-  return { subject: claims.sub, names, groups, role: role ?? null };
+  return { subject: claims.sub, names, groups, ...rightsOf(settings, groups ?? []) };
+}
+
+/** The highest role of the groups counts, in the projects of those groups that give this role. */
+function rightsOf(settings: OidcSettings, groups: readonly string[]): Pick<OidcIdentity, "role" | "projects"> {
+  for (const role of roles.toReversed()) {
+    const gives = (entry: OidcSettings["roles"][number]) => entry.role === role && groups.includes(entry.group);
+    if (settings.roles.some(gives)) return { role };
+    const projects = sortedProjects(settings.projectRoles?.filter(gives).flatMap((entry) => entry.projects) ?? []);
+    if (projects.length > 0) return { role, projects: projects.slice(0, mostProjects) };
+  }
+  return { role: null };
 }
 
 function reasonOf(error: unknown): string {

@@ -17,9 +17,8 @@ export function webCallerOf(state: MachineState, secret: string): ReturnType<Ide
   const owner = userOfApiToken(secret);
   const holder = owner === undefined ? holderOf(state, sha256, nowMs) : holderOfApiToken(state, owner, sha256, nowMs);
   if (holder === undefined) return undefined;
-  const { name, role, number } = holder;
   const credential = credentialId(owner === undefined ? "login" : "token", sha256);
-  return { kind: "user", name, role, number, credential, byWeb: true, ...(owner !== undefined && { byToken: true }) };
+  return { kind: "user", ...holder, credential, byWeb: true, ...(owner !== undefined && { byToken: true }) };
 }
 
 export function limitWeb(handlers: ServiceHandlers): ServiceHandlers {

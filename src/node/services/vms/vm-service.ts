@@ -62,6 +62,8 @@ import { withKeptVariables } from "./new-vm-firmware.ts";
 import { withStopTimeout } from "./new-vm-stop-timeout.ts";
 import { clientEnvelope } from "../../requests/client-envelope.ts";
 import { localMoveOf } from "../disks/storage-move.ts";
+import { ProjectScope } from "../projects/project-scope.ts";
+import { derivedUuid } from "../../../system/derived-uuid.ts";
 
 /** Executes a command through the log, and returns the VM as this node has applied it. */
 export async function changeVm(
@@ -98,7 +100,8 @@ export async function* listKind(
   const silenceOf = await silences(parts, timeoutOf(context));
   const { machine } = parts.replica;
   const names = workerNames(machine);
-  const records = listVms(machine);
+  const scope = ProjectScope.of(parts.replica, context.caller);
+  const records = scope === null ? listVms(machine) : listVms(machine).filter((vm) => scope.hasVm(vm));
   const isAsked = ({ spec }: VmRecord): boolean =>
     kindOf(spec.name) === kind && (after === null || shortName(spec.name) > after);
   let count = 0;
@@ -305,7 +308,9 @@ async function createVm(
   // Another node may have imported the image a moment ago.
   if (takesMemoryOfImage(request) || ((bindsDisk || choosesStopTimeout) && image !== "" && image !== builtInImage))
     await readAs(parts, { consistent: true }, context);
-  const asked = withKeptVariables(parts.replica.machine, createCommand(parts, request));
+  const created = createCommand(parts, request);
+  const uuid = ProjectScope.of(parts.replica, context.caller) === null ? created.uuid : derivedUuid(created.uuid);
+  const asked = withKeptVariables(parts.replica.machine, { ...created, uuid });
   const command = choosesStopTimeout ? withStopTimeout(parts.replica.machine, asked) : asked;
   return changeVm(parts, request, bindsDisk ? withBoundVolume(parts.replica.machine, command) : command, context);
 }
