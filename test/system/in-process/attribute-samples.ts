@@ -69,6 +69,7 @@ const vm: Readonly<Record<string, Sample>> = {
     isFinal: true,
   },
   replicas: { to: [2], usual: [1], workers: 2, needsOwnVm: true },
+  storage: { to: ["fast"], usual: ["default"], needsOwnVm: true },
   disk_bus: { to: ["sata"], usual: ["virtio"], waits: true },
   cdrom: { to: ["drivers"], usual: [""] },
   firmware: { to: ["bios"], isFinal: true, waits: true },

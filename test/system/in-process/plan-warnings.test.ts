@@ -61,10 +61,11 @@ describe.skipIf(reason !== null)("before an apply", () => {
     onTestFinished(() => session.close());
     const { vm: view } = await session.read((asked) => asked.vm.get({ name: "dialog" }));
     const workloads = { vm: new Map([["dialog", { view }]]) };
+    const plan = vmCalls["Vm.Plan"] as { readonly run: (parts: never) => Promise<unknown> };
     // The page sends an empty text in place of a password.
     for (const change of [{ "ssh-key": secondKey }, { "ssh-key": "" }, { "password-file": "" }]) {
       const fields = new Fields({ name: "dialog", isChange: true, ...change });
-      expect(await vmCalls["Vm.Plan"]?.run({ fields, session, workloads } as never)).toMatchObject({
+      expect(await plan.run({ fields, session, workloads } as never)).toMatchObject({
         notes: [expect.stringMatching(/does not reach the guest of VM dialog .* the former login works/)],
       });
     }
