@@ -21,7 +21,6 @@ import { localDriver } from "./local-driver.ts";
 import type { VmCommand, VmControl } from "./mechanism.ts";
 import { isVmName } from "./vm-name.ts";
 import { processState, signalKnown, uuidVariable } from "./vm-process.ts";
-import { writeUnconfined } from "./run-directory.ts";
 import { inScope } from "./vm-scope.ts";
 
 export interface RunnerDriverOptions {
@@ -41,7 +40,6 @@ export function runnerDriver({ runnersDirectory, hasScopes }: RunnerDriverOption
     },
     async prepare(spec, uuid, dir) {
       const command = await prepare(runnersDirectory, spec, uuid, dir);
-      await writeUnconfined(dir, "a runner starts its own programs, which may need root");
       return hasScopes?.() === true ? inScope(command, spec, uuid) : command;
     },
     control: (identity, dir) => runnerControl(identity, dir),

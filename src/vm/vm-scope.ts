@@ -7,6 +7,7 @@
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { readFile } from "node:fs/promises";
+import { basename } from "node:path";
 import { promisify } from "node:util";
 
 import { hangMs } from "../base/time-limits.ts";
@@ -58,8 +59,8 @@ export function scopeCommand({ service, mayExpand }: Systemd, unit: string, spec
 
 /** Returns the system service in the text of `/proc/self/cgroup`, or null. */
 export function serviceIn(cgroups: string): string | null {
-  const path = /^\d+:name=systemd:(.*)$/m.exec(cgroups)?.[1] ?? /^0::(.*)$/m.exec(cgroups)?.[1] ?? "";
-  return path.includes("/user.slice/") ? null : (/([^/]+\.service)$/.exec(path)?.[1] ?? null);
+  const service = /^\d+:(?:name=systemd)?:(\/.*\.service)$/m.exec(cgroups)?.[1];
+  return service === undefined || service.includes("/user.slice/") ? null : basename(service);
 }
 
 /** Asks at each start, because systemd may be upgraded under a running daemon. */

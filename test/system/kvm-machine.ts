@@ -81,7 +81,8 @@ export class KvmMachine {
     // The traces are checked on the host, which is faster.
     const start = `BLIXARD_CHECK_AFTER=1h ${quoted(programFile)} node start ${flags} ${times}`;
     const listens = `until [ -s /run/${name}.out ]; do kill -0 $! || exit; sleep 0.1; done`;
-    await this.shell(`${start} >/run/${name}.out 2>${name}.log & echo $! >/run/${name}.pid; ${listens}`);
+    const asInUnit = "echo -900 >/proc/self/oom_score_adj";
+    await this.shell(`${asInUnit}; ${start} >/run/${name}.out 2>${name}.log & echo $! >/run/${name}.pid; ${listens}`);
     this.#nodes.push(name);
   }
 

@@ -17,7 +17,13 @@ test("a worker with KVM boots a guest with it, and runs a command in the guest",
   expect(registered.json).toMatchObject({ worker: { qemu: { accelerator: "kvm" } }, withoutKvm: null });
   expect(registered.stderr).not.toContain("KVM");
 
-  await machine.cli("n1", ["vm", "create", "web", "--disk", "16", "--wait"]);
+  await machine.cli("n1", ["vm", "create", "web", "--disk", "16", "--failover", "lease", "--wait"]);
   expect(await machine.inGuest("web", "dmesg | grep Hypervisor")).toContain("Hypervisor detected: KVM");
+  // It has no root, and the kernel kills it before the processes that end it with its lease (row Y8).
+  const { pid } = await machine.json("n1", ["vm", "status", "web"]);
+  expect(await machine.shell(`stat -c %u /proc/${pid}`)).toMatch(/^21\d{8}\n$/);
+  const enforcers = `$(cut -d ' ' -f 2 guard) $(grep -oP '"pid":\\K\\d+' watchdog.json)`;
+  const scores = `cd /proc/${pid}/cwd; for pid in ${pid} ${enforcers}; do cat /proc/$pid/oom_score_adj; done`;
+  expect(await machine.shell(scores)).toBe("0\n-900\n-900\n");
   expect(succeeded(await machine.verifyTraces()).stdout).toMatch(/^Accepted: /);
 });

@@ -9,6 +9,12 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { VmSpec } from "../../../src/machine/model/records.ts";
 import { withNvramBehind } from "../../../src/machine/model/volume-layout.ts";
 import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
+import { launched } from "../../../src/vm/confined-command.ts";
+import { newUser } from "../../../src/vm/confined-user.ts";
+import type { Agent } from "../../../src/vm/guest-agent.ts";
+import type { VmControl } from "../../../src/vm/mechanism.ts";
+import { nicDescriptors } from "../../../src/vm/qemu/qemu-arguments.ts";
+import { VmCounters } from "../../../src/vm/vm-counters.ts";
 import { readOwn } from "../../../src/vm/confined-directory.ts";
 import { machineObstacle } from "../../../src/vm/confinement-support.ts";
 import type { VmDriver, VmHandle } from "../../../src/vm/driver.ts";
@@ -16,7 +22,7 @@ import { endReason } from "../../../src/vm/end-reason.ts";
 import { NbdProcess } from "../../../src/vm/qemu/nbd-process.ts";
 import { qemuDriver, type QemuDriverOptions } from "../../../src/vm/qemu/qemu-driver.ts";
 import { connectIn, readUnconfined } from "../../../src/vm/run-directory.ts";
-import { commandLine, parentOf } from "../../../src/vm/vm-process.ts";
+import { commandLine, parentOf, processState } from "../../../src/vm/vm-process.ts";
 import { readWatchdog } from "../../../src/vm/watchdog.ts";
 import { adopt, bootMs, Fixture, forced, killAll, start, type TestVm, until } from "../../conformance/vm/fixture.ts";
 import { missingProgram } from "../../optional-programs.ts";
@@ -86,6 +92,21 @@ describe.skipIf(reason !== null)("a confined QEMU", () => {
     );
     expectConfined(handle.identity.pid, lowPorts);
     await handle.stop(forced);
+  });
+
+  test("inherits the tap of a private network, whose traffic is counted", async () => {
+    // The tap is made in a network namespace of its own, and ends with QEMU.
+    const vm = newVm();
+    mkdirSync(vm.dir.path, { recursive: true });
+    const { tap } = nicDescriptors(0);
+    const netdev = `tap,id=n0,fd=${tap}`;
+    const qemu = ["qemu-system-x86_64", "-M", "none", "-nodefaults", "-display", "none", "-netdev", netdev];
+    const command = launched({ user: newUser() }, [{ kind: "tap", descriptor: tap, name: "blntest" }], qemu);
+    const { pid = 0 } = fixture.child("env", ["-C", vm.dir.path, "unshare", "--net", ...command]);
+    await until(() => commandLine(pid)[0] === qemu[0], bootMs, "QEMU runs");
+    const identity = { name: "web", uuid: vm.uuid, pid, startTime: processState(pid)!.startTime, generation: 1 };
+    const counters = new VmCounters(identity, { diskCounts: async () => [] } as unknown as VmControl, {} as Agent);
+    expect((await counters.read([]))?.taps).toEqual(["blntest"]);
   });
 
   test("uses its disk in a pool, and reaches no other one there", async () => {

@@ -31,6 +31,7 @@ test.for([
   ["0::/system.slice/blixard.service\n", "blixard.service"],
   ["1:name=systemd:/system.slice/node@2.service\n0::/\n", "node@2.service"],
   ["0::/user.slice/user-0.slice/user@0.service/app.slice/blixard.service\n", null],
+  ["9:name=systemd:/\n0::/system.slice/blixard.service\n", "blixard.service"],
   ["0::/init.scope\n", null],
 ] as const)("the service of the cgroups %j is %s", ([cgroups, service]) => {
   expect(serviceIn(cgroups)).toBe(service);

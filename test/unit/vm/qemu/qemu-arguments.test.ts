@@ -109,6 +109,16 @@ describe("the QEMU command line", () => {
       expect(() => qemuArguments({ ...machine, nics: [{ mac, tap }] })).toThrow(/tap device/);
   });
 
+  test("a confined QEMU inherits its taps and vhost, and creates files only in its own directory", () => {
+    const nics = [{ mac }, { mac, tap: "blx1" }];
+    const argv = qemuArguments({ ...machine, nics, hasVhost: true, waits: true, isConfined: true });
+    expect(argv).toContain("tap,id=n1,fd=23,vhostfd=24,vhost=on");
+    expect(argv).not.toContain("-pidfile");
+    expect(argv.join(" ").match(/[\w/]+\.sock/g)).toEqual(
+      ["serial", "qmp", "agent", "memory"].map((it) => `own/${it}.sock`),
+    );
+  });
+
   test("has a device for each network interface, in their order", () => {
     const argv = qemuArguments({
       ...machine,
