@@ -196,6 +196,7 @@ export async function writeUnconfined(dir: RunDir, reason: string): Promise<void
 /** Returns why the running VM has the rights of the daemon, or null if it is confined. */
 export function readUnconfined(dir: RunDir): string | null {
   if (confinedUser(dir) !== null) return null;
+  if (existsSync(join(dir.path, "booted"))) return "it is a runner, whose programs may need root";
   return (
     readReason(dir, unconfinedFile) ??
     "it was started below level 7; from that level on, a restart or a live move confines it"
