@@ -24,11 +24,11 @@ export interface WriteTracking {
   readonly lasts?: boolean;
 }
 
-/** What the guest has written since the holds of its backups. A live migration takes it along, and never fails by it. */
+/** What the guest has written since the holds of its backups. A live migration takes it along. */
 export interface BackupMarks {
   /** The next backups compare hashes. */
   forget(): Promise<void>;
-  /** At the source, before `send`. The result is called after `send`, and returns the marks; empty if there are none. */
+  /** At the source, before `send`. After `send`, the result returns the marks, or no bytes. Neither rejects. */
   depart(): Promise<() => Promise<Uint8Array>>;
   /** At the target, after `receive`. The guest must not continue before this has resolved. */
   arrive(marks: Uint8Array): Promise<void>;

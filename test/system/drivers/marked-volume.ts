@@ -46,8 +46,6 @@ interface Base {
 interface Qemu {
   readonly child: ChildProcess;
   readonly exited: Promise<unknown>;
-  /** Stands for the guest. */
-  readonly guest: Qmp;
 }
 
 /** Plays each event with writes around it. Throws at the first backup that is told something else than the truth. */
@@ -73,6 +71,8 @@ class MarkedVolume {
   #dir = { path: join(this.#root, randomUUID()) };
   #diskMib: number;
   #control!: QemuControl;
+  /** A second monitor, which stands for the guest. */
+  #guest!: Qmp;
 
   constructor(seed: number, diskMib: number, lasts: boolean) {
     this.#chance = new Chance(seed);
@@ -163,7 +163,7 @@ class MarkedVolume {
         await this.#control.backupMarks.forget();
         return this.#writeOutside();
       case "resize":
-        await this.#qemu.guest.must("block_resize", { "node-name": volumeNode, size: (this.#diskMib += 1) * mib });
+        await this.#guest.must("block_resize", { "node-name": volumeNode, size: (this.#diskMib += 1) * mib });
         return this.#doubt();
       case "resize at rest":
         return this.#atRest(() => {
@@ -187,7 +187,7 @@ class MarkedVolume {
   async #write(): Promise<void> {
     const place = this.#nextPlace();
     const line = `qemu-io ${volumeNode} "write -q -P 7 ${place * mib} 512"`;
-    await this.#qemu.guest.must("human-monitor-command", { "command-line": line });
+    await this.#guest.must("human-monitor-command", { "command-line": line });
     for (const { written } of this.#bases.values()) written?.add(place);
   }
 
@@ -231,11 +231,10 @@ class MarkedVolume {
       "-qmp", "unix:guest.sock,server=on,wait=off",
     ];
     const child = spawn("qemu-system-x86_64", args, { cwd: this.#dir.path, stdio: "ignore" });
-    const exited = once(child, "exit");
-    let client: QmpClient | undefined;
-    this.#qemus.push({ child, exited, guest: new Qmp((...command) => client!.ask(...command)) });
+    this.#qemus.push({ child, exited: once(child, "exit") });
     const connect = () => QmpClient.connect(this.#dir, "guest.sock", waitMs, () => undefined).catch(() => undefined);
-    client = await eventually(connect, waitMs, "QEMU answers");
+    const client = await eventually(connect, waitMs, "QEMU answers");
+    this.#guest = new Qmp((...command) => client.ask(...command));
   }
 
   #connect(marks: Awaited<ReturnType<typeof takeRestingMarks>> = null): void {
@@ -256,7 +255,7 @@ class MarkedVolume {
 
   /** After `askToStop`, a reset is a shutdown. */
   async #shutDownGuest(): Promise<void> {
-    await this.#qemu.guest.ask("system_reset");
+    await this.#guest.ask("system_reset");
     if (!this.#lasts) this.#doubt();
   }
 
@@ -317,7 +316,7 @@ class MarkedVolume {
   async #move(): Promise<void> {
     const lastMarks = await this.#control.backupMarks.depart();
     await this.#write();
-    await this.#qemu.guest.must("stop");
+    await this.#guest.must("stop");
     const marks = await lastMarks();
     this.#qemu.child.kill("SIGKILL");
     await this.#ended();
