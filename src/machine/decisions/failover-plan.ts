@@ -22,8 +22,8 @@ import { withVolume } from "./volume-laws.ts";
 /** Long work that yields the cost of each step, as the number of pairs of a VM and a worker that it has examined. */
 export type Work<Result> = Generator<number, Result, undefined>;
 
-/** Work of this cost takes a few milliseconds. */
-export const sliceCost = 2_000;
+/** Work of this cost takes at most some ten milliseconds. */
+export const sliceCost = 1_000;
 
 export interface FailoverOutcome {
   readonly vm: VmRecord;

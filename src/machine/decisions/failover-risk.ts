@@ -48,8 +48,9 @@ export class FailoverRisk {
   /** Returns how many more VMs could not fail over if the VM ran on `node`, summed over the loss of each worker. */
   ofVm(node: NodeId): number {
     const free = this.#free.get(node) ?? nothing;
+    this.#losses ??= this.#assessLosses();
     let risk = this.#ownRisk(node);
-    for (const [lost, loss] of (this.#losses ??= this.#assessLosses()))
+    for (const [lost, loss] of this.#losses)
       if (lost !== node)
         risk += strandedWith(loss, node, free, minus(free, this.#spec)) - strandedWith(loss, node, free);
     return risk;

@@ -10,8 +10,7 @@ import type { VmSize } from "../model/vm-size.ts";
 import { copyInSync, isAlive, listWorkers } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import { acceptsVms, Affinity } from "./affinity.ts";
-import { planFailover, type Work } from "./failover-plan.ts";
-import { findImage } from "./image.ts";
+import { type FailoverOutcome, planFailover, type Work } from "./failover-plan.ts";
 import { mayHaveData } from "./local-volume.ts";
 import { freeOn, isAble, lackBeside, needOf } from "./placement.ts";
 import { isToRun } from "./start-order.ts";
@@ -39,7 +38,7 @@ export function* surveyFailovers(state: MachineState, most = Infinity): Work<rea
     yield workers.length + 4 * vms.length;
     if (fits) continue;
     const outcomes = yield* planFailover(state, node);
-    const stranded = outcomes.filter(({ vm, action }) => action === "blocked" && isReported(state, vm));
+    const stranded = outcomes.filter((outcome) => isReported(state, outcome));
     if (stranded.length > 0) blocked.push({ worker, vms: stranded.map(({ vm }) => vm.spec.name) });
     if (blocked.length >= most) break;
   }
@@ -51,8 +50,12 @@ function needsPlace(state: MachineState, vm: VmRecord): boolean {
   return !mayHaveData(vm) || copyInSync(state, vm) !== undefined;
 }
 
-/** Tasks are meant to wait for a place. A second copy whose worker lacks more than capacity has its own warning. */
-function isReported(state: MachineState, vm: VmRecord): boolean {
+/**
+ * Tasks are meant to wait for a place. Other warnings cover a VM that has a place but no image, and a second copy whose
+ * worker lacks more than capacity.
+ */
+function isReported(state: MachineState, { vm, action, to }: FailoverOutcome): boolean {
+  if (action !== "blocked" || to !== undefined) return false;
   return isToRun(vm) && !isTask(vm) && takeoverProblem(state, vm) === null;
 }
 
@@ -76,15 +79,9 @@ function evidentlyFit(state: MachineState, vms: readonly VmRecord[], others: rea
   return diskless.length === 0 || haveAmpleCapacity(state, diskless, others, free);
 }
 
-/**
- * Returns whether the VM needs nothing of its own worker, and its neighbours there compete with it only for processors
- * and memory. Their ports differ already.
- */
+/** Returns whether the neighbours of the VM compete with it only for processors and memory. Their ports differ. */
 function isIndependent(state: MachineState, vm: VmRecord): boolean {
-  if (vm.spec.place?.near !== undefined || new Affinity(state, vm.spec).problem(vm.owner) !== null) return false;
-  const { image, imageDigest } = needOf(vm);
-  const holders = imageDigest === undefined ? undefined : findImage(state, image, imageDigest)?.holders;
-  return holders?.some((holder) => holder !== vm.owner && isAlive(state, holder)) ?? true;
+  return vm.spec.place?.near === undefined && new Affinity(state, vm.spec).problem(vm.owner) === null;
 }
 
 /**

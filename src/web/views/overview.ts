@@ -108,7 +108,7 @@ function riskText(state: ClusterState): string {
   if ((voters - silent - 1) * 2 <= voters)
     return `If ${silent > 0 ? "one more" : "a"} node fails, nothing can be changed until it is back.`;
   // The daemon knows more than the sums below, and its warnings name the VMs.
-  if (state.warnings?.some(({ topic }) => topic === "failover") === true) return "Not all VMs could fail over.";
+  if (state.warnings?.some(({ topic }) => topic === "failover") === true) return "";
   const ready = state.workers.filter(({ admin, health }) => admin === "active" && health === "healthy");
   const [cpus = 0, memoryMib = 0] = (["freeCpus", "freeMemoryMib"] as const).map((key) =>
     ready.reduce((sum, one) => sum + one[key], 0),

@@ -1,4 +1,4 @@
-/** Both programs of the watchdog give the same guarantees (row W6). They run here without a guard, which would hide them. */
+/** Both programs of the watchdog give the same guarantees (row W6). No guard runs here, which would hide them. */
 
 import { execFileSync, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";

@@ -26,7 +26,7 @@ import type { Membership } from "../../membership/membership.ts";
 import type { Command, Envelope } from "../../../machine/model/commands.ts";
 import { formerDiskLevel, levelOf, treeLimitLevel, voterLevel } from "../../../machine/model/level.ts";
 import { isCheckOn, listCheckpoints, wantedVoters } from "../../../machine/state/query.ts";
-import { blockedFailovers } from "../workers/failover-plans.ts";
+import { BlockedFailoverSurveys } from "../workers/blocked-failovers.ts";
 import { recordAccess } from "../logins/access-record.ts";
 import { type AddressParts, addressesFor, readdress } from "./address-service.ts";
 import { hashedEnvelope, readAs, requireCluster, requireLevel, timeoutOf } from "../service-parts.ts";
@@ -102,6 +102,7 @@ type ClusterHandlers = Omit<
 
 export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
   const { replica, self, clusterId, epoch } = parts;
+  const failoverSurveys = new BlockedFailoverSurveys();
   return {
     ...daemonItself(parts),
     async identify(asked, context) {
@@ -155,7 +156,7 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
       if (!withCopies) return status;
       const failingTargets = targetViews(replica.machine).filter(({ failure }) => failure !== "");
       const [missing, damaged] = await Promise.all([missingCopies(replica.machine), damagedDisks(replica.machine)]);
-      const blocked = await blockedFailovers(replica.machine);
+      const blocked = await failoverSurveys.view(replica.machine);
       return { ...status, failingTargets, blockedFailovers: blocked, missingCopies: missing, damagedDisks: damaged };
     },
 

@@ -159,6 +159,17 @@ describe("the dry run", () => {
     expect(lines(cluster, "n1")).toEqual(["a-small restart n4|", "b-large restart n3|", "z-db restart n2|"]);
   });
 
+  test("a VM whose kernel only the lost machine has cannot start", () => {
+    const cluster = new FailoverCluster([500, 500]);
+    const image = { name: name("app"), digest: "a".repeat(64) };
+    const blob = { sha256: "1".repeat(64), bytes: 10 };
+    cluster.log.accept({ kind: "image-add", ...image, manifest: { kernel: blob, initrd: blob }, node: "n1" });
+    cluster.run("web", 128, { driver: "qemu", image: image.name, node: "n1" });
+    expect(lines(cluster, "n1")).toEqual(["web blocked n2|no other node has the image app of VM web yet"]);
+    cluster.log.accept({ kind: "image-hold", ...image, node: "n2", held: true });
+    expect(lines(cluster, "n1")).toEqual(["web restart n2|"]);
+  });
+
   test("nobody is warned about the only worker", () => {
     const cluster = new FailoverCluster([200]);
     cluster.run("web", 128);

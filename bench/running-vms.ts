@@ -1,0 +1,131 @@
+/**
+ * What running VMs cost one worker, and how soon all of them end when its daemon hangs: `npm run bench -- vms --vms
+ * 100`. Each guest is a boot sector under QEMU that waits for a key, because a hundred emulated Linux guests would keep
+ * this machine busy. For comparison, some VMs get a second watchdog: the one for machines without Perl.
+ */
+
+import { spawn } from "node:child_process";
+import { closeSync, mkdtempSync, openSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { parseArgs } from "node:util";
+
+import { sinceBootMs } from "../src/vm/boot-clock.ts";
+import { watchdogProgram } from "../src/vm/watchdog.ts";
+import { echoDisk } from "../test/system/boot-disk.ts";
+import { Cluster } from "../test/system/cluster.ts";
+import { eventually } from "../test/system/eventually.ts";
+import { newId } from "../test/system/every-call.ts";
+import { guardProcessesIn, isAlive, type OwnProcess } from "../test/system/own-processes.ts";
+import { processesIn, removeWithProcesses } from "../test/system/own-processes.ts";
+
+const { values } = parseArgs({
+  options: { vms: { type: "string", default: "100" }, seconds: { type: "string", default: "20" } },
+});
+const count = Number(values.vms);
+const seconds = Number(values.seconds);
+const compared = Math.min(count, 10);
+const startedAtOnce = 5;
+const patienceMs = 120_000;
+const directory = mkdtempSync(join(tmpdir(), "blixard-running-vms-"));
+
+const roles = ["QEMU", "guard", "watchdog", "watchdog without Perl", "daemon and others"] as const;
+
+function roleOf({ commandLine: [program = "", ...words] }: OwnProcess): (typeof roles)[number] {
+  if (words.includes("--watches")) return basename(program) === "perl" ? "watchdog" : "watchdog without Perl";
+  if (words[0]?.endsWith("/guard.sh") === true || program === "sleep") return "guard";
+  return program.includes("qemu-system") ? "QEMU" : "daemon and others";
+}
+
+/** Returns 0 for a process or thread that has ended. */
+function numberIn(path: string, pattern: RegExp): number {
+  try {
+    return Number(pattern.exec(readFileSync(path, "latin1"))?.[1] ?? 0);
+  } catch {
+    return 0;
+  }
+}
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
+
+function cpuMsOf({ pid }: OwnProcess): number {
+  const threads = isAlive(pid) ? readdirSync(`/proc/${pid}/task`) : [];
+  return sum(threads.map((thread) => numberIn(`/proc/${pid}/task/${thread}/schedstat`, /^(\d+)/))) / 1e6;
+}
+
+async function startVms(cluster: Cluster): Promise<void> {
+  const node = cluster.any;
+  writeFileSync(join(directory, "guest.raw"), echoDisk("\r\nlogin: "));
+  await cluster.work("--cpus", String(count), "--memory", String(32 * count));
+  await node.json(["image", "import", join(directory, "guest.raw"), "--name", "guest", "--memory", "32"]);
+  const beganMs = performance.now();
+  await node.ask(async ({ vm }) => {
+    for (let made = 1; made <= count; made++) {
+      const wanted = { name: `vm-${made}`, driver: "qemu", image: "guest", cpus: 1, memoryMib: 32, start: true };
+      await vm.create({ ...newId(), ...wanted }, { timeoutMs: patienceMs });
+      if (made % startedAtOnce !== 0 && made < count) continue;
+      const allRun = async () => (await vm.list({})).vms.every(({ observed }) => observed === "running");
+      await eventually(allRun, patienceMs, `${made} VMs run`);
+    }
+  });
+  console.log(`${count} VMs have started in ${((performance.now() - beganMs) / 1_000).toFixed(0)} s`);
+}
+
+function startOtherWatchdog({ directory: cwd }: OwnProcess): number {
+  const { file, argv, script } = watchdogProgram("");
+  const input = openSync(script, "r");
+  const order = ["--watches", basename(cwd), "--until", String(sinceBootMs() + patienceMs), "--for", "1", ""];
+  const child = spawn(file, [...argv, ...order], { cwd, stdio: [input, "ignore", "inherit"] });
+  closeSync(input);
+  return child.pid!;
+}
+
+async function printCosts(guests: readonly OwnProcess[]): Promise<void> {
+  const others = guests.slice(0, compared).map(startOtherWatchdog);
+  await delay(5_000);
+  const processes = processesIn(directory);
+  const before = processes.map(cpuMsOf);
+  const beganMs = performance.now();
+  await delay(seconds * 1_000);
+  const usedMs = processes.map((one, at) => Math.max(0, cpuMsOf(one) - before[at]!));
+  const periodMs = performance.now() - beganMs;
+  console.log("for each VM: memory with a share of shared pages (PSS); percent of one CPU");
+  for (const role of roles) {
+    const vms = role === "watchdog without Perl" ? compared : count;
+    const of = (value: (one: OwnProcess, at: number) => number): number =>
+      sum(processes.map((one, at) => (roleOf(one) === role ? value(one, at) : 0))) / vms;
+    const mib = of(({ pid }) => numberIn(`/proc/${pid}/smaps_rollup`, /^Pss:\s*(\d+)/m)) / 1_024;
+    const percent = (100 * of((_, at) => usedMs[at]!)) / periodMs;
+    console.log(`${role.padEnd(22)} ${mib.toFixed(1).padStart(6)} MiB ${percent.toFixed(2).padStart(6)} %`);
+  }
+  for (const pid of others) process.kill(pid, "SIGKILL");
+}
+
+async function printFencing(cluster: Cluster, guests: readonly OwnProcess[]): Promise<void> {
+  if (!guests.every(({ pid }) => isAlive(pid))) throw new Error("a VM has ended although its daemon ran");
+  cluster.any.pause();
+  await delay(1_000);
+  const lateMs: number[] = [];
+  let left = guests.map(({ pid, directory }) => ({ pid, untilMs: numberIn(join(directory, "lease"), /^(\d+)/) }));
+  for (; left.length > 0; await delay(20)) {
+    const ended = left.filter(({ pid }) => !isAlive(pid));
+    lateMs.push(...ended.map(({ untilMs }) => sinceBootMs() - untilMs));
+    left = left.filter((one) => !ended.includes(one));
+  }
+  const [first, last] = [Math.min, Math.max].map((bound) => Math.round(bound(...lateMs)));
+  console.log(`with a daemon that hangs, the VMs have ended ${first} to ${last} ms after their lease`);
+}
+
+const lastWill = guardProcessesIn(directory);
+try {
+  const cluster = await new Cluster(directory).form(1);
+  await startVms(cluster);
+  const guests = processesIn(directory).filter((one) => roleOf(one) === "QEMU");
+  if (guests.length !== count) throw new Error(`${guests.length} QEMUs run`);
+  await printCosts(guests);
+  await printFencing(cluster, guests);
+} finally {
+  await removeWithProcesses(directory);
+  lastWill();
+}

@@ -1,0 +1,52 @@
+/**
+ * The failovers that would leave VMs down, for the health of the cluster. With thousands of VMs on full workers, the
+ * survey takes seconds. Then it must neither delay the answer nor keep the daemon busy while an overview is open.
+ */
+
+import { mostBlockedNames } from "../../../base/blocked-failover-text.ts";
+import { surveyFailovers } from "../../../machine/decisions/failover-survey.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
+import type { BlockedFailovers } from "../../../transport/messages.generated.ts";
+import { inSlices } from "./failover-plans.ts";
+
+const listedWorkers = 10;
+/** The result of a survey that takes longer is reused for ten times as long. */
+const cheapSurveyMs = 200;
+const reuseFactor = 10;
+const longestWaitMs = 2_000;
+const pending: BlockedFailovers = { first: [], hasMore: false, isPending: true };
+
+export class BlockedFailoverSurveys {
+  readonly #clock: () => number;
+  #running: Promise<BlockedFailovers> | null = null;
+  #last = { view: pending, endedMs: 0, reusedMs: 0 };
+
+  constructor(clock = () => performance.now()) {
+    this.#clock = clock;
+  }
+
+  /** Waits for a limited time. The survey goes on after it, for the next call. */
+  async view(machine: MachineState, waitMs = longestWaitMs): Promise<BlockedFailovers> {
+    const { view, endedMs, reusedMs } = this.#last;
+    const ageMs = this.#clock() - endedMs;
+    if (ageMs < reusedMs) return view;
+    const running = (this.#running ??= this.#survey(machine).finally(() => (this.#running = null)));
+    return new Promise((resolve, reject) => {
+      const timer = setTimeout(() => resolve(ageMs < 2 * reusedMs ? view : pending), waitMs);
+      void running.then(resolve, reject).finally(() => clearTimeout(timer));
+    });
+  }
+
+  async #survey(machine: MachineState): Promise<BlockedFailovers> {
+    const beganMs = this.#clock();
+    const blocked = await inSlices(surveyFailovers(machine, listedWorkers + 1));
+    const first = blocked
+      .slice(0, listedWorkers)
+      .map(({ worker, vms }) => ({ worker: worker.name, count: vms.length, vms: vms.slice(0, mostBlockedNames) }));
+    const view = { first, hasMore: blocked.length > first.length, isPending: false };
+    const endedMs = this.#clock();
+    const tookMs = endedMs - beganMs;
+    this.#last = { view, endedMs, reusedMs: tookMs > cheapSurveyMs ? reuseFactor * tookMs : 0 };
+    return view;
+  }
+}
