@@ -165,6 +165,18 @@ export class Tab {
     await this.page.keyboard.press("Enter");
   }
 
+  /** Opens a menu, and goes to one of its items with the arrow keys. */
+  async choose(menu: string, item: string): Promise<void> {
+    await this.press(menu);
+    const wanted = this.page.getByRole("menuitem", { name: item, exact: true, disabled: false });
+    await this.#appears(wanted, `item ${item} in the menu ${menu}`);
+    for (let presses = 0; presses < 30; presses++) {
+      if ((await wanted.evaluate(keyTowards)) === null) return this.page.keyboard.press("Enter");
+      await this.page.keyboard.press("ArrowDown");
+    }
+    throw new Error(`the arrow keys do not reach ${item}`);
+  }
+
   async fill(label: string | RegExp, text: string): Promise<void> {
     await this.reach(this.#scope.getByRole("textbox", { name: label, exact: true }).first());
     await this.page.keyboard.press("Control+a");

@@ -72,8 +72,7 @@ describe.skipIf(!hasBrowser)("in a browser", () => {
     await tab.sees(/db and mail.*keeps 7 days, 4 weeks/, rowOf("Schedules", "nightly"));
 
     await tab.find("db");
-    await tab.press("More");
-    await tab.press("Back up…");
+    await tab.choose("More", "Back up…");
     await tab.sees("blixard backup run nightly --vm db", "dialog");
     await submit(tab, "Back up");
     await tab.sees("good", rowOf("Latest backups", "db"));

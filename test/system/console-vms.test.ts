@@ -234,8 +234,7 @@ step("is offered a live move only while the cluster would accept it", async () =
 });
 
 step("clones it", async () => {
-  await tab.press("More");
-  await tab.press("Clone…");
+  await tab.choose("More", "Clone…");
   await tab.fill("Name of the new VM", "web-2");
   await choose(tab, "Worker", "n2");
   await tick(tab, "Start it");
@@ -251,8 +250,7 @@ step("clones it", async () => {
 
 step("is asked before a VM is powered off", async () => {
   await tab.find("web");
-  await tab.press("More");
-  await tab.press("Power off…");
+  await tab.choose("More", "Power off…");
   await tab.sees("blixard vm kill web", "dialog");
   expect(await vmOf("web")).toMatchObject({ desired: "running" });
   await tab.press("Power off");

@@ -22,7 +22,7 @@ export async function manageVm({ cluster, n2, web }: WebCluster, tab: Tab, name:
   expect(await tab.overflow()).toBe(0);
   await tab.press("Create and start");
   await tab.sees("running on n2", ".lead");
-  await tab.sees("chosen, most room");
+  await tab.sees("chosen for its free memory");
 
   await tab.press("Stop");
   await tab.sees("stopped on n2", ".lead");
@@ -68,8 +68,7 @@ export async function manageVm({ cluster, n2, web }: WebCluster, tab: Tab, name:
   await tab.closed();
   await tab.sees("running on n1", ".lead");
 
-  await tab.press("More");
-  await tab.press("Delete…");
+  await tab.choose("More", "Delete…");
   expect(await tab.page.getByRole("button", { name: "Delete", exact: true }).isDisabled()).toBe(true);
   await tab.fill(/^Type .* in the cluster [0-9a-f-]{36}$/, name);
   await keyboard.press("Enter");

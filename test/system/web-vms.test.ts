@@ -47,8 +47,7 @@ test.skipIf(!hasBrowser || !hasQemu)("a VM pauses, and moves with its memory, an
     ["Pause", "paused"],
     ["Resume", "running"],
   ] as const) {
-    await tab.press("More");
-    await tab.press(button);
+    await tab.choose("More", button);
     await tab.sees(`${state} on n3`, ".lead");
   }
   await tab.press("Move");

@@ -12,6 +12,7 @@ import { formatMebibytes } from "../../client/values/size.ts";
 import { type Cell, renderFields } from "./table.ts";
 import { healthCell, restartText, stateAfter, vmJson } from "./vm-view.ts";
 import { detailsIn, exitText } from "../../client/vms/vm-details.ts";
+import { exitWords } from "../../client/vms/vm-words.ts";
 
 /** Details of a service or a task that the daemon sends as JSON. */
 interface Details {
@@ -106,7 +107,7 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     ["health", healthCell(vm)],
     ["pid", vm.pid || null],
     ["failure", vm.failure === "" ? null : { text: vm.failure, tone: "bad" }],
-    ["ended", exitText(vm.exit)],
+    ["ended", exitWords(vm.exit)],
     ...programFields(run),
     ["restart", restart === undefined ? "never" : restartText(restart, attempts)],
     ...roomFields(vm),

@@ -18,8 +18,8 @@ const firstCommands = {
   task: ["task", "submit", "--wait", "--", "PROGRAM"],
 };
 
-export function List({ page: { kind, counts, rows, paging } }: { page: ListPage }) {
-  const [filter, setFilter] = useState(queried("q"));
+export function List({ page: { kind, counts, hasPaused, rows, paging } }: { page: ListPage }) {
+  const filter = queried("q");
   const [names, onSelect] = useState<readonly string[]>([]);
   // An action never reaches a VM that a filter hides.
   const selected = rows.filter(({ name }) => names.includes(name));
@@ -38,26 +38,21 @@ export function List({ page: { kind, counts, rows, paging } }: { page: ListPage 
       ) : (
         <section>
           <div class="bar">
-            <Groups kind={kind} counts={counts} />
+            <Groups kind={kind} counts={counts} hasPaused={hasPaused} />
             <input
               type="search"
               class="push"
-              placeholder="Name, worker, label"
+              placeholder="Name, project, label"
               aria-label="Filter"
               value={filter}
-              onInput={({ currentTarget: { value } }) => (
-                setFilter(value),
-                go(withQuery({ q: value, from: "" }), true)
-              )}
+              onInput={({ currentTarget: { value } }) => go(withQuery({ q: value, from: "" }), true)}
             />
           </div>
           {rows.length > 0 && <Table rows={rows} selection={selection} isSorted />}
           {rows.length === 0 && (
             <p class="note">
               No {nouns[kind]} matches{filter && ` “${filter}”`}.{" "}
-              <a href={`/${kind}s`} onClick={() => setFilter("")}>
-                Show all {digits(counts.all)}
-              </a>
+              <a href={`/${kind}s`}>Show all {digits(counts.all)}</a>
             </p>
           )}
           <Pager paging={paging} />
@@ -68,10 +63,10 @@ export function List({ page: { kind, counts, rows, paging } }: { page: ListPage 
   );
 }
 
-function Groups({ kind, counts }: Pick<ListPage, "kind" | "counts">) {
+function Groups({ kind, counts, hasPaused }: Pick<ListPage, "kind" | "counts" | "hasPaused">) {
   const names = {
     all: "All",
-    running: "Running",
+    running: hasPaused ? "Running or paused" : "Running",
     waiting: "Waiting",
     failed: "Failed",
     stopped: kind === "task" ? "Ended" : "Stopped",
@@ -99,10 +94,13 @@ const columns = [
   ["Name", "", ""],
   ["State", "", "state"],
   ["Worker", "", "worker"],
+  ["Project", "spare", "project"],
+  ["Labels", "spare", null],
   ["Reached at", "spare", null],
-  ["CPUs", "number spare", "cpus"],
+  ["CPU load", "number spare", "load"],
+  ["CPUs", "number spare minor", "cpus"],
   ["Memory", "number spare", "memory"],
-  ["Disk", "number spare", "disk"],
+  ["Disk", "number spare minor", "disk"],
 ] as const;
 
 interface Selection {
@@ -132,16 +130,21 @@ interface TableProps {
 }
 
 function Table({ rows, isSorted = false, selection }: TableProps) {
+  const shown = columns.filter(([, , sort]) => isSorted || sort !== "load");
   return (
     <div class="wide">
       <table class="workloads">
         <thead>
           <tr>
-            {columns.map(([title, classes, sort]) => (
+            {shown.map(([title, classes, sort]) => (
               <th
                 class={classes}
                 aria-sort={
-                  isSorted && sort === queried("sort") ? (classes === "" ? "ascending" : "descending") : undefined
+                  isSorted && sort === queried("sort")
+                    ? classes.includes("number")
+                      ? "descending"
+                      : "ascending"
+                    : undefined
                 }
               >
                 {selection && title === "Name" && (
@@ -157,7 +160,7 @@ function Table({ rows, isSorted = false, selection }: TableProps) {
         </thead>
         <tbody>
           {rows.map((row) => (
-            <Row key={`${row.kind} ${row.name}`} row={row} selection={selection} showsKind={!isSorted} />
+            <Row key={`${row.kind} ${row.name}`} row={row} selection={selection} isFound={!isSorted} />
           ))}
         </tbody>
       </table>
@@ -165,9 +168,32 @@ function Table({ rows, isSorted = false, selection }: TableProps) {
   );
 }
 
-function Row({ row, showsKind, selection }: { row: ListRow; showsKind: boolean } & Pick<TableProps, "selection">) {
+const mostLabels = 3;
+
+/** A project or a label, which filters the list. The keyboard has the field for that. */
+function Tag({ row: { kind }, text }: { row: ListRow; text: string }) {
+  return (
+    <a class="tag" href={`/${kind}s?${new URLSearchParams({ q: text })}`} title={text} tabIndex={-1}>
+      {text}
+    </a>
+  );
+}
+
+function CpuLoad({ percent }: { percent: number }) {
+  return (
+    <>
+      {percent} %
+      <div class={`gauge ${percent >= 90 ? "wait" : ""}`}>
+        <div style={{ width: `${percent}%` }} />
+      </div>
+    </>
+  );
+}
+
+/** `isFound`: the row is a result of the search, which has all kinds of workloads, and no loads. */
+function Row({ row, isFound, selection }: { row: ListRow; isFound: boolean } & Pick<TableProps, "selection">) {
   const { action } = useShell();
-  const { kind, name } = row;
+  const { kind, name, project, labels, load } = row;
   const href = hrefOf(kind, name);
   return (
     <tr>
@@ -176,16 +202,28 @@ function Row({ row, showsKind, selection }: { row: ListRow; showsKind: boolean }
         <a href={href} data-row>
           {name}
         </a>{" "}
-        {showsKind && kind !== "vm" && <span class="quiet">{kind}</span>}
+        {isFound && kind !== "vm" && <span class="quiet">{kind}</span>}
       </td>
       <td>
         <StateWord state={row.state} />
       </td>
       <td class="name">{row.worker || "–"}</td>
+      <td class="project">{project && <Tag row={row} text={project} />}</td>
+      <td class="labels">
+        {labels.slice(0, mostLabels).map((label) => (
+          <Tag row={row} text={label} />
+        ))}
+        {labels.length > mostLabels && (
+          <span class="quiet" title={labels.slice(mostLabels).join(", ")}>
+            +{labels.length - mostLabels}
+          </span>
+        )}
+      </td>
       <td class="spare">{row.reachedAt || "–"}</td>
-      <td class="number spare">{row.cpus}</td>
+      {!isFound && <td class="number load">{load !== undefined && <CpuLoad percent={load} />}</td>}
+      <td class="number spare minor">{row.cpus}</td>
       <td class="number spare">{row.memory}</td>
-      <td class="number spare">{row.disk || "–"}</td>
+      <td class="number spare minor">{row.disk || "–"}</td>
       <td class="number">
         {row.action === "start" ? (
           <ChangeButton

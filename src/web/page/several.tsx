@@ -38,7 +38,10 @@ export function SeveralBar(props: SeveralProps) {
     <div class="bar several" role="group" aria-label="Selected VMs">
       <b>{counted(props.rows.length, "VM")} selected</b>
       {(Object.keys(verbs) as Verb[]).map((verb) => (
-        <ChangeButton class="small" onClick={() => open(<SeveralDialog {...props} verb={verb} />)}>
+        <ChangeButton
+          class={verbs[verb].warning === "" ? "small" : "small dangerous"}
+          onClick={() => open(<SeveralDialog {...props} verb={verb} />)}
+        >
           {verb}…
         </ChangeButton>
       ))}

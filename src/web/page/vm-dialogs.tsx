@@ -1,42 +1,40 @@
 /** The small dialogs about a workload. */
 
+import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { ListRow, WorkloadPage } from "../page-data.ts";
 import { hrefOf, nouns } from "../sentence.ts";
 import { useShell } from "./action.ts";
 import { go } from "./address.ts";
 import { BackUpDialog } from "./backup-dialogs.tsx";
-import { CallDialog, Check, CloseButton, Dialog, Field, SizeField, useForm } from "./dialog.tsx";
+import { CallDialog, Check, Field, SizeField, useForm } from "./dialog.tsx";
 import { watchJobs } from "./jobs.tsx";
-import { ChangeButton } from "./parts.tsx";
+import { Menu, type MenuItem } from "./menu.tsx";
 import { useRead } from "./read.ts";
 
 export const serviceOf = ({ kind }: Pick<ListRow, "kind">): string =>
   ({ vm: "Vm", service: "Service", task: "Task" })[kind];
 
-export function MoreDialog({ page: { row, desired, group } }: { page: WorkloadPage }) {
+export function MoreMenu({ page: { row, desired, group } }: { page: WorkloadPage }) {
   const { open, action } = useShell();
   const { name } = row;
-  const act = (call: string) => (): void => (open(null), void action.run(call, { name }));
-  return (
-    <Dialog title={`More for ${name}`}>
-      <div class="menu">
-        {desired === "paused" && <ChangeButton onClick={act("Vm.Resume")}>Resume</ChangeButton>}
-        {desired === "running" && group === "running" && <ChangeButton onClick={act("Vm.Pause")}>Pause</ChangeButton>}
-        {group !== "stopped" && (
-          <ChangeButton onClick={() => open(<PowerOffDialog name={name} />)}>Power off…</ChangeButton>
-        )}
-        {row.disk && <ChangeButton onClick={() => open(<SnapshotDialog name={name} />)}>Snapshot…</ChangeButton>}
-        <ChangeButton onClick={() => open(<BackUpDialog vm={name} />)}>Back up…</ChangeButton>
-        <ChangeButton onClick={() => open(<CloneDialog name={name} />)}>Clone…</ChangeButton>
-        <ChangeButton onClick={() => open(<RenameDialog name={name} />)}>Rename…</ChangeButton>
-        <ChangeButton onClick={() => open(<DeleteDialog row={row} />)}>Delete…</ChangeButton>
-      </div>
-      <div class="bar">
-        <CloseButton label="Close" />
-      </div>
-    </Dialog>
-  );
+  const calling = (label: string): MenuItem => ({ label, onChoose: () => void action.run(`Vm.${label}`, { name }) });
+  const opening = (label: string, dialog: ComponentChildren): MenuItem => ({ label, onChoose: () => open(dialog) });
+  const running = [
+    ...(desired === "paused" ? [calling("Resume")] : []),
+    ...(desired === "running" && group === "running" ? [calling("Pause")] : []),
+  ];
+  const keeping = [
+    ...(row.disk ? [opening("Snapshot…", <SnapshotDialog name={name} />)] : []),
+    opening("Back up…", <BackUpDialog vm={name} />),
+    opening("Clone…", <CloneDialog name={name} />),
+    opening("Rename…", <RenameDialog name={name} />),
+  ];
+  const losing = [
+    ...(group === "stopped" ? [] : [opening("Power off…", <PowerOffDialog name={name} />)]),
+    opening("Delete…", <DeleteDialog row={row} />),
+  ];
+  return <Menu label="More" groups={[running, keeping, losing.map((item) => ({ ...item, isDangerous: true }))]} />;
 }
 
 function PowerOffDialog({ name }: { name: string }) {

@@ -13,7 +13,7 @@ import {
   CancelTaskDialog,
   DeleteDialog,
   DiskDialog,
-  MoreDialog,
+  MoreMenu,
   OldSnapshotDialog,
   serviceOf,
   WithoutDiskDialog,
@@ -64,9 +64,9 @@ export function Workload({ page }: { page: WorkloadPage }) {
           </section>
         </div>
         <div>
-          {page.placement.length > 0 && <Placement page={page} />}
           {kind === "vm" && <Disks page={page} />}
           <Settings page={page} />
+          {page.placement.length > 0 && <Placement page={page} />}
         </div>
       </div>
     </>
@@ -96,12 +96,12 @@ function Buttons({ page }: { page: WorkloadPage }) {
         : button(isOver ? "Start" : "Stop")}
       {kind !== "task" && group === "running" && button("Restart")}
       {kind === "vm" && <ChangeButton onClick={() => open(<MoveDialog page={page} />)}>Move</ChangeButton>}
-      {kind === "vm" && (
-        <button aria-haspopup="dialog" onClick={() => open(<MoreDialog page={page} />)}>
-          More
-        </button>
+      {kind === "vm" && <MoreMenu page={page} />}
+      {kind !== "vm" && (
+        <ChangeButton class="dangerous" onClick={() => open(<DeleteDialog row={row} />)}>
+          Remove…
+        </ChangeButton>
       )}
-      {kind !== "vm" && <ChangeButton onClick={() => open(<DeleteDialog row={row} />)}>Remove…</ChangeButton>}
     </div>
   );
 }
@@ -114,7 +114,7 @@ function Placement({ page: { placement } }: { page: WorkloadPage }) {
         <thead>
           <tr>
             <th>Worker</th>
-            <th class="number">Memory left free</th>
+            <th class="number">Free memory then</th>
           </tr>
         </thead>
         <tbody>

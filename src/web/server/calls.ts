@@ -16,6 +16,7 @@ import { backupCalls } from "./backup-calls.ts";
 import { clusterCalls } from "./cluster-calls.ts";
 import { imageCalls } from "./image-calls.ts";
 import { jobCalls } from "./job-calls.ts";
+import { notifyCalls } from "./notify-calls.ts";
 import { vmCalls } from "./vm-calls.ts";
 
 export type { Call, CallParts };
@@ -80,6 +81,7 @@ const table: Readonly<Record<string, Call>> = {
   ...imageCalls,
   ...backupCalls,
   ...clusterCalls,
+  ...notifyCalls,
   ...jobCalls,
   "Vm.Start": change(
     "vm",

@@ -69,8 +69,9 @@ export class Pages {
   }
 
   #list(kind: Kind, query: URLSearchParams): PageData {
-    const { workloads, workloadMirror } = this.#mirror;
-    const page = listPage(workloads[kind], query);
+    const { workloads, workloadMirror, loads } = this.#mirror;
+    const page = listPage(workloads[kind], query, loads);
+    this.#mirror.seeUse();
     workloadMirror.seeList(kind);
     for (const { name } of page.rows.filter(({ state }) => state.tone === "wait").slice(0, mostDetailed))
       workloadMirror.see(kind, name);

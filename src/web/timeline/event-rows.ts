@@ -2,12 +2,12 @@
 
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
 import { fullName } from "../../base/workload-name.ts";
+import { eventWords } from "../../client/vms/vm-words.ts";
 import type { Kind, Link, Sentence, Timeline } from "../page-data.ts";
 import { bold, hrefOf, say, timelineHref } from "../sentence.ts";
 import { accessSentence } from "./access-sentences.ts";
 import { clusterSentence } from "./cluster-sentences.ts";
 import { type NodeStep, withLanes } from "./step-context.ts";
-import { endingText } from "./step-sentences.ts";
 
 type NameOf = (node: string) => string;
 
@@ -64,6 +64,9 @@ export function workloadKindOf({ kind }: ClusterEvent): Kind | null {
   return kind === "vm" || kind === "service" || kind === "task" ? kind : null;
 }
 
+const detailsOf = (event: ClusterEvent): string =>
+  workloadKindOf(event) === null ? event.text : eventWords(event.text);
+
 export function eventSentence(event: ClusterEvent, nameOf: NameOf): Sentence {
   const { kind, what, subject, nodeId, text } = event;
   if (kind === "leader") return say`${bold(nameOf(nodeId))} leads, elected for ${subject}`;
@@ -75,7 +78,7 @@ export function eventSentence(event: ClusterEvent, nameOf: NameOf): Sentence {
     "@",
     () => nameOf(nodeId) || "no worker",
   );
-  const said = workloadKindOf(event) === null ? text : endingText(text);
+  const said = detailsOf(event);
   const detail = text === "" || complete.includes(what) ? "" : `${what.endsWith("-asked") ? "" : ":"} ${said}`;
   const noun = ["vm", "worker", "member", "trace", "cluster"].includes(kind) ? "" : `${kind} `;
   return say`${noun}${bold(subject)} ${predicate}${detail}`;
@@ -91,7 +94,7 @@ export function eventRows(
   { hasDetails = false, mayTrace = false, datesElections = false } = {},
 ): Timeline {
   const rows = events.map((event): NodeStep => {
-    const { index, place, kind, what, nodeId, timeMs, by, text, source, credential } = event;
+    const { index, place, kind, what, nodeId, timeMs, by, source, credential } = event;
     const isReport = by === "@local" && ["starting", "running", "stopped", "failed", "paused"].includes(what);
     const row = {
       id: `${index}.${place}`,
@@ -103,7 +106,7 @@ export function eventRows(
     };
     if (!hasDetails) return row;
     const facts = [
-      ["Details", text],
+      ["Details", detailsOf(event)],
       ["Source address", source],
       ["Credential", credential],
     ] as const;

@@ -1,6 +1,6 @@
 /** Says in a sentence what a line of a trace means. */
 
-import type { VmExit } from "../../machine/model/records.ts";
+import { endingText } from "../../client/vms/vm-words.ts";
 import type { TracedEntries, TraceLine } from "../../trace/event.ts";
 import type { KillReason } from "../../trace/traced-cause.ts";
 import { kindOf, shortName } from "../../base/workload-name.ts";
@@ -8,20 +8,6 @@ import type { Sentence } from "../page-data.ts";
 import { bold, say, seconds } from "../sentence.ts";
 
 type NameOf = (node: string) => string;
-
-const endings: Readonly<Record<VmExit["how"], string>> = {
-  exited: "its program has exited",
-  "timed-out": "its time limit has passed",
-  "guest-shutdown": "the guest has shut down",
-  "guest-reset": "the guest has asked for a reboot",
-  "host-stop": "it was asked to stop",
-  "host-kill": "it was powered off",
-  signal: "a signal has ended it",
-  "boot-timeout": "it has not booted in time",
-  "lease-expired": "the lease of its worker has ended",
-  crash: "it has crashed",
-  unknown: "the reason is not known",
-};
 
 const killReasons: Readonly<Record<KillReason, string>> = {
   requested: "that was requested",
@@ -34,16 +20,6 @@ const killReasons: Readonly<Record<KillReason, string>> = {
   "not-owner": "it belongs to another worker",
   survivor: "it is not bound to this worker",
 };
-
-/**
- * Says how a workload has ended, from a text of the daemon such as `host-stop, code 0`. A reason after the code says
- * all by itself. Other texts are not changed.
- */
-export function endingText(text: string): string {
-  const [, how = "", code, signal, reason] = /^([\w-]+)(, code -?\d+)?(, signal \w+)?(?:, (.+))?$/s.exec(text) ?? [];
-  if (!Object.hasOwn(endings, how)) return text;
-  return reason ?? [endings[how as VmExit["how"]], code === ", code 0" ? "" : code, signal].join("");
-}
 
 /** Returns null for a line that is not about a workload or a lease. */
 export function workloadSentence(line: TraceLine, nameOf: NameOf): Sentence | null {

@@ -9,6 +9,7 @@ import { type ClusterState, membersOf, reachedNodes } from "./cluster-state.ts";
 const links: Readonly<Partial<Record<WarningTopic, Link>>> = {
   backups: { label: "Backups", href: "/backups" },
   images: { label: "Images", href: "/images" },
+  notifications: { label: "Notifications", href: "/notifications" },
   maintenance: { label: "Maintenance", href: "/maintenance" },
 };
 

@@ -4,6 +4,7 @@ import type { FindPage, Group, ListPage, Paging, WorkersPage } from "../page-dat
 import { plainText } from "../sentence.ts";
 import { eventRows, eventSentence } from "../timeline/event-rows.ts";
 import { datesElections, type ClusterState, kinds, namesIn } from "./cluster-state.ts";
+import type { CpuLoads } from "./cpu-loads.ts";
 import { workerRows } from "./worker-rows.ts";
 import type { Workload, Workloads } from "./workloads.ts";
 
@@ -11,30 +12,41 @@ const pageSize = 100;
 const mostFound = 20;
 const groups: readonly Group[] = ["failed", "waiting", "running", "stopped"];
 
+const compare = (a: string, b: string): number => (a === b ? 0 : a < b ? -1 : 1);
+
 /** Equal rows keep the order of their names. */
 const orders = new Map<string, (a: Workload, b: Workload) => number>([
   ["state", (a, b) => (a.group === b.group ? 0 : groups.indexOf(a.group) - groups.indexOf(b.group))],
-  ["worker", ({ row: a }, { row: b }) => (a.worker === b.worker ? 0 : a.worker < b.worker ? -1 : 1)],
+  ["worker", ({ row: a }, { row: b }) => compare(a.worker, b.worker)],
+  // Workloads without a project come last.
+  [
+    "project",
+    ({ row: a }, { row: b }) => Number(a.project === "") - Number(b.project === "") || compare(a.project, b.project),
+  ],
   ["cpus", (a, b) => b.cpus - a.cpus],
   ["memory", (a, b) => b.memoryMib - a.memoryMib],
   ["disk", (a, b) => b.diskMib - a.diskMib],
 ]);
 
-export function listPage(workloads: Workloads, query: URLSearchParams): ListPage {
+export function listPage(workloads: Workloads, query: URLSearchParams, loads?: CpuLoads): ListPage {
   const { kind, all } = workloads;
   const counts = { all: all.length, ...workloads.counts };
   const wanted = query.get("state");
   const matches = matcher(query);
   const chosen = all.filter(({ group, words }) => (wanted === null || group === wanted) && matches(words));
-  const order = orders.get(query.get("sort") ?? "");
+  const loadOf = ({ group, view }: Workload) => (group === "running" ? loads?.percentOf(view) : undefined);
+  const byLoad = (a: Workload, b: Workload): number => (loadOf(b) ?? -1) - (loadOf(a) ?? -1);
+  const sort = query.get("sort") ?? "";
+  const order = sort === "load" ? byLoad : orders.get(sort);
   if (order !== undefined) chosen.sort(order);
   const paging = pagingOf(chosen.length, query);
   return {
     is: "list",
     kind,
     counts,
+    hasPaused: workloads.countOf("paused") > 0,
     paging,
-    rows: chosen.slice(paging.from, paging.from + pageSize).map(({ row }) => row),
+    rows: chosen.slice(paging.from, paging.from + pageSize).map((one) => ({ ...one.row, load: loadOf(one) })),
   };
 }
 

@@ -4,7 +4,7 @@ import { formatBytes, formatMebibytes } from "../../client/values/size.ts";
 import type { WorkerView } from "../../transport/messages.generated.ts";
 import type { State, WorkerRow } from "../page-data.ts";
 import { digits, hrefOf, listed } from "../sentence.ts";
-import { type ClusterState, kinds, membersOf, votes } from "./cluster-state.ts";
+import { type ClusterState, kinds, lacksAnswer, membersOf, votes } from "./cluster-state.ts";
 import type { Load } from "./workloads.ts";
 import { stayingSnapshots } from "../../client/snapshots/snapshot-notes.ts";
 
@@ -28,7 +28,7 @@ export function workerRows(state: ClusterState, shown: readonly WorkerView[]): r
     return {
       name,
       isSilent,
-      state: stateOf(worker, isSilent),
+      state: stateOf(state, worker),
       role: roleOf(state, nodeId),
       labels: labels.join(", "),
       use: use
@@ -44,11 +44,12 @@ export function workerRows(state: ClusterState, shown: readonly WorkerView[]): r
   });
 }
 
-function stateOf(worker: WorkerView, isSilent: boolean): State {
-  const { health, silentMs, admin, vms, staying } = worker;
+function stateOf(state: ClusterState, worker: WorkerView): State {
+  if (state.lost !== null) return { word: "unknown", tone: "", reason: "the page has no connection" };
+  const { nodeId, health, silentMs, admin, vms, staying } = worker;
   const left = vms === 0 ? (stayingSnapshots(worker)[0] ?? "") : `${digits(vms)} still to move`;
   const reason = admin === "active" ? "" : staying[0]?.reason || left;
-  if (isSilent) {
+  if (state.silentSinceMs.has(nodeId)) {
     const time = silentMs < 120_000 ? `${Math.round(silentMs / 1000)} s` : `${Math.round(silentMs / 60_000)} min`;
     return {
       word: health === "unknown" ? "silent" : `silent for ${time}`,
@@ -56,16 +57,19 @@ function stateOf(worker: WorkerView, isSilent: boolean): State {
       reason,
     };
   }
+  // The leader notices a failure later, and may hear a worker that the daemon of the page cannot reach.
+  if (lacksAnswer(state, nodeId)) return { word: "does not answer", tone: "wait", reason };
   if (admin !== "active")
     return vms === 0 && staying.length === 0
       ? { word: "drained", tone: "", reason }
       : { word: "draining", tone: "wait", reason };
-  if (health === "healthy") return { word: health, tone: "good", reason };
+  if (health === "healthy" && !state.lacksLeader) return { word: health, tone: "good", reason };
   return { word: "unknown", tone: "wait", reason: "the cluster has no leader" };
 }
 
 function roleOf(state: ClusterState, node: string): string {
-  if (state.own.groups[0]?.leaderId === node) return "leads the cluster";
+  const isCurrent = state.lost === null && !state.lacksLeader && !lacksAnswer(state, node);
+  if (isCurrent && state.own.groups[0]?.leaderId === node) return "leads the cluster";
   const member = membersOf(state).find(({ id }) => id === node);
   return member === undefined ? "is no member" : votes(member) ? "votes" : "does not vote";
 }
@@ -76,12 +80,12 @@ function blocksOf(worker: WorkerView, loads: readonly Load[], isSilent: boolean)
     .flatMap(({ reserving }) => reserving.slice(0, mostBlocks))
     .filter((one) => one.memoryMib > 0);
   const largest = candidates.sort((a, b) => b.memoryMib - a.memoryMib).slice(0, mostBlocks);
-  const blocks = largest.map(({ view, row, group }) => ({
+  const blocks = largest.map(({ view, row }) => ({
     label: view.name,
     href: hrefOf(row.kind, view.name),
     share: view.memoryMib / memoryMib,
-    title: `${view.name}: ${row.memory}${group === "running" ? "" : `, ${row.state.word}`}`,
-    waits: isSilent || group === "waiting",
+    title: `${view.name}: ${row.memory}${row.state.tone === "good" ? "" : `, ${row.state.word}`}`,
+    waits: isSilent || row.state.tone !== "good",
   }));
   const restMib = memoryMib - freeMemoryMib - largest.reduce((sum, { view }) => sum + view.memoryMib, 0);
   if (restMib <= 0) return blocks;

@@ -3,6 +3,7 @@
 import { comesFromFile, settingText, wordsOf } from "../../forms/setting-forms.ts";
 import { formatMebibytes } from "../../client/values/size.ts";
 import { settingsIn } from "../../client/vms/viewed-settings.ts";
+import { choiceText } from "../../client/vms/vm-words.ts";
 import type { Placement, VmSpec } from "../../machine/model/records.ts";
 import { damageText } from "../../client/disks/damage-text.ts";
 import { rollbackNotes } from "../../client/snapshots/snapshot-notes.ts";
@@ -111,13 +112,8 @@ function endOf({ lanes, rows, stretches }: Timeline): Timeline {
 function placementOf({ placement, diskMib }: VmView, nameOf: (node: string) => string): WorkloadPage["placement"] {
   const { node, strategy, score, rejected } = JSON.parse(placement) as Placement;
   if (node === "") return [];
-  const words: Readonly<Record<string, string>> = {
-    // A failover to the second copy names its worker, too.
-    manual: diskMib === 0 ? "chosen by name" : "chosen by name, or for its disk",
-    "most-available": "chosen, most room",
-  };
   return [
-    { worker: nameOf(node), reason: words[strategy] ?? `chosen by ${strategy}`, free: formatMebibytes(score) },
+    { worker: nameOf(node), reason: choiceText(strategy, diskMib > 0), free: formatMebibytes(score) },
     ...rejected.slice(0, mostWorkers).map((other) => ({
       worker: nameOf(other.node),
       reason: other.score === undefined ? String(other.reason).replace("is where it is now", "had it before") : "",

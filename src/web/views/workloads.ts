@@ -2,12 +2,12 @@
 
 import { formatMebibytes } from "../../client/values/size.ts";
 import { detailsIn, exitText } from "../../client/vms/vm-details.ts";
+import { endingText } from "../../client/vms/vm-words.ts";
 import type { PublishedPort } from "../../machine/model/records.ts";
 import { userAddress } from "../../machine/model/nic.ts";
 import type { SettingDetails } from "../../node/services/vms/setting-details.ts";
 import type { DiskDamage, VmView } from "../../transport/messages.generated.ts";
 import type { Group, Kind, ListRow, State } from "../page-data.ts";
-import { endingText } from "../timeline/step-sentences.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 
 export interface Details extends SettingDetails, Pick<VmRecord, "killed"> {
@@ -97,6 +97,11 @@ export class Workloads {
     this.#sorted = null;
   }
 
+  /** By the word of the state. */
+  get wordCounts(): ReadonlyMap<string, number> {
+    return this.#words;
+  }
+
   /** Returns how many have the state with this word. */
   countOf(word: string): number {
     return this.#words.get(word) ?? 0;
@@ -170,7 +175,7 @@ function workloadOf(kind: Kind, view: VmView, hostOf: HostOf): Workload {
     details,
     group,
     isBound: details.failover === "never",
-    row: { kind, name, state, worker, reachedAt, cpus, ...sizes, action },
+    row: { kind, name, state, worker, reachedAt, project, labels, cpus, ...sizes, action },
     words: [name, worker, reachedAt, project, description, ...labels].join("\n").toLowerCase(),
   };
 }

@@ -1,0 +1,58 @@
+/** Plain words for the terms that records and events of workloads store. JSON keeps the terms. */
+
+import type { Placement, VmExit } from "../../machine/model/records.ts";
+import { exitText } from "./vm-details.ts";
+
+const endings: Readonly<Record<VmExit["how"], string>> = {
+  exited: "its program has exited",
+  "timed-out": "its time limit has passed",
+  "guest-shutdown": "the guest has shut down",
+  "guest-reset": "the guest has asked for a reboot",
+  "host-stop": "it was asked to stop",
+  "host-kill": "it was powered off",
+  signal: "a signal has ended it",
+  "boot-timeout": "it has not booted in time",
+  "lease-expired": "the lease of its worker has ended",
+  crash: "it has crashed",
+  unknown: "the reason is not known",
+};
+
+const choices: Readonly<Record<Placement["strategy"], string>> = {
+  manual: "chosen by a user",
+  "most-available": "chosen for its free memory",
+  "bin-pack": "chosen to fill one worker after the other",
+  "round-robin": "chosen because it was its turn",
+  spread: "chosen to keep similar VMs apart",
+  locality: "chosen with a preference for a label",
+};
+
+/**
+ * Says how a workload has ended, from a text of the daemon such as `host-stop, code 0`. A reason after the code says
+ * all by itself. Other texts are not changed.
+ */
+export function endingText(text: string): string {
+  const [, how = "", code, signal, reason] = /^([\w-]+)(, code -?\d+)?(, signal \w+)?(?:, (.+))?$/s.exec(text) ?? [];
+  if (!Object.hasOwn(endings, how)) return text;
+  // The worker itself sends the signal that ends a workload on request.
+  const isAsked = how === "host-stop" || how === "host-kill";
+  return reason ?? [endings[how as VmExit["how"]], code === ", code 0" ? "" : code, isAsked ? "" : signal].join("");
+}
+
+/** `exit` is the JSON of a view. Returns null if the workload has not ended. */
+export function exitWords(exit: string): string | null {
+  const text = exitText(exit);
+  return text === null ? null : endingText(text);
+}
+
+/** Says why a worker was chosen. A failover to the second copy names its worker, as a user does. */
+export function choiceText(strategy: string, hasDisk: boolean): string {
+  if (strategy === "manual" && hasDisk) return `${choices.manual}, or because it has the disk`;
+  return Object.hasOwn(choices, strategy) ? choices[strategy as Placement["strategy"]] : `chosen by ${strategy}`;
+}
+
+/** Returns the details of an event about a workload, such as `placed by manual, wanted running`, in plain words. */
+export function eventWords(text: string): string {
+  const [, strategy, desired] = /^placed by ([\w-]+), wanted (\w+)$/.exec(text) ?? [];
+  if (strategy === undefined) return endingText(text);
+  return `its worker was ${choiceText(strategy, false)}; it is to ${desired === "running" ? "run" : `stay ${desired}`}`;
+}
