@@ -2,7 +2,7 @@
 
 import type { State, Tone } from "./page-data.ts";
 
-export const clusterSections = ["backups", "networks", "projects", "users", "maintenance"] as const;
+export const clusterSections = ["backups", "networks", "projects", "users", "notifications", "maintenance"] as const;
 
 export interface ScheduleRow {
   readonly name: string;

@@ -33,7 +33,7 @@ export type PageData =
 /** The browser reads the content of these pages by calls; `cluster-data.ts` has their answers. */
 export interface ClusterPage {
   readonly is: "cluster";
-  readonly section: "backups" | "networks" | "projects" | "users" | "maintenance";
+  readonly section: "backups" | "networks" | "projects" | "users" | "notifications" | "maintenance";
   /** The schedule whose files are shown; empty: none. */
   readonly name: string;
 }
@@ -121,6 +121,10 @@ export interface ListRow {
   readonly state: State;
   readonly worker: string;
   readonly reachedAt: string;
+  readonly project: string;
+  readonly labels: readonly string[];
+  /** The busy part of its CPUs, in percent. Only lists have it, for a workload that runs. */
+  readonly load?: number | undefined;
   readonly cpus: number;
   readonly memory: string;
   readonly disk: string;
@@ -132,6 +136,8 @@ export interface ListPage {
   readonly is: "list";
   readonly kind: Kind;
   readonly counts: Readonly<Record<Group | "all", number>>;
+  /** Paused workloads are in the group `running`. */
+  readonly hasPaused: boolean;
   readonly rows: readonly ListRow[];
   readonly paging: Paging;
 }

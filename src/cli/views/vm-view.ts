@@ -29,7 +29,8 @@ import { settingText } from "../../forms/setting-forms.ts";
 import { settingsIn, type ViewedSettings } from "../../client/vms/viewed-settings.ts";
 import { counted } from "../../base/counted.ts";
 import { killText } from "../../base/stop-timeout.ts";
-import { exitText, parsed } from "../../client/vms/vm-details.ts";
+import { parsed } from "../../client/vms/vm-details.ts";
+import { choiceText, eventWords, exitWords } from "../../client/vms/vm-words.ts";
 
 /** Details of a VM that the daemon sends as JSON. */
 interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts" | "killed" | "startsWithCluster"> {
@@ -93,7 +94,7 @@ export function vmInspected({ vm, freshness, record, history, run, missing }: Vm
       const processFields = process === null ? [] : runFields(process);
       const lines = events.map(
         ({ timeMs, what, text, index }) =>
-          `  ${new Date(timeMs).toISOString()}  ${what}${text === "" ? "" : `: ${text}`}  (index ${index})`,
+          `  ${new Date(timeMs).toISOString()}  ${what}${text === "" ? "" : `: ${eventWords(text)}`}  (index ${index})`,
       );
       return [
         renderFields([...fields, ...processFields], paint),
@@ -104,7 +105,7 @@ export function vmInspected({ vm, freshness, record, history, run, missing }: Vm
   };
 }
 
-type VmEvent = Pick<EventRecord, "index" | "timeMs" | "what" | "text">;
+type VmEvent = Pick<EventRecord, "index" | "timeMs" | "what"> & { readonly text: string };
 
 /** The process of the VM, as its worker reports it. */
 interface Run {
@@ -218,7 +219,7 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     ["advice", vm.advice || null],
     ["pid", vm.pid || null],
     ["failure", vm.failure === "" ? null : { text: vm.failure, tone: "bad" }],
-    ["ended", exitText(vm.exit)],
+    ["ended", exitWords(vm.exit)],
     [
       "last stop",
       details.killed === undefined ? null : { text: killText(vm.name, details.killed.afterMs), tone: "warning" },
@@ -239,7 +240,7 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     ["wishes", place === undefined ? null : placementPolicyText(place)],
     ...otherSettings(settings),
     ["next start", nextStartText(settings)],
-    ["placement", placement && placementText(placement)],
+    ["placement", placement && placementText(placement, vm.diskMib > 0)],
     ["uuid", vm.uuid],
     ["generation", vm.generation],
     ["changed", `index ${vm.changedIndex}`],
@@ -365,9 +366,9 @@ function placementPolicyText({
   return [label === undefined ? strategy : `${strategy} ${label}`, ...affinity].join(", ");
 }
 
-function placementText({ strategy, score, rejected }: Placement): string {
+function placementText({ strategy, score, rejected }: Placement, hasDisk: boolean): string {
   const others = rejected.map(({ node, reason }) => `not ${node}: ${reason}`);
-  return [`${strategy}, ${formatMebibytes(score)} left free`, ...others].join("; ");
+  return [`worker ${choiceText(strategy, hasDisk)}`, `${formatMebibytes(score)} left free`, ...others].join("; ");
 }
 
 /** Shows the observed state in its colour. */

@@ -3,7 +3,7 @@ import { UserError } from "../../base/errors.ts";
 import { webhookFormats } from "../../base/webhook-format.ts";
 import { setNotifyTarget } from "../../client/monitoring/notify-target.ts";
 import { formatWarnings } from "../../client/monitoring/notify-warnings.ts";
-import { parseDuration } from "../../client/values/duration.ts";
+import { parseNotifyInterval } from "../../forms/notify-interval.ts";
 import { targetArgument } from "../../cli/flags/target-argument.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { readTextFileSync } from "../../system/text-file.ts";
@@ -59,7 +59,7 @@ export default class NotifyAdd extends DaemonCommand {
       description: "Require TLS, and trust only the authority or the server certificate in this PEM file.",
       helpValue: "FILE",
     }),
-    every: Flags.custom<number>({ parse: async (text) => parseInterval(text) })({
+    every: Flags.custom<number>({ parse: async (text) => parseNotifyInterval(text) })({
       description: "Shortest time between two messages, from 1s to 24h. [default: 1m]",
       helpValue: "DURATION",
     }),
@@ -84,12 +84,6 @@ export default class NotifyAdd extends DaemonCommand {
       notes: [...warnings, `try it with \`blixard notify test ${name}\``],
     });
   }
-}
-
-function parseInterval(text: string): number {
-  const everyMs = parseDuration(text, 86_400_000);
-  if (everyMs >= 1_000) return Math.round(everyMs);
-  throw new UserError("INVALID_ARGUMENT", `${text} is too short a time between messages`, { next: "Give 1s or more." });
 }
 
 function passwordIn(file: string): string {

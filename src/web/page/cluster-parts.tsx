@@ -156,7 +156,13 @@ export function asCheck({ value, onInput }: { value: string; onInput: (value: st
   return { isChecked: value !== "", onChange: (isChecked: boolean) => onInput(isChecked ? "yes" : "") };
 }
 
-const sections = { networks: "Networks", projects: "Projects", users: "Users", maintenance: "Maintenance" };
+const sections = {
+  networks: "Networks",
+  projects: "Projects",
+  users: "Users",
+  notifications: "Notifications",
+  maintenance: "Maintenance",
+};
 
 const openToProjects = ["networks", "projects"];
 

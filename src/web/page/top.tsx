@@ -20,12 +20,13 @@ const pages = {
   "/timeline": "Timeline",
 };
 
+const ofCluster = ["projects", "users", "notifications", "maintenance"];
 const closedToProjects = ["/services", "/tasks", "/workers"];
 
 /** `page` is null until the content of the present address has arrived. */
 export function Top({ frame, page }: { frame: Frame | null; page: PageData | null }) {
   const first = location.pathname.split("/")[1];
-  const section = ["projects", "users", "maintenance"].includes(first ?? "") ? "/networks" : `/${first}`;
+  const section = ofCluster.includes(first ?? "") ? "/networks" : `/${first}`;
   const isOfProjects = frame !== null && frame.projects.length > 0;
   const shown = Object.entries(pages).filter(([href]) => !isOfProjects || !closedToProjects.includes(href));
   return (

@@ -4,6 +4,7 @@ import { userErrorOf } from "../../client/session/user-error.ts";
 import { holdersOf } from "../../client/cluster/shard-health.ts";
 import type { ClusterEvent, NodeStatusResponse, ShardStatus, WorkerView } from "../../transport/messages.generated.ts";
 import { type ClusterState, membersOf, projectsOf, votes } from "../views/cluster-state.ts";
+import { CpuLoads } from "../views/cpu-loads.ts";
 import type { DaemonLink } from "./daemon-link.ts";
 import { HealthMirror } from "./health-mirror.ts";
 import { Repeater } from "./repeater.ts";
@@ -24,6 +25,7 @@ const othersInRound = 8;
 export class ClusterMirror implements ClusterState {
   readonly statuses = new Map<string, NodeStatusResponse | null>();
   readonly silentSinceMs = new Map<string, number>();
+  readonly loads = new CpuLoads();
   readonly workloadMirror: WorkloadMirror;
   readonly healthMirror: HealthMirror;
   workers: readonly WorkerView[] = [];
@@ -95,7 +97,7 @@ export class ClusterMirror implements ClusterState {
     if (!this.isFresh) this.#status.wake();
   }
 
-  /** A page shows what machines use. */
+  /** A page shows what machines or workloads use. */
   seeUse(): void {
     this.#useSeenMs = Date.now();
   }
@@ -174,7 +176,9 @@ export class ClusterMirror implements ClusterState {
         .catch(() => null);
       // If the daemon itself has failed, nothing is known about the member.
       if (status === null) await session.once((daemon, options) => daemon.cluster.identify({}, options), memberMs);
-      if (!signal.aborted && (status === null || status.nodeId === nodeId)) this.statuses.set(nodeId, status);
+      if (signal.aborted || (status !== null && status.nodeId !== nodeId)) return;
+      this.statuses.set(nodeId, status);
+      this.loads.note(nodeId, status?.use ?? null, performance.now());
     };
     await Promise.all(due.map(({ id }) => ask(id)));
     this.changed();

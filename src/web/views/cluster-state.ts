@@ -61,9 +61,13 @@ export function namesIn(state: ClusterState): (node: string) => string {
   return (node) => names.get(node) ?? node;
 }
 
-/** Returns the members that do not answer the daemon, or the leader. */
+/** Whether a node does not answer the daemon, or the leader. Every text about that asks here. */
+export function lacksAnswer({ statuses, silentSinceMs }: ClusterState, node: string): boolean {
+  return statuses.get(node) === null || silentSinceMs.has(node);
+}
+
 export function silentMembers(state: ClusterState): readonly MemberStatus[] {
-  return membersOf(state).filter(({ id }) => state.statuses.get(id) === null || state.silentSinceMs.has(id));
+  return membersOf(state).filter(({ id }) => lacksAnswer(state, id));
 }
 
 /** Returns the members as `cluster health` surveys them. */

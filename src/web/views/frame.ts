@@ -14,7 +14,7 @@ import {
   votes,
   type WebSettings,
 } from "./cluster-state.ts";
-import { isStuck } from "./workloads.ts";
+import { vmCensus } from "./vm-census.ts";
 
 export function frameOf(state: ClusterState, check: CheckState, settings: WebSettings): Frame {
   return {
@@ -34,11 +34,9 @@ function summaryOf(state: ClusterState, { verdict }: CheckState): string {
   if (verdict.tone === "bad") return "Violation";
   const down = troubledShards(state).flatMap(({ group, isDown }) => (isDown ? [group] : []));
   if (down.length > 0) return `No leader in ${listed(down)}`;
-  const {
-    troubled,
-    counts: { failed },
-  } = state.workloads.vm;
-  const waiting = [...troubled].filter(isStuck).length;
+  const { counts } = vmCensus(state);
+  const waiting = counts.get("waiting") ?? 0;
+  const failed = counts.get("failed") ?? 0;
   if (waiting > 0) return `${counted(waiting, "VM")} ${waiting === 1 ? "waits" : "wait"}`;
   if (failed > 0) return `${counted(failed, "VM")} failed`;
   const silent = silentMembers(state).map(({ name }) => name);

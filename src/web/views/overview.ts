@@ -6,6 +6,7 @@ import { asSentence, bold, counted, digits, hrefOf, listed, say } from "../sente
 import { eventRows } from "../timeline/event-rows.ts";
 import {
   datesElections,
+  lacksAnswer,
   type ClusterState,
   membersOf,
   projectsOf,
@@ -15,8 +16,9 @@ import {
   votes,
 } from "./cluster-state.ts";
 import { healthNeeds } from "./health-needs.ts";
+import { vmSummary } from "./vm-summary.ts";
 import { workerRows } from "./worker-rows.ts";
-import { canStartWithoutDisk, isStuck, type Workload } from "./workloads.ts";
+import { canStartWithoutDisk, type Workload } from "./workloads.ts";
 
 const mostWorkers = 20;
 const mostNeeds = 6;
@@ -55,47 +57,33 @@ export function troubled({ workloads }: ClusterState): readonly Workload[] {
 }
 
 function headOf(state: ClusterState): Pick<OverviewPage, "headline" | "lead"> {
-  const { vm } = state.workloads;
-  if (vm.all.length === 0) return { headline: "No VM yet", lead: roomText(state) };
-  const running = vm.countOf("running");
-  const stopped = vm.counts.stopped;
-  const headline = headlineOf(state);
-  const others =
-    running === 0 || / runs?$/.test(headline) ? "" : `${digits(running)} ${running === 1 ? "runs" : "run"}.`;
-  const idle = stopped === 0 ? "" : `${counted(stopped, "VM")} ${stopped === 1 ? "is" : "are"} stopped.`;
-  const lead = [others, idle, riskText(state)].filter(Boolean).join(" ");
-  if (state.lost !== null) return { headline: "The cluster does not answer", lead: `The last state was: ${headline}.` };
   // Only the leader tracks the health of workers.
-  if (state.lacksLeader)
+  if (state.lacksLeader && state.lost === null)
     return { headline: "The cluster has no leader", lead: "You see the last reports of the workers." };
+  const { headline, isWell, rest } = vmSummary(state);
+  if (state.lost !== null) return { headline: "The cluster does not answer", lead: `The last state was: ${headline}.` };
+  if (state.workloads.vm.all.length === 0) return { headline, lead: roomText(state) };
+  const lead = [...rest, riskText(state)].filter(Boolean).join(" ");
+  const silent = isWell ? silentMembers(state).map(({ name }) => name) : [];
   const backups = (state.warnings ?? []).filter(({ topic }) => topic === "backups").length;
-  const also = `, ${/ runs?$/.test(headline) ? "but" : "and"} ${backups === 1 ? "a backup needs" : "backups need"} you`;
-  return { headline: backups === 0 ? headline : headline + also, lead };
+  const troubles = [
+    ...(silent.length === 0 ? [] : [`${listed(silent)} ${silent.length === 1 ? "does" : "do"} not answer`]),
+    ...(backups === 0 ? [] : [`${backups === 1 ? "a backup needs" : "backups need"} you`]),
+  ];
+  if (troubles.length === 0) return { headline, lead };
+  return { headline: `${headline}, ${isWell ? "but" : "and"} ${troubles.join(", and ")}`, lead };
 }
 
-function headlineOf({ workloads: { vm }, workers, silentSinceMs }: ClusterState): string {
-  const wanted = vm.all.length - vm.counts.stopped;
-  const running = vm.countOf("running");
-  const part = (count: number, one: string, many: string): string =>
-    `${digits(count)} of ${counted(wanted, "VM")} ${count === 1 ? one : many}`;
-  const silent = workers.filter(({ nodeId }) => silentSinceMs.has(nodeId) && vm.loadOf(nodeId).reserving.length > 0);
-  const unseen = silent.reduce((sum, { nodeId }) => sum + vm.loadOf(nodeId).reserving.length, 0);
-  const stuck = [...vm.troubled].filter((one) => isStuck(one) && !silentSinceMs.has(one.view.ownerId)).length;
-  if (unseen + stuck > 0)
-    return `${part(unseen + stuck, "waits", "wait")}${stuck === 0 ? ` for ${listed(silent.map(({ name }) => name))}` : ""}`;
-  const count = (word: string): number => vm.countOf(word);
-  if (count("failed") > 0) return part(count("failed"), "has failed", "have failed");
-  if (count("unhealthy") > 0) return part(count("unhealthy"), "is unhealthy", "are unhealthy");
-  if (wanted === 0) return "No VM runs";
-  if (running < wanted) return part(running, "runs", "run");
-  if (running === 1) return `${vm.all.find(({ group }) => group === "running")?.name} runs`;
-  if (vm.counts.stopped > 0) return `${digits(running)} VMs run`;
-  return running === 2 ? "Both VMs run" : `All ${digits(running)} VMs run`;
+/** Returns the workers on which a VM could start. */
+function readyWorkers(state: ClusterState): ClusterState["workers"] {
+  return state.workers.filter(
+    ({ nodeId, admin, health }) => admin === "active" && health === "healthy" && !lacksAnswer(state, nodeId),
+  );
 }
 
-function roomText({ workers }: ClusterState): string {
-  const ready = workers.filter(({ admin, health }) => admin === "active" && health === "healthy");
-  if (workers.length === 0) return "No node takes VMs yet. Run `blixard worker register` on one.";
+function roomText(state: ClusterState): string {
+  const ready = readyWorkers(state);
+  if (state.workers.length === 0) return "No node takes VMs yet. Run `blixard worker register` on one.";
   const memory = formatMebibytes(ready.reduce((sum, { freeMemoryMib }) => sum + freeMemoryMib, 0));
   return `${counted(ready.length, "worker")} ${ready.length === 1 ? "is" : "are"} ready, with ${memory} of memory for VMs.`;
 }
@@ -109,7 +97,7 @@ function riskText(state: ClusterState): string {
     return `If ${silent > 0 ? "one more" : "a"} node fails, nothing can be changed until it is back.`;
   // The daemon knows more than the sums below, and its warnings name the VMs.
   if (state.warnings?.some(({ topic }) => topic === "failover") === true) return "";
-  const ready = state.workers.filter(({ admin, health }) => admin === "active" && health === "healthy");
+  const ready = readyWorkers(state);
   const [cpus = 0, memoryMib = 0] = (["freeCpus", "freeMemoryMib"] as const).map((key) =>
     ready.reduce((sum, one) => sum + one[key], 0),
   );
