@@ -4,7 +4,7 @@ import { execFile } from "node:child_process";
 import { type FileHandle, open } from "node:fs/promises";
 import { promisify } from "node:util";
 
-import { holesOfFile } from "../system/holes.ts";
+import { Holes, holesOfFile, seekHoles } from "../system/holes.ts";
 import { gapsOf, type Relocation, relocationsOf, type Volume } from "../machine/model/volume-layout.ts";
 import { writeAll } from "../system/write-all.ts";
 import { isZero } from "./volume-transfer.ts";
@@ -55,7 +55,7 @@ export async function copyRange(
 
 /**
  * Frees the room of ranges that no disk uses any more. Some file systems cannot do that. A range that is free is left
- * alone, because the time of the file would change (`equal-mark.ts`).
+ * alone, because the time of the file would change (`equal-mark.ts`, `backup-marks.ts`).
  */
 export async function freeGaps(
   path: string,
@@ -64,7 +64,7 @@ export async function freeGaps(
 ): Promise<void> {
   for (const { offsetMib, diskMib } of gapsOf(volume)) {
     const file = await open(path, "r");
-    const isFree = holesOfFile(() => file).cover(offsetMib * mebibyte, diskMib * mebibyte);
+    const isFree = new Holes((from) => seekHoles(file, from)).cover(offsetMib * mebibyte, diskMib * mebibyte);
     if (await isFree.finally(() => file.close())) continue;
     await beforeChange();
     const range = ["--offset", `${offsetMib}MiB`, "--length", `${diskMib}MiB`];
