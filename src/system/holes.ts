@@ -66,10 +66,14 @@ export function holesOfFile(file: () => FileHandle): Holes {
   return new Holes((from) => findHoles(file(), from));
 }
 
-/** Returns the next holes of a file, as they are now. */
+/** Returns the next holes of a file, as they are now; none if it has only a few. */
 export async function findHoles(file: FileHandle, from: number): Promise<FoundHoles> {
   const { size, blocks } = await file.stat();
-  if (size - blocks * 512 < leastBytes) return noHoles;
+  return size - blocks * 512 < leastBytes ? noHoles : seekHoles(file, from);
+}
+
+/** Like `findHoles`, but also for a file with few holes. */
+export async function seekHoles(file: FileHandle, from: number): Promise<FoundHoles> {
   const env = { PATH: process.env["PATH"] };
   const child = spawn("perl", ["-e", seeker, String(from)], { stdio: [file.fd, "pipe", "ignore"], env });
   const ended = new Promise((resolve) => child.once("error", resolve).once("close", resolve));
