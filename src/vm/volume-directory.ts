@@ -9,7 +9,7 @@
  */
 
 import { existsSync, lstatSync, readlinkSync } from "node:fs";
-import { mkdir, rm, symlink } from "node:fs/promises";
+import { mkdir, readdir, readlink, rm, symlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { syncDirectory } from "../system/own-directory.ts";
@@ -91,15 +91,22 @@ export async function makeVolumeDirectory(dir: RunDir, name: string): Promise<vo
   const present = linkTarget(dir);
   const pool = homeOf(dir);
   if (pool === null) return;
-  const target = present ?? join(pool, name);
   await dir.pools?.confirm(pool);
   if (present === null) {
-    await symlink(target, join(dir.path, poolLink)).catch(ignoreExisting);
+    await symlink(await unusedPath(pool, name), join(dir.path, poolLink)).catch(ignoreExisting);
     for (const directory of [dir.path, dirname(dir.path)]) await syncDirectory(directory);
   }
   // Not recursive, so that nothing is ever written below an empty mount point.
-  await mkdir(target, { mode: 0o700 }).catch(ignoreExisting);
-  await syncDirectory(dirname(target));
+  await mkdir(await readlink(join(dir.path, poolLink)), { mode: 0o700 }).catch(ignoreExisting);
+  await syncDirectory(pool);
+}
+
+/** A directory of this name may have data of a former node, or belong to a run directory that was renamed. */
+export async function unusedPath(pool: string, name: string): Promise<string> {
+  const taken = new Set(await readdir(pool));
+  let unused = name;
+  for (let number = 2; taken.has(unused); number += 1) unused = `${name}.${number}`;
+  return join(pool, unused);
 }
 
 /** Returns whether the run directory itself has a volume or snapshots. */

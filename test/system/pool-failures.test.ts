@@ -1,7 +1,7 @@
 /** A pool that is unmounted, fills up, or hangs (row D7). The pool is a real file system. */
 
 import { execFileSync } from "node:child_process";
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { countingDisk } from "./boot-disk.ts";
@@ -31,6 +31,11 @@ function threadStates(pid: number): readonly string[] {
 }
 
 const hungThreads = (pid: number): number => threadStates(pid).filter((state) => state === "D").length;
+
+function leaveFree(mib: number): void {
+  const { bavail, bsize } = statfsSync(disk.path);
+  execFileSync("fallocate", ["--length", String(bavail * bsize - mib * 2 ** 20), join(disk.path, "filler")]);
+}
 
 async function poolIs(state: string): Promise<void> {
   const holds = async (): Promise<boolean> => (await give("pool list --filter name=fast")).pools[0].state === state;
@@ -86,22 +91,55 @@ describe.skipIf((missingForMounts() ?? missingForQemu()) !== null)("a worker wit
 
     disk.mount();
     await vmIs("db", "running");
-    await give("vm wait old --state gone");
+    await eventually(async () => (await give("vm list")).vms.length === 1, waitMs, "old is deleted");
+    await poolIs("available");
     expect((await cluster.vm("db")).damages).toBeUndefined();
     expect(readFileSync(volume, "latin1")).toMatch(/^precious/);
     await give("vm delete db --yes --wait");
     expect(readdirSync(join(volume, "../..")).sort()).toEqual(["pool.json", "probe"]);
   });
 
+  test("after an admin has said that the pool has a new disk, its VMs can be restored and deleted", async () => {
+    const backup = join(run.directory, "db.vmbackup");
+    for (const name of ["db", "old"]) await create(name).then(() => give(`vm stop ${name} --wait`));
+    await give(`vm backup db ${backup}`);
+    disk.unmount();
+    disk = new DataDisk(run.directory, "nvme", 256);
+    await give("vm delete old --yes");
+    expectRefusal(await ask(`pool add fast ${disk.path}`), 1, "POOL_UNAVAILABLE", /--new-disk/);
+    await give(`pool add fast ${disk.path} --new-disk`);
+    expect((await cluster.vm("db")).damages).toMatchObject([{ kind: "missing" }]);
+    expectRefusal(await ask("vm start db --wait"), 1, "DRIVER_FAILED", /is missing/);
+    await give("vm stop db --wait");
+    await give(`vm restore ${backup} --in-place --yes --start --wait`);
+    await give("vm delete db --yes --wait");
+    await eventually(async () => (await give("vm list")).vms.length === 0, waitMs, "old is deleted");
+  });
+
+  test("a VM whose disks do not fit into its new pool starts in the old one, and says why", async () => {
+    const { uuid } = await create("big", "");
+    leaveFree(50);
+    expectRefusal(
+      await ask("vm migrate big --storage fast --wait"),
+      1,
+      "DRIVER_FAILED",
+      /still in pool default.*not fit/,
+    );
+    await vmIs("big", "running");
+    expect((await ask("vm status big")).stdout).toMatch(/stored in +pool default: the disks .* do not fit/);
+    rmSync(join(disk.path, "filler"));
+    expect((await give("vm migrate big --storage fast --wait")).vm).toMatchObject({ observed: "running" });
+    expect(readdirSync(filesIn(disk.path, n1, uuid))).toEqual(["disk.raw"]);
+    await give("vm delete big --yes --wait");
+  });
+
   test("a pool that fills up is an incident while there is still room", async () => {
     // Nothing answers at this address. The incident is open nevertheless.
     await give(`notify add ops --webhook http://${(await cluster.make("nobody")).address}/`);
-    const filler = join(disk.path, "filler");
-    const { freeMib } = (await give("pool list --filter name=fast")).pools[0];
-    execFileSync("fallocate", ["--length", `${freeMib - 12}MiB`, filler]);
+    leaveFree(12);
     await incidentsAre("pool-filling");
     expect((await give("cluster health")).warnings).toContainEqual(expect.stringMatching(/pool fast .* guests pause/));
-    rmSync(filler);
+    rmSync(join(disk.path, "filler"));
     await incidentsAre();
     await give("notify remove ops");
   });

@@ -1,7 +1,7 @@
 /** Directories and file systems for pools, and where a test finds the files in them. */
 
 import { execFileSync, spawnSync } from "node:child_process";
-import { closeSync, ftruncateSync, mkdirSync, openSync } from "node:fs";
+import { closeSync, ftruncateSync, mkdirSync, openSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { missingProgram } from "../optional-programs.ts";
 import type { TestNode } from "./test-node.ts";
@@ -13,7 +13,7 @@ export function filesIn(path: string, node: TestNode, uuid: string): string {
 
 /** Makes a directory that only its owner can enter, which a confined QEMU must not need. */
 export function poolPath(parent: string, name: string): string {
-  mkdirSync(join(parent, name), { mode: 0o700 });
+  mkdirSync(join(parent, name), { mode: 0o700, recursive: true });
   return join(parent, name);
 }
 
@@ -32,6 +32,8 @@ export class DataDisk {
   constructor(parent: string, name: string, sizeMib: number) {
     this.path = poolPath(parent, name);
     this.#image = `${this.path}.img`;
+    // A loop device may still have the former file.
+    rmSync(this.#image, { force: true });
     const file = openSync(this.#image, "w");
     ftruncateSync(file, sizeMib * 2 ** 20);
     closeSync(file);

@@ -1,7 +1,7 @@
 /** A VM in a pool, with its second copy, snapshots, backups, clones, moves and a failover (row D7). */
 
-import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, readdirSync, readFileSync, renameSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { shortLeases } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
@@ -82,8 +82,26 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("three workers, whose pools
       all.map(({ snapshot, created }) => `${snapshot} ${created}`);
     expect(identities((await give("snapshot list db")).snapshots)).toEqual(identities(snapshots));
 
+    // While the pool of one worker is away, the VM runs on the other one.
+    const away = (node: TestNode): (() => void) => {
+      const path = dirname(inSlow(node));
+      renameSync(path, `${path}.away`);
+      return () => renameSync(`${path}.away`, path);
+    };
+    const mountOnN2 = away(n2);
+    await eventually(async () => (await cluster.vm("db", n3)).secondCopy.state === "behind", waitMs, "an exclusion");
+    mountOnN2();
+    await copyInSync();
+    await give("vm stop db --wait");
+    const mountOnN1 = away(n1);
+    await give("vm start db");
+    expect((await give("vm migrate db --wait")).vm).toMatchObject({ ownerName: "n2", observed: "running" });
+    mountOnN1();
+    await copyInSync();
+    expect((await cluster.vm("db", n3)).damages).toBeUndefined();
+
     // Live to the second copy, and back by a failover.
-    await give("vm migrate db --live --to n2 --wait");
+    for (const to of ["n1", "n2"]) await copyInSync().then(() => give(`vm migrate db --live --to ${to} --wait`));
     await write(4);
     await copyInSync();
     await n2.kill9();

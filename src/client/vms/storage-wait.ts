@@ -3,11 +3,21 @@
 import { UserError } from "../../base/errors.ts";
 import type { VmResponse } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
+import { userErrorOf } from "../session/user-error.ts";
 import { awaitVm, watchVm } from "./vm-wait.ts";
 
 interface StorageDetails {
   readonly storedIn?: string;
   readonly storageFailure?: string;
+}
+
+/** An older daemon would ignore the pool of a move, and choose another worker. It does not have this call. */
+export async function requirePools(daemon: DaemonSession): Promise<void> {
+  try {
+    await daemon.read((asked, options) => asked.worker.listPools({}, options));
+  } catch (error) {
+    if (userErrorOf(error)?.code !== "FORBIDDEN") throw error;
+  }
 }
 
 /** Also waits until a VM runs that should. Throws if its disks stay where they are. */

@@ -23,11 +23,20 @@ export default class PoolAdd extends DaemonCommand {
       description: "Room that the disks of VMs may have in all. [default: the free space]",
       helpValue: "SIZE",
     }),
+    "new-disk": Flags.boolean({
+      description: "The disk of this pool is lost, and a new one is mounted. Its former files then count as missing.",
+    }),
   };
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(PoolAdd);
-    const asked = { name: args.name, path: args.path, node: flags.node, sizeMib: flags.size };
+    const asked = {
+      name: args.name,
+      path: args.path,
+      node: flags.node,
+      sizeMib: flags.size,
+      newDisk: flags["new-disk"],
+    };
     const added = await this.daemon(flags).write((daemon, _request, options) => daemon.worker.addPool(asked, options), {
       defaultMs: defaultWaitMs,
     });

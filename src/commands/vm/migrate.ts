@@ -5,7 +5,7 @@ import { vmChanged } from "../../cli/views/vm-view.ts";
 import { awaitColdMove, awaitMoved, isMoving, startWaitMs } from "../../client/vms/vm-wait.ts";
 import { killWarnings } from "../../client/vms/stop-time.ts";
 import { failedMigrationAdvice } from "../../cli/session/advice.ts";
-import { awaitStored } from "../../client/vms/storage-wait.ts";
+import { awaitStored, requirePools } from "../../client/vms/storage-wait.ts";
 import { storageFlag } from "../../cli/flags/pool-arguments.ts";
 
 export default class VmMigrate extends DaemonCommand {
@@ -33,8 +33,7 @@ export default class VmMigrate extends DaemonCommand {
     const { name } = args;
     const { wait, live, to = "", storage = "" } = flags;
     const daemon = this.daemon(flags);
-    // An older daemon would ignore the pool, and move the VM to another worker. It does not have this call.
-    if (storage !== "") await daemon.read((asked, options) => asked.worker.listPools({}, options));
+    if (storage !== "") await requirePools(daemon);
     const changed = await daemon.write((asked, request, options) =>
       asked.vm.migrate({ request, name, to, live, storage }, options),
     );

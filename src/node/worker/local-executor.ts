@@ -77,7 +77,7 @@ export class LocalExecutor {
     });
     this.snapshots = new Snapshots(options, this.#vms, this.heldVolumes, (uuid) => this.snapshotDuty.noteChange(uuid));
     this.snapshotDuty = new SnapshotDuty(options, this.snapshots);
-    this.poolDuty = new PoolDuty(options, this.#mover, this.snapshotDuty);
+    this.poolDuty = new PoolDuty(options, this.#mover, this.snapshotDuty, this.#vms.disks);
     this.incomingVolumes = new IncomingVolumes(options, this.heldVolumes);
     this.memory = new MemoryTransfers(options, this.#vms, this.transfers, (event) => this.#executor.handle(event));
     this.#executor = this.#newExecutor();

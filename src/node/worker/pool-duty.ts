@@ -15,8 +15,9 @@ import { copyKey } from "../../machine/model/volume-record.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { AddedPool, MachinePool, NewPool } from "../../vm/pools/machine-pools.ts";
 import type { PoolSpace } from "../../vm/pools/pool-directory.ts";
-import { monotonicClock, poolFiles } from "../host/concrete.ts";
+import { isUuid, monotonicClock, poolFiles } from "../host/concrete.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
+import type { DiskChecks } from "./disk-checks.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { SnapshotDuty } from "./snapshot-duty.ts";
 import type { VolumeMover } from "./volume-mover.ts";
@@ -38,16 +39,18 @@ export class PoolDuty {
   readonly #options: Options;
   readonly #mover: VolumeMover;
   readonly #snapshots: Pick<SnapshotDuty, "usedMib">;
+  readonly #disks: Pick<DiskChecks, "findInCopy">;
   /** Reports are made one after the other, so that the last one describes the present pools. */
   readonly #reports = new SerialQueue();
   #ownSpace: PoolSpace | null = null;
   #checkAtMs = 0;
   #reviewAtMs = 0;
 
-  constructor(options: Options, mover: VolumeMover, snapshots: Pick<SnapshotDuty, "usedMib">) {
+  constructor(options: Options, mover: VolumeMover, snapshots: Pick<SnapshotDuty, "usedMib">, disks: DiskChecks) {
     this.#options = options;
     this.#mover = mover;
     this.#snapshots = snapshots;
+    this.#disks = disks;
   }
 
   async start(): Promise<void> {
@@ -76,8 +79,21 @@ export class PoolDuty {
 
   async add(asked: NewPool, submit: SubmitReport): Promise<AddedPool> {
     const added = await this.#options.pools.add(asked);
+    if (asked.isNewDisk === true) await this.#noteLosses(asked.pool);
     await this.#report(submit);
     return added;
+  }
+
+  /** Reports the files that a new disk lacks, so that no lost copy counts as in sync. */
+  async #noteLosses(name: string): Promise<void> {
+    const { pools, runs } = this.#options;
+    const directory = pools.named(name)?.directory ?? "";
+    for (const uuid of (await runs.linkedTo(directory)).filter(isUuid)) {
+      if (poolFiles.poolOf(runs.of(uuid)) !== directory) continue;
+      // A restore needs the directory to which the link leads.
+      await runs.newVolume(runs.of(uuid));
+      await this.#disks.findInCopy(uuid);
+    }
   }
 
   /** Refuses while any link leads into the pool, even that of a VM which the cluster does not know. */

@@ -16,7 +16,7 @@ import type { LocalVms } from "./local-vms.ts";
 type Options = Pick<ExecutorOptions, "self" | "runs" | "pools" | "machine" | "log">;
 
 const pollMs = 500;
-const retry = { firstMs: 10_000, lastMs: 3_600_000 };
+const retry = { firstMs: 10_000, lastMs: 600_000 };
 /** Starts are not limited, because a guest waits. */
 const mostInBackground = 2;
 
@@ -25,8 +25,8 @@ export class VolumeMover {
   readonly #vms: LocalVms;
   readonly #onMoved: () => Promise<void>;
   readonly #moves = new Map<string, Promise<void>>();
-  /** Why the last move of a VM has failed, and the pool that it was for. */
-  readonly #failures = new Map<string, { readonly pool: Name; readonly text: string }>();
+  /** Why the last move of a VM has failed, and the request that it was for. */
+  readonly #failures = new Map<string, { readonly request: string; readonly text: string }>();
   readonly #pauses = new GrowingPauses(retry.firstMs, retry.lastMs);
   readonly #doing = new Map<string, string>();
   readonly #stopped = new AbortController();
@@ -57,21 +57,21 @@ export class VolumeMover {
   /** Returns why the files of a VM have not moved to its pool, or undefined. */
   failureOf(uuid: string): string | undefined {
     const failure = this.#failures.get(uuid);
-    return failure?.pool === this.#targetOf(uuid) ? failure?.text : undefined;
+    return failure?.request === this.#requestOf(uuid) ? failure.text : undefined;
   }
 
   /** Must be called periodically for each directory. Begins a move that is due, or completes an interrupted one. */
   maintain(uuid: string): void {
     const pool = this.#targetOf(uuid);
     const isDue = (pool !== undefined && this.#isIdle(uuid)) || poolFiles.isRelocating(this.#options.runs.of(uuid));
-    if (isDue && this.#moves.size < mostInBackground && !this.#pauses.isPaused(`${uuid} ${pool}`, monotonicClock()))
+    if (isDue && this.#moves.size < mostInBackground && !this.#pauses.isPaused(this.#requestOf(uuid), monotonicClock()))
       void this.#move(uuid);
   }
 
   /** Precedes a fill of the second copy, whose link would keep the files in the wrong pool. */
   requireSettled(uuid: string): void {
     const pool = this.#targetOf(uuid);
-    if (pool !== undefined && this.failureOf(uuid) === undefined)
+    if (pool !== undefined && this.#options.pools.all.length > 0 && this.failureOf(uuid) === undefined)
       throw new UserError("CONFLICT", `its worker first moves the former copy to the pool ${pool}`);
   }
 
@@ -100,6 +100,11 @@ export class VolumeMover {
     return (this.poolOf(uuid) ?? pool) === pool ? undefined : pool;
   }
 
+  /** After a failure, another pool or a start of the VM is tried at once. */
+  #requestOf(uuid: string): string {
+    return `${uuid} ${this.#targetOf(uuid)} ${getVmByUuid(this.#options.machine(), uuid)?.generation}`;
+  }
+
   /** Returns whether no guest writes the files, here or through a link. */
   #isIdle(uuid: string): boolean {
     const { machine, self } = this.#options;
@@ -118,6 +123,7 @@ export class VolumeMover {
   async #tryMove(uuid: string): Promise<void> {
     const { runs, log } = this.#options;
     const pool = this.#targetOf(uuid);
+    const request = this.#requestOf(uuid);
     try {
       // What an interrupted move has left is used by no job, so a guest may run meanwhile.
       await poolFiles.endRelocation(runs.of(uuid));
@@ -129,8 +135,8 @@ export class VolumeMover {
       log.info("the disks of a VM have moved to another pool", { uuid, pool });
     } catch (error) {
       const isBusy = error instanceof UserError && ["CONFLICT", "WRONG_STATE"].includes(error.code);
-      if (pool !== undefined && !isBusy) this.#failures.set(uuid, { pool, text: withAdvice(error) });
-      if (!isBusy) this.#pauses.begin(`${uuid} ${pool}`, monotonicClock());
+      if (pool !== undefined && !isBusy) this.#failures.set(uuid, { request, text: withAdvice(error) });
+      if (!isBusy) this.#pauses.begin(request, monotonicClock());
       log[isBusy ? "debug" : "warn"]("the disks of a VM have not moved to its pool", {
         uuid,
         error: withAdvice(error),

@@ -35,6 +35,8 @@ export interface NewPool extends PoolMarker {
   readonly path: string;
   /** Default: the size that the pool has, or the free space. */
   readonly sizeMib?: number | undefined;
+  /** The disk of the pool is lost, so the pool is made again, without its files. */
+  readonly isNewDisk?: boolean | undefined;
 }
 
 export interface AddedPool {
@@ -108,14 +110,20 @@ export class MachinePools {
           next: `Give the new pool another name, and move the VMs with \`blixard vm migrate --storage\`.`,
         });
       const directory = present?.directory ?? poolDirectory(path, node);
+      await present?.watch.check();
+      const problem = present?.watch.problem ?? null;
       // Otherwise the empty mount point would become the pool, and its disks would count as lost.
-      if (present !== undefined) await this.access(() => null).confirm(directory);
+      if (problem !== null && asked.isNewDisk !== true)
+        throw new UserError("POOL_UNAVAILABLE", `the pool ${name} ${problem}`, {
+          next: `Mount it. If its disk is lost, mount a new one, and run \`blixard pool add ${name} ${path} --new-disk\`.`,
+        });
+      const isNew = present === undefined || problem !== null;
       const { freeMib, ...added } = await inTime(path, async () => {
         const notes = await examinePoolPath(path, this.#options.dataDir);
-        if (present === undefined) await makePoolDirectory(directory, { cluster, node, pool: name });
+        if (isNew) await makePoolDirectory(directory, { cluster, node, pool: name });
         return { notes, sharesBlocks: await canShare(directory), freeMib: (await spaceAt(directory)).freeMib };
       });
-      const listed = { name, path, directory, sizeMib: asked.sizeMib ?? present?.sizeMib ?? freeMib };
+      const listed = { name, path, directory, sizeMib: asked.sizeMib ?? (isNew ? freeMib : present.sizeMib) };
       const pool = present === undefined ? this.#watched(listed) : { ...present, ...listed };
       await pool.watch.check();
       await this.#store([...this.#pools.filter((other) => other !== present), pool]);

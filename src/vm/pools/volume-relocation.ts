@@ -19,7 +19,7 @@ import { removeEqualMark } from "../equal-mark.ts";
 import { copyHeldVolume, type OnBytes } from "../held-copy.ts";
 import { holdStillVolume } from "../held-volume.ts";
 import { confirmPool, deleteLinked, linkTarget, otherLinks, poolLink } from "../volume-directory.ts";
-import { snapshotFolderName, volumeDirectory, volumeFile } from "../volume-directory.ts";
+import { snapshotFolderName, unusedPath, volumeDirectory, volumeFile } from "../volume-directory.ts";
 import { freeAt, isDiskFull, sparedBytes } from "../volume-transfer.ts";
 
 const markFile = "relocating";
@@ -98,15 +98,11 @@ async function filesOf(dir: RunDir): Promise<readonly MovedFile[]> {
 
 async function makeDraft(dir: RunDir, pool: string | null): Promise<string> {
   if (pool === null) return dir.path;
-  const target = join(pool, basename(dir.path));
-  // A directory that no link names may have data of which this node does not know.
-  await mkdir(target, { mode: 0o700 }).catch(async (error: NodeJS.ErrnoException) => {
-    if (error.code !== "EEXIST") throw error;
-    if ((await readdir(target)).length > 0)
-      throw new UserError("ALREADY_EXISTS", `${target} has files already`, { next: "Move that directory elsewhere." });
-  });
+  const target = await unusedPath(pool, basename(dir.path));
   await symlink(target, join(dir.path, nextLink));
-  for (const directory of [dir.path, dirname(target)]) await syncDirectory(directory);
+  await syncDirectory(dir.path);
+  await mkdir(target, { mode: 0o700 });
+  await syncDirectory(pool);
   return target;
 }
 

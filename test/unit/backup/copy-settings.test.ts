@@ -89,3 +89,11 @@ test("an identity that the user has given stays", () => {
   expect(instanceIdOf(restored, second)).toBe("i-1");
   expect(withoutOrigin(restored.cloudInit ?? {})).toEqual(exclusive.cloudInit);
 });
+
+test("a copy keeps the pool of its original, unless no worker has that", async () => {
+  const original = { ...plain, storage: "fast" } as unknown as VmSpec;
+  const copying = { isClone: false, isBeside: async () => false, refusalOf: async () => null };
+  expect(await copyOf(original, copying)).toEqual({ spec: original, leftOut: [] });
+  const { spec, leftOut } = await copyOf(original, { ...copying, lacksPool: true });
+  expect({ spec, leftOut }).toEqual({ spec: plain, leftOut: [expect.objectContaining({ setting: "storage" })] });
+});

@@ -45,7 +45,7 @@ async function addPool(parts: Parts, asked: AddPoolRequest, context: CallContext
     throw new UserError("OVERLOADED", `worker ${worker.name} has ${mostPools} pools, which is the limit`, {
       next: "Join disks to larger pools, for example with LVM.",
     });
-  const pool = { pool: name, cluster: parts.clusterId(), node, path: asked.path };
+  const pool = { pool: name, cluster: parts.clusterId(), node, path: asked.path, isNewDisk: asked.newDisk };
   const added = await parts.poolDuty
     .add({ ...pool, sizeMib: asked.sizeMib || undefined }, submitAs(parts, context))
     .catch((error: unknown) => Promise.reject(atNode(node, error)));

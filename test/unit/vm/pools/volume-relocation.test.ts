@@ -25,8 +25,8 @@ vi.mock("node:fs/promises", async (original) => {
 
 const options = { onBytes: () => undefined, signal: new AbortController().signal };
 
-async function vmIn(machine: TestPools, pool: string | null): Promise<RunDir> {
-  const dir = machine.runDir(pool);
+async function vmIn(machine: TestPools, pool: string | null, uuid?: string): Promise<RunDir> {
+  const dir = machine.runDir(pool, uuid);
   await makeRunDirectory(dir);
   writeFileSync(volumePath(dir), "present");
   await describeSnapshot(dir, "one", { layout: { diskMib: 1 } });
@@ -85,7 +85,7 @@ test("a move that is cancelled, or whose snapshots change, leaves the files wher
   expect(await listSnapshots(dir)).toHaveLength(2);
 });
 
-test("a move neither leaves nor enters an unmounted pool, and overwrites no files that it has not made", async () => {
+test("no move leaves or enters an unmounted pool, and files that no link names are left alone", async () => {
   const machine = await TestPools.with(["fast", "slow"]);
   const dir = await vmIn(machine, "fast");
   for (const pool of ["fast", "slow"]) {
@@ -97,6 +97,8 @@ test("a move neither leaves nor enters an unmounted pool, and overwrites no file
   const foreign = join(machine.directory("slow"), basename(dir.path));
   mkdirSync(foreign);
   writeFileSync(join(foreign, "disk.raw"), "unknown");
-  await expect(relocateVolume(dir, machine.directory("slow"), options)).rejects.toThrow(/has files already/);
-  expect(volumesOn(machine)).toHaveLength(2);
+  await relocateVolume(dir, machine.directory("slow"), options);
+  await deleteRunDirectory(dir);
+  await deleteRunDirectory(await vmIn(machine, "slow", basename(dir.path)));
+  expect(readFileSync(join(foreign, "disk.raw"), "utf8")).toBe("unknown");
 });
