@@ -4,6 +4,7 @@
  */
 
 import { randomUUID } from "node:crypto";
+import { dirname } from "node:path";
 import { atNode, UserError } from "../../base/errors.ts";
 import { mayHaveData } from "../../machine/decisions/local-volume.ts";
 import { lastingMarksLevel } from "../../machine/model/level.ts";
@@ -160,7 +161,7 @@ export class HeldVolumes {
 
   async #canShare(uuid: string, volume: HeldVolume): Promise<boolean> {
     const { runs } = this.#options;
-    return volume.shareTo !== undefined && canShare(runs.of(uuid).path);
+    return volume.shareTo !== undefined && canShare(dirname(runs.volumeOf(runs.of(uuid))));
   }
 
   /**

@@ -71,7 +71,7 @@ export async function imagePath(dir: RunDir, images: string, path: string): Prom
   return join(inheritedPath(imagesDescriptor), relative(images, path));
 }
 
-/** Returns the command that opens the images, the pool and the taps as root, and then runs `command` with these rights. */
+/** Returns the command that opens images, pool and taps as root, and then runs `command` with these rights. */
 export function confinedQemu(
   command: VmCommand,
   rights: Rights,

@@ -111,6 +111,9 @@ function sampleOf(setting: SettingName): string {
 /** Each request is made once, because the hash of a password has a random salt. */
 const requests = new Map<unknown, Buffer>();
 
+/** The sample of `failover` binds the VM, which applies at once. With a new `storage`, `storedIn` shows what waits. */
+const inRecordAtOnce: readonly string[] = ["failover", "storage"];
+
 /** A cluster with the running VM `web`, which boots from an ISO image, and so can have every setting. */
 class Stage {
   readonly log = MachineLog.started(newestLevel);
@@ -125,6 +128,9 @@ class Stage {
     this.log.accept({ kind: "project-create", name: name("shop"), limits: {} });
     // It has room for a second copy, but not for the VM.
     this.log.accept(worker("n2", { drivers: ["qemu"], memoryMib: 1, diskMib: 999 }));
+    const sizes = { sizeMib: 999, snapshotMib: 0, totalMib: 999, freeMib: 999 };
+    const pools = [{ name: name("shop"), kind: "directory", path: "/mnt/shop", ...sizes }] as const;
+    this.log.accept({ kind: "worker-report", node: "n1", pools });
     for (const [at, image] of ["first", "second", "shop"].entries()) {
       const manifest = {
         iso: { sha256: "1".repeat(64), bytes: 1 },
@@ -213,7 +219,7 @@ test.each(changeableSettings)("%s is created, compared, changed, shown and expor
   expect(stage.differences(flags)).toEqual([setting]);
   stage.set(setting, flags);
   expect(withoutOffsets(withNextSettings(stage.vm).spec)).toEqual(withoutOffsets(created.vm.spec));
-  const isAtOnce = needs === "nothing" || setting === "failover"; // its sample binds the VM
+  const isAtOnce = needs === "nothing" || inRecordAtOnce.includes(setting);
   expect(differingSettings(before, stage.vm.spec)).toEqual(isAtOnce ? [setting] : []);
   if (needs === "first-boot") expect(stage.status).not.toContain("next start");
   else if (!isAtOnce) expect(stage.status).toMatch(new RegExp(`^next start +${setting} `, "m"));
@@ -248,7 +254,7 @@ test.each(changeableSettings)("%s is in the typed fields of answers", async (set
   stage.set(setting, flags);
   const { settings, nextSettings, pendingSettings } = stage.view;
   expect(nextSettings ?? settings).toEqual(created.view.settings);
-  const waits = needs === "next-start" && setting !== "failover";
+  const waits = needs === "next-start" && !inRecordAtOnce.includes(setting);
   expect(pendingSettings).toEqual(waits ? [setting] : []);
   if (waits) expect(settings).toEqual(before);
 });
