@@ -47,7 +47,7 @@ try {
   await tab.sees("mail runs on n2", ".timeline li");
   await tab.sees("2 of 7 VMs wait for n1", "h1");
   await tab.sees(/(Start without disk.*){2}/);
-  await save("overview", 650);
+  await save("overview", 684);
 
   await n1.start();
   await tab.page.setViewportSize({ width: 1120, height: 880 });
@@ -56,7 +56,7 @@ try {
   await tab.sees("mail never ran on two nodes at once", "h1");
   await tab.page.getByRole("option", { name: /has not heard/ }).click();
   await tab.sees("Why it may do that", "#step");
-  await save("timeline", 880);
+  await save("timeline", 900);
 } finally {
   await browser.close();
   await endProcessesIn(directory);
