@@ -352,6 +352,8 @@ class PairPlay {
       !isChanging || !readers.includes(kind) || kind === "fetch" || kind === "console",
       `${kind} reads a file that changes`,
     );
+    const isRead = [...uses].some(({ by }) => by === "read");
+    this.#require(!isRead || kind !== "relocate", "a move to another pool makes a backup fail");
     const endUse = this.#use(kind);
     const end = (): void => {
       if (!this.#open.delete(asked)) return;
