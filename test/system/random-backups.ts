@@ -49,6 +49,7 @@ export class BackupRuns {
   readonly #folder: string;
   #chance = new Chance(0);
   #files = 0;
+  #hadOtherDisks = false;
   #taken: { readonly file: string; readonly hash: string }[] = [];
 
   private constructor(cluster: Cluster, vm: WrittenVm, folder: string) {
@@ -179,10 +180,7 @@ export class BackupRuns {
       case "backup while stopped":
         return this.#whileStopped(async () => expect(await this.#backUp("main", null)).toBeLessThan(diskMib * mib));
       case "resize while stopped":
-        return this.#whileStopped(async () => {
-          const sizeMib = fs.statSync(await this.#vm.diskPath()).size / mib;
-          await this.#give("vm", "resize", name, "--disk", String(sizeMib + 1));
-        });
+        return this.#whileStopped(() => this.#enlarge());
       case "break link":
         return this.#breakLink();
       case "repair":
@@ -229,6 +227,14 @@ export class BackupRuns {
     await this.#give("vm", "start", this.#vm.name, "--wait");
     await this.#settled();
     expect(fs.existsSync(marks), "no marks at rest are left while the disk is written").toBe(false);
+  }
+
+  /** A root disk that has had another one behind it would move to another place, so the VM gets a disk instead. */
+  async #enlarge(): Promise<unknown> {
+    const { name } = this.#vm;
+    if (this.#hadOtherDisks) return this.#give("volume", "create", name, `more${this.#files}`, "--size", "1");
+    const sizeMib = fs.statSync(await this.#vm.diskPath()).size / mib;
+    return this.#give("vm", "resize", name, "--disk", String(sizeMib + 1));
   }
 
   async #breakLink(): Promise<void> {
@@ -286,6 +292,7 @@ export class BackupRuns {
     const { name } = this.#vm;
     const offsetMib = fs.statSync(await this.#vm.diskPath()).size / mib;
     const wasDirect = hasDirectVolume((await this.#vm.qemuPid())!);
+    this.#hadOtherDisks = true;
     await this.#give("volume", "create", name, "extra", "--size", "1");
     await this.#backUp();
     await this.#give("vm", "resize", name, "--volume", "extra", "--disk", "2");
