@@ -16,7 +16,7 @@ export function isLastRound(changedBytes: number, rounds: readonly number[]): bo
   return changedBytes <= steadyBytes && changedBytes > (rounds.at(-1) ?? Infinity) / 2;
 }
 
-/** Returns how long the stopped guest waits for the copy to apply the last patch. Then it continues without the copy. */
+/** Returns how long the stopped guest waits for the copy to apply the last patch. Then it continues alone. */
 export function lastPatchMs(sentBytes: number): number {
   return syncsMs + Math.ceil(sentBytes / slowestBytesPerMs);
 }

@@ -11,7 +11,7 @@
  * begins as a duplicate of the former copy, as the result of a comparison, or empty.
  *
  * A guest writes the copy in its place only from a moment in which it is equal to the volume: after the last round, or
- * when the VM starts, moves or grows. For the last two, the server of the next link runs beside that of the present one.
+ * when the VM starts, moves or grows. For the last two, the server of the next link runs beside the present one.
  */
 
 import { execFile } from "node:child_process";
@@ -115,7 +115,7 @@ export class CopyServer {
     return { ...(await this.#servers[0].start(order, draft.imagePath)), base: order.base };
   }
 
-  /** Applies the patch of this link, to which QEMU has sent `sentBytes`. Then the copy is durable, and has this base. */
+  /** Applies the patch of this link, to which QEMU has sent `sentBytes`. The copy is then durable, with this base. */
   async applyPatch(link: string, base: string, sentBytes: number): Promise<void> {
     const received = drafts.get(this.#dir.path);
     if (received?.link !== link) throw new UserError("NOT_FOUND", "its resync was interrupted");
