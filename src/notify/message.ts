@@ -78,10 +78,7 @@ const sentences: Readonly<Record<IncidentKind, Sentences>> = {
   ],
 };
 
-export function headlineOf({
-  incident: { kind, subject },
-  isOver,
-}: Pick<IncidentChange, "incident" | "isOver">): string {
+function headlineOf({ incident: { kind, subject }, isOver }: Pick<IncidentChange, "incident" | "isOver">): string {
   return sentences[kind][isOver ? 1 : 0](subject);
 }
 

@@ -53,7 +53,8 @@ export async function startedWorker(given: object, running?: { uuid: string; han
   const drivers = new Map([["qemu", { adopt: async () => ({ kind: "running", handle }) }]]);
   const { runs } = given as ExecutorOptions;
   // A free process is adopted also without a record.
-  const started = jobWorker({ drivers, ...given, runs: { ...runs, isFree: async () => true } });
+  const isFree = async () => true;
+  const started = jobWorker({ drivers, ...given, runs: { of: () => ({ path: "/nonexistent" }), ...runs, isFree } });
   Object.assign(started.vms.disks, intactDisks);
   started.executor.start(running === undefined ? [] : [running.uuid]);
   if (running !== undefined) await started.vms.consoleOf(running.uuid);

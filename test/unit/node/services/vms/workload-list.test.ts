@@ -12,6 +12,7 @@ import { volumeLevel } from "../../../../../src/machine/model/level.ts";
 import type { Name } from "../../../../../src/machine/model/records.ts";
 import { emptyState } from "../../../../../src/machine/state/state.ts";
 import type { Connection } from "../../../../../src/transport/client.ts";
+import { local } from "../../../../../src/transport/caller.ts";
 import {
   taskMethods,
   type VmListRequest,
@@ -38,7 +39,7 @@ function daemonWith(count: number): ServiceHandlers["task"] {
 const whole = async (parts: InParts<VmListResponse>) =>
   taskMethods.list.responseDeserialize(await joined(taskMethods.list, parts));
 const ask = (task: ServiceHandlers["task"], request: Partial<VmListRequest>) =>
-  whole(task.list({ read: null, after: null, typed: false, ...request }, {} as CallContext));
+  whole(task.list({ read: null, after: null, typed: false, ...request }, { caller: local } as CallContext));
 
 /** Makes the session of a command with this daemon. Requests and answers are encoded and decoded. */
 function sessionWith(list: (request: VmListRequest) => Promise<VmListResponse>): DaemonSession {
@@ -109,7 +110,9 @@ async function rowsReadFor(count: number): Promise<number> {
   const reads = [log.state.vms, log.state.copies, log.state.workers].map((table) => vi.spyOn(table, "get"));
   const replica = { appliedIndex: 1, machine: log.state, raft: { self: "n1" }, lagMs: () => 0 };
   const parts = { clusterId: () => "cluster", replica, localPid: () => 0 } as unknown as VmServiceParts;
-  const { vms } = await whole(listKind(parts, "vm", { read: null, after: "", typed: true }, {} as CallContext));
+  const { vms } = await whole(
+    listKind(parts, "vm", { read: null, after: "", typed: true }, { caller: local } as CallContext),
+  );
   expect(vms).toHaveLength(count);
   return reads.reduce((total, { mock }) => total + mock.calls.length, 0);
 }
