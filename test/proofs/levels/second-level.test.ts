@@ -82,6 +82,7 @@ test("at level 2 rows and digests do not depend on the wording of texts", async 
     "vm-may-run",
     "off-with-lease",
     "passed-over",
+    "rank-risk",
     "guest-killed",
     "bound-vms-stay",
     "bound-vms-kept",
