@@ -311,7 +311,8 @@ test("only the user of the process can open its socket; the daemon outlives it a
   process.kill(pid, "SIGSTOP");
   await node.json(["kv", "put", "/while/stopped", "yes"]);
   process.kill(pid, "SIGKILL");
-  await eventually(() => webPid() > 0 && webPid() !== pid, patienceMs, "a new process");
+  const isNew = (found: number): boolean => found > 0 && found !== pid;
+  await eventually(() => isNew(webPid()), patienceMs, "a new process");
   await site.web();
   expect(await statusOf("/live")).toBe(200);
 });
