@@ -3,7 +3,7 @@
  * O1).
  */
 
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { createHash, randomBytes } from "node:crypto";
 import { existsSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -207,7 +207,9 @@ test.skipIf(reason !== null)(
     const cds = ["--image", "windows", "--cdrom", "drivers"];
     await n1.json(["vm", "create", "win", ...cds, "--disk", "1", "--node", "n1", "--wait"]);
     const { pid } = await cluster.vmWithPid("win");
-    expect(execFileSync("ls", ["-l", `/proc/${pid}/fd`], { encoding: "utf8" })).toContain(blobOf(n1, drivers));
+    // `ls` also fails if QEMU closes any other file meanwhile.
+    const openFiles = (): string => spawnSync("ls", ["-l", `/proc/${pid}/fd`], { encoding: "utf8" }).stdout;
+    await eventually(() => openFiles().includes(blobOf(n1, drivers)), 60_000, "QEMU has opened the CD");
     await n1.json(["vm", "stop", "win", "--force", "--wait"]);
     await n1.json(["vm", "delete", "win", "--wait"]);
     for (const name of ["drivers", "windows"]) await n1.json(["image", "remove", name]);

@@ -3,7 +3,7 @@
  * because the disk has no boot loader for UEFI. `test/slow/pc.test.ts` has a real Debian.
  */
 
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect } from "vitest";
@@ -140,7 +140,7 @@ describe.skipIf(reason !== undefined)("a VM with UEFI and a TPM", () => {
       ["one", "two"].map(async (name) => (await owner.json(["image", "inspect", name])).manifest.iso.sha256),
     );
     const inserted = (): readonly boolean[] =>
-      [one, two].map((it) => `${execFileSync("ls", ["-l", `/proc/${pid}/fd`])}`.includes(it));
+      [one, two].map((it) => `${spawnSync("ls", ["-l", `/proc/${pid}/fd`]).stdout}`.includes(it));
     expect(inserted()).toEqual([true, false]);
     await cluster.any.json(["vm", "set", "pc", "--cdrom", "two"]);
     await eventually(() => `${inserted()}` === "false,true", waitMs, "the other CD is in the drive");
