@@ -51,10 +51,10 @@ export async function startedWorker(given: object, running?: { uuid: string; han
     ...running?.handle,
   };
   const drivers = new Map([["qemu", { adopt: async () => ({ kind: "running", handle }) }]]);
-  const { runs } = given as ExecutorOptions;
+  const { runs } = given as Partial<ExecutorOptions>;
+  const of = runs?.of ?? (() => ({ path: "/nonexistent" }));
   // A free process is adopted also without a record.
-  const isFree = async () => true;
-  const started = jobWorker({ drivers, ...given, runs: { of: () => ({ path: "/nonexistent" }), ...runs, isFree } });
+  const started = jobWorker({ drivers, ...given, runs: { ...runs, of, isFree: async () => true } });
   Object.assign(started.vms.disks, intactDisks);
   started.executor.start(running === undefined ? [] : [running.uuid]);
   if (running !== undefined) await started.vms.consoleOf(running.uuid);
