@@ -30,11 +30,11 @@ const mistakes: readonly Mistake[] = [
 ];
 
 describe.skipIf(missingProgram("qemu-system-x86_64") !== null)(`with real QEMUs (seed ${seed})`, () => {
-  test("each backup is told exactly what was written, after stops, moves and new daemons", async () => {
+  test("each backup gets exactly the changed blocks after a stop, a move or a daemon restart", async () => {
     await play(seed, harmlessEvents);
   });
 
-  test("no backup is told anything after a kill, a power cut, a resize, or a change by another program", async () => {
+  test("the changed blocks are unknown after a kill, a power cut, a resize or a foreign write", async () => {
     await play(seed, doubtfulEvents);
   });
 

@@ -48,7 +48,7 @@ interface Qemu {
   readonly exited: Promise<unknown>;
 }
 
-/** Plays each event with writes around it. Throws at the first backup that is told something else than the truth. */
+/** Plays each event with writes around it. Throws if a backup gets a wrong list of changed blocks. */
 export async function play(seed: number, events: readonly MarkEvent[], diskMib = 64, lasts = true): Promise<void> {
   const volume = new MarkedVolume(seed, diskMib, lasts);
   try {
@@ -211,7 +211,9 @@ class MarkedVolume {
     const told = held.changed === undefined ? null : placesIn(held.changed);
     // After a resize, `disk-sections.ts` does not use the marks of a bitmap that has grown with the volume.
     if (String(told) === String(expected) || (base !== undefined && base.bytes !== held.bytes)) return;
-    throw new Error(`${told === null ? "lost marks" : "wrong marks"}: ${series} is told ${told}, not ${expected}`);
+    throw new Error(
+      `${told === null ? "lost marks" : "wrong marks"}: backup ${series} got ${told}, expected ${expected}`,
+    );
   }
 
   async #makeVolume(): Promise<void> {

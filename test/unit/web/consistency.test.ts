@@ -68,7 +68,7 @@ test("a worker that does not answer is not counted as ready, and does not lead",
 });
 
 test.each<Partial<ClusterState>>([{ lost: { sinceMs: 0, reason: "" } }, { lacksLeader: true }])(
-  "no worker is called healthy while nobody knows it: %j",
+  "a worker whose health is unknown is not shown as healthy: %j",
   (more) => {
     const { workers } = overviewPage(stateOf([vmOf("a")], more));
     expect(workers.map(({ state }) => state.word)).toEqual(["unknown", "unknown", "unknown"]);
