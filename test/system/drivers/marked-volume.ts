@@ -1,6 +1,6 @@
 /**
  * A volume that real QEMUs without a guest write, one after another. A model knows each write, and whether a backup may
- * know them. Each backup must be told exactly what the model says.
+ * know them. Each backup must get the changed blocks of the model.
  */
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
