@@ -77,7 +77,8 @@ lease)
   done
   tries=0
   until read -r vm _ <guard || [ $((tries += 1)) -gt 250 ]; do sleep 0.02; done # the VM may be starting
-  echo "{\"pid\":$vm}" >fenced.json
+  # The watchdog may have killed the VM already, and then the daemon reads this file. So it is never empty.
+  echo "{\"pid\":$vm}" >guard.new && mv guard.new fenced.json
   finish
   ;;
 parent)

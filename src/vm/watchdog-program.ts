@@ -7,7 +7,7 @@
 //     node --input-type=module - --watches UUID --until MS --for PID STARTTIME
 
 import { readFileSync, readdirSync, readlinkSync } from "node:fs";
-import { readFile, writeFile } from "node:fs/promises";
+import { readFile, rename, writeFile } from "node:fs/promises";
 import { setPriority } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 
@@ -95,7 +95,11 @@ function lives() {
 
 async function fence() {
   const atMs = Math.round(sinceBootMs());
-  await within(lookMs, () => writeFile("fenced.json", `${JSON.stringify({ pid, untilMs, atMs })}\n`, { mode: 0o600 }));
+  // The guard may have killed the VM already, and then the daemon reads this file. So it is never empty.
+  await within(lookMs, async () => {
+    await writeFile("fenced.json.new", `${JSON.stringify({ pid, untilMs, atMs })}\n`, { mode: 0o600 });
+    await rename("fenced.json.new", "fenced.json");
+  });
   while (lives()) {
     try {
       process.kill(leads(String(pid)) ? -pid : pid, "SIGKILL"); // with the processes that it has started

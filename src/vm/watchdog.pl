@@ -50,7 +50,8 @@ sub sleep_ms {
 
 # The reader
 
-# Answers each line with one line. `NAME` reads a file, and `NAME TEXT` writes it. Exits when the watchdog has ended.
+# Answers each line with one line. `NAME` reads a file, and `NAME TEXT` replaces it in one step. Exits when the watchdog
+# has ended.
 sub serve_files {
   my ($input, $output) = @_;
   umask 077;
@@ -58,8 +59,8 @@ sub serve_files {
     my ($name, $text) = $request =~ /^(\S+) ?(.*)/;
     if ($text eq "") {
       $text = substr(content_of($name), 0, 2048) =~ tr/\n/ /r;
-    } elsif (open(my $file, ">", $name)) {
-      syswrite($file, "$text\n");
+    } elsif (open(my $file, ">", "$name.new")) {
+      syswrite($file, "$text\n") && rename("$name.new", $name);
     }
     syswrite($output, "$name $text\n");
   }

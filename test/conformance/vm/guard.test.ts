@@ -288,3 +288,14 @@ describe("a machine without setpriv --pdeathsig", { timeout: 90_000 }, () => {
     },
   );
 });
+
+test("a guard never empties the record of the watchdog, which the daemon may be reading", async () => {
+  const vm = await guardedByPipe();
+  const record = join(vm.dir.path, "fenced.json");
+  const lease = await open(join(vm.dir.path, "lease"), "w");
+  writeFileSync(record, "of the watchdog");
+  const reading = await open(record);
+  await lease.writeFile("1 1\n").finally(() => lease.close());
+  await until(() => fixture.running(vm) === null, patienceMs, "the VM has ended");
+  expect(await reading.readFile("utf8").finally(() => reading.close())).toBe("of the watchdog");
+}, 90_000);

@@ -88,6 +88,15 @@ describe.each([
     expect(record.atMs).toBeGreaterThanOrEqual(Math.floor(untilMs));
   });
 
+  test.concurrent("never empties the record of the guard, which the daemon may be reading", async () => {
+    const guest = await recordedGuest();
+    await writeJson(guest.dir, "fenced.json", { pid: guest.pid });
+    const reading = await open(join(guest.dir.path, "fenced.json"));
+    await watchdogOf(guest).renew(sinceBootMs());
+    await allEnd(guest);
+    expect(JSON.parse(await reading.readFile("utf8").finally(() => reading.close()))).toEqual({ pid: guest.pid });
+  });
+
   test.concurrent("kills the VM although the disk of its lease hangs", async () => {
     const guest = await recordedGuest();
     await watchdogOf(guest).renew(farMs());
