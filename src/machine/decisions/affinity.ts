@@ -1,8 +1,9 @@
 /** Affinity and anti-affinity of a VM to the VMs on a worker, by their labels (row W2). */
 
-import { marksOf } from "../model/labels.ts";
+import { markInProject, marksOf } from "../model/labels.ts";
 import type { NodeId, VmRecord, VmSpec, WorkerRecord } from "../model/records.ts";
 import type { MachineState } from "../state/state.ts";
+import { teamProjects } from "../state/team-projects.ts";
 import { noUsage } from "../state/views.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
@@ -14,7 +15,8 @@ export function acceptsVms(state: MachineState, worker: WorkerRecord): boolean {
 
 /**
  * Evaluates the affinity of a VM with this `spec` to the VMs of each worker. If the VM exists already, because it is
- * being moved, it is not counted.
+ * being moved, it is not counted. The labels of a project that has users of its own match only inside this project, so
+ * that a team cannot keep the VMs of others away from a worker.
  */
 export class Affinity {
   readonly #state: MachineState;
@@ -22,6 +24,7 @@ export class Affinity {
   readonly #self: VmRecord | undefined;
   /** Labels of `near` that a VM has on some worker that accepts new VMs. */
   readonly #hosted: ReadonlySet<string>;
+  #teams: ReadonlySet<string> | undefined;
 
   constructor(state: MachineState, spec: VmSpec) {
     this.#state = state;
@@ -32,7 +35,7 @@ export class Affinity {
         ? []
         : [...state.workers.keys()].filter((node) => acceptsVms(state, state.workers.get(node) as WorkerRecord));
     this.#hosted = new Set(
-      (spec.place?.near ?? []).filter((label) => open.some((node) => this.#count(node, label) > 0)),
+      (spec.place?.near ?? []).filter((label) => open.some((node) => this.count(node, label) > 0)),
     );
   }
 
@@ -42,10 +45,10 @@ export class Affinity {
    */
   problem(node: NodeId): Phrase | null {
     const { labels = [], place } = this.#spec;
-    for (const label of place?.apart ?? []) if (this.#count(node, label) > 0) return phrase("anti-affinity", label);
-    for (const label of labels) if (this.#count(node, `!${label}`) > 0) return phrase("anti-affinity-of-other", label);
+    for (const label of place?.apart ?? []) if (this.count(node, label) > 0) return phrase("anti-affinity", label);
+    for (const label of labels) if (this.count(node, `!${label}`) > 0) return phrase("anti-affinity-of-other", label);
     for (const label of place?.near ?? []) {
-      if (this.#hosted.has(label) ? this.#count(node, label) === 0 : !labels.includes(label))
+      if (this.#hosted.has(label) ? this.count(node, label) === 0 : !labels.includes(label))
         return phrase("affinity-missing", label);
     }
     return null;
@@ -55,8 +58,8 @@ export class Affinity {
   unmet(node: NodeId): number {
     const { preferNear = [], preferApart = [] } = this.#spec.place ?? {};
     return (
-      preferNear.filter((label) => this.#count(node, label) === 0).length +
-      preferApart.filter((label) => this.#count(node, label) > 0).length
+      preferNear.filter((label) => this.count(node, label) === 0).length +
+      preferApart.filter((label) => this.count(node, label) > 0).length
     );
   }
 
@@ -66,12 +69,25 @@ export class Affinity {
    */
   similarVms(node: NodeId): number {
     const { labels = [] } = this.#spec;
-    if (labels.length > 0) return labels.reduce((sum, label) => sum + this.#count(node, label), 0);
+    if (labels.length > 0) return labels.reduce((sum, label) => sum + this.count(node, label), 0);
     return (this.#state.usage.get(node) ?? noUsage).vms - (this.#self?.owner === node ? 1 : 0);
   }
 
-  #count(node: NodeId, mark: string): number {
-    const own = this.#self?.owner === node && marksOf(this.#self.spec).includes(mark) ? 1 : 0;
-    return (this.#state.vmsByMark.get(node)?.get(mark) ?? 0) - own;
+  /** Returns how many other VMs on `node` have the mark, and count for this VM. */
+  count(node: NodeId, mark: string): number {
+    const all = this.#countOthers(node, mark);
+    if (all === 0) return 0;
+    const { project } = this.#spec;
+    this.#teams ??= teamProjects(this.#state);
+    if (project !== undefined && this.#teams.has(project)) return this.#countOthers(node, mark, project);
+    return [...this.#teams].reduce((left, team) => left - this.#countOthers(node, mark, team), all);
+  }
+
+  /** Without `project`, the VMs of all projects are counted. */
+  #countOthers(node: NodeId, mark: string, project?: string): number {
+    const self = this.#self?.owner === node ? this.#self.spec : undefined;
+    const isCounted = self !== undefined && marksOf(self).includes(mark) && self.project === (project ?? self.project);
+    const key = project === undefined ? mark : markInProject(mark, project);
+    return (this.#state.vmsByMark.get(node)?.get(key) ?? 0) - Number(isCounted);
   }
 }

@@ -129,8 +129,7 @@ function disturbsOthers(state: MachineState, vm: VmRecord, to: NodeId, wishing: 
     const { near = [], preferNear = [], preferApart = [] } = other?.spec.place ?? {};
     if (other?.owner === to) return preferApart.some((label) => labels.includes(label));
     if (other?.owner !== vm.owner) return false;
-    const isLast = (label: string): boolean =>
-      state.vmsByMark.get(vm.owner)?.get(label) === (other.spec.labels?.includes(label) === true ? 2 : 1);
+    const isLast = (label: string): boolean => new Affinity(state, other.spec).count(vm.owner, label) === 1;
     return [...near, ...preferNear].some((label) => labels.includes(label) && isLast(label));
   });
 }

@@ -53,3 +53,8 @@ function keyOf(label: string): string {
 export function marksOf({ labels = [], place }: VmSpec): readonly string[] {
   return [...labels, ...(place?.apart ?? []).map((label) => `!${label}`)];
 }
+
+/** Returns the mark by which only the VMs of one project are counted. */
+export function markInProject(mark: string, project: string): string {
+  return `${mark} ${project}`;
+}

@@ -4,7 +4,7 @@
  */
 
 import { usedMib } from "../model/volume-layout.ts";
-import { marksOf } from "../model/labels.ts";
+import { markInProject, marksOf } from "../model/labels.ts";
 import { storageOf, usageKey } from "../model/pool-record.ts";
 import type { Name, NodeId, VmRecord } from "../model/records.ts";
 import { connectionsFor } from "../model/vm-network.ts";
@@ -203,7 +203,9 @@ function addUsage(usage: Map<NodeId, Usage>, node: NodeId, more: Usage): void {
 
 function countMarks({ vmsByMark }: VmViews, { spec }: VmRecord, node: NodeId, sign: 1 | -1): void {
   const counts = vmsByMark.get(node) ?? new Map<string, number>();
-  for (const mark of marksOf(spec)) {
+  const { project } = spec;
+  const marks = marksOf(spec).flatMap((mark) => (project === undefined ? mark : [mark, markInProject(mark, project)]));
+  for (const mark of marks) {
     const count = (counts.get(mark) ?? 0) + sign;
     if (count === 0) counts.delete(mark);
     else counts.set(mark, count);

@@ -159,3 +159,32 @@ test("events name the project of their VM, also after a restart", () => {
   const { events } = eventsAfter(MachineLog.restarted(log).state, 0, 100);
   expect(events.at(-1)).toMatchObject({ what: "created", project: "shop" });
 });
+
+const db = ["app=db"];
+const startedVm = (vmName: string, more: Partial<VmSpec>) => create(vmName, { driver: "qemu", ...more });
+
+test.for([
+  ["a user", [add({ projects: ["shop"] })]],
+  ["a token", [add({}), token({ projects: ["shop"] })]],
+  ["a group", [groups(shopGroup)]],
+] as const)("the labels of a project with %s of its own match only inside it", ([, grants]) => {
+  log.accept(
+    startedVm("cart", { project: "shop", labels: ["app=web"], place: { strategy: "most-available", apart: db } }),
+  );
+  const others = [
+    startedVm("posts", { project: "blog", labels: db }),
+    startedVm("proxy", { place: { strategy: "most-available", apart: ["app=web"] } }),
+  ];
+  for (const other of others) expect(log.refuse(other)).toMatch(/^NO_CAPACITY/);
+  for (const grant of grants) log.accept(grant);
+  for (const other of others) log.accept(other);
+
+  expect(asUser(startedVm("orders", { project: "shop", labels: db }))).toMatch(/^NO_CAPACITY/);
+  expect(asUser(startedVm("finder", { project: "shop", place: { strategy: "most-available", near: db } }))).toMatch(
+    /^NO_CAPACITY/,
+  );
+  expect(asUser(startedVm("cache", { project: "shop", place: { strategy: "most-available", apart: db } }))).toBe(
+    "accepted",
+  );
+  expect(log.refuse(startedVm("search", { place: { strategy: "most-available", apart: db } }))).toMatch(/^NO_CAPACITY/);
+});
