@@ -212,6 +212,8 @@ ClusterEvents == {"Trim", "Apply", "ApplySnapshot", "RestoreRows", "LaunchVm", "
 
 DiskEvents == {"MakeDisk", "ReceiveDisk", "SyncCopy", "OpenDisk", "UnlinkCopy", "ReplaceDisk", "DeleteDisk"}
 
+ImageEvents == {"MakeImage", "FenceWriters", "WritersFenced", "OpenImage", "AdmitWriter", "WriterEnded", "DeleteImage"}
+
 (* ShardsTrace judges the first line of each.  Here they must be about an  *)
 (* entry that the node is applying, and agree with those of other members. *)
 ShardEvents == {"ClaimShard", "PartKeys", "OpenShard", "DropKeys", "RecoverShard", "WriteKeys",
@@ -592,6 +594,8 @@ Step(line) ==
        THEN ClusterAction(e.node, e) /\ TaskAction(e.node, e) /\ ClusterDiskAction(e.node, e) /\ UNCHANGED <<raftVars, readVars>>
        ELSE IF e.event \in DiskEvents
        THEN DiskAction(e.node, e) /\ UNCHANGED <<raftVars, clusterVars, taskVars, readVars>>
+       ELSE IF e.event \in ImageEvents
+       THEN UNCHANGED <<raftVars, clusterVars, taskVars, fileVars, readVars>>
        ELSE IF e.event \in ShardEvents
        THEN e.index \in (applied[e.node] + 1)..commitIndex[e.node] /\ UNCHANGED <<raftVars, clusterVars, taskVars, fileVars, readVars>>
        ELSE /\ RaftAction(e.node, e)

@@ -6,6 +6,7 @@
 import type { EndReason, KillReason, TracedRefusal, TracedTerms } from "./traced-cause.ts";
 import type { TracedRoomChange, TracedSize, TracedVmCommand } from "./traced-command.ts";
 import type { TracedDiskChange, TracedDiskStep } from "./traced-disk.ts";
+import type { TracedImageStep } from "./traced-image.ts";
 import type { TracedQuotaChange, TracedRange } from "./traced-quota.ts";
 import type { TracedShardStep, TracedShare } from "./traced-shard.ts";
 import type { Role } from "../raft/message.ts";
@@ -293,6 +294,7 @@ export type TracedRaftStep =
 /** The steps of `spec/Cluster.tla`: what a node applies, and what its executor does with VMs. */
 export type TracedClusterStep =
   | TracedDiskStep
+  | TracedImageStep
   | {
       readonly event: "Apply";
       /** Index of the last entry applied by this step. */

@@ -96,6 +96,14 @@ const stepsByLaw: Readonly<Record<string, Partial<Record<Event, string>>>> = {
   },
   NoLostReplacement: { ReplaceDisk: "replaces the disk of {vm}" },
   NeverDeleteLast: { DeleteDisk: "deletes its copy of the disk of {vm}" },
+  OneWriter: {
+    OpenImage: "starts a process that opens the image of {vm}",
+    AdmitWriter: "lets {address} write the image of {vm}",
+    WritersFenced: "says that Ceph has blocked writers of {vm}",
+    WriterEnded: "says that writer {address} of {vm} has ended",
+  },
+  OwnerIsNotFenced: { FenceWriters: "blocks writers of {vm}" },
+  ImageHasEntry: { MakeImage: "creates the image of {vm}", DeleteImage: "deletes the image of {vm}" },
   OneHome: {
     ClaimShard: "chooses {child} as shard {shard}",
     OpenShard: "opens {child}",

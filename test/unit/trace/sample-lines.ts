@@ -40,6 +40,8 @@ const entries = [
   { kind: "configuration", term: 3, count: 1, voters, learners: ["n3"] },
   { kind: "vm", term: 3, count: 1, command },
 ] as const;
+const vmImage = { vm: "web-1", uuid: "u-1", pool: "big", image: "c-1-9" };
+const cephAddress = "192.0.2.7:0/3141592653";
 const vmProcess = { vm: "web-1", uuid: "u-1", generation: 2 } as const;
 const previous = { prevLogIndex: 4, prevLogTerm: 2, entries, leaderCommit: 3 } as const;
 const asked = { lastLogIndexAsked: 4, lastLogTermAsked: 2 } as const;
@@ -155,6 +157,13 @@ const events: { readonly [Kind in TraceEvent["event"]]: TraceEvent & { readonly 
   UnlinkCopy: { event: "UnlinkCopy", vm: "web-1", uuid: "u-1" },
   ReplaceDisk: { event: "ReplaceDisk", vm: "web-1", uuid: "u-1", since: 9 },
   DeleteDisk: { event: "DeleteDisk", vm: "web-1", uuid: "u-1" },
+  MakeImage: { event: "MakeImage", ...vmImage },
+  FenceWriters: { event: "FenceWriters", ...vmImage, addresses: [cephAddress] },
+  WritersFenced: { event: "WritersFenced", ...vmImage, addresses: [cephAddress] },
+  OpenImage: { event: "OpenImage", ...vmImage },
+  AdmitWriter: { event: "AdmitWriter", ...vmImage, address: cephAddress },
+  WriterEnded: { event: "WriterEnded", ...vmImage, address: cephAddress, orderly: false },
+  DeleteImage: { event: "DeleteImage", ...vmImage },
   StopVm: { event: "StopVm", ...vmProcess },
   AwaitVm: { event: "AwaitVm", ...vmProcess, move: 9 },
   SuspendVm: { event: "SuspendVm", ...vmProcess, move: 9 },

@@ -1,0 +1,18 @@
+/** Form of the steps of images on Ceph in a trace (`spec/Images.tla`). Only clusters at level 7 write them. */
+
+/** What a worker does in Ceph. `image` is the name that the row of the VM has, and `pool` the name in blixard. */
+export type TracedImageStep = {
+  readonly vm: string;
+  readonly uuid: string;
+  readonly pool: string;
+  readonly image: string;
+} & (
+  | /** The worker is about to create the image; to start a process that opens it and waits; to delete it. */
+    { readonly event: "MakeImage" | "OpenImage" | "DeleteImage" }
+    /** The worker is about to put the addresses on the blocklist; Ceph has confirmed that. */
+  | { readonly event: "FenceWriters" | "WritersFenced"; readonly addresses: readonly string[] }
+  /** The worker is about to let the process with this address write. */
+  | { readonly event: "AdmitWriter"; readonly address: string }
+  /** The process with this address has ended. `orderly`: it has closed the image, so no write is in flight. */
+  | { readonly event: "WriterEnded"; readonly address: string; readonly orderly: boolean }
+);
