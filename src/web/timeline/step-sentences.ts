@@ -58,6 +58,13 @@ export function workloadSentence(line: TraceLine, nameOf: NameOf): Sentence | nu
     UnlinkCopy: say`${node} lets ${vm} write without its second copy`,
     ReplaceDisk: say`${node} replaces the disk of ${vm}`,
     DeleteDisk: say`${node} deletes its copy of the disk of ${vm}`,
+    MakeImage: say`${node} creates the disk of ${vm} in Ceph`,
+    FenceWriters: say`${node} asks Ceph to block the former writers of ${vm}`,
+    WritersFenced: say`Ceph has blocked the former writers of ${vm} for ${node}`,
+    OpenImage: say`${node} opens the disk of ${vm} in Ceph`,
+    AdmitWriter: say`${node} lets a process write the disk of ${vm} in Ceph`,
+    WriterEnded: say`A process that could write the disk of ${vm} has ended on ${node}`,
+    DeleteImage: say`${node} deletes the disk of ${vm} in Ceph`,
   };
   return sentences[line.event] ?? say`${node}: ${line.event} of ${vm}`;
 }
