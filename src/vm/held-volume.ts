@@ -11,6 +11,7 @@ import { UserError } from "../base/errors.ts";
 import { chunkBytes, ChunkReader } from "./chunk-reader.ts";
 import { completePatch } from "./volume-patch.ts";
 import { type ChunkSource, syncVolume } from "./volume-transfer.ts";
+import type { SnapshotDescription } from "./snapshot-description.ts";
 import { canShare, shareFile } from "./shared-file.ts";
 
 /** Asks the driver to know what the guest writes between the holds of a series of backups. */
@@ -44,8 +45,13 @@ export interface HeldVolume extends ChunkSource {
    * Creates a file with this content that shares its blocks. Returns false and creates nothing if that is impossible.
    */
   shareTo?(path: string): Promise<boolean>;
+  /** Makes this content a snapshot of its volume without a copy. Only the store that holds the volume calls it. */
+  keepAs?(name: string, description: SnapshotDescription): Promise<void>;
   release(): Promise<void>;
 }
+
+/** Runs `hold` while the file systems in the guest are frozen, if possible. */
+export type AtPoint = (hold: () => Promise<void>) => Promise<void>;
 
 /** Holds the volume of a VM that does not run. `isInUse` returns whether it runs now. */
 export async function holdStillVolume(path: string, isInUse: () => boolean): Promise<HeldVolume> {
@@ -74,10 +80,7 @@ export async function holdStillVolume(path: string, isInUse: () => boolean): Pro
  * Holds the volume of a running VM by a copy that shares its blocks. `atPoint` runs `hold` while the file systems in
  * the guest are frozen, if possible. Returns null if the file system of the worker cannot share blocks.
  */
-export async function holdSharedVolume(
-  path: string,
-  atPoint: (hold: () => Promise<void>) => Promise<void>,
-): Promise<HeldVolume | null> {
+export async function holdSharedVolume(path: string, atPoint: AtPoint): Promise<HeldVolume | null> {
   if (!(await canShare(dirname(path)))) return null;
   const copy = join(dirname(path), "held.copy");
   await rm(copy, { force: true }); // a former daemon may have left it

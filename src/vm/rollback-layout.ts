@@ -4,6 +4,7 @@ import { type FileHandle, open } from "node:fs/promises";
 
 import { type DiskTransfer, rangeIn, transfersOf } from "../machine/model/snapshot-layout.ts";
 import type { Volume } from "../machine/model/volume-layout.ts";
+import { fileDevice } from "./block-device.ts";
 import type { RunDir } from "./driver.ts";
 import { volumePath } from "./run-directory.ts";
 import { copyRange, fitVolume } from "./volume-fitting.ts";
@@ -22,7 +23,7 @@ export async function arrangeDisks(dir: RunDir, path: string, saved: Volume, pre
   const copy = await open(path, "r+");
   try {
     const savedMib = (await copy.stat()).size / mebibyte;
-    await fitVolume(copy, present);
+    await fitVolume(fileDevice(copy), present);
     for (const transfer of transfers) {
       if (transfer.source === "snapshot") await transferDisk(copy, savedMib, copy, transfer);
       else if (!(await takeFromVolume(dir, copy, transfer))) incomplete.push(transfer.disk.name);
@@ -53,5 +54,5 @@ async function takeFromVolume(dir: RunDir, copy: FileHandle, transfer: DiskTrans
 /** The target is a range that did not exist at the time of the snapshot, so it has only zeros. */
 function transferDisk(from: FileHandle, fromSizeMib: number, to: FileHandle, { disk, toMib }: DiskTransfer) {
   const { offsetMib: fromMib, diskMib } = rangeIn(disk, fromSizeMib);
-  return copyRange(from, to, { fromMib, toMib, diskMib }, 0);
+  return copyRange(fileDevice(from), fileDevice(to), { fromMib, toMib, diskMib }, 0);
 }

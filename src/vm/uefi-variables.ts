@@ -1,6 +1,6 @@
 /** The firmware for UEFI, and the variables with which it first starts. */
 
-import { type FileHandle, readFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 
 import { UserError } from "../base/errors.ts";
 import {
@@ -12,7 +12,7 @@ import {
 } from "../base/nvram-format.ts";
 import type { PcSettings } from "../machine/model/pc-settings.ts";
 import type { Volume } from "../machine/model/volume-layout.ts";
-import { writeAll } from "../system/write-all.ts";
+import type { BlockDevice } from "./block-device.ts";
 
 const mebibyte = 1024 * 1024;
 const sector = 512;
@@ -24,22 +24,23 @@ export const firmwareFiles = {
 } as const;
 
 /** Gives the firmware its first variables. No process uses the volume. This can end at any step and be repeated. */
-export async function prepareVariables(file: FileHandle, { nvram, firmware }: Volume & PcSettings): Promise<void> {
+export async function prepareVariables(device: BlockDevice, { nvram, firmware }: Volume & PcSettings): Promise<void> {
   if (nvram === undefined || (firmware !== "uefi" && firmware !== "secure")) return;
   const position = nvram.offsetMib * mebibyte + nvramOffsets[firmware];
-  const { buffer: present } = await file.read(Buffer.alloc(mebibyte), 0, mebibyte, position);
+  const present = Buffer.alloc(mebibyte);
+  await device.read(present, position);
   // The firmware repairs an interrupted change of its variables by itself, so only zeros count as unused.
   if (present.subarray(0, sector).some((byte) => byte !== 0)) return;
   const template = await readTemplate(firmwareFiles[firmware].variables);
   const small = present.subarray(smallVariables.offset);
   const variables = variablesSize(small) === smallVariables.bytes ? convertedVariables(small, template) : template;
-  await writeAll(file, variables.subarray(sector), position + sector);
-  await file.datasync();
-  await writeAll(file, variables.subarray(0, sector), position);
+  await device.write(variables.subarray(sector), position + sector);
+  await device.flush();
+  await device.write(variables.subarray(0, sector), position);
   if (variables === template) return;
   // A live migration does not send this part, so it must not differ from that of a new file.
-  await file.datasync();
-  await writeAll(file, Buffer.alloc(smallVariables.bytes), position + smallVariables.offset);
+  await device.flush();
+  await device.write(Buffer.alloc(smallVariables.bytes), position + smallVariables.offset);
 }
 
 async function readTemplate(path: string): Promise<Buffer> {

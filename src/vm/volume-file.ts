@@ -12,6 +12,7 @@ import { syncDirectory } from "../system/own-directory.ts";
 import type { PcSettings } from "../machine/model/pc-settings.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { Volume } from "../machine/model/volume-layout.ts";
+import { fileDevice } from "./block-device.ts";
 import type { RunDir } from "./driver.ts";
 import { prepareVariables } from "./uefi-variables.ts";
 import { isRunFile, readIdentity, volumeFile, volumePath } from "./run-directory.ts";
@@ -38,7 +39,7 @@ export async function findData(dir: RunDir, spec: Pick<VmSpec, "driver">): Promi
   return linkTarget(dir) === null ? holdsData(dir, spec) : unlessStalled(dir, () => volumeExists(dir));
 }
 
-async function volumeExists(dir: RunDir): Promise<boolean> {
+export async function volumeExists(dir: RunDir): Promise<boolean> {
   if ((await stat(volumePath(dir)).catch(() => undefined)) !== undefined) return true;
   await confirmPool(dir);
   return false;
@@ -106,8 +107,8 @@ export async function ensureVolume(dir: RunDir, volume: Volume & PcSettings): Pr
   if (volume.diskMib === 0) return;
   const file = await open(volumePath(dir), constants.O_RDWR | constants.O_CREAT, 0o600);
   try {
-    await fitVolume(file, volume);
-    await prepareVariables(file, volume);
+    await fitVolume(fileDevice(file), volume);
+    await prepareVariables(fileDevice(file), volume);
     await file.sync();
   } finally {
     await file.close();

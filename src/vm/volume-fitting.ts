@@ -1,12 +1,12 @@
-/** Changes the file of a volume so that it has the disks of its VM (`volume-layout.ts`). */
+/** Changes a volume so that it has the disks of its VM (`volume-layout.ts`). */
 
 import { execFile } from "node:child_process";
-import { type FileHandle, open } from "node:fs/promises";
+import { open } from "node:fs/promises";
 import { promisify } from "node:util";
 
-import { Holes, holesOfFile, seekHoles } from "../system/holes.ts";
+import { Holes, seekHoles } from "../system/holes.ts";
 import { gapsOf, type Relocation, relocationsOf, type Volume } from "../machine/model/volume-layout.ts";
-import { writeAll } from "../system/write-all.ts";
+import type { BlockDevice } from "./block-device.ts";
 import { isZero } from "./volume-transfer.ts";
 
 const mebibyte = 1024 * 1024;
@@ -14,41 +14,44 @@ const mebibyte = 1024 * 1024;
 const syncEveryBytes = 64 * mebibyte;
 
 /**
- * Copies disks to larger places in the volume, and enlarges it. No process uses it meanwhile. The size of the file
- * shows which copies are complete, so this can end at any step and be repeated.
+ * Copies disks to larger places in the volume, and enlarges it. No process uses it meanwhile. The size of the
+ * volume shows which copies are complete, so this can end at any step and be repeated.
  */
-export async function fitVolume(file: FileHandle, volume: Volume): Promise<void> {
-  for (const relocation of relocationsOf(volume, (await file.stat()).size / mebibyte)) {
-    await copyRange(file, file, relocation, (await file.stat()).size);
-    await file.sync();
-    await file.truncate(relocation.untilMib * mebibyte);
-    await file.sync();
+export async function fitVolume(device: BlockDevice, volume: Volume): Promise<void> {
+  for (const relocation of relocationsOf(volume, (await device.size()) / mebibyte)) {
+    const size = await device.size();
+    // The disk is smaller than its new place, so this is less than `untilMib`.
+    await device.reserve((relocation.toMib + relocation.diskMib) * mebibyte);
+    await copyRange(device, device, relocation, size);
+    await device.flush();
+    await device.grow(relocation.untilMib * mebibyte);
   }
-  // It is never made smaller, because that would destroy data.
-  if ((await file.stat()).size < volume.diskMib * mebibyte) await file.truncate(volume.diskMib * mebibyte);
+  await device.grow(volume.diskMib * mebibyte);
 }
 
 /** Copies the content of a disk. From the offset `size` on, `target` is known to have only zeros. */
 export async function copyRange(
-  file: FileHandle,
-  target: FileHandle,
+  source: BlockDevice,
+  target: BlockDevice,
   { fromMib, toMib, diskMib }: Omit<Relocation, "untilMib">,
   size: number,
 ): Promise<void> {
   const buffer = Buffer.alloc(mebibyte);
-  const holes = holesOfFile(() => file);
+  const holes = source.holes();
+  const targetHoles = target.holes();
   let unsyncedBytes = 0;
   for (let mib = 0; mib < diskMib; mib += 1) {
     const from = (fromMib + mib) * mebibyte;
     const at = (toMib + mib) * mebibyte;
     // Leave holes, unless an attempt that was interrupted has written something there.
-    if (at >= size && (await holes.cover(from, mebibyte))) continue;
-    const { bytesRead } = await file.read(buffer, 0, mebibyte, from);
-    if (bytesRead === 0 || (at >= size && isZero(buffer.subarray(0, bytesRead)))) continue;
-    await writeAll(target, buffer.subarray(0, bytesRead), at);
+    const isEmpty = at >= size || (await targetHoles.cover(at, mebibyte));
+    if (isEmpty && (await holes.cover(from, mebibyte))) continue;
+    const bytesRead = await source.read(buffer, from);
+    if (bytesRead === 0 || (isEmpty && isZero(buffer.subarray(0, bytesRead)))) continue;
+    await target.write(buffer.subarray(0, bytesRead), at);
     unsyncedBytes += bytesRead;
     if (unsyncedBytes < syncEveryBytes) continue;
-    await target.datasync();
+    await target.flush();
     unsyncedBytes = 0;
   }
 }

@@ -118,9 +118,17 @@ export async function acceptVolume(dir: RunDir): Promise<void> {
 
 /** Deletes the record first, so that the file never counts as missing. */
 export async function removeVolume(dir: RunDir): Promise<void> {
-  const remove = (path: string): Promise<void> => rm(path, { force: true }).then(() => syncDirectory(dirname(path)));
-  await remove(join(dir.path, recordFile));
-  await replacingVolume(volumePath(dir), () => remove(volumePath(dir)));
+  await removeSizeRecord(dir);
+  await replacingVolume(volumePath(dir), () => removeDurably(volumePath(dir)));
+}
+
+export function removeSizeRecord(dir: RunDir): Promise<void> {
+  return removeDurably(join(dir.path, recordFile));
+}
+
+async function removeDurably(path: string): Promise<void> {
+  await rm(path, { force: true });
+  await syncDirectory(dirname(path));
 }
 
 /** Makes the complete and durable `file` the volume. Every replacement of a volume ends here. */

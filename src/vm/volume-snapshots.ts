@@ -50,7 +50,7 @@ export interface VolumeSnapshot {
   readonly description?: SnapshotDescription | undefined;
 }
 
-type CopyOptions = Omit<HeldCopyOptions, "requireRoom">;
+export type CopyOptions = Omit<HeldCopyOptions, "requireRoom">;
 
 /** A snapshot that another worker sends. */
 export interface SnapshotSource extends Omit<VolumeSnapshot, "name">, Pick<ReceiveOptions, "ask"> {}
@@ -130,22 +130,24 @@ export async function receiveSnapshot(dir: RunDir, wanted: string, source: Snaps
   const isTaken = (name: string): boolean => !isSameSnapshot(here.get(name) ?? source, source);
   let name = wanted;
   for (let number = 2; isTaken(name); number += 1) name = `${wanted.slice(0, numberedNameLength)}-${number}`;
-  if (!here.has(name)) {
-    const copy = await receiveCopy(dir, source, {});
-    const file = await open(copy, "r+");
-    // The middle of the millisecond, so that no rounding changes it.
-    const seconds = (source.createdMs + 0.5) / 1_000;
-    try {
-      await file.utimes(seconds, seconds);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await describeSnapshot(dir, name, source.description);
-    await rename(copy, snapshotPath(dir, name));
-  }
+  if (!here.has(name)) await placeSnapshot(dir, await receiveCopy(dir, source, {}), { ...source, name });
   for (const folder of [snapshotFolder(dir), volumeDirectory(dir)]) await syncDirectory(folder);
   return name;
+}
+
+/** Makes the complete `copy` of a snapshot from elsewhere a snapshot here. The caller syncs the folder. */
+export async function placeSnapshot(dir: RunDir, copy: string, snapshot: VolumeSnapshot): Promise<void> {
+  const file = await open(copy, "r+");
+  // The middle of the millisecond, so that no rounding changes it.
+  const seconds = (snapshot.createdMs + 0.5) / 1_000;
+  try {
+    await file.utimes(seconds, seconds);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+  await describeSnapshot(dir, snapshot.name, snapshot.description);
+  await rename(copy, snapshotPath(dir, snapshot.name));
 }
 
 /** Returns the path of a complete and durable copy. If this fails, nothing of it remains. */

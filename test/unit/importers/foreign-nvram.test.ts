@@ -9,6 +9,7 @@ import { afterAll, expect, test } from "vitest";
 import { latestTpmRecord, nvramOffsets, tpmBytes, variablesBytes } from "../../../src/base/nvram-format.ts";
 import { readForeignVm, withForeign } from "../../../src/importers/foreign-import.ts";
 import type { Mapped } from "../../../src/importers/foreign-spec.ts";
+import { fileDevice } from "../../../src/vm/block-device.ts";
 import { firmwareFiles, prepareVariables } from "../../../src/vm/uefi-variables.ts";
 import { skipWithout } from "../../optional-programs.ts";
 import { bootDisk } from "../../system/boot-disk.ts";
@@ -70,7 +71,7 @@ test("the worker converts variables of the 2 MiB firmware", async ({ skip }) => 
   const { spec, nvram } = await imported({ efidisk0: join(scratch, "small.fd") });
   writeFileSync(join(scratch, "disk.raw"), nvram);
   const file = await open(join(scratch, "disk.raw"), "r+");
-  await prepareVariables(file, spec).finally(() => file.close());
+  await prepareVariables(fileDevice(file), spec).finally(() => file.close());
   const store = readFileSync(join(scratch, "disk.raw")).subarray(nvramOffsets.secure);
   expect(store.subarray(0, 100)).toEqual(readFileSync(firmwareFiles.secure.variables).subarray(0, 100));
   expect(store.subarray(100, 50_000).equals(variables.subarray(100, 50_000))).toBe(true);

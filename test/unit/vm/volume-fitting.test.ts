@@ -6,6 +6,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import type { VmSpec } from "../../../src/machine/model/records.ts";
 import { type NewDisk, withLargerRange, withNewDisk } from "../../../src/machine/model/vm-disks.ts";
 import { disksOf, gapsOf, type Volume } from "../../../src/machine/model/volume-layout.ts";
+import { fileDevice } from "../../../src/vm/block-device.ts";
 import { fitVolume, freeGaps } from "../../../src/vm/volume-fitting.ts";
 
 const mebibyte = 1024 * 1024;
@@ -62,7 +63,7 @@ async function fitPartly(volume: Volume, steps: number): Promise<boolean> {
       };
     },
   });
-  return fitVolume(failing, volume).then(
+  return fitVolume(fileDevice(failing), volume).then(
     () => true,
     () => false,
   );
@@ -73,7 +74,7 @@ test("disks that became larger keep their content, whenever the machine fails", 
   for (let steps = 0; !isComplete; steps += 1) {
     await file.truncate(0);
     let volume = add(first, "data", 3);
-    await fitVolume(file, volume);
+    await fitVolume(fileDevice(file), volume);
     for (const name of ["root", "data"]) await write(volume, name, `${name}!`);
     // An older copy, such as a snapshot, gets the same disks.
     volume = grow(grow(add(grow(volume, "root", 4), "logs", 1), "data", 5), "root", 7);
@@ -84,7 +85,7 @@ test("disks that became larger keep their content, whenever the machine fails", 
     ]);
     isComplete = await fitPartly(volume, steps);
     expect(isComplete).toBe(steps >= 9);
-    await fitVolume(file, volume);
+    await fitVolume(fileDevice(file), volume);
     expect((await file.stat()).size).toBe(22 * mebibyte);
     for (const [name, formerMib] of [
       ["root", 2],
@@ -96,14 +97,14 @@ test("disks that became larger keep their content, whenever the machine fails", 
       ]);
     // What the guest writes then is not replaced by the former content.
     await write(volume, "root", "new");
-    await fitVolume(file, volume);
+    await fitVolume(fileDevice(file), volume);
     expect(await read(volume, "root", 0, 3)).toBe("new");
   }
 });
 
 test("only the room of ranges that no disk uses is freed", async () => {
   let volume = add(add(first, "data", 2), "logs", 1);
-  await fitVolume(file, volume);
+  await fitVolume(fileDevice(file), volume);
   await file.write(Buffer.alloc(5 * mebibyte, "x"), 0, 5 * mebibyte, 0);
   volume = { ...volume, disks: disksOf(volume).filter(({ name }) => name !== "data") };
   expect(gapsOf(volume)).toEqual([{ offsetMib: 2, diskMib: 2 }]);
