@@ -41,6 +41,7 @@ export interface Planted {
     | "LeaseTerms"
     | "Recovery"
     | "Resync"
+    | "SharedVolumes"
     | "Shards";
   readonly from: string;
   readonly to: string;

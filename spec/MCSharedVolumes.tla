@@ -1,0 +1,4 @@
+-------------------------- MODULE MCSharedVolumes --------------------------
+(* Starts, failovers, live migrations, replacements, and a restored cluster. *)
+EXTENDS SharedVolumes
+=============================================================================
