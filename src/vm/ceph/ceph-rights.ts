@@ -1,0 +1,41 @@
+/** The rights, in Ceph's word "caps", of the key of a pool and of the keys of its VMs. */
+
+import { assert } from "../../base/assert.ts";
+
+/** The name of a VM's namespace is also that of its Ceph user. The key of the pool manages only such users. */
+const vmNamePattern = "blixard-[0-9a-z-]+";
+
+/** It reads the maps of the cluster. Unlike `profile rbd`, it cannot blocklist other clients. */
+const vmMonitorCap = "profile simple-rados-client";
+/** These allow nothing. Ceph refuses an empty cap. */
+const vmManagerCap = "allow command none";
+const vmMetadataCap = "allow r path=/blixard-none";
+
+/** Returns the arguments of `ceph auth` for the key of one VM. */
+export function vmCaps(cephPool: string, namespace: string): readonly string[] {
+  assert(new RegExp(`^${vmNamePattern}$`).test(namespace), "the namespace of a VM begins with blixard-");
+  const osd = `profile rbd pool=${cephPool} namespace=${namespace}`;
+  return ["mon", vmMonitorCap, "osd", osd, "mgr", vmManagerCap, "mds", vmMetadataCap];
+}
+
+/**
+ * Returns the arguments of `ceph auth` for the key of a pool. Ceph checks only the arguments that a cap names, so the
+ * cap names those for managers and metadata servers, too. Otherwise this key could create a stronger one.
+ */
+export function poolCaps(cephPool: string): readonly string[] {
+  const entity = "entity prefix client.blixard-";
+  const osd = `profile rbd pool=${cephPool.replaceAll(".", "[.]")} namespace=${vmNamePattern}`;
+  const caps = `caps_mon="${vmMonitorCap}" caps_osd regex "${osd}" caps_mgr="${vmManagerCap}" caps_mds="${vmMetadataCap}"`;
+  const monitor = [
+    "profile rbd",
+    `allow command "auth get-or-create-key" with ${entity} ${caps}`,
+    `allow command "auth rm" with ${entity}`,
+  ];
+  return ["mon", monitor.join(", "), "osd", `profile rbd pool=${cephPool}`];
+}
+
+/** Returns the command for a shell that gives a user the rights for a pool. */
+export function capsCommand(user: string, cephPool: string): string {
+  const words = poolCaps(cephPool).map((word) => (word.includes(" ") ? `'${word}'` : word));
+  return `ceph auth caps client.${user} ${words.join(" ")}`;
+}
