@@ -1,5 +1,5 @@
 /**
- * Checks the files of volumes on this worker before they are used (`vm/volume-integrity.ts`), and reports their damage.
+ * Checks volumes and their copies on this worker before they are used, and reports their damage.
  * A damaged file is never filled up with zeros, and never copied over another one, unless an operator asks for that.
  */
 
@@ -15,7 +15,8 @@ import type { VmRecord, VmSpec } from "../../machine/model/records.ts";
 import { clientOfNode } from "../../machine/model/requester.ts";
 import { layoutOf } from "../../machine/model/snapshot-layout.ts";
 import { copyInSync, getVmByUuid } from "../../machine/state/query.ts";
-import { volumeFiles } from "../host/concrete.ts";
+import type { VolumeStore } from "../../vm/volume-store.ts";
+import { volumeFiles, volumeOf } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 
 export type DiskCheckOptions = Pick<ExecutorOptions, "self" | "runs" | "machine" | "requests" | "dialNode" | "log">;
@@ -39,10 +40,13 @@ export class DiskChecks {
     this.#users = users;
   }
 
-  /** Returns the damage of a file that must exist, after it is reported; otherwise null. */
-  async find(uuid: string): Promise<Damage | null> {
-    const damage = await volumeFiles.inspect(this.#options.runs.of(uuid), this.#users.isRunning(uuid));
-    if (damage !== null) await this.#handle(uuid, damage);
+  /**
+   * Returns the damage of a volume that must exist, after it is reported; otherwise null. The cluster records damage
+   * for each worker, so that of a shared volume is not reported.
+   */
+  async find(uuid: string, volume = this.#volumeOf(uuid)): Promise<Damage | null> {
+    const damage = await volume.inspect(this.#users.isRunning(uuid));
+    if (damage !== null && !volume.isShared) await this.#handle(uuid, damage);
     return damage;
   }
 
@@ -54,18 +58,21 @@ export class DiskChecks {
     return damage;
   }
 
-  async requireIntact(uuid: string): Promise<void> {
-    const damage = await (this.#users.isRunning(uuid) ? this.find(uuid) : this.findBeforeUse(uuid));
+  async requireIntact(uuid: string, volume = this.#volumeOf(uuid)): Promise<void> {
+    const damage = await (this.#users.isRunning(uuid) ? this.find(uuid, volume) : this.findBeforeUse(uuid, volume));
     if (damage === null) return;
     const name = getVmByUuid(this.#options.machine(), uuid)?.spec.name ?? "VM";
     throw new UserError(damage.kind === "missing" ? "NOT_FOUND" : "DISK_FAILED", damage.detail, {
       node: this.#options.self,
-      next: `\`blixard vm restart ${name} --wait\` starts the VM from its second copy, or says what is left.`,
+      next: volume.isShared
+        ? "Check the storage of its pool. `blixard vm restore` creates a new VM from a backup."
+        : `\`blixard vm restart ${name} --wait\` starts the VM from its second copy, or says what is left.`,
     });
   }
 
   /** Reports a read that has failed somewhere in the file. */
   async noteReadError(uuid: string, error: unknown): Promise<void> {
+    if (this.#volumeOf(uuid).isShared) return;
     if (error instanceof UserError && error.code === "DISK_FAILED" && (await this.find(uuid)) === null)
       await this.#tryReport(uuid, { kind: "unreadable", detail: error.message });
   }
@@ -74,6 +81,8 @@ export class DiskChecks {
   async prepare(uuid: string, spec: VmSpec, hasRun: boolean): Promise<Damage | undefined> {
     const { runs } = this.#options;
     const dir = runs.of(uuid);
+    // The driver fits a shared volume, after its former writers are fenced. No copy could replace it.
+    if (volumeOf(dir).isShared) return hasRun ? void (await this.requireIntact(uuid)) : undefined;
     if (spec.diskMib === 0 || (!hasRun && !(await runs.hadVolume(dir)))) return undefined;
     const damage = await this.findBeforeUse(uuid);
     if (damage !== null) return damage;
@@ -85,14 +94,19 @@ export class DiskChecks {
   }
 
   /** Like `find`, for a stopped VM that is about to start or move, after which its second copy may be overwritten. */
-  async findBeforeUse(uuid: string): Promise<Damage | null> {
-    const damage = (await this.find(uuid)) ?? (await this.#compareWithCopy(uuid));
+  async findBeforeUse(uuid: string, volume = this.#volumeOf(uuid)): Promise<Damage | null> {
+    if (volume.isShared) return this.find(uuid, volume);
+    const damage = (await this.find(uuid, volume)) ?? (await this.#compareWithCopy(uuid));
     if (damage !== null || !(await this.#isWrittenAtRest(uuid))) return damage;
     const { runs } = this.#options;
     const detail = `another program has changed the disk ${runs.volumeOf(runs.of(uuid))} while the VM was stopped; the second copy becomes a snapshot before its resync`;
     await this.report(uuid, { kind: "changed", detail }, true);
     await volumeFiles.removeEqualMark(runs.of(uuid));
     return null;
+  }
+
+  #volumeOf(uuid: string): VolumeStore {
+    return volumeOf(this.#options.runs.of(uuid));
   }
 
   async #isWrittenAtRest(uuid: string): Promise<boolean> {

@@ -16,15 +16,9 @@ import type { Init } from "../../transport/wire.ts";
 import type { Grant } from "../../shell/job-grants.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
 import type { HeldVolume, WriteTracking } from "../../vm/held-volume.ts";
+import type { VolumeStore } from "../../vm/volume-store.ts";
 import { titleOf } from "../../base/workload-name.ts";
-import {
-  canShare,
-  holdStillVolume,
-  readChunk,
-  sectionOf,
-  snapshotFiles,
-  trackRestingVolume,
-} from "../host/concrete.ts";
+import { canShare, FileVolume, readChunk, sectionOf, volumeOf } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { heartbeat } from "./heartbeat.ts";
 import type { JobClient, LocalVms, VmGrant } from "./local-vms.ts";
@@ -89,26 +83,28 @@ export class HeldVolumes {
 
   /** Holds the copy of the volume of a VM that this worker keeps, while the VM is elsewhere. */
   async *holdCopy(vm: VmRecord, client: Reader): AsyncGenerator<Init<HeldDisk>> {
-    const { self: nodeId } = this.#options;
+    const { self: nodeId, runs } = this.#options;
     const id = randomUUID();
     const described = { id, nodeId, uuid: vm.uuid, spec: JSON.stringify(withNextSettings(vm).spec) };
     const grant = await this.#vms.beginJob(vm.uuid, "read", client);
     try {
-      await this.#vms.disks.requireIntact(vm.uuid);
-      yield* this.#serve(id, await this.#openFile(vm.uuid), described, client.signal, grant);
+      const copy = new FileVolume(runs.of(vm.uuid));
+      await this.#vms.disks.requireIntact(vm.uuid, copy);
+      yield* this.#serve(id, await this.#holdAtRest(vm.uuid, copy), described, client.signal, grant);
     } finally {
       grant.end();
     }
   }
 
-  /** Holds a snapshot that this worker stores. It never changes, so this is no job. `layout` has its disks. */
+  /** Holds a snapshot of `volume`. It never changes, so this is no job. `layout` has its disks. */
   async *holdSnapshot(
     vm: VmRecord,
+    volume: VolumeStore,
     snapshot: string,
     layout: Volume | undefined,
     signal: AbortSignal,
   ): AsyncGenerator<Init<HeldDisk>> {
-    const { self: nodeId, runs } = this.#options;
+    const { self: nodeId } = this.#options;
     const { spec } = withNextSettings(vm);
     const { disks: _, ...withoutDisks } = spec;
     // Firmware that came later needs the place that it has in the present layout.
@@ -121,14 +117,12 @@ export class HeldVolumes {
       snapshot,
       spec: JSON.stringify(isUsable ? { ...withoutDisks, ...layout } : spec),
     };
-    yield* this.#serve(id, await snapshotFiles.hold(runs.of(vm.uuid), snapshot), described, signal);
+    yield* this.#serve(id, await volume.holdSnapshot(snapshot), described, signal);
   }
 
-  async #openFile(uuid: string, tracking?: WriteTracking): Promise<HeldVolume> {
-    const { runs } = this.#options;
+  #holdAtRest(uuid: string, volume: VolumeStore, tracking?: WriteTracking): Promise<HeldVolume> {
     const isInUse = (): boolean => this.#vms.hasJob(uuid, "run", "start", "delete", "restore", "resync");
-    const held = await holdStillVolume(runs.volumeOf(runs.of(uuid)), isInUse);
-    return tracking?.lasts === true ? trackRestingVolume(runs.of(uuid), held, tracking, isInUse) : held;
+    return volume.hold(isInUse, tracking);
   }
 
   async *#serve(
@@ -200,9 +194,10 @@ export class HeldVolumes {
   }
 
   async #openUnchecked({ uuid, spec }: VmRecord, { handle }: VmGrant<"backup">, tracking?: WriteTracking) {
-    const { self } = this.#options;
+    const { self, runs } = this.#options;
     // Only the driver `qemu` takes the marks of a volume at rest before it starts a guest.
-    if (handle === undefined) return this.#openFile(uuid, spec.driver === "qemu" ? tracking : undefined);
+    if (handle === undefined)
+      return this.#holdAtRest(uuid, volumeOf(runs.of(uuid)), spec.driver === "qemu" ? tracking : undefined);
     if (handle.holdVolume === undefined)
       throw new UserError("WRONG_STATE", `${titleOf(spec.name)} runs, so its disk changes while it is read`, {
         node: self,

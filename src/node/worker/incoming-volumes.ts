@@ -6,8 +6,9 @@
 import { atNode, UserError } from "../../base/errors.ts";
 import type { DiskChunk, IncomingDisk } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import type { IncomingVolume, NewVolume } from "../../vm/incoming-volume.ts";
-import { openIncomingVolume } from "../host/concrete.ts";
+import type { NewVolume } from "../../vm/incoming-volume.ts";
+import type { ArrivedVolume, VolumeDraft } from "../../vm/volume-store.ts";
+import { FileVolume } from "../host/concrete.ts";
 import { volumePieces } from "./volume-pieces.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { heartbeat, reportUntil } from "./heartbeat.ts";
@@ -37,7 +38,7 @@ const dialMs = 5_000;
 export class IncomingVolumes {
   readonly #options: Options;
   readonly #held: HeldVolumes;
-  readonly #volumes = new Map<string, IncomingVolume>();
+  readonly #volumes = new Map<string, VolumeDraft>();
 
   constructor(options: Options, held: HeldVolumes) {
     this.#options = options;
@@ -71,18 +72,18 @@ export class IncomingVolumes {
     }
   }
 
-  #open(awaited: AwaitedVolume, onBytes: OnBytes, signal: AbortSignal): Promise<IncomingVolume> {
+  #open(awaited: AwaitedVolume, onBytes: OnBytes, signal: AbortSignal): Promise<VolumeDraft> {
     const { uuid, bytes, dataBytes, like, likeNodeId, copies } = awaited;
     const { self, runs } = this.#options;
     if (copies && like !== "" && likeNodeId !== self) return this.#fetch(awaited, onBytes, signal);
     const copying = copies ? { signal, onBytes } : undefined;
     return this.#held.use(like, (volume) =>
-      openIncomingVolume(runs.of(uuid, awaited.storage), { bytes, dataBytes, like: volume, copying }),
+      new FileVolume(runs.of(uuid, awaited.storage)).receive({ bytes, dataBytes, like: volume, copying }),
     );
   }
 
   /** Copies the volume as a move does. The source holds it, so it does not change meanwhile. */
-  async #fetch(awaited: AwaitedVolume, onBytes: OnBytes, signal: AbortSignal): Promise<IncomingVolume> {
+  async #fetch(awaited: AwaitedVolume, onBytes: OnBytes, signal: AbortSignal): Promise<VolumeDraft> {
     const { uuid, bytes, dataBytes, like: id, likeNodeId: nodeId } = awaited;
     const { dialNode, runs } = this.#options;
     const source = dialNode(nodeId, dialMs);
@@ -93,7 +94,7 @@ export class IncomingVolumes {
       onProgress: (progress) => onBytes(progress.bytes),
     };
     try {
-      return await openIncomingVolume(runs.of(uuid, awaited.storage), { bytes, dataBytes, fetching });
+      return await new FileVolume(runs.of(uuid, awaited.storage)).receive({ bytes, dataBytes, fetching });
     } catch (error) {
       if (!(error instanceof UserError) || error.code !== "UNREACHABLE") throw error;
       throw new UserError(error.code, `the copy of the disk was interrupted: ${error.message}`, {
@@ -143,11 +144,11 @@ export class IncomingVolumes {
     }
   }
 
-  /** Calls `take` with the path of the complete volume, which must have this size. It accepts no more chunks. */
+  /** Calls `take` with the complete volume, which must have this size. It accepts no more chunks. */
   async handOver(
     uuid: string,
     { chunks, diskMib }: { readonly chunks: number; readonly diskMib: number },
-    take: (file: string) => Promise<void>,
+    take: (arrived: ArrivedVolume) => Promise<void>,
   ): Promise<void> {
     const volume = this.#of(uuid);
     if (volume.bytes !== diskMib * 2 ** 20)
@@ -159,7 +160,7 @@ export class IncomingVolumes {
     await volume.handOver(chunks, take);
   }
 
-  #of(uuid: string): IncomingVolume {
+  #of(uuid: string): VolumeDraft {
     const volume = this.#volumes.get(uuid);
     if (volume !== undefined) return volume;
     throw new UserError("CONFLICT", "this worker does not expect the disk any more", {

@@ -121,7 +121,7 @@ export class SnapshotDuty {
   /** Returns null if the pool of the VM is unavailable. */
   async #list(uuid: string): Promise<readonly ReportedSnapshot[] | null> {
     try {
-      return (await this.#snapshots.list(uuid)).flatMap(({ name, usedBytes }) =>
+      return (await this.#snapshots.listFiles(uuid)).flatMap(({ name, usedBytes }) =>
         isName(name) ? [{ uuid, name, usedMib: Math.ceil(usedBytes / mebibyte) }] : [],
       );
     } catch (error) {

@@ -1,11 +1,18 @@
-/** Snapshots that this worker stores. They are files beside the volume of their VM, or beside a copy of it. */
+/**
+ * Snapshots that this worker answers for: its files beside a volume or a copy, and the snapshots of the shared volumes
+ * of its own VMs.
+ */
 
-import { atNode } from "../../base/errors.ts";
+import { atNode, UserError } from "../../base/errors.ts";
+import { briefMs } from "../../base/time-limits.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { layoutOf } from "../../machine/model/snapshot-layout.ts";
 import type { Volume } from "../../machine/model/volume-layout.ts";
+import { getVmByUuid } from "../../machine/state/query.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
-import { poolFiles, type VolumePiece, type VolumeSnapshot, snapshotFiles } from "../host/concrete.ts";
+import type { ArrivedVolume, Replacement, VolumeStore } from "../../vm/volume-store.ts";
+import { FileVolume, snapshotFiles, volumeOf } from "../host/concrete.ts";
+import type { SnapshotSource, VolumePiece, VolumeSnapshot } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { HeldVolumes } from "./held-volumes.ts";
 import type { JobClient, LocalVms, VmGrant } from "./local-vms.ts";
@@ -52,24 +59,42 @@ export class Snapshots {
     this.#held = held;
   }
 
-  list(uuid: string): Promise<readonly VolumeSnapshot[]> {
-    const dir = this.#runs.of(uuid);
-    return poolFiles.unlessStalled(dir, () => snapshotFiles.list(dir));
+  /** A snapshot of a shared volume hides a file of the same name, which is from the time before the volume moved. */
+  async list(uuid: string): Promise<readonly VolumeSnapshot[]> {
+    // The caller may know already that this worker has become the owner.
+    if (volumeOf(this.#runs.of(uuid)).isShared) await this.#options.requests.linearize(briefMs);
+    const shared = (await this.#ownSharedVolume(uuid)?.listSnapshots()) ?? [];
+    const files = await this.listFiles(uuid);
+    return [...shared, ...files.filter((file) => !shared.some(({ name }) => name === file.name))];
+  }
+
+  /** Returns the snapshots that take room on this worker. */
+  listFiles(uuid: string): Promise<readonly VolumeSnapshot[]> {
+    return new FileVolume(this.#runs.of(uuid)).listSnapshots();
+  }
+
+  /** Returns the store that has a snapshot of `list`. */
+  async storeOf(uuid: string, name: string): Promise<VolumeStore> {
+    const shared = this.#ownSharedVolume(uuid);
+    const isShared = shared !== null && (await shared.listSnapshots()).some((one) => one.name === name);
+    return isShared ? shared : new FileVolume(this.#runs.of(uuid));
+  }
+
+  #ownSharedVolume(uuid: string): VolumeStore | null {
+    const volume = volumeOf(this.#runs.of(uuid));
+    return volume.isShared && getVmByUuid(this.#options.machine(), uuid)?.owner === this.#self ? volume : null;
   }
 
   /** Also while the VM runs. The copy ends when the client has gone. */
   create(vm: VmRecord, name: string, onBytes: OnBytes, client: JobClient): Promise<Partial<Freeze>> {
     return this.#change(vm.uuid, "snapshot", client, async (grant, signal) => {
-      const volume = await this.#held.open(vm, grant);
+      const volume = volumeOf(this.#runs.of(vm.uuid));
+      const held = await this.#held.open(vm, grant);
       try {
-        await snapshotFiles.create(this.#runs.of(vm.uuid), name, volume, {
-          layout: layoutOf(vm.spec),
-          onBytes,
-          signal,
-        });
-        return volume;
+        await volume.createSnapshot(name, held, { layout: layoutOf(vm.spec), onBytes, signal });
+        return held;
       } finally {
-        await volume.release();
+        await held.release();
       }
     });
   }
@@ -77,25 +102,25 @@ export class Snapshots {
   /** The VM must not run. Returns the names of the newer disks that may lack data, because the volume was damaged. */
   revert(vm: VmRecord, rollback: Rollback): Promise<readonly string[]> {
     const { snapshot, saved, former, remote, client } = rollback;
-    const dir = this.#runs.of(vm.uuid);
     return this.#change(vm.uuid, "restore", client, async (grant, signal) => {
       const onBytes: OnBytes = (bytes, total) => {
         grant.noteProgress(bytes, total);
         rollback.onBytes(bytes, total);
       };
-      const announce = await beginReplacement(this.#options, vm, "a snapshot is restored");
+      const replacement = await this.#beginReplacement(vm, former, "a snapshot is restored");
       await rollback.addDisks(vm);
-      const copy = await (snapshot.node === this.#self
-        ? snapshotFiles.copy(dir, snapshot.name, { onBytes, signal })
-        : remote.read(snapshot, signal, (source) => snapshotFiles.fetch(dir, source, onBytes)));
-      return snapshotFiles.completeCopy(copy, async () => {
-        const { spec } = requireOwnVolume(this.#options, vm);
-        const incomplete = saved === undefined ? [] : await snapshotFiles.arrange(dir, copy, saved, spec);
-        announce();
-        await snapshotFiles.replace(dir, copy, former, layoutOf(vm.spec));
-        return incomplete;
-      });
+      const volume = volumeOf(this.#runs.of(vm.uuid));
+      // Files from the time before a volume became shared are read like those of another worker.
+      const isOwn =
+        snapshot.node === this.#self && (await this.storeOf(vm.uuid, snapshot.name)).isShared === volume.isShared;
+      const lend = <T>(use: (source: SnapshotSource) => Promise<T>): Promise<T> => remote.read(snapshot, signal, use);
+      return volume.rollBack({ ...replacement, snapshot: isOwn ? snapshot.name : lend, saved, onBytes, signal });
     });
+  }
+
+  async #beginReplacement(vm: VmRecord, former: string, reason: string): Promise<Replacement> {
+    const announce = await beginReplacement(this.#options, vm, reason);
+    return { former, layout: layoutOf(vm.spec), present: () => requireOwnVolume(this.#options, vm).spec, announce };
   }
 
   /** Copies a snapshot from another worker, and returns its name here. */
@@ -116,13 +141,22 @@ export class Snapshots {
     return snapshotFiles.read(this.#runs.of(uuid), name, createdMs, section);
   }
 
-  /** Like `revert`, with a complete `file` that becomes the volume. `prepare` runs first, when the VM cannot start. */
-  replace(uuid: string, file: string, former: string, user: string, prepare: () => Promise<VmRecord>): Promise<void> {
+  /** Like `revert`, with content that a client has sent. `prepare` runs first, when the VM cannot start. */
+  replace(
+    uuid: string,
+    arrived: ArrivedVolume,
+    former: string,
+    user: string,
+    prepare: () => Promise<VmRecord>,
+  ): Promise<void> {
     return this.#change(uuid, "restore", { user }, async () => {
       const vm = await prepare();
-      const announce = await beginReplacement(this.#options, vm, "a backup is restored");
-      announce();
-      await snapshotFiles.replace(this.#runs.of(uuid), file, former, layoutOf(vm.spec));
+      const volume = volumeOf(this.#runs.of(uuid));
+      if (volume.isShared === (arrived.kind === "file"))
+        throw new UserError("CONFLICT", `VM ${vm.spec.name} has moved to another pool while its disks were sent`, {
+          next: "Its disks were not replaced. Run the command again.",
+        });
+      await volume.replace(arrived, await this.#beginReplacement(vm, former, "a backup is restored"));
     });
   }
 
@@ -153,7 +187,7 @@ export class Snapshots {
 
   /** With `createdMs`, a snapshot of another time is not deleted. */
   async remove(uuid: string, name: string, createdMs?: number): Promise<void> {
-    await snapshotFiles.remove(this.#runs.of(uuid), name, createdMs);
+    await (await this.storeOf(uuid, name)).removeSnapshot(name, createdMs);
     await this.#onChange(uuid);
   }
 }

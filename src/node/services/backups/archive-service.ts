@@ -110,7 +110,8 @@ async function* holdSnapshot(
   requireWholeSnapshot(chosen);
   if (chosen.node === parts.self) {
     await recordAccess(parts, context, "vm-read-disk", vm.spec.name);
-    return yield* parts.heldVolumes.holdSnapshot(vm, chosen.name, chosen.description?.layout, context.signal);
+    const volume = await parts.snapshots.storeOf(vm.uuid, chosen.name);
+    return yield* parts.heldVolumes.holdSnapshot(vm, volume, chosen.name, chosen.description?.layout, context.signal);
   }
   const worker = dialWorker(parts, chosen.node, context);
   try {

@@ -1,6 +1,6 @@
 /**
  * `vm restore --in-place`: a stopped VM gets a volume that a client has sent. Nothing changes before the volume is
- * complete and durable on the worker of the VM. Then one rename replaces the file.
+ * complete and durable in the pool of the VM.
  */
 
 import { UserError } from "../../../base/errors.ts";
@@ -75,8 +75,8 @@ export async function replaceDisk(
   };
   const former = datedName("before-restore");
   const sent = { chunks: request.chunks, diskMib: layout.diskMib };
-  await parts.incomingVolumes.handOver(request.uuid, sent, (file) =>
-    parts.snapshots.replace(vm.uuid, file, former, jobClientOf(context).user, prepare),
+  await parts.incomingVolumes.handOver(request.uuid, sent, (arrived) =>
+    parts.snapshots.replace(vm.uuid, arrived, former, jobClientOf(context).user, prepare),
   );
   return { ...answer, former };
 }
