@@ -62,21 +62,8 @@ import {
   requireVolume,
   syncArrivingVolume,
 } from "../../vm/volume-file.ts";
-import {
-  completeCopy,
-  copySnapshot,
-  createSnapshot,
-  fetchSnapshot,
-  holdSnapshot,
-  listSnapshots,
-  readSnapshot,
-  receiveSnapshot,
-  removeSnapshot,
-  replaceVolume,
-  undoReplacements,
-} from "../../vm/volume-snapshots.ts";
+import { listSnapshots, readSnapshot, receiveSnapshot, undoReplacements } from "../../vm/volume-snapshots.ts";
 import { giveUpVolume, keepVolume, separateVolume, setVolumeAside } from "../../vm/kept-volume.ts";
-import { arrangeDisks } from "../../vm/rollback-layout.ts";
 import {
   acceptVolume,
   hasSizeRecord,
@@ -85,10 +72,9 @@ import {
   placeVolume,
   truncation,
 } from "../../vm/volume-integrity.ts";
-import { dropRestingMarks, trackRestingVolume } from "../../vm/backup-marks.ts";
-import { holdStillVolume } from "../../vm/held-volume.ts";
+import { dropRestingMarks } from "../../vm/backup-marks.ts";
 import { canShare } from "../../vm/shared-file.ts";
-import { IncomingVolume, removeIncomingVolumes } from "../../vm/incoming-volume.ts";
+import { removeIncomingVolumes } from "../../vm/incoming-volume.ts";
 import { connectBoth } from "../../vm/qemu/disk-mirror.ts";
 import {
   clearRunDirectory,
@@ -432,23 +418,15 @@ export async function endOfConsole(dir: RunDir, characters: number): Promise<str
   return text.slice(-characters).replace(/^[\udc00-\udfff]/, "");
 }
 
-/** Opens a volume that a client sends for a VM that is to be created. */
-export const openIncomingVolume = IncomingVolume.open;
+export { FileVolume } from "../../vm/file-volume.ts";
+export { volumeOf } from "../../vm/volume-choice.ts";
 
 /** Snapshots in the run directory of a VM. */
 export const snapshotFiles = {
   list: listSnapshots,
-  create: createSnapshot,
-  hold: holdSnapshot,
-  copy: copySnapshot,
-  fetch: fetchSnapshot,
-  completeCopy,
-  arrange: arrangeDisks,
   receive: receiveSnapshot,
   read: readSnapshot,
-  replace: replaceVolume,
   setAside: setVolumeAside,
-  remove: removeSnapshot,
 };
 
 /** The place of the files of a VM among the pools. */
@@ -522,8 +500,6 @@ export {
   maxMessageBytes,
   inspectRun,
   probeOf,
-  holdStillVolume,
-  trackRestingVolume,
   dropRestingMarks,
   readChunk,
   readSection,
