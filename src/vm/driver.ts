@@ -224,6 +224,17 @@ export interface VmLink {
   detach(): Promise<void>;
 }
 
+/** The right of a process to write a shared volume. Until it has that, its guest cannot run. It outlives the daemon. */
+export interface VmAdmission {
+  readonly isAdmitted: boolean;
+  /** Waits until the process has opened the volume. Returns its number of connections, which never changes. */
+  connections(): Promise<number>;
+  /** Returns the addresses with which it was admitted, or null. */
+  addresses(): Promise<readonly string[] | null>;
+  /** The cluster must have committed these addresses. The guest runs from `VmHandle.resume` on. */
+  admit(addresses: readonly string[]): Promise<void>;
+}
+
 export type GuestDisks = Volume & Pick<VmSpec, "cdrom">;
 
 /** Disks that a guest gets, loses or gets in another size only at its next start. */
@@ -322,6 +333,8 @@ export interface VmHandle {
   readonly backupMarks?: BackupMarks | undefined;
   /** Undefined if the driver cannot write a second copy. */
   readonly link?: VmLink | undefined;
+  /** Undefined unless the volume is shared. */
+  readonly admission?: VmAdmission | undefined;
   /** Returns the network addresses that the guest reports. Undefined if it has no agent that knows them. */
   readonly addresses?: ((spec: VmSpec) => Promise<readonly string[]>) | undefined;
   /**
@@ -358,7 +371,8 @@ export interface VmDriver {
   /**
    * Starts a VM. Resolves when the process exists and its identity is on disk. A second call returns the same process.
    * With `leaseUntilMs`, the lease is enforced from the first moment. With `waits`, the guest does not run until the VM
-   * has received its memory. With `linkedSince`, it does not run until it is linked, or until `link.detach`.
+   * has received its memory. With `linkedSince`, it does not run until it is linked, or until `link.detach`. On a
+   * shared volume, which must be fit for it, it does not run until it is admitted and resumed.
    */
   start(
     spec: VmSpec,

@@ -10,7 +10,6 @@ import type { DriverName, VmSpec } from "../machine/model/records.ts";
 import { sinceBootMs } from "./boot-clock.ts";
 import {
   arrivingVolume,
-  ensureVolume,
   makeArrivingVolume,
   removeArrivingVolume,
   requireVolume,
@@ -33,7 +32,6 @@ import {
   type StoredIdentity,
   uuidOf,
   volumeDirectory,
-  volumePath,
   writeJson,
 } from "./run-directory.ts";
 import { spawned, SupervisedVm } from "./supervised-vm.ts";
@@ -42,6 +40,8 @@ import { Watchdog } from "./watchdog.ts";
 import { findVmProcess, isRunning, processState, recognize, signalVm } from "./vm-process.ts";
 import { kindOf, titleOf } from "../base/workload-name.ts";
 import { makeVolumeDirectory, unlessStalled } from "./volume-directory.ts";
+import { volumeOf } from "./volume-choice.ts";
+import type { VolumeStore } from "./volume-store.ts";
 import { withOrdinaryOomScore } from "../system/oom-score.ts";
 import { grant } from "./confined-directory.ts";
 
@@ -106,10 +106,14 @@ class LocalDriver implements VmDriver {
     const running = await this.#running(dir);
     if (running !== null) return running;
 
-    if (waits === false) await requireVolume(dir, spec);
-    if (waits === "in-place") await requireWholeCopy(dir, spec);
+    const volume = this.#volumeOf(spec, dir);
+    const hasFile = spec.diskMib > 0 && !volume.isShared;
+    assert(!volume.isShared || waits !== true, "a live migration sends no shared volume");
+    if (hasFile && waits === false) await requireVolume(dir, spec);
+    if (hasFile && waits === "in-place") await requireWholeCopy(dir, spec);
+    if (volume.isShared && waits === "in-place") await requireGrown(volume, spec);
     await clearRunDirectory(dir);
-    if (spec.diskMib > 0) await makeVolumeDirectory(dir, uuid);
+    if (hasFile) await makeVolumeDirectory(dir, uuid);
     const prepared = await this.#mechanism.prepare(spec, uuid, dir, waits);
     const command =
       linkedSince === undefined
@@ -117,9 +121,9 @@ class LocalDriver implements VmDriver {
         : await this.#mechanism.awaitingLink?.(prepared, dir, linkedSince, waits !== false);
     assert(command !== undefined, "a VM with a second copy has a driver that can link it");
     if (waits === true) await makeArrivingVolume(dir, spec.diskMib);
-    if (waits === false) await ensureVolume(dir, spec);
-    if (spec.diskMib > 0)
-      await grant(dir, waits === true ? join(volumeDirectory(dir), arrivingVolume) : volumePath(dir), "write");
+    if (hasFile && waits === false) await volume.fit(spec);
+    if (hasFile && waits === true) await grant(dir, join(volumeDirectory(dir), arrivingVolume), "write");
+    else if (spec.diskMib > 0) await volume.grantAccess();
     const boot = presentBoot();
     const stored = { driver: this.name, name: spec.name, uuid, generation, pid: null, startTime: null, boot };
     await writeJson(dir, "identity.json", stored satisfies StoredIdentity);
@@ -148,9 +152,18 @@ class LocalDriver implements VmDriver {
   }
 
   async makeVolume(spec: VmSpec, dir: RunDir): Promise<void> {
+    const volume = this.#volumeOf(spec, dir);
     await makeRunDirectory(dir);
     await this.#mechanism.copyImageDisk?.(spec, dir);
-    await ensureVolume(dir, spec);
+    await volume.fit(spec);
+  }
+
+  #volumeOf({ name }: VmSpec, dir: RunDir): VolumeStore {
+    const volume = volumeOf(dir);
+    if (!volume.isShared || this.#mechanism.opensSharedVolumes === true) return volume;
+    throw new UserError("INVALID_ARGUMENT", `${titleOf(name)}: the driver ${this.name} cannot open a disk on Ceph`, {
+      next: "Use the driver qemu, or a local pool.",
+    });
   }
 
   async adopt(dir: RunDir): Promise<Adoption> {
@@ -231,6 +244,12 @@ class LocalDriver implements VmDriver {
     if (identity === null || isOfFormerBoot(stored) || recognize(identity, dir) !== "other") return null;
     return `process ${identity.pid} is alive and does not carry the uuid ${identity.uuid} on its command line`;
   }
+}
+
+/** The source of a live migration may still enlarge a shared volume, which the target would not notice. */
+async function requireGrown(volume: VolumeStore, { diskMib }: VmSpec): Promise<void> {
+  if ((await volume.size()) < diskMib * 1024 * 1024)
+    throw new UserError("DRIVER_FAILED", "the guest does not have its changed disks yet; `vm status` says why");
 }
 
 /** Whether the machine has restarted since the process of this identity was started. */

@@ -9,6 +9,7 @@ import type {
   GuestDisks,
   Probe,
   RunDir,
+  VmAdmission,
   VmIdentity,
   VmLink,
   VmMemory,
@@ -82,6 +83,8 @@ export interface VmControl {
   readonly backupMarks?: BackupMarks;
   /** See `VmHandle.link`. */
   readonly link?: VmLink;
+  /** See `VmHandle.admission`. */
+  readonly admission?: VmAdmission | undefined;
   close(): void;
 }
 
@@ -89,6 +92,8 @@ export interface Mechanism {
   readonly name: DriverName;
   /** Name of the socket of the guest's serial line in the run directory, if there is one. */
   readonly consoleSocket?: string;
+  /** Whether its processes can open a shared volume, and wait for their admission. Default: no. */
+  readonly opensSharedVolumes?: boolean;
   probe(): Promise<Probe>;
   /**
    * Checks the specification, prepares the files that the VM needs in `dir`, and returns the command. With `waits`, the

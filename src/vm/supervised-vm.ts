@@ -119,6 +119,10 @@ export class SupervisedVm implements VmHandle {
     return this.#control.link;
   }
 
+  get admission(): VmHandle["admission"] {
+    return this.#control.admission;
+  }
+
   get backupMarks(): VmHandle["backupMarks"] {
     return this.#control.backupMarks;
   }
@@ -168,7 +172,8 @@ export class SupervisedVm implements VmHandle {
 
   async stop(options: StopOptions): Promise<VmExit> {
     if (await this.#goneWithin(0)) return this.ended;
-    if (!options.force && (await this.#stopGracefully(options.graceMs))) return this.ended;
+    const canReact = this.admission?.isAdmitted !== false;
+    if (!options.force && canReact && (await this.#stopGracefully(options.graceMs))) return this.ended;
     await this.#note("kill");
     await this.#control.quit(forcedEnd.quitMs);
     signalKnown(this.identity, "SIGTERM");
@@ -229,7 +234,8 @@ export class SupervisedVm implements VmHandle {
 
   get fitDisks(): VmHandle["fitDisks"] {
     const fit = this.#control.fitDisks?.bind(this.#control);
-    if (fit === undefined) return undefined;
+    // The checks are those of a file.
+    if (fit === undefined || this.admission !== undefined) return fit;
     return async (volume) => {
       // A truncated file would be taken for one that waits for growth.
       if (await hasSizeRecord(this.#dir)) await requireIntactVolume(this.#dir, true);

@@ -44,8 +44,8 @@ import { BitmapExport } from "./bitmap-export.ts";
 import { blockNodes } from "./block-nodes.ts";
 import { bitmapsOf } from "./changed-blocks.ts";
 import { volumeNode } from "./qemu-arguments.ts";
-import { bypassNodes } from "./qemu-disks.ts";
 import { isQmpError, type Qmp } from "./qmp-commands.ts";
+import { bypassNodes } from "./growing-volume.ts";
 
 /** That of a hold is named `backup:SERIES:ID`. The names for a second copy have a slash (`changed-blocks.ts`). */
 const prefix = "backup:";

@@ -11,6 +11,7 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import type { DiskFault } from "../../machine/model/volume-record.ts";
 import type { RunDir } from "../driver.ts";
+import { usesSharedVolume } from "./qemu-admission.ts";
 import type { Qmp } from "./qmp-commands.ts";
 import { volumeDirectory } from "../volume-directory.ts";
 
@@ -121,6 +122,11 @@ export class DiskErrors {
     if (nowMs - this.#trouble.lastMs > calmMs) this.#trouble = { sinceMs: nowMs, lastMs: nowMs, retries: 0 };
     const trouble = this.#trouble;
     trouble.lastMs = nowMs;
+    // The room of this worker says nothing about a shared volume, and no second copy could take over.
+    if (usesSharedVolume(this.#dir)) {
+      this.#reason = "Ceph has refused to read or write its disk, and its worker tries again";
+      return false;
+    }
     const wasFull = this.#wasFull ?? (await this.#isFull());
     if (wasFull && !(await this.#hasRoom())) trouble.retries = 0;
     const isFull = wasFull && trouble.retries < mostFutileRetries;

@@ -49,6 +49,8 @@ interface MachineBase {
   readonly volume?: Volume | undefined;
   /** The file of the volume, relative to the run directory. Default: that of a VM without a pool. */
   readonly volumeFile?: string;
+  /** The protocol node of a shared volume, in place of the file. The guest then waits for `cont`. */
+  readonly sharedNode?: object | undefined;
   /** QEMU bypasses the page cache for the volume (`direct-io.ts`). */
   readonly isDirect?: boolean;
   /** The guest does not run until the VM has received its memory. */
@@ -141,7 +143,10 @@ export function qemuArguments(machine: QemuMachine): readonly string[] {
     ...(volume === undefined ? [] : volumeArguments(diskBus, volume, machine)),
     ...(boot === undefined ? [] : [...isoArguments(machine.iso), ...(machine.seed === false ? [] : seedDisk)]),
     ...(boot === undefined ? [] : agentPort(own(guestAgentSocket))),
-    ...(waits !== false ? ["-incoming", `unix:${own(memorySocket)}`, "-S"] : []),
+    ...(waits !== false ? ["-incoming", `unix:${own(memorySocket)}`] : []),
+    ...(waits !== false || machine.sharedNode !== undefined ? ["-S"] : []),
+    // Only QEMU may write the last state of the TPM into a shared volume, so it outlives its guest.
+    ...(machine.sharedNode !== undefined && pc.tpm === true ? ["-no-shutdown"] : []),
     "-sandbox", sandbox,
   ];
 }
@@ -290,13 +295,18 @@ export const rangePrefix = "range-";
  *     device ── range-100 ──┘
  */
 function volumeArguments(bus: Bus, volume: Volume, machine: MachineBase): readonly string[] {
-  const { waits, isDirect, volumeFile: file = volumeFile } = machine;
+  const { waits, isDirect, sharedNode, volumeFile: file = volumeFile } = machine;
   const filename = waits === true ? join(dirname(file), arrivingVolume) : file;
-  const top = ["-blockdev", JSON.stringify(volumeBlockdev(volumeNode, filename, isDirect))];
+  const own =
+    sharedNode === undefined
+      ? volumeBlockdev(volumeNode, filename, isDirect)
+      : rawOver(volumeNode, connectionOf(sharedNode, connectionNodes.first));
+  const top = ["-blockdev", JSON.stringify(own)];
   if (bus === "device" && volume.disks === undefined)
     return [...top, "-device", option({ driver: "virtio-blk-device", ...singleDisk, ...onError })];
   return [
     ...top,
+    ...(sharedNode === undefined ? [] : ["-blockdev", JSON.stringify(connectionOf(sharedNode, connectionNodes.spare))]),
     "-blockdev",
     JSON.stringify(frontOf(volumeNode)),
     ...controllers[bus],
@@ -313,11 +323,30 @@ export const directIo = { aio: "io_uring", cache: { direct: true } } as const;
 /** The file of the volume, with this name for its node. */
 export function volumeBlockdev(node: string, filename: string, isDirect = false): object {
   const file = { driver: "file", "node-name": `${node}-file`, filename, discard: "unmap", ...(isDirect && directIo) };
+  return rawOver(node, file);
+}
+
+/** Each connection to a shared volume has an address of its own. `shared-growth.ts` explains the spare one. */
+export const connectionNodes = { first: `${volumeNode}-file`, spare: "spare" } as const;
+
+/** Returns how often a QEMU with these arguments opens its shared volume. */
+export function connectionsIn(argv: readonly string[]): number {
+  const nodes = argv.filter((_, index) => argv[index - 1] === "-blockdev").join();
+  return Object.values(connectionNodes).filter((node) => nodes.includes(`"node-name":"${node}"`)).length;
+}
+
+/** With `direct`, Ceph's library has no cache: a write is durable when it is done, and both connections see it. */
+function connectionOf(sharedNode: object, node: string): object {
+  return { ...sharedNode, "node-name": node, discard: "unmap", cache: { direct: true } };
+}
+
+/** `file` is a node, or the name of one. */
+export function rawOver(node: string, file: object | string): object {
   return { driver: "raw", "node-name": node, discard: "unmap", file };
 }
 
 export function frontOf(file: string): object {
-  return { driver: "raw", "node-name": frontNode, discard: "unmap", file };
+  return rawOver(frontNode, file);
 }
 
 export function rangeNode({ offsetMib }: Pick<Range, "offsetMib">): string {

@@ -11,19 +11,21 @@ import type { GuestMachine } from "../../machine/model/qemu-record.ts";
 import type { DeviceCount } from "../../usage/meter.ts";
 import type { AnchoredMarks } from "../backup-marks.ts";
 import type { GuestDisks, RunDir, VmIdentity, VmStatus, WaitingDisks } from "../driver.ts";
-import { type HeldVolume, holdSharedVolume, type WriteTracking } from "../held-volume.ts";
+import type { HeldVolume, WriteTracking } from "../held-volume.ts";
 import type { VmControl } from "../mechanism.ts";
 import { BackupBitmaps } from "./backup-bitmaps.ts";
 import { changeCd } from "./cd-drive.ts";
 import { DiskErrors } from "./disk-errors.ts";
-import { connectIn, volumePath } from "../run-directory.ts";
+import { connectIn } from "../run-directory.ts";
+import { volumeOf } from "../volume-choice.ts";
+import { QemuAdmission, usesSharedVolume } from "./qemu-admission.ts";
 import { screenSocket } from "./qemu-arguments.ts";
 import { holdRunningVolume, releaseFormerHold } from "./qemu-hold.ts";
 import { describeProcess } from "./qemu-description.ts";
 import { QemuDisks } from "./qemu-disks.ts";
 import { QemuMemory } from "./qemu-memory.ts";
 import { QmpClient, type QmpEvent } from "./qmp-client.ts";
-import { Qmp, type QmpArguments, QmpError } from "./qmp-commands.ts";
+import { type AskQemu, Qmp, type QmpArguments, QmpError } from "./qmp-commands.ts";
 import { QmpConnection } from "./qmp-connection.ts";
 import { recordedState } from "./recorded-state.ts";
 import { QemuLink } from "./qemu-link.ts";
@@ -56,9 +58,11 @@ export type CdPaths = (name: string | undefined) => Promise<string | null>;
 export class QemuControl implements VmControl {
   readonly #dir: RunDir;
   readonly #connection: QmpConnection;
+  readonly #ask: AskQemu;
   readonly #qmp: Qmp;
   readonly memory: QemuMemory;
   readonly link: QemuLink;
+  readonly admission: QemuAdmission | undefined;
   readonly #disks: QemuDisks;
   readonly backupMarks: BackupBitmaps;
   readonly #tpm: TpmWriter;
@@ -84,13 +88,16 @@ export class QemuControl implements VmControl {
     this.#dir = dir;
     this.#connection = new QmpConnection(dir, identity, {
       onConnect: () => {
+        void this.admission?.readEvents();
         this.#diskErrors.check();
         void this.#endAfterShutdown();
       },
       onEvent: (event) => this.#noteEvent(event),
       onLoss: hint,
     });
-    const qmp = new Qmp(this.#connection.ask);
+    if (usesSharedVolume(dir)) this.admission = new QemuAdmission(dir, identity, () => this.#qmp.runState());
+    this.#ask = this.admission?.guard(this.#connection.ask) ?? this.#connection.ask;
+    const qmp = new Qmp(this.#ask);
     this.#qmp = qmp;
     this.#userPorts = new UserPorts(qmp, pid);
     this.link = new QemuLink(dir, {
@@ -114,6 +121,7 @@ export class QemuControl implements VmControl {
 
   #noteEvent(event: QmpEvent): void {
     this.link.noteEvent(event);
+    this.admission?.noteEvent(event);
     if (event.event === "SHUTDOWN") void this.#endAfterShutdown();
     if (event.event === "BLOCK_IO_ERROR" && !this.link.hasFailed)
       this.#diskErrors.check(event.data["nospace"] === true);
@@ -124,12 +132,14 @@ export class QemuControl implements VmControl {
     if (!(client instanceof QmpClient)) throw new QmpError("qmp_capabilities", client);
   }
 
-  /**
-   * A guest that may reboot must not do so now: ctrl-alt-del turns its shutdown into a reboot. If backups need the
-   * bitmaps, QEMU outlives its guest until `#endAfterShutdown`.
-   */
+  /** Whether QEMU stays until `#endAfterShutdown`: for the bitmaps of a file, or for the TPM of a shared volume. */
+  get #outlivesGuest(): boolean {
+    return this.admission === undefined ? this.backupMarks.areLasting : this.#tpm.exists;
+  }
+
+  /** A guest that may reboot must not do so now: ctrl-alt-del turns its shutdown into a reboot. */
   async askToStop(again: boolean, deadlineMs: number): Promise<void> {
-    const shutdown = this.backupMarks.areLasting && { shutdown: "pause" };
+    const shutdown = this.#outlivesGuest && { shutdown: "pause" };
     await this.#request("set-action", { reboot: "shutdown", ...shutdown }, deadlineMs);
     void this.#endAfterShutdown(); // in case that an earlier attempt has failed
     const keys = ["ctrl", "alt", "delete"].map((data) => ({ type: "qcode", data }));
@@ -139,10 +149,11 @@ export class QemuControl implements VmControl {
 
   /** Ends a QEMU whose guest has shut down, also if a former daemon has asked for that. The guest cannot continue. */
   async #endAfterShutdown(): Promise<void> {
-    if (!this.backupMarks.areLasting || (await this.#runState(hangMs)) !== "shutdown" || this.#isEnding) return;
+    if (!this.#outlivesGuest || (await this.#runState(hangMs)) !== "shutdown" || this.#isEnding) return;
     this.#isEnding = true;
     await this.#tpm.flush();
-    if (this.diskFault === null) await this.backupMarks.save(() => this.#connection.isClosed);
+    const keepsMarks = this.admission === undefined && this.diskFault === null;
+    if (keepsMarks) await this.backupMarks.save(() => this.#connection.isClosed);
     await this.quit(hangMs);
     this.#isEnding = false;
   }
@@ -219,8 +230,7 @@ export class QemuControl implements VmControl {
     await this.backupMarks.settled();
     await this.#tpm.flush();
     return this.memory.holdVolume(
-      async () =>
-        (await holdSharedVolume(volumePath(this.#dir), atPoint)) ?? holdRunningVolume(this.#dir, this.#qmp, atPoint),
+      async () => (await volumeOf(this.#dir).holdRunning(atPoint)) ?? holdRunningVolume(this.#dir, this.#qmp, atPoint),
     );
   }
 
@@ -279,6 +289,6 @@ export class QemuControl implements VmControl {
 
   /** Sends a command, and waits for at most `deadlineMs`. The caller learns its effect from `status` or /proc. */
   async #request(command: string, args: QmpArguments, deadlineMs: number): Promise<void> {
-    await within(deadlineMs, this.#connection.ask(command, args, deadlineMs), null);
+    await within(deadlineMs, this.#ask(command, args, deadlineMs), null);
   }
 }

@@ -1,50 +1,41 @@
 /**
  * Gives a running QEMU the disks that its VM should have (`qemu-arguments.ts` shows the block nodes). Only machines
  * like a PC get and lose disks while they run.
- *
- * QEMU learns the size of a file only when it opens it. So after the volume has become larger, it is opened again, and
- * `front` changes to the new node.
  */
 
-import { stat, truncate } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
 import { attachedDisks, disksOf, relocationsOf, type Volume, rootDisk } from "../../machine/model/volume-layout.ts";
-import { volumeName, volumePath } from "../run-directory.ts";
 import type { RunDir, WaitingDisks } from "../driver.ts";
-import { freeGaps } from "../volume-fitting.ts";
-import { blockNodes, rangesIn, usesDirectIo } from "./block-nodes.ts";
+import { blockNodes, rangesIn } from "./block-nodes.ts";
+import { FileGrowth } from "./file-growth.ts";
+import { usesSharedVolume } from "./qemu-admission.ts";
 import {
   type Bus,
   devicePrefix,
   diskDevice,
   frontNode,
-  frontOf,
   nodeRanges,
   portPrefix,
   rangeNode,
   rangeOf,
   rangePrefix,
   scsiController,
-  volumeBlockdev,
   volumeNode,
 } from "./qemu-arguments.ts";
 import type { Qmp } from "./qmp-commands.ts";
 import type { VmDisk } from "../../machine/model/records.ts";
 import type { QemuLink } from "./qemu-link.ts";
+import { SharedGrowth } from "./shared-growth.ts";
+import { bypassNodes, growingNode, type GrowingVolume } from "./growing-volume.ts";
 
 const mebibyte = 1024 * 1024;
 /** Time that the guest has to release a disk. Linux needs less than a second. */
 const releaseMs = 10_000;
 const pollMs = 50;
 const devicesPath = "/machine/peripheral";
-/** Nodes that exist only while a disk becomes larger, or the volume is opened again. */
-const growingNode = "growing";
-const nextNode = "next-top";
-/** Through these, the guest writes the volume without passing `top`. */
-export const bypassNodes = [growingNode, nextNode];
 
 /** Why the guest gets its disks later. The text follows "at the next start". */
 const reasons = {
@@ -60,9 +51,9 @@ function withoutPorts(devices: ReadonlySet<string>): string {
 }
 
 export class QemuDisks {
-  readonly #dir: RunDir;
   /** Has no time limit: a change that is given up halfway may leave a disk on a node that bypasses `top`. */
   readonly #qmp: Qmp;
+  readonly #volume: GrowingVolume;
   readonly #link: Pick<QemuLink, "enlarge">;
   readonly #beforeBypass: () => Promise<void>;
 
@@ -70,8 +61,8 @@ export class QemuDisks {
   constructor(dir: RunDir, qmp: Qmp, link: Pick<QemuLink, "enlarge">, beforeBypass = async (): Promise<void> => {}) {
     this.#beforeBypass = beforeBypass;
     this.#link = link;
-    this.#dir = dir;
     this.#qmp = qmp.withLimit(Infinity);
+    this.#volume = usesSharedVolume(dir) ? new SharedGrowth(this.#qmp) : new FileGrowth(dir, this.#qmp);
   }
 
   /** See `VmHandle.fitDisks`. */
@@ -108,8 +99,8 @@ export class QemuDisks {
   /** Finishes what a former daemon has begun, so that all disks are above `front`. */
   async finishFormer(): Promise<void> {
     const nodes = await blockNodes(this.#qmp);
-    if (!nodes.has(growingNode) && !nodes.has(nextNode)) return;
-    await this.#openAgain();
+    if (!bypassNodes.some((node) => nodes.has(node))) return;
+    await this.#volume.renewFront();
     if (nodes.has(growingNode)) await this.#endGrowth();
   }
 
@@ -117,14 +108,10 @@ export class QemuDisks {
   async #fitSingle(volume: Volume): Promise<WaitingDisks | null> {
     if (volume.disks !== undefined) return { names: volume.disks.map(({ name }) => name), reason: reasons.noPorts };
     const size = volume.diskMib * mebibyte;
-    if ((await this.#size()) >= size) return null;
+    if ((await this.#volume.size()) >= size) return null;
     const resize = async (): Promise<void> =>
       void (await this.#qmp.must("block_resize", { "node-name": volumeNode, size }));
     return (await this.#link.enlarge(size, resize)) ? null : { names: [rootDisk], reason: reasons.linked };
-  }
-
-  async #size(): Promise<number> {
-    return (await stat(volumePath(this.#dir))).size;
   }
 
   async #devices(): Promise<ReadonlySet<string>> {
@@ -157,7 +144,7 @@ export class QemuDisks {
    * cannot grow with it.
    */
   async #enlarge(volume: Volume): Promise<boolean> {
-    if (relocationsOf(volume, (await this.#size()) / mebibyte).length > 0) return true;
+    if (relocationsOf(volume, (await this.#volume.size()) / mebibyte).length > 0) return true;
     await this.#beforeBypass();
     return this.#link.enlarge(volume.diskMib * mebibyte, () => this.#enlargeAll(volume));
   }
@@ -182,11 +169,10 @@ export class QemuDisks {
       const size = nodes.get(rangeNode(disk));
       if (size === undefined || size >= disk.diskMib * mebibyte) continue;
       // The volume is never cut off behind this disk.
-      if ((disk.offsetMib + disk.diskMib) * mebibyte >= (await this.#size())) await this.#grow(disk);
+      if ((disk.offsetMib + disk.diskMib) * mebibyte >= (await this.#volume.size())) await this.#grow(disk);
     }
     const bytes = volume.diskMib * mebibyte;
-    if ((await this.#size()) < bytes) await truncate(volumePath(this.#dir), bytes);
-    if (((await blockNodes(this.#qmp)).get(frontNode) ?? 0) < bytes) await this.#openAgain();
+    if (((await blockNodes(this.#qmp)).get(frontNode) ?? 0) < bytes) await this.#volume.renewFront(bytes);
     for (const range of nodeRanges(volume))
       if (!nodes.has(rangeNode(range))) await this.#qmp.must("blockdev-add", rangeOf(range));
   }
@@ -196,13 +182,11 @@ export class QemuDisks {
    * only if no other disk is above the same node. So the disk gets a node of its own meanwhile.
    */
   async #grow(disk: VmDisk): Promise<void> {
-    // Without direct I/O, because this node has no lock (`direct-io.ts`).
-    const own = volumeBlockdev(growingNode, volumeName(this.#dir)) as { readonly file: object };
-    await this.#qmp.must("blockdev-add", { ...own, file: { ...own.file, locking: "off" } });
+    await this.#volume.addGrowingNode();
     const { size: _, ...open } = rangeOf(disk) as Readonly<Record<string, unknown>>;
     await this.#qmp.must("blockdev-reopen", { options: [{ ...open, file: growingNode }] });
     await this.#qmp.must("block_resize", { "node-name": rangeNode(disk), size: disk.diskMib * mebibyte });
-    await this.#openAgain();
+    await this.#volume.renewFront();
     await this.#endGrowth();
   }
 
@@ -215,29 +199,11 @@ export class QemuDisks {
     await this.#qmp.must("blockdev-del", { "node-name": growingNode });
   }
 
-  /** Opens the volume again. Also completes an earlier attempt that ended at any step. */
-  async #openAgain(): Promise<void> {
-    await this.#qmp.attempt("blockdev-del", { "node-name": nextNode }); // refused if `front` uses it
-    if (!(await blockNodes(this.#qmp)).has(nextNode)) {
-      await this.#qmp.must("blockdev-add", await this.#volumeAs(nextNode));
-      await this.#qmp.must("blockdev-reopen", { options: [frontOf(nextNode)] });
-    }
-    await this.#qmp.attempt("blockdev-del", { "node-name": volumeNode });
-    await this.#qmp.must("blockdev-add", await this.#volumeAs(volumeNode));
-    await this.#qmp.must("blockdev-reopen", { options: [frontOf(volumeNode)] });
-    await this.#qmp.must("blockdev-del", { "node-name": nextNode });
-  }
-
-  async #volumeAs(node: string): Promise<object> {
-    return volumeBlockdev(node, volumeName(this.#dir), await usesDirectIo(this.#qmp));
-  }
-
   /** Removes the nodes of disks that were deleted, and frees their room. */
   async #removeNodes(volume: Volume): Promise<void> {
     const kept = new Set(nodeRanges(volume).map(rangeNode));
-    for (const node of rangesIn(await blockNodes(this.#qmp)) ?? [])
-      if (!kept.has(node)) await this.#qmp.must("blockdev-del", { "node-name": node });
-    await freeGaps(volumePath(this.#dir), volume, this.#beforeBypass);
+    const unused = (rangesIn(await blockNodes(this.#qmp)) ?? []).filter((node) => !kept.has(node));
+    await this.#volume.removeRanges(unused, volume, this.#beforeBypass);
   }
 }
 

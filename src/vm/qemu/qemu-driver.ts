@@ -2,7 +2,7 @@
 
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
-import { access, open, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { open, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
@@ -31,11 +31,11 @@ import { GuestAgent } from "../guest-agent.ts";
 import { defaultGuestImage, findGuestParts, type GuestImage, type GuestParts } from "./guest-image.ts";
 import { installAdvice } from "./install-advice.ts";
 import { describeGuest, guestWatch } from "./guest-watch.ts";
-import { provideDisk } from "../images/spare-disk.ts";
 import { localDriver } from "../local-driver.ts";
 import type { VmCommand } from "../mechanism.ts";
 import { mirrorSocket } from "./disk-mirror.ts";
-import { memorySocket, type QemuNic, qemuArguments, uefiFirmware } from "./qemu-arguments.ts";
+import { awaitAdmission } from "./qemu-admission.ts";
+import { connectionsIn, memorySocket, type QemuNic, qemuArguments, uefiFirmware } from "./qemu-arguments.ts";
 import { prepareDirectIo } from "./direct-io.ts";
 import { endLink } from "./link-end.ts";
 import { awaitingLink } from "./qemu-link.ts";
@@ -44,13 +44,12 @@ import { describeQemu, lackingPackages } from "./qemu-description.ts";
 import { QemuGuestAgent } from "./qemu-guest-agent.ts";
 import { guestNics, needsSeed } from "../../machine/model/guest-identity.ts";
 import { seedFile, seedImage } from "./seed.ts";
-import { writeIsolation, volumeName, volumePath } from "../run-directory.ts";
+import { writeIsolation, volumeName } from "../run-directory.ts";
 import { makeTaps, removeTaps } from "./tap.ts";
 import { UserNetwork } from "./user-network.ts";
 import { requireResources, resourceArguments, sharingFolders } from "./worker-resources.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import type { ExitRecord } from "../vm-exit.ts";
-import { imageOffsetMib } from "../../machine/model/volume-layout.ts";
 import { firmwareFiles } from "../uefi-variables.ts";
 import { pcArguments } from "./pc-arguments.ts";
 import { certificateObstacle } from "./pc-obstacles.ts";
@@ -59,6 +58,8 @@ import { type Access, endConfined, grant, releaseDirectory } from "../confined-d
 import { readTail } from "../log-tail.ts";
 import { inScope } from "../vm-scope.ts";
 import { confinedQemu, confineRun, imagePath, vhostDevice } from "./qemu-confinement.ts";
+import { volumeOf } from "../volume-choice.ts";
+import type { ImageDisk } from "../volume-store.ts";
 import { inheritedVolume } from "../volume-directory.ts";
 
 export interface QemuDriverOptions {
@@ -81,6 +82,8 @@ export interface QemuDriverOptions {
   readonly qemu?: string;
   /** Guests on the user network may reach other machines. Default: they are isolated. */
   readonly guestAccess?: boolean;
+  /** Whether a server of the shared volume of this VM has an address of this machine. Default: no. */
+  readonly isServedHere?: (uuid: string) => Promise<boolean>;
   /** Whether a VM that starts now is confined and gets a scope, as far as that is possible. Default: no. */
   readonly confines?: () => boolean;
   /** Overrides the detected accelerator. */
@@ -98,12 +101,15 @@ export function qemuDriver(options: QemuDriverOptions): VmDriver {
   return localDriver({
     name: "qemu",
     consoleSocket: "serial.sock",
+    opensSharedVolumes: true,
     probe: () => probe(options),
     async prepare(spec, uuid, dir, waits = false) {
       const taken = await takeRestingMarks(dir);
-      if (taken !== null && waits === false) marks.set(dir.path, taken);
+      const { isShared } = volumeOf(dir);
+      if (taken !== null && waits === false && !isShared) marks.set(dir.path, taken);
       const isConfining = options.confines?.() === true;
       const command = await prepare({ ...options, userNetwork, isConfining }, spec, uuid, dir, waits);
+      if (isShared) await awaitAdmission(dir, connectionsIn(command.argv));
       return isConfining ? inScope(command, spec, uuid) : command;
     },
     copyImageDisk: async (spec, dir) => {
@@ -182,7 +188,8 @@ async function prepare(
   const image = await resolveImage(options, spec);
   requireMemory(spec, image);
   if (image.ready !== undefined) await writeFile(join(dir.path, "ready.line"), image.ready, { mode: 0o600 });
-  if (image.disk !== undefined && !waits) await ownDisk(spec, image.disk, dir);
+  const store = volumeOf(dir);
+  if (image.disk !== undefined && !waits && !store.isShared) await ownDisk(spec, image.disk, dir);
   const accel = options.accel ?? (await detectAccelerator());
   const images = options.cacheDirectory;
   const rights = options.isConfining
@@ -198,7 +205,7 @@ async function prepare(
   const model = await options.models?.(spec, waits !== false);
   const extras = options.extras?.(spec, waits !== false) ?? [];
   const hasVhost = accel === "kvm" && extras.includes("vhost") && (await canOpen(vhostDevice));
-  const isDirect = await prepareDirectIo(program(options), spec, dir, waits);
+  const isDirect = !store.isShared && (await prepareDirectIo(program(options), spec, dir, waits));
   const volumeFile = volumeName(dir);
   const machine = {
     name,
@@ -209,6 +216,7 @@ async function prepare(
     memoryMib,
     volume,
     volumeFile,
+    sharedNode: store.isShared ? store.blockNode() : undefined,
     isDirect,
     waits,
     nics,
@@ -291,7 +299,7 @@ function canOpen(path: string): Promise<boolean> {
  * interfaces, and the group that QEMU needs for this.
  */
 async function prepareNetwork(
-  { guestAccess = false, userNetwork }: Pick<QemuDriverOptions, "guestAccess"> & { readonly userNetwork: UserNetwork },
+  options: QemuDriverOptions & { readonly userNetwork: UserNetwork },
   spec: VmSpec,
   uuid: string,
   dir: RunDir,
@@ -304,7 +312,8 @@ async function prepareNetwork(
     ...(isOverlay(nic) ? { tap: tapOf(nic, uuid), mtu: overlayMtu } : taps[index]),
   }));
   if (!nics.some(isOnUserNetwork)) return { nics: connected };
-  const access = guestAccess ? await userNetwork.open(dir.path) : { isolated: "the worker runs with --isolate-guests" };
+  const isolated = await isolationReason(options, uuid, dir);
+  const access = isolated === null ? await options.userNetwork.open(dir.path) : { isolated };
   if ("isolated" in access) await writeIsolation(dir, access.isolated);
   const hasAccess = "group" in access;
   const publish = portNic(spec) === undefined ? (spec.publish ?? []) : [];
@@ -312,6 +321,13 @@ async function prepareNetwork(
     nics: connected.map((nic) => (nic.tap === undefined ? { ...nic, publish, hasAccess } : nic)),
     ...(hasAccess ? { group: access.group } : {}),
   };
+}
+
+/** A firewall cannot tell the connections that QEMU opens for its disk from those that it opens for its guest. */
+async function isolationReason(options: QemuDriverOptions, uuid: string, dir: RunDir): Promise<string | null> {
+  if (options.guestAccess !== true) return "the worker runs with --isolate-guests";
+  if (!volumeOf(dir).isShared || (await options.isServedHere?.(uuid)) !== true) return null;
+  return "its worker is also a server of its Ceph, which the guest must not reach; use a private network or a bridge";
 }
 
 /** Writes the settings for the first boot. They stay attached, because cloud-init reads them at every boot. */
@@ -373,20 +389,12 @@ function nameWords(spec: VmSpec): readonly string[] {
 /**
  * Copies the disk of the image for this VM, unless it has its disk already: data that the guest has written is kept.
  */
-async function ownDisk(spec: VmSpec, { path, sha256 }: NonNullable<GuestImage["disk"]>, dir: RunDir): Promise<void> {
+async function ownDisk(spec: VmSpec, disk: ImageDisk, dir: RunDir): Promise<void> {
   const { name, image } = spec;
-  const own = volumePath(dir);
-  if (
-    await access(own).then(
-      () => true,
-      () => false,
-    )
-  )
-    return;
   try {
-    await provideDisk(path, own, sha256, imageOffsetMib(spec) * 1024 * 1024);
+    await volumeOf(dir).makeFromImage(spec, disk);
   } catch (error) {
-    if (!(error instanceof UserError)) throw error;
+    if (!(error instanceof UserError) || error.code === "POOL_UNAVAILABLE") throw error;
     throw new UserError(
       error.code,
       `VM ${name}: the disk of its image ${image} is damaged on this worker: ${error.message}`,

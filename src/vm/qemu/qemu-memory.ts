@@ -18,6 +18,7 @@ import type { MemoryProgress, OnProgress, RunDir, SendOptions, VmMemory } from "
 import type { HeldVolume } from "../held-volume.ts";
 import { closeIn, connectIn, listenIn } from "../run-directory.ts";
 import { DiskMirror } from "./disk-mirror.ts";
+import { usesSharedVolume } from "./qemu-admission.ts";
 import { memorySocket } from "./qemu-arguments.ts";
 import type { QemuLink } from "./qemu-link.ts";
 import { isQmpError, type Qmp } from "./qmp-commands.ts";
@@ -164,7 +165,8 @@ export class QemuMemory implements VmMemory {
       this.#assertNoHold();
       this.isSending = true;
     });
-    if (!this.#disk.isActive && linkedSince === undefined && (await this.#disk.exists()))
+    const hasTargetAll = this.#disk.isActive || linkedSince !== undefined || usesSharedVolume(this.#dir);
+    if (!hasTargetAll && (await this.#disk.exists()))
       throw new UserError("DRIVER_FAILED", "the disk of the VM was not sent");
     const isLossy = await this.#missesChanges();
     const downtimeLimit = downtimeLimitMs[isLossy ? "lossy" : "default"];

@@ -6,12 +6,11 @@
  */
 
 import { existsSync, type FSWatcher, watch } from "node:fs";
-import { chown, mkdir, open, rm, writeFile } from "node:fs/promises";
+import { chown, mkdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
-import { writeAll } from "../../system/write-all.ts";
 import {
   confineDirectory,
   confinedUser,
@@ -22,11 +21,13 @@ import {
   releaseDirectory,
 } from "../confined-directory.ts";
 import type { RunDir } from "../driver.ts";
+import { FileVolume } from "../file-volume.ts";
 import { guardSupport, vmEnvironment } from "../guard.ts";
 import type { VmCommand } from "../mechanism.ts";
 import { encodeTpmRecord, latestTpmRecord, nvramOffsets, tpmBytes } from "../../base/nvram-format.ts";
 import { SerialQueue } from "../../base/serial-queue.ts";
-import { readJson, writeJson, volumePath } from "../run-directory.ts";
+import { readJson, writeJson } from "../run-directory.ts";
+import { volumeOf } from "../volume-choice.ts";
 import { blockNodes } from "./block-nodes.ts";
 import { appArmorObstacle } from "./pc-obstacles.ts";
 import { mirroredPrefix, rangeNode } from "./qemu-arguments.ts";
@@ -89,12 +90,12 @@ export async function withTpm(command: VmCommand, dir: RunDir, nvramMib: number,
 }
 
 async function storedRecord(dir: RunDir, position: number): Promise<ReturnType<typeof latestTpmRecord>> {
-  const file = await open(volumePath(dir), "r").catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== "ENOENT") throw error;
-  });
-  const part = Buffer.alloc(tpmBytes);
-  await file?.read(part, 0, tpmBytes, position).finally(() => file.close());
-  return latestTpmRecord(part);
+  try {
+    return latestTpmRecord(await volumeOf(dir).read(position, tpmBytes));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
+    return null; // the file is made later
+  }
 }
 
 /** Returns the record that the volume lacks, or null. `position` is that of the TPM's part in the volume. */
@@ -136,9 +137,13 @@ export class TpmWriter {
     }
   }
 
+  get exists(): boolean {
+    return this.#timer !== undefined;
+  }
+
   /** Resolves when the present state is in the volume, or cannot be written now. Then it is tried again. */
   flush(): Promise<void> {
-    if (this.#timer === undefined || this.#isQueued) return this.#writes.settled();
+    if (!this.exists || this.#isQueued) return this.#writes.settled();
     this.#isQueued = true;
     return this.#writes.run(async () => {
       this.#isQueued = false;
@@ -178,10 +183,7 @@ export async function endTpm(dir: RunDir, isOwn: () => Promise<boolean>): Promis
   try {
     const missing = (await isOwn()) ? await missingRecord(dir) : null;
     if (missing === null) return false;
-    const file = await open(volumePath(dir), "r+");
-    await writeAll(file, missing.data, missing.position + missing.offset)
-      .then(() => file.sync())
-      .finally(() => file.close());
+    await new FileVolume(dir).write(missing.position + missing.offset, missing.data);
     return true;
   } catch {
     return true; // the volume has the former state, or a part of the new record

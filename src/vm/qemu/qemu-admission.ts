@@ -1,0 +1,105 @@
+/**
+ * Keeps a QEMU from writing a shared volume until the cluster knows its addresses, and so can fence it. It starts with
+ * its guest stopped. All its commands pass `guard`, so no part of the driver can continue the guest too early, or after
+ * the storage has fenced it. Files in the run directory tell a later daemon how far the admission has come.
+ */
+
+import { existsSync } from "node:fs";
+import { appendFile } from "node:fs/promises";
+import { join } from "node:path";
+
+import type { RunDir, VmAdmission, VmIdentity } from "../driver.ts";
+import { readTail } from "../log-tail.ts";
+import { readJson, writeJson } from "../run-directory.ts";
+import { signalKnown } from "../vm-process.ts";
+import type { QmpEvent } from "./qmp-client.ts";
+import type { AskQemu } from "./qmp-commands.ts";
+
+type ProcessId = Pick<VmIdentity, "pid" | "startTime">;
+
+const files = { awaited: "admission.json", admitted: "admitted.json" } as const;
+
+/** The commands with which QEMU writes the volume, or lets its guest do so. */
+const writingCommands: ReadonlySet<string> = new Set(["cont", "block_resize", "human-monitor-command"]);
+
+/** Ceph answers a client on its blocklist with ESHUTDOWN. QEMU records only the text of the error. */
+const fencedEvent = /"BLOCK_IO_ERROR".*"reason": ?"Cannot send after [a-z ]+ shutdown"/;
+
+/** Marks the QEMU that starts next in this directory. It opens the volume `connections` times. */
+export function awaitAdmission(dir: RunDir, connections: number): Promise<void> {
+  return writeJson(dir, files.awaited, { connections });
+}
+
+/** Whether the last QEMU of this directory was started on a shared volume. */
+export function usesSharedVolume(dir: RunDir): boolean {
+  return existsSync(join(dir.path, files.awaited));
+}
+
+export class QemuAdmission implements VmAdmission {
+  readonly #dir: RunDir;
+  readonly #process: ProcessId;
+  readonly #untilOpen: () => Promise<unknown>;
+  #isAdmitted: boolean;
+  /** Null until the events that QEMU has recorded are read. */
+  #isFenced: boolean | null = null;
+
+  /** `untilOpen` resolves when QEMU answers, which it does only after it has opened the volume. */
+  constructor(dir: RunDir, process: ProcessId, untilOpen: () => Promise<unknown>) {
+    this.#dir = dir;
+    this.#process = process;
+    this.#untilOpen = untilOpen;
+    this.#isAdmitted = existsSync(join(dir.path, files.admitted));
+  }
+
+  get isAdmitted(): boolean {
+    return this.#isAdmitted;
+  }
+
+  async connections(): Promise<number> {
+    await this.#untilOpen();
+    return Number((await readJson(this.#dir, files.awaited))?.["connections"]);
+  }
+
+  async addresses(): Promise<readonly string[] | null> {
+    const { addresses } = (await readJson(this.#dir, files.admitted)) ?? {};
+    return Array.isArray(addresses) ? addresses.map(String) : null;
+  }
+
+  async admit(addresses: readonly string[]): Promise<void> {
+    await writeJson(this.#dir, files.admitted, { addresses });
+    this.#isAdmitted = true;
+  }
+
+  /** Returns `ask` without the commands that must not run now. */
+  guard(ask: AskQemu): AskQemu {
+    return async (command, ...rest) => {
+      const refusal = writingCommands.has(command) ? this.#refusal() : null;
+      return refusal === null ? ask(command, ...rest) : { kind: "refused", text: refusal };
+    };
+  }
+
+  #refusal(): string | null {
+    if (!this.#isAdmitted) return "the cluster has not admitted it as the writer of its disk";
+    return this.#isFenced === false ? null : "Ceph may have put it on its blocklist";
+  }
+
+  /** Must be called with every event of QEMU. */
+  noteEvent(event: QmpEvent): void {
+    if (fencedEvent.test(JSON.stringify(event))) void this.#end();
+  }
+
+  /** Must be called when events may have been missed. Until the first call, the guest cannot continue. */
+  async readEvents(): Promise<void> {
+    if (fencedEvent.test((await readTail(this.#dir, "events.out")).text)) await this.#end();
+    this.#isFenced ??= false;
+  }
+
+  /** The guest of a fenced QEMU may run elsewhere. */
+  async #end(): Promise<void> {
+    if (this.#isFenced === true) return;
+    this.#isFenced = true;
+    const reason = "Ceph has put it on its blocklist, so it must not write its disk again\n";
+    await appendFile(join(this.#dir.path, "driver.log"), reason).catch(() => undefined); // the disk may be full
+    signalKnown(this.#process, "SIGKILL");
+  }
+}
