@@ -21,6 +21,7 @@
  *     tpm/                  socket and present state of the TPM
  *     equal.json            the volume is equal to its second copy, while the VM is stopped
  *     resting-marks.json    the MiB that backups lack, while the VM is stopped; inherited-marks.json: while it runs
+ *     admission.json        QEMU has opened a shared volume; admitted.json: it may write it; ceph.log: of its client
  *     copy-server/          the other end of this link, and the copy while it is filled
  *     isolated              why the guest reaches no other machine through QEMU's user network
  *     unconfined            why the VM has the rights of the daemon
@@ -103,6 +104,9 @@ const staleFiles = [
   "tpm",
   "equal.json",
   "inherited-marks.json",
+  "admission.json",
+  "admitted.json",
+  "ceph.log",
 ] as const;
 
 const lastingFiles = [

@@ -77,7 +77,7 @@ export function signalVm(identity: VmIdentity, signal: NodeJS.Signals): boolean 
 }
 
 /** Does the same for a process that this daemon has started or recognized; see `isRunning`. */
-export function signalKnown(identity: VmIdentity, signal: NodeJS.Signals): boolean {
+export function signalKnown(identity: Pick<VmIdentity, "pid" | "startTime">, signal: NodeJS.Signals): boolean {
   if (!isRunning(identity)) return false;
   try {
     // SIGKILL also goes to the processes that the VM has started in its process group. Each VM leads its own session.
