@@ -67,13 +67,15 @@ export async function holdStillVolume(path: string, isInUse: () => boolean): Pro
       await completePatch(path);
       const now = await stat(path, { bigint: true });
       if (!isInUse() && now.ino === before.ino && now.mtimeNs === before.mtimeNs && now.size === before.size) return;
-      throw new UserError("CONFLICT", "the VM was started while its disk was read", {
-        next: "Run the command again.",
-      });
+      throw startedMeanwhile();
     },
     shareTo: (to) => shareFile(path, to),
     release: () => reader.close(),
   };
+}
+
+export function startedMeanwhile(): UserError {
+  return new UserError("CONFLICT", "the VM was started while its disk was read", { next: "Run the command again." });
 }
 
 /**

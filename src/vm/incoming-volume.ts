@@ -102,9 +102,9 @@ export class IncomingVolume {
     }
   }
 
-  async write({ place, sha256, data }: DiskChunk): Promise<void> {
-    if (data.length === 0 || data.length !== lengthOf(place, this.bytes) || !isEqual(sha256, await hashOf(data)))
-      throw new UserError("UNREACHABLE", `the disk arrived damaged at ${place} MiB`);
+  async write(chunk: DiskChunk): Promise<void> {
+    const { place, data } = chunk;
+    await requireIntactChunk(chunk, this.bytes);
     try {
       // How much will come is not always known before.
       if (this.#unsyncedBytes === 0)
@@ -141,8 +141,7 @@ export class IncomingVolume {
   }
 
   async #syncAll(chunks: number): Promise<void> {
-    if (this.#received.size !== chunks)
-      throw new UserError("UNREACHABLE", `${this.#received.size} of ${chunks} MiB of the disk arrived`);
+    requireAllChunks(this.#received.size, chunks);
     await this.#sync();
   }
 
@@ -173,6 +172,16 @@ export class IncomingVolume {
     this.#unsyncedBytes = 0;
     await this.#file.sync();
   }
+}
+
+/** `bytes` is the size of the volume. */
+export async function requireIntactChunk({ place, sha256, data }: DiskChunk, bytes: number): Promise<void> {
+  if (data.length === 0 || data.length !== lengthOf(place, bytes) || !isEqual(sha256, await hashOf(data)))
+    throw new UserError("UNREACHABLE", `the disk arrived damaged at ${place} MiB`);
+}
+
+export function requireAllChunks(received: number, sent: number): void {
+  if (received !== sent) throw new UserError("UNREACHABLE", `${received} of ${sent} MiB of the disk arrived`);
 }
 
 /**

@@ -24,13 +24,10 @@ export const firmwareFiles = {
 } as const;
 
 /** Gives the firmware its first variables. No process uses the volume. This can end at any step and be repeated. */
-export async function prepareVariables(device: BlockDevice, { nvram, firmware }: Volume & PcSettings): Promise<void> {
-  if (nvram === undefined || (firmware !== "uefi" && firmware !== "secure")) return;
-  const position = nvram.offsetMib * mebibyte + nvramOffsets[firmware];
-  const present = Buffer.alloc(mebibyte);
-  await device.read(present, position);
-  // The firmware repairs an interrupted change of its variables by itself, so only zeros count as unused.
-  if (present.subarray(0, sector).some((byte) => byte !== 0)) return;
+export async function prepareVariables(device: BlockDevice, volume: Volume & PcSettings): Promise<void> {
+  const unused = await findUnusedVariables(device, volume);
+  if (unused === null) return;
+  const { firmware, position, present } = unused;
   const template = await readTemplate(firmwareFiles[firmware].variables);
   const small = present.subarray(smallVariables.offset);
   const variables = variablesSize(small) === smallVariables.bytes ? convertedVariables(small, template) : template;
@@ -41,6 +38,16 @@ export async function prepareVariables(device: BlockDevice, { nvram, firmware }:
   // A live migration does not send this part, so it must not differ from that of a new file.
   await device.flush();
   await device.write(Buffer.alloc(smallVariables.bytes), position + smallVariables.offset);
+}
+
+/** Returns the place of the firmware's variables, and the MiB that begins there, if it has none yet. */
+export async function findUnusedVariables(device: Pick<BlockDevice, "read">, { nvram, firmware }: Volume & PcSettings) {
+  if (nvram === undefined || (firmware !== "uefi" && firmware !== "secure")) return null;
+  const position = nvram.offsetMib * mebibyte + nvramOffsets[firmware];
+  const present = Buffer.alloc(mebibyte);
+  await device.read(present, position);
+  // The firmware repairs an interrupted change of its variables by itself, so only zeros count as unused.
+  return present.subarray(0, sector).some((byte) => byte !== 0) ? null : { firmware, position, present };
 }
 
 async function readTemplate(path: string): Promise<Buffer> {

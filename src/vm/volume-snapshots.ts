@@ -251,14 +251,21 @@ async function removeRemains(dir: RunDir): Promise<void> {
 async function existing(dir: RunDir, name: string, createdMs?: number): Promise<string> {
   const found = (await listSnapshots(dir)).find((snapshot) => snapshot.name === name);
   if (found !== undefined && (createdMs ?? found.createdMs) === found.createdMs) return snapshotPath(dir, name);
-  throw new UserError("NOT_FOUND", `there is no snapshot ${name} on this worker`, {
+  throw missingSnapshot(name);
+}
+
+export function missingSnapshot(name: string): UserError {
+  return new UserError("NOT_FOUND", `there is no snapshot ${name} on this worker`, {
     next: "See `blixard snapshot list`.",
   });
 }
 
 async function refuseExisting(dir: RunDir, name: string): Promise<void> {
-  if ((await listSnapshots(dir)).some((snapshot) => snapshot.name === name))
-    throw new UserError("ALREADY_EXISTS", `there is a snapshot ${name} already`, { next: "Choose another name." });
+  if ((await listSnapshots(dir)).some((snapshot) => snapshot.name === name)) throw existingSnapshot(name);
+}
+
+export function existingSnapshot(name: string): UserError {
+  return new UserError("ALREADY_EXISTS", `there is a snapshot ${name} already`, { next: "Choose another name." });
 }
 
 /** Copies a volume to a file beside the snapshots, and returns its path when it is complete and durable. */

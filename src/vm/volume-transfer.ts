@@ -18,7 +18,7 @@ import { syncDirectory } from "../system/own-directory.ts";
 import { writeAll } from "../system/write-all.ts";
 import { chunkBytes, ChunkReader, lengthOf, zeros } from "./chunk-reader.ts";
 
-const hashBytes = 32;
+export const hashBytes = 32;
 /** Number of chunks in a section. It limits the hashes that both sides keep in memory. */
 export const sectionChunks = 256;
 /** Amount of data after which a copy is synced. */
@@ -297,7 +297,7 @@ class IncompleteCopy {
   }
 }
 
-async function askSize(ask: ReceiveOptions["ask"]): Promise<number> {
+export async function askSize(ask: ReceiveOptions["ask"]): Promise<number> {
   for await (const piece of ask({ first: 0, hashes: noBytes })) if (piece.kind === "size") return piece.bytes;
   throw brokenOff();
 }

@@ -1,0 +1,112 @@
+/** A new image that a restore, a clone or an import fills. Its row exists, and it counts only when it is complete. */
+
+import { UserError } from "../../base/errors.ts";
+import { SerialQueue } from "../../base/serial-queue.ts";
+import { chunkBytes } from "../chunk-reader.ts";
+import { type DiskChunk, type NewVolume, requireAllChunks, requireIntactChunk } from "../incoming-volume.ts";
+import type { ArrivedVolume, VolumeDraft } from "../volume-store.ts";
+import { askSize, confirmSize, fetchSection, hashBytes, isZero, sectionChunks } from "../volume-transfer.ts";
+import { copySegments } from "./content-copy.ts";
+import { plainSegments } from "./content-plan.ts";
+import type { ImageDevice } from "./image-device.ts";
+import type { ImageParts } from "./image-replacement.ts";
+import type { ImageWriters } from "./image-writers.ts";
+
+type Session = Awaited<ReturnType<ImageWriters["open"]>>;
+
+export class RbdDraft implements VolumeDraft {
+  readonly bytes: number;
+  readonly isFilled: boolean;
+  readonly #parts: ImageParts;
+  readonly #session: Session;
+  readonly #requests = new SerialQueue();
+  readonly #received = new Set<number>();
+  #isComplete = false;
+
+  private constructor(parts: ImageParts, session: Session, bytes: number, isFilled: boolean) {
+    this.#parts = parts;
+    this.#session = session;
+    this.bytes = bytes;
+    this.isFilled = isFilled;
+  }
+
+  /** The image exists, and has no content yet. */
+  static async open(parts: ImageParts, wanted: NewVolume): Promise<RbdDraft> {
+    await parts.image.grow(wanted.bytes);
+    const session = await parts.writers.open();
+    try {
+      if (session.device.data.size > 0) throw new UserError("CONFLICT", `the image ${parts.image.spec} is not empty`);
+      return new RbdDraft(parts, session, wanted.bytes, await fill(session.device, wanted));
+    } catch (error) {
+      await session.close();
+      throw error;
+    }
+  }
+
+  async write(chunk: DiskChunk): Promise<void> {
+    await requireIntactChunk(chunk, this.bytes);
+    await this.#requests.run(async () => {
+      if (!isZero(chunk.data)) await this.#session.device.write(chunk.data, chunk.place * chunkBytes);
+      this.#received.add(chunk.place);
+    });
+  }
+
+  complete(chunks: number): Promise<void> {
+    return this.#requests.run(async () => {
+      if (this.#isComplete) return;
+      requireAllChunks(this.#received.size, chunks);
+      await this.#session.device.flush();
+      await this.#parts.image.noteComplete();
+      await this.#session.close();
+      this.#isComplete = true;
+    });
+  }
+
+  async handOver(chunks: number, take: (arrived: ArrivedVolume) => Promise<void>): Promise<void> {
+    await this.complete(chunks);
+    await this.#requests.run(async () => {
+      const volume = await this.#parts.snapshots.hold();
+      await take({ kind: "held", volume }).finally(() => volume.release());
+    });
+  }
+
+  /** The image is deleted after the entry that drops its row. */
+  withdraw(): Promise<void> {
+    return this.close();
+  }
+
+  /** The client may have gone while its last request is in progress. */
+  close(): Promise<void> {
+    return this.#requests.run(() => this.#session.close());
+  }
+}
+
+/** Returns false if the client must send the content. */
+async function fill(device: ImageDevice, { like, copying, fetching }: NewVolume): Promise<boolean> {
+  if (fetching !== undefined) await fetchContent(device, fetching);
+  else if (like === undefined || copying === undefined) return false;
+  else {
+    const imageMib = (await device.size()) / chunkBytes;
+    await copySegments(like, device, plainSegments(imageMib, imageMib), copying);
+    await like.check();
+  }
+  return true;
+}
+
+/** The image is empty, so it asks for all chunks that differ from a hole. */
+async function fetchContent(device: ImageDevice, { ask, onProgress }: NonNullable<NewVolume["fetching"]>) {
+  const total = await askSize(ask);
+  await device.grow(total);
+  const writes = new SerialQueue();
+  const chunks = Math.ceil(total / chunkBytes);
+  let sent = 0;
+  for (let first = 0; first < chunks; first += sectionChunks) {
+    const count = Math.min(sectionChunks, chunks - first);
+    await fetchSection(ask, total, { first, hashes: new Uint8Array(count * hashBytes) }, async ({ place, data }) => {
+      sent += data.length;
+      if (data.length > 0) await writes.run(() => device.write(data, place * chunkBytes));
+    });
+    onProgress?.({ bytes: Math.min(total, (first + count) * chunkBytes), total, sent });
+  }
+  await confirmSize(ask, total);
+}

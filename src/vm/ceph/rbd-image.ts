@@ -1,0 +1,235 @@
+/**
+ * The image of one VM in Ceph, with its namespace, its key and its metadata. Nothing here changes its content; only an
+ * admitted process does that (`image-writers.ts`). Each request may be repeated.
+ *
+ * A daemon may freeze and send a request an hour later. So each fact in the metadata has a key of its own:
+ *
+ *     blixard.cluster           the id of the cluster that has made the image
+ *     blixard.complete          its first content is durable
+ *     blixard.writer.ADDRESS    a process that may write it
+ *     blixard.copy.INDEX        the writer of this admission replaces the content; the value names the former one
+ *     blixard.done.INDEX        that writer has finished
+ *     blixard.snapshot.ID       time, size and disks of a snapshot (`rbd-snapshots.ts`)
+ */
+
+import { UserError } from "../../base/errors.ts";
+import { CephError, ifRefused, isRefusal } from "./ceph-error.ts";
+import { fenceSeconds } from "./ceph-files.ts";
+import {
+  blocklist,
+  breakLock,
+  type ImageName,
+  imageSpec,
+  isClientAddress,
+  locksOf,
+  makeNamespace,
+  metadataOf,
+  removeMetadata,
+  removeNamespace,
+  removeVmKey,
+  setMetadata,
+  type VmKey,
+  vmKey,
+  type Watcher,
+  watchersOf,
+} from "./ceph-operations.ts";
+import type { CephRunner } from "./ceph-runner.ts";
+import { ChunkSet } from "./chunk-set.ts";
+
+const mebibyte = 1024 * 1024;
+const features = ["layering", "exclusive-lock", "object-map", "fast-diff", "deep-flatten"];
+const prefix = "blixard.";
+/** A process that has ended may still have writes in flight. One that is frozen may continue at any time. */
+const blocklistSeconds = { ended: 3_600, unknown: fenceSeconds } as const;
+/** For work that grows with the image. */
+const unlimited = { timeoutMs: Infinity } as const;
+
+/** The metadata of blixard, without the prefix of its keys. */
+export type Notes = ReadonlyMap<string, string>;
+
+/** An entry of `rbd snap ls`. */
+export interface RbdSnapshot {
+  readonly id: number;
+  readonly name: string;
+  readonly size: number;
+}
+
+export class RbdImage {
+  readonly ceph: CephRunner;
+  readonly name: ImageName;
+  readonly #clusterId: string;
+  #key: VmKey | null = null;
+
+  constructor(ceph: CephRunner, name: ImageName, clusterId: string) {
+    this.ceph = ceph;
+    this.name = name;
+    this.#clusterId = clusterId;
+  }
+
+  /** POOL/NAMESPACE/IMAGE, as `rbd` takes it. */
+  get spec(): string {
+    return imageSpec(this.ceph, this.name);
+  }
+
+  /** Returns the key that opens only this image. */
+  async key(): Promise<VmKey> {
+    this.#key ??= await vmKey(this.ceph, this.name.namespace);
+    return this.#key;
+  }
+
+  /** Returns null if Ceph says that the image does not exist. */
+  async notes(): Promise<Notes | null> {
+    const metadata = await metadataOf(this.ceph, this.name).catch(ifImageAbsent);
+    if (metadata === undefined) return null;
+    const own = Object.entries(metadata).filter(([key]) => key.startsWith(prefix));
+    return new Map(own.map(([key, value]) => [key.slice(prefix.length), value]));
+  }
+
+  note(key: string, value: string): Promise<void> {
+    return setMetadata(this.ceph, this.name, prefix + key, value);
+  }
+
+  forget(key: string): Promise<void> {
+    return removeMetadata(this.ceph, this.name, prefix + key);
+  }
+
+  /** Throws if the image is not of this cluster. */
+  async state(): Promise<"absent" | "incomplete" | "complete"> {
+    const notes = await this.#ownNotes();
+    return notes === null ? "absent" : notes.has("complete") ? "complete" : "incomplete";
+  }
+
+  noteComplete(): Promise<void> {
+    return this.note("complete", "yes");
+  }
+
+  noteWriter(address: string): Promise<void> {
+    return this.note(`writer.${address}`, "yes");
+  }
+
+  /** Returns the processes that may write the image, also those of a cluster from which this one was recovered. */
+  async notedWriters(): Promise<readonly string[]> {
+    return keysBelow(await this.#ownNotes(), "writer.")
+      .filter(isClientAddress)
+      .sort();
+  }
+
+  noteCopy(index: number, before: string): Promise<void> {
+    return this.note(`copy.${index}`, before);
+  }
+
+  noteDone(index: number): Promise<void> {
+    return this.note(`done.${index}`, "yes");
+  }
+
+  /** Returns the snapshot with the former content if the latest replacement has not ended; otherwise null. */
+  async notedReplacement(): Promise<string | null> {
+    const notes = await this.#ownNotes();
+    const latest = Math.max(...keysBelow(notes, "copy.").map(Number));
+    return notes?.has(`done.${latest}`) === true ? null : (notes?.get(`copy.${latest}`) ?? null);
+  }
+
+  /** Creates the image with the size 0, unless it exists. Throws if it is not of this cluster. */
+  async create(): Promise<void> {
+    await makeNamespace(this.ceph, this.name.namespace);
+    const flags = features.flatMap((feature) => ["--image-feature", feature]);
+    await this.ceph.rbd(["create", "--size", "0", ...flags, this.spec]).catch(ifRefused("EEXIST"));
+    if ((await this.#ownNotes())?.has("cluster") !== true) await this.note("cluster", this.#clusterId);
+  }
+
+  /** Like `notes`, but throws if the image is not of this cluster. */
+  async #ownNotes(): Promise<Notes | null> {
+    const notes = await this.notes();
+    if (notes !== null && !(await this.#isOwn(notes))) throw this.#foreign();
+    return notes;
+  }
+
+  /** `create` may have ended before its note. The image then has no byte. */
+  async #isOwn(notes: Notes): Promise<boolean> {
+    if (notes.has("cluster")) return notes.get("cluster") === this.#clusterId;
+    const info = await this.#info();
+    return info.size === 0 && info.snapshot_count === 0;
+  }
+
+  #foreign(): UserError {
+    return new UserError(
+      "CONFLICT",
+      `the image ${this.spec} in Ceph was not made by this cluster, so it is left alone`,
+      {
+        next: `Find out whose it is with \`rbd image-meta list ${this.spec}\`.`,
+      },
+    );
+  }
+
+  #info(): Promise<{ readonly size: number; readonly snapshot_count: number }> {
+    return this.ceph.rbdJson(["info", this.spec]);
+  }
+
+  async size(): Promise<number> {
+    return (await this.#info()).size;
+  }
+
+  /** `rbd` refuses to shrink an image, so a late request does no harm. */
+  async grow(bytes: number): Promise<void> {
+    if ((await this.size()) >= bytes) return;
+    await this.ceph.rbd(["resize", "--no-progress", "--size", `${Math.ceil(bytes / mebibyte)}M`, this.spec], unlimited);
+  }
+
+  /**
+   * Returns the chunks of the image or of a `snapshot` that may have data; with `since`, those that may differ from
+   * that snapshot. Ceph reads only its map of the objects for this.
+   */
+  async chunks({ snapshot, since }: { readonly snapshot?: string; readonly since?: string } = {}): Promise<ChunkSet> {
+    const from = since === undefined ? [] : ["--from-snap", since];
+    const spec = snapshot === undefined ? this.spec : `${this.spec}@${snapshot}`;
+    const output = await this.ceph.rbd(["diff", "--whole-object", "--format", "json", ...from, spec], unlimited);
+    const chunks = await ChunkSet.ofDiff(output);
+    if (chunks !== null) return chunks;
+    const message = `\`rbd diff\` has printed no list of extents for ${spec}`;
+    throw new CephError("no-answer", null, message, "Check that ceph-common is of Ceph 16 or newer.");
+  }
+
+  async snapshots(): Promise<readonly RbdSnapshot[]> {
+    return (await this.ceph.rbdJson<RbdSnapshot[]>(["snap", "ls", this.spec]).catch(ifImageAbsent)) ?? [];
+  }
+
+  watchers(): Promise<readonly Watcher[]> {
+    return watchersOf(this.ceph, this.name);
+  }
+
+  /** Makes Ceph refuse these clients for `seconds`, and breaks their locks. The lock of any other client stays. */
+  async fence(addresses: readonly string[], seconds: number = blocklistSeconds.unknown): Promise<void> {
+    for (const address of addresses) await blocklist(this.ceph, address, seconds);
+    for (const lock of (await locksOf(this.ceph, this.name).catch(ifImageAbsent)) ?? [])
+      if (addresses.includes(lock.address)) await breakLock(this.ceph, this.name, lock);
+  }
+
+  /** For a process that has ended. `isOrderly`: it has closed the image, so no write of it is in flight. */
+  async release(addresses: readonly string[], isOrderly: boolean): Promise<void> {
+    if (!isOrderly) await this.fence(addresses, blocklistSeconds.ended);
+    for (const address of addresses) await this.forget(`writer.${address}`);
+  }
+
+  /**
+   * Deletes the image with its snapshots, its namespace and its key. Throws `CONFLICT`, and deletes nothing, if the
+   * image is not of this cluster. A namespace in which somebody has put another image stays.
+   */
+  async remove(): Promise<void> {
+    if ((await this.#ownNotes()) !== null)
+      await this.ceph.rbd(["snap", "purge", "--no-progress", this.spec], unlimited);
+    // An interrupted removal leaves an image that cannot be opened any more, and that this request completes.
+    await this.ceph.rbd(["rm", "--no-progress", this.spec], unlimited).catch(ifImageAbsent);
+    this.#key = null;
+    await removeVmKey(this.ceph, this.name.namespace);
+    await removeNamespace(this.ceph, this.name.namespace).catch(ifRefused("EBUSY"));
+  }
+}
+
+function keysBelow(notes: Notes | null, start: string): string[] {
+  return [...(notes?.keys() ?? [])].filter((key) => key.startsWith(start)).map((key) => key.slice(start.length));
+}
+
+/** A pool that Ceph does not know says nothing about an image: it may have been renamed. */
+function ifImageAbsent(error: unknown): undefined {
+  if (!isRefusal(error, "ENOENT") || error.message.includes("opening pool")) throw error;
+}

@@ -1,0 +1,196 @@
+/**
+ * The snapshots of an image, which are RBD's own. Each begins as a *hold*, with a name that no user can choose. It then
+ * gets its description, under its id, and its name. So no snapshot is without its description, or has a former one.
+ */
+
+import { randomUUID } from "node:crypto";
+
+import { UserError } from "../../base/errors.ts";
+import type { Holes } from "../../system/holes.ts";
+import { chunkBytes, lengthOf, zeros } from "../chunk-reader.ts";
+import type { AtPoint, HeldVolume } from "../held-volume.ts";
+import { parseDescription } from "../snapshot-description.ts";
+import { existingSnapshot, missingSnapshot, type VolumeSnapshot } from "../volume-snapshots.ts";
+import { ifRefused, isRefusal } from "./ceph-error.ts";
+import type { ChunkSet } from "./chunk-set.ts";
+import type { ContentSource } from "./content-copy.ts";
+import { ImageReader } from "./image-reader.ts";
+import type { ServerPlace } from "./image-server.ts";
+import type { Notes, RbdImage, RbdSnapshot } from "./rbd-image.ts";
+
+const holdPrefix = "hold.";
+const notePrefix = "snapshot.";
+/** The holds of this daemon that are not released. Any other one was left behind. */
+const openHolds = new Set<string>();
+
+type SnapshotNote = Omit<VolumeSnapshot, "name">;
+type NewNote = Omit<SnapshotNote, "usedBytes">;
+
+export interface HeldImage extends HeldVolume {
+  /** Returns the content with the chunks that have data. */
+  source(): Promise<ContentSource>;
+}
+
+export class RbdSnapshots {
+  readonly #image: RbdImage;
+  readonly #place: ServerPlace;
+
+  constructor(image: RbdImage, place: ServerPlace) {
+    this.#image = image;
+    this.#place = place;
+  }
+
+  /** A snapshot that somebody has made with `rbd` has no note. It is not listed. */
+  async list(): Promise<readonly VolumeSnapshot[]> {
+    return (await this.#described()).map(({ snapshot }) => snapshot);
+  }
+
+  /** Takes a snapshot when `atPoint` calls its argument. It is removed with the release, unless it is kept. */
+  async hold(
+    atPoint: AtPoint = (hold) => hold(),
+  ): Promise<HeldImage & { keep(name: string, note: NewNote): Promise<void> }> {
+    const name = holdPrefix + randomUUID();
+    const discard = async (): Promise<void> => {
+      if (!openHolds.delete(name)) return;
+      await this.#remove(name).catch(() => undefined); // `removeFormerHolds` tries again
+    };
+    openHolds.add(name);
+    try {
+      await atPoint(async () => void (await this.#rbd("create", name, "--no-progress")));
+      const found = (await this.#image.snapshots()).find((one) => one.name === name);
+      if (found === undefined) throw endedHold();
+      const held = this.#reader(found, found.size);
+      return {
+        ...held,
+        keep: (kept, note) => this.#keep(found, kept, note),
+        keepAs: (kept, description) =>
+          this.#keep(found, kept, { createdMs: Date.now(), bytes: found.size, description }),
+        release: () => held.release().finally(discard),
+      };
+    } catch (error) {
+      await discard();
+      throw error;
+    }
+  }
+
+  /** Makes the present content a snapshot. Its content is the first `bytes` of the image. */
+  async take(name: string, note: NewNote): Promise<void> {
+    const held = await this.hold();
+    await held.keep(name, note).finally(() => held.release());
+  }
+
+  async open(name: string): Promise<HeldImage> {
+    const { found, snapshot } = await this.#existing(name);
+    return this.#reader(found, snapshot.bytes);
+  }
+
+  async remove(name: string, createdMs?: number): Promise<void> {
+    const { found } = await this.#existing(name, createdMs);
+    await this.#remove(name);
+    await this.#image.forget(notePrefix + found.id);
+  }
+
+  /** Removes the holds that no operation of this daemon has. Only the worker of the VM calls this. */
+  async removeFormerHolds(): Promise<void> {
+    for (const { id, name } of await this.#image.snapshots()) {
+      if (!name.startsWith(holdPrefix) || openHolds.has(name)) continue;
+      if (await this.#remove(name)) await this.#image.forget(notePrefix + id);
+    }
+  }
+
+  async #keep(hold: RbdSnapshot, name: string, note: NewNote): Promise<void> {
+    const usedBytes = (await this.#image.chunks({ snapshot: hold.name })).size * chunkBytes;
+    await this.#image.note(notePrefix + hold.id, JSON.stringify({ ...note, usedBytes } satisfies SnapshotNote));
+    try {
+      await this.#rbd("rename", hold.name, `${this.#image.spec}@${name}`);
+    } catch (error) {
+      if (!isRefusal(error, "EEXIST")) throw error;
+      await this.#image.forget(notePrefix + hold.id);
+      throw existingSnapshot(name);
+    }
+    openHolds.delete(hold.name);
+  }
+
+  #reader({ id, name }: RbdSnapshot, bytes: number): HeldImage {
+    const reader = new ImageReader(this.#image, this.#place, name);
+    const chunk = Buffer.alloc(chunkBytes);
+    let data: Promise<ChunkSet> | undefined;
+    let holes: Holes | undefined;
+    const chunks = (): Promise<ChunkSet> => (data ??= this.#image.chunks({ snapshot: name }));
+    const read: HeldVolume["read"] = async (place, total) => {
+      const length = lengthOf(place, total);
+      holes ??= (await chunks()).holes();
+      if (await holes.cover(place * chunkBytes, length)) return zeros.subarray(0, length);
+      return chunk.fill(0, await reader.read(chunk, place * chunkBytes)).subarray(0, length);
+    };
+    return {
+      bytes,
+      read,
+      source: async () => ({ bytes, read, data: await chunks() }),
+      // A snapshot that was removed may read as zeros. Ids are never used twice.
+      check: async () => {
+        if (!(await this.#image.snapshots()).some((one) => one.id === id)) throw endedHold();
+      },
+      release: () => reader.close(),
+    };
+  }
+
+  async #existing(name: string, createdMs?: number) {
+    const one = (await this.#described()).find(({ snapshot }) => snapshot.name === name);
+    if (one === undefined || (createdMs ?? one.snapshot.createdMs) !== one.snapshot.createdMs)
+      throw missingSnapshot(name);
+    return one;
+  }
+
+  async #described(): Promise<readonly { readonly found: RbdSnapshot; readonly snapshot: VolumeSnapshot }[]> {
+    // The list comes first, because a note precedes its name.
+    const named = (await this.#image.snapshots()).filter(({ name }) => !name.startsWith(holdPrefix));
+    const notes = named.length === 0 ? null : await this.#image.notes();
+    return named
+      .sort((one, other) => (one.name < other.name ? -1 : 1))
+      .flatMap((found) => {
+        const snapshot = snapshotOf(found, notes);
+        return snapshot === null ? [] : [{ found, snapshot }];
+      });
+  }
+
+  /** Returns false if it does not exist. */
+  async #remove(name: string): Promise<boolean> {
+    return (await this.#rbd("rm", name, "--no-progress").catch(ifRefused("ENOENT"))) !== undefined;
+  }
+
+  #rbd(verb: string, name: string, more: string): Promise<string> {
+    return this.#image.ceph.rbd(["snap", verb, `${this.#image.spec}@${name}`, more]);
+  }
+}
+
+/** A damaged note costs only the time and the disks of the snapshot. */
+function snapshotOf({ id, name, size }: RbdSnapshot, notes: Notes | null): VolumeSnapshot | null {
+  const text = notes?.get(notePrefix + id);
+  if (text === undefined) return null;
+  const note = parseNote(text);
+  const count = (value: unknown, otherwise: number): number =>
+    typeof value === "number" && Number.isSafeInteger(value) && value >= 0 ? value : otherwise;
+  const description = parseDescription(JSON.stringify(note.description ?? null));
+  return {
+    name,
+    createdMs: count(note.createdMs, 0),
+    bytes: Math.min(size, count(note.bytes, size)),
+    usedBytes: count(note.usedBytes, size),
+    ...(description && { description }),
+  };
+}
+
+function parseNote(text: string): Partial<Record<keyof SnapshotNote, unknown>> {
+  try {
+    return { ...(JSON.parse(text) as object) };
+  } catch {
+    return {};
+  }
+}
+
+function endedHold(): UserError {
+  return new UserError("CONFLICT", "the snapshot in Ceph was removed while the disk was read", {
+    next: "Run the command again.",
+  });
+}

@@ -1,0 +1,21 @@
+import { randomUUID } from "node:crypto";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe } from "vitest";
+import { FileVolume } from "../../../src/vm/file-volume.ts";
+import { runDirectory } from "../../../src/vm/run-directory.ts";
+import { newFileVolume, volumeContract } from "./volume-contract.ts";
+
+describe("a volume in files", () => {
+  let scratch: string;
+  beforeAll(() => void (scratch = mkdtempSync(join(tmpdir(), "blixard-volumes-"))));
+  afterAll(() => rmSync(scratch, { recursive: true }));
+
+  volumeContract({
+    scratch: () => scratch,
+    forVm: () => newFileVolume(scratch),
+    forDraft: async () => new FileVolume(runDirectory(scratch, randomUUID())),
+    remove: (store) => store.remove(),
+  });
+});

@@ -1,0 +1,74 @@
+/** Steps that the tests of volumes share. A *mark* is a text at the beginning of a MiB. */
+
+import { randomUUID } from "node:crypto";
+import type { VmSpec } from "../../../src/machine/model/records.ts";
+import { withLargerRange, withNewDisk } from "../../../src/machine/model/vm-disks.ts";
+import { disksOf, type Volume } from "../../../src/machine/model/volume-layout.ts";
+import type { HeldVolume } from "../../../src/vm/held-volume.ts";
+import type { DiskChunk } from "../../../src/vm/incoming-volume.ts";
+import type { Rollback, VolumeStore } from "../../../src/vm/volume-store.ts";
+import { hashOf, isZero } from "../../../src/vm/volume-transfer.ts";
+
+export const mebibyte = 1024 * 1024;
+export const quietly = { onBytes: (): void => undefined };
+
+/** Texts by the number of their MiB. All other chunks have only zeros. */
+export type Marks = Readonly<Record<number, string>>;
+
+export const sized = (diskMib: number): VmSpec => ({ diskMib }) as VmSpec;
+
+export const withDisk = (spec: VmSpec, name: string, diskMib: number): VmSpec => withNewDisk(spec, { name, diskMib });
+
+export function withLarger(spec: VmSpec, name: string, diskMib: number): VmSpec {
+  const disk = disksOf(spec).find((one) => one.name === name)!;
+  return { ...spec, ...withLargerRange(spec, disk, diskMib) };
+}
+
+export function withoutDisk(spec: VmSpec, name: string): VmSpec {
+  return { ...spec, disks: disksOf(spec).filter((disk) => disk.name !== name) };
+}
+
+/** Returns `diskMib` with these marks. */
+export function contentOf(diskMib: number, marks: Marks): Buffer {
+  const content = Buffer.alloc(diskMib * mebibyte);
+  for (const [place, text] of Object.entries(marks)) content.write(text, Number(place) * mebibyte);
+  return content;
+}
+
+/** Reads the whole hold, checks it, and releases it. */
+export async function marksIn(holding: HeldVolume | Promise<HeldVolume>): Promise<Marks> {
+  const held = await holding;
+  try {
+    const marks: Record<number, string> = {};
+    for (let place = 0; place * mebibyte < held.bytes; place += 1) {
+      const chunk = await held.read(place, held.bytes);
+      if (!isZero(chunk)) marks[place] = chunk.toString("latin1", 0, chunk.indexOf(0));
+    }
+    await held.check();
+    return marks;
+  } finally {
+    await held.release();
+  }
+}
+
+export const marksOf = (store: VolumeStore): Promise<Marks> => marksIn(store.hold(() => false));
+
+export async function takeSnapshot(store: VolumeStore, name: string, layout: Volume): Promise<void> {
+  const held = await store.hold(() => false);
+  await store.createSnapshot(name, { ...held }, { ...quietly, layout }).finally(() => held.release());
+}
+
+export async function snapshotNames(store: VolumeStore): Promise<readonly string[]> {
+  return (await store.listSnapshots()).map(({ name }) => name);
+}
+
+/** The VM has the disks `layout`, and the snapshot has the same unless `changes` says otherwise. */
+export function rollbackTo(snapshot: string, layout: Volume, changes: Partial<Rollback> = {}): Rollback {
+  const former = `before-${randomUUID()}`;
+  return { ...quietly, snapshot, saved: layout, former, layout, present: () => layout, announce() {}, ...changes };
+}
+
+export async function chunkOf(place: number, text: string): Promise<DiskChunk> {
+  const data = contentOf(1, { 0: text });
+  return { place, data, sha256: await hashOf(data) };
+}
