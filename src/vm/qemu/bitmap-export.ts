@@ -9,7 +9,7 @@ import { ownPath } from "../confined-directory.ts";
 import type { RunDir } from "../driver.ts";
 import { connectIn } from "../run-directory.ts";
 import { bitmapsOf } from "./changed-blocks.ts";
-import { NbdReader } from "./nbd-reader.ts";
+import { NbdClient } from "../nbd-client.ts";
 import { volumeNode } from "./qemu-arguments.ts";
 import { heldSocket } from "./qemu-hold.ts";
 import type { Qmp } from "./qmp-commands.ts";
@@ -65,7 +65,7 @@ export class BitmapExport {
     const bits = emptyBits(bytes);
     let markedBytes = 0;
     try {
-      const reader = await NbdReader.open(socket, shown, `qemu:dirty-bitmap:${shown}`);
+      const reader = await NbdClient.open(socket, shown, { context: `qemu:dirty-bitmap:${shown}` });
       for await (const { position, length } of reader.markedRanges()) {
         markedBytes += length;
         for (let index = Math.floor(position / chunkBytes); index * chunkBytes < position + length; index += 1)

@@ -21,7 +21,7 @@ import type { RunDir } from "../driver.ts";
 import type { HeldVolume } from "../held-volume.ts";
 import { connectIn, volumeDirectory, volumeName, volumePath } from "../run-directory.ts";
 import { blockNodes, rangesIn } from "./block-nodes.ts";
-import { NbdReader } from "./nbd-reader.ts";
+import { NbdClient } from "../nbd-client.ts";
 import { volumeNode, frontOf } from "./qemu-arguments.ts";
 import { isQmpError, type Qmp } from "./qmp-commands.ts";
 import { grant, ownPath } from "../confined-directory.ts";
@@ -116,7 +116,7 @@ class QemuHold {
       "node-name": nodes.held,
       name: nodes.held,
     });
-    const reader = await NbdReader.open(connectIn(this.#dir, files.socket), nodes.held);
+    const reader = await NbdClient.open(connectIn(this.#dir, files.socket), nodes.held);
     let isGivenUp = false;
     let released: Promise<void> | undefined;
     const release = (): Promise<void> => {
@@ -158,7 +158,7 @@ class QemuHold {
    * has copied the former data before. So a range counts if it is a hole of the volume, and after that one of the
    * temporary file, and the filter has not failed until then.
    */
-  async #findHoles(reader: NbdReader, from: number): Promise<FoundHoles> {
+  async #findHoles(reader: NbdClient, from: number): Promise<FoundHoles> {
     const found: FoundHoles[] = [];
     for (const file of this.#files) found.push(await findHoles(file, from));
     await reader.read(0, 512, clusterBytes);
