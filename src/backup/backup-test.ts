@@ -19,7 +19,10 @@ export interface TestedBackup {
   readonly upAfterMs: number;
 }
 
-/** The settings that a guest needs to boot. All others could reach the original, or take something away from it. */
+/**
+ * The settings that a guest needs to boot, and its pool, because the disks may fit into no other one. All others could
+ * reach the original, or take something away from it.
+ */
 const keptFields = [
   "driver",
   "cpus",
@@ -27,6 +30,7 @@ const keptFields = [
   "memoryMib",
   "diskMib",
   "disks",
+  "storage",
   "image",
   "imageDigest",
   "boot",

@@ -8,6 +8,7 @@ import { metaDataOf, originFor, withOrigin, withoutIdentity } from "../machine/m
 import { isOnUserNetwork, nicsOf } from "../machine/model/nic.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import { patched, type SameInCopies, type SettingName } from "../machine/model/vm-settings.ts";
+import { wantsSecondCopy } from "../machine/model/volume-record.ts";
 
 /** What the user asks for. True: keep it, or fail. False: leave it out. Undefined: keep it if that is possible. */
 export interface Wishes {
@@ -23,6 +24,8 @@ export interface Copying extends Wishes {
   readonly skipsUserData?: boolean;
   /** No worker of the cluster has the pool of the original. */
   readonly lacksPool?: boolean;
+  /** All workers reach the pool of the copy, and its storage keeps the replicas. */
+  readonly isPoolShared?: boolean;
   /** Returns whether the original is in the cluster. */
   readonly isBeside: () => Promise<boolean>;
   /** Returns why the cluster would not create this VM now, or null. */
@@ -97,6 +100,12 @@ const rules: Readonly<Record<Exclude<SettingName, SameInCopies>, Rule | typeof s
     without: (spec) => patched(spec, { storage: null }),
     verdict: ({ lacksPool }) => (lacksPool === true ? "drop" : "keep"),
     reason: "no worker has it, so the disks are in the data directory; `vm migrate --storage` moves them",
+  },
+  replicas: {
+    part: (spec) => (wantsSecondCopy(spec) ? "the second copy" : ""),
+    without: (spec) => patched(spec, { replicas: null }),
+    verdict: ({ isPoolShared }) => (isPoolShared === true ? "drop" : "keep"),
+    reason: "all workers reach its pool, whose storage keeps the replicas",
   },
   cdrom: {
     part: ({ cdrom }) => (cdrom === undefined ? "" : `the CD ${cdrom}`),

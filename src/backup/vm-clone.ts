@@ -8,6 +8,7 @@ import { shareDone, type ProgressReport } from "../client/session/progress.ts";
 import { hashBytes, pieceBytes } from "./archive-format.ts";
 import { createVmWithVolume, placeRefusal, type SendPiece } from "../client/disks/volume-sending.ts";
 import { withoutOrigin } from "../machine/model/guest-identity.ts";
+import { poolOfCopy } from "./copy-pool.ts";
 import { copyOf } from "./copy-settings.ts";
 import type { CopiedVm } from "./copy-notes.ts";
 
@@ -54,10 +55,12 @@ export async function cloneVm(
       ...(storage && { storage }),
       name,
     } as VmSpec;
+    const { isPoolShared = false } = await poolOfCopy(daemon, original);
     const { spec, leftOut } = await copyOf(original, {
       publish,
       address: false,
       isClone: true,
+      isPoolShared,
       skipsUserData: held.bytes > 0 && !runsUserData,
       isBeside: () => Promise.resolve(true),
       refusalOf: (wanted) => placeRefusal(daemon, wanted, node),

@@ -14,7 +14,7 @@ import type { FileStore } from "./file-store.ts";
 import { checkMs, uploadFile } from "../client/disks/image-import.ts";
 import { VmArchive } from "./vm-archive.ts";
 import { waitForVm } from "../client/vms/vm-wait.ts";
-import { listedPools } from "../client/disks/pool-warnings.ts";
+import { poolOfCopy } from "./copy-pool.ts";
 
 interface RestoreOptions extends Wishes {
   readonly name: string;
@@ -71,11 +71,14 @@ export async function restoreVm(
     name: name as VmSpec["name"],
     ...(storage !== undefined && { storage: storage as VmSpec["name"] }),
   };
+  const { lacksPool = false, isPoolShared = false } = await poolOfCopy(daemon, original);
   const { spec, leftOut } = await copyOf(adapt(original), {
     publish,
     address,
     isClone: false,
-    lacksPool: storage === undefined && (await lacksPool(daemon, head.spec)),
+    // A backup may be restored in another cluster.
+    lacksPool: storage === undefined && lacksPool,
+    isPoolShared,
     isBeside: () => hasOriginal(daemon, head),
     refusalOf: (wanted) => placeRefusal(daemon, wanted, node),
   });
@@ -99,13 +102,6 @@ async function hadSeed(daemon: DaemonSession, { spec, image }: ArchiveHead): Pro
   const { images } = await daemon.read((asked, options) => asked.image.list({ read: { consistent: true } }, options));
   const found = images.find(({ digest }) => digest === spec.imageDigest);
   return found !== undefined && needsSeed(spec, JSON.parse(found.manifest) as ImageManifest);
-}
-
-/** A backup may be restored in another cluster. */
-async function lacksPool(daemon: DaemonSession, { storage }: VmSpec): Promise<boolean> {
-  if (storage === undefined) return false;
-  const pools = await daemon.read(listedPools);
-  return pools !== null && !pools.some(({ name }) => name === storage);
 }
 
 /** Returns whether the cluster has the VM of the archive. An earlier restore has given it another uuid. */

@@ -90,6 +90,16 @@ test("an identity that the user has given stays", () => {
   expect(withoutOrigin(restored.cloudInit ?? {})).toEqual(exclusive.cloudInit);
 });
 
+test("a copy in a pool that all workers reach has no second copy", async () => {
+  const original = { ...plain, storage: "big", replicas: 2 } as unknown as VmSpec;
+  const copying = { isClone: true, isBeside: async () => false, refusalOf: async () => null };
+  expect((await copyOf(original, copying)).spec).toEqual(original);
+  expect(await copyOf(original, { ...copying, isPoolShared: true })).toEqual({
+    spec: { ...plain, storage: "big" },
+    leftOut: [expect.objectContaining({ setting: "replicas" })],
+  });
+});
+
 test("a copy keeps the pool of its original, unless no worker has that", async () => {
   const original = { ...plain, storage: "fast" } as unknown as VmSpec;
   const copying = { isClone: false, isBeside: async () => false, refusalOf: async () => null };

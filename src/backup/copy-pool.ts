@@ -1,0 +1,17 @@
+/** Asks the cluster about the pool of a VM that is cloned or restored. */
+
+import { listedPools } from "../client/disks/pool-warnings.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
+import type { VmSpec } from "../machine/model/records.ts";
+import type { Copying } from "./copy-settings.ts";
+
+/** Returns nothing if the user may not see the pools. The cluster then refuses what does not fit. */
+export async function poolOfCopy(
+  daemon: DaemonSession,
+  { storage }: Pick<VmSpec, "storage">,
+): Promise<Pick<Copying, "lacksPool" | "isPoolShared">> {
+  const pools = storage === undefined ? null : await daemon.read(listedPools);
+  if (pools === null) return {};
+  const pool = pools.find(({ name }) => name === storage);
+  return { lacksPool: pool === undefined, isPoolShared: pool !== undefined && pool.kind !== "directory" };
+}
