@@ -129,7 +129,7 @@ const table = {
     type: { kind: "count", most: 2, what: "a number of copies" },
     help: "Number of workers that have the disks. With 2, the guest writes both copies, and the VM survives the loss of its machine. [default: 1]",
     helpGroup: "DISK",
-    inCopies: "same",
+    inCopies: "by-rule",
     level: 5,
     remark: "With 1, the file of the second copy stays as an older copy.",
   },
