@@ -22,6 +22,7 @@ export const benchmarks: ReadonlyMap<string, Benchmark> = new Map([
   ["storage", { file: "storage.ts", about: "durable writes of the storage alone" }],
   ["start", { file: "daemon-start.ts", about: "the start of a daemon" }],
   ["data-path", { file: "data-path.ts", about: "the block nodes of a VM, beside those of Proxmox VE" }],
+  ["ceph", { file: "ceph.ts", about: "the disk of a guest on Ceph, beside that of plain QEMU" }],
   ["disk", { file: "disk-copies.ts", about: "copies of a disk" }],
   ["backup", { file: "backup-reads.ts", about: "how much a backup reads after a change" }],
   ["copy", { file: "second-copy.ts", about: "what a second copy of a disk costs a guest" }],
