@@ -106,6 +106,8 @@ const staleFiles = [
   "inherited-marks.json",
   "admission.json",
   "admitted.json",
+  "ceph.conf",
+  "ceph.keyring",
   "ceph.log",
 ] as const;
 
