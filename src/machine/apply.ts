@@ -82,6 +82,11 @@ import type { StopReport } from "./model/stop-timeout.ts";
 import { shutdownRefusal } from "./decisions/cluster-shutdown.ts";
 import { withPools } from "./decisions/pool-laws.ts";
 import { rightsRefusal } from "./decisions/project-rights.ts";
+import { decideSharedPool } from "./decisions/shared-pool.ts";
+import { decideSharedVolume } from "./decisions/shared-volume.ts";
+import { decideWriter } from "./decisions/writers.ts";
+import { isSharedPoolCommand } from "./model/shared-pool-record.ts";
+import { isSharedVolumeCommand, isWriterCommand } from "./model/shared-volume-record.ts";
 
 export type { LeaseChange, OfferChange, ReservationChange, VmChange, VmState } from "./state/write.ts";
 
@@ -342,6 +347,9 @@ function decideByKind(state: MachineState, command: Command, moment: Moment, new
       if (isSpanningCommand(command)) return decideSpanning(state, command, index);
       if (isNotifyCommand(command)) return decideNotify(state, command, moment);
       if (isMaintenanceCommand(command)) return decideMaintenance(state, command, index);
+      if (isSharedPoolCommand(command)) return decideSharedPool(state, command);
+      if (isSharedVolumeCommand(command)) return decideSharedVolume(state, command, moment);
+      if (isWriterCommand(command)) return decideWriter(state, command, index);
       return isBackupCommand(command) ? decideBackup(state, command, moment) : decideOther(state, command, moment);
   }
 }

@@ -69,6 +69,8 @@ import { isWorkerSnapshots } from "./model/snapshot-record.ts";
 import { shutdownShapes } from "./model/shutdown-record.ts";
 import { areStoredVolumes, areWorkerPools } from "./model/pool-record.ts";
 import { areProjects } from "./model/project-rights.ts";
+import { sharedPoolShapes } from "./model/shared-pool-record.ts";
+import { sharedVolumeShapes, writerShapes } from "./model/shared-volume-record.ts";
 
 const voterLimit = 99;
 const ttlLimitMs = 3_600_000;
@@ -311,6 +313,9 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ["volume-replace", shape({ ...ownerFields, reason: isMessage })],
   ...damageShapes,
   ...formerShapes,
+  ...sharedPoolShapes,
+  ...sharedVolumeShapes,
+  ...writerShapes,
   ["volume-forget", shape({ kind: isKind, uuid: isIdentifier, node: isIdentifier })],
   ["volume-dropped", shape({ kind: isKind, uuid: isIdentifier, node: isIdentifier })],
   ["check-set", shape({ kind: isKind, isOn: isBoolean })],

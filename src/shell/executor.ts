@@ -3,7 +3,7 @@
  * as an event.
  */
 
-import { withAdvice } from "../base/errors.ts";
+import { UserError, withAdvice } from "../base/errors.ts";
 import type { MoveObstacle } from "../machine/decisions/planned-move.ts";
 import type { VmRecord } from "../machine/model/records.ts";
 import type { MachineState } from "../machine/state/state.ts";
@@ -22,6 +22,7 @@ import type { Cancel, Clock, Pending, ShellLog, Timers } from "./ports.ts";
 import { run } from "./task.ts";
 import { Unsettled } from "./unsettled.ts";
 import { VmCommands } from "./vm-commands.ts";
+import { VolumeWriters } from "./volume-writers.ts";
 
 /** Requests that do not go to the log. */
 export type MachineRequest = Exclude<Request, { readonly kind: "catch-up" | "submit" }>;
@@ -83,6 +84,7 @@ export class Executor {
   /** The launches that have begun and are not complete. */
   readonly launches = new Unsettled();
   readonly grants = new JobGrants((event) => this.handle(event));
+  readonly writers: VolumeWriters;
   #events: VmEvent[] = [];
   #isBusy = false;
   #cancelWake: Cancel | null = null;
@@ -91,6 +93,7 @@ export class Executor {
   constructor(ports: ExecutorPorts) {
     this.#ports = ports;
     this.#commands = new VmCommands(ports.requests, ports.sessionId, ports.log);
+    this.writers = new VolumeWriters((event) => this.handle(event), ports.timers);
     this.#worker = newWorker(ports.worker, { machine: ports.machine(), nowMs: ports.clock(), mayRun: false });
   }
 
@@ -110,6 +113,7 @@ export class Executor {
     this.#cancelWake?.();
     for (const controller of this.#open.values()) controller.abort(new Error("the daemon stops"));
     this.grants.stop();
+    this.writers.stop();
     this.#ports.vms.stop();
   }
 
@@ -117,6 +121,11 @@ export class Executor {
   jobsOf(uuid: string): readonly JobStatus[] {
     const jobs = runningJobs(this.#worker, uuid);
     return jobs.map(({ id, kind, user }) => ({ kind, user, percent: this.grants.percentOf(id) }));
+  }
+
+  /** Returns why the start of a VM waits for Ceph. */
+  poolWaitOf(uuid: string): string | undefined {
+    return this.#worker.poolWaits.get(uuid);
   }
 
   moveObstacle(vm: VmRecord): MoveObstacle | undefined {
@@ -186,6 +195,8 @@ export class Executor {
       case "refuse-job":
       case "cancel-job":
         return this.grants.carryOut(effect);
+      case "answer-writer":
+        return this.writers.carryOut(effect);
       case "release":
         return vms.release(effect.uuid);
       case "confirm-memory":
@@ -214,7 +225,13 @@ export class Executor {
     const failed = (error: unknown): void => {
       // No VM may be started until it is known what runs here, so this error is fatal.
       if (kind === "adopt") this.#ports.fail(error);
-      else this.#settle({ kind: "failed", id, reason: withAdvice(error) });
+      else
+        this.#settle({
+          kind: "failed",
+          id,
+          reason: withAdvice(error),
+          ...(error instanceof UserError && { code: error.code }),
+        });
     };
     const { signal } = controller;
     if (request.kind === "catch-up") run(this.#commands.catchUp(signal), () => done(undefined), failed);

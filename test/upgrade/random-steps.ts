@@ -39,6 +39,7 @@ type LaterCommand =
   | ViolationCommand
   | AddressReport
   | FormerCommand
+  | Extract<Command, { kind: `pool-${string}` | `shared-${string}` | `writer-${string}` }>
   | Extract<Command, { kind: "vm-set" | "vm-rename" | "worker-leave" | "volume-damage" | "volume-acknowledge" }>;
 type CommandKind = Exclude<
   Command["kind"],

@@ -12,6 +12,8 @@ import { secondCopyOf } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import { exclude } from "./second-copy.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
+import { isVolumeMade } from "../model/volume-record.ts";
+import { dropDrafts } from "./shared-laws.ts";
 
 /** Returns the VM if its owner may begin to replace its volume. Below level 7, the owner asks this by itself. */
 export function replaceableVm(state: MachineState, { name, uuid, node }: ReplaceCommand): VmRecord | Refused {
@@ -24,8 +26,11 @@ export function replaceableVm(state: MachineState, { name, uuid, node }: Replace
 export function decideReplacement(state: MachineState, command: ReplaceCommand, index: number): Decision {
   const vm = replaceableVm(state, command);
   if ("accepted" in vm) return vm;
-  if (vm.disk !== "made") return refuse("CONFLICT", "disk-not-replaced", command.name);
+  if (!isVolumeMade(vm)) return refuse("CONFLICT", "disk-not-replaced", command.name);
   const copy = secondCopyOf(state, vm.uuid);
   const excluded = copy === undefined ? [] : exclude(state, vm, copy, command.reason, index);
-  return accept(answerFor(vm, true), recordVmEvent(state, vm, "disk-replacing", command.reason), ...excluded);
+  // The turns of a volume in Ceph protect its drafts, and one of them may have the new content.
+  const dropped = vm.disk === "made" ? dropDrafts(state, vm) : [];
+  const event = recordVmEvent(state, vm, "disk-replacing", command.reason);
+  return accept(answerFor(vm, true), event, ...excluded, ...dropped);
 }

@@ -135,7 +135,7 @@ function placeGuest(state: MachineState, vm: VmRecord, { name, to, guest }: Comm
 function obstacleOf(vm: VmRecord, { disk }: Command<"vm-carry">, level: number): Phrase | null {
   const { spec, next } = level < firstBootLevel ? vm : withFirstBootSettings(vm);
   if (spec.driver !== "qemu") return phrase("driver-without-live-move", spec.driver);
-  if (spec.diskMib > 0 && disk !== true) return phrase("disk-without-live-move");
+  if (spec.diskMib > 0 && disk !== true && vm.disk !== "shared") return phrase("disk-without-live-move");
   if (spec.network !== undefined && level < networkLevel)
     return phrase("bridge-without-live-move", spec.network.bridge);
   if (wantsSecondCopy(spec) && level < liveCopyLevel) return phrase("copies-without-live-move");

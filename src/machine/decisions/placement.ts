@@ -22,8 +22,9 @@ import { usedMib } from "../model/volume-layout.ts";
 import { phrase } from "../texts/wording.ts";
 import { copyKey, type CopyRecord } from "../model/volume-record.ts";
 import { overlayMissing } from "./network-addresses.ts";
-import { storageOf } from "../model/pool-record.ts";
-import { poolMissing, poolUnavailable, unassignedMib } from "./pool-room.ts";
+import { presentPoolOf, storageOf } from "../model/pool-record.ts";
+import { poolLack, poolUnavailable, unassignedMib } from "./pool-room.ts";
+import { wantsSharedPool } from "../state/shared-volumes.ts";
 
 /** Maximum number of workers that a refusal or a placement lists. A refusal gives the number of the others. */
 const explainedLimit = 64;
@@ -283,7 +284,8 @@ export function freeOn(
  * Returns why a worker cannot take a VM, or null. The text follows the name of the worker. No resource is assigned
  * twice, not even processors.
  */
-function unfitReason(state: MachineState, worker: WorkerRecord, spec: VmSpec): Phrase | null {
+function unfitReason(state: MachineState, worker: WorkerRecord, wanted: VmSpec): Phrase | null {
+  const spec = withNeededPool(state, wanted);
   if (worker.admin !== "active") return phrase("not-active", worker.admin);
   if (state.leases.get(worker.node)?.held === false) return phrase("without-lease");
   return (
@@ -293,6 +295,17 @@ function unfitReason(state: MachineState, worker: WorkerRecord, spec: VmSpec): P
     poolUnavailable(worker, storageOf(spec)) ??
     lacking(freeOn(state, worker, spec.name, storageOf(spec)), spec)
   );
+}
+
+/**
+ * A volume moves into or out of Ceph only on its owner, so another worker needs the pool that has it now. A volume in
+ * Ceph needs no more room when its VM gets another worker.
+ */
+function withNeededPool(state: MachineState, spec: VmSpec): VmSpec {
+  const vm = state.sharedPools.size === 0 ? undefined : state.vms.get(spec.name);
+  if (vm === undefined || (vm.disk !== "shared" && !wantsSharedPool(state, spec))) return spec;
+  const storage = presentPoolOf(vm);
+  return { ...spec, storage, ...(state.sharedPools.has(storage) && { diskMib: 0 }) };
 }
 
 /** Of two copies with the same port, the one that takes over first gets it. */
@@ -305,7 +318,7 @@ export function equipmentMissing(state: MachineState, worker: WorkerRecord, spec
   if (!worker.drivers.includes(spec.driver)) return phrase("without-driver", spec.driver);
   return (
     machineMissing(state, worker, spec) ??
-    poolMissing(worker, storageOf(spec)) ??
+    poolLack(state, worker, storageOf(withNeededPool(state, spec))) ??
     bridgeMissing(worker, spec) ??
     overlayMissing(state, worker, spec) ??
     portsTaken(state, worker.node, spec)

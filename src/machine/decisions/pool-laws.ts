@@ -15,20 +15,29 @@ import { withRows } from "../state/forecast.ts";
 import { getVmByUuid, secondCopyOf, workerName } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import { phrase } from "../texts/wording.ts";
-import { poolMissing, poolUnavailable, unassignedMib } from "./pool-room.ts";
+import { poolLack, poolUnavailable, unassignedMib } from "./pool-room.ts";
+import { wantsSharedPool } from "../state/shared-volumes.ts";
 
 type MoveCommand = Extract<VmCommand, { kind: "vm-migrate" | "vm-carry" }>;
 
 /** Decides a move that may give the VM another pool. Its present worker need not have that pool. */
 export function decideWithStorage(
   state: MachineState,
-  { name, storage }: MoveCommand,
+  command: MoveCommand,
   decideMove: (state: MachineState) => Decision,
 ): Decision {
+  const { name } = command;
   const vm = state.vms.get(name);
-  if (vm === undefined || storage === undefined || storage === storageOf(vm.spec)) return decideMove(state);
+  if (vm === undefined) return decideMove(state);
+  // No transfer ends in Ceph. So a move of the VM, as in a drain, cancels a move of its disks that has not happened.
+  const awaitsCeph = vm.disk === "made" && wantsSharedPool(state, vm.spec);
+  const storage = command.storage ?? (awaitsCeph ? presentPoolOf(vm) : storageOf(vm.spec));
+  const staysPut = vm.disk === "shared" && storage === storageOf(vm.spec);
+  if (!staysPut && (vm.disk === "shared" || (vm.disk === "made" && wantsSharedPool(state, { storage }))))
+    return refuse("WRONG_STATE", "move-across-ceph", name, storage);
+  if (storage === storageOf(vm.spec)) return decideMove(state);
   if (!hasVolume(vm.spec)) return refuse("WRONG_STATE", "vm-without-disk", name);
-  const wanted = { ...vm, spec: { ...vm.spec, storage } };
+  const wanted = { ...vm, spec: awaitsCeph ? inPool(vm.spec, storage) : { ...vm.spec, storage } };
   const decision = decideMove({ ...state, vms: withRows(state.vms, new Map([[name, wanted]])) });
   if (!decision.accepted) return decision;
   const marked = (write: Write): Write =>
@@ -50,7 +59,8 @@ export function withPools(state: MachineState, command: Command, decision: Decis
       if (refusal !== null) return refusal;
       writes.push(before === undefined ? write : { ...write, record: located(state, command, before, write.record) });
     } else if (write.table === "copy" && write.record !== null) {
-      writes.push({ ...write, record: inPool(write.record, poolOfCopy(state, decision.writes, write.record)) });
+      const pool = poolOfCopy(state, decision.writes, write.record);
+      writes.push({ ...write, record: inPool(write.record, state.sharedPools.has(pool) ? defaultPool : pool) });
     } else writes.push(write);
   }
   return { ...decision, writes };
@@ -73,7 +83,7 @@ function storageRefusal(state: MachineState, command: Command, before: VmRecord,
     const freeMib = Math.max(0, unassignedMib(state, worker, storage));
     const lacksRoom = freeMib < usedMib(vm.spec);
     const lack =
-      poolMissing(worker, storage) ??
+      poolLack(state, worker, storage) ??
       poolUnavailable(worker, storage) ??
       (lacksRoom ? phrase("lacks-room", phrase("free-in-pool", freeMib, usedMib(vm.spec), storage)) : null);
     if (lack !== null) return refuse("NO_CAPACITY", "storage-without-place", name, storage, worker.name, lack);
@@ -83,12 +93,14 @@ function storageRefusal(state: MachineState, command: Command, before: VmRecord,
 
 /** Returns the pool in which a worker has data of the VM, if it has some. */
 function poolOnWorker(state: MachineState, vm: VmRecord, node: NodeId): Name | undefined {
+  if (vm.disk === "shared") return presentPoolOf(vm);
   if (node === vm.owner) return vm.disk === "absent" || !hasVolume(vm.spec) ? undefined : presentPoolOf(vm);
   const copy = state.copies.get(copyKey(vm.uuid, node));
   return copy === undefined || copy.state === "empty" ? undefined : storageOf(copy);
 }
 
 function located(state: MachineState, command: Command, before: VmRecord, vm: VmRecord): VmRecord {
+  if (command.kind === "shared-use" || command.kind === "shared-leave") return vm;
   const pool = poolOnWorker(state, before, vm.owner);
   if (vm.owner !== before.owner) return storedIn(vm, pool, command.kind === "vm-reassign" ? vm.generation : undefined);
   // After a move that has failed, the VM keeps its pool, because its worker may lack the other one.
@@ -126,7 +138,9 @@ export function storedWrites(state: MachineState, node: NodeId, stored: readonly
     const key = copyKey(uuid, node);
     const copy = state.copies.get(key);
     const vm = getVmByUuid(state, uuid);
-    if (vm?.owner !== node)
+    // Only an entry of its own moves a volume into or out of Ceph.
+    if (state.sharedPools.has(pool)) return [];
+    if (vm?.owner !== node || vm.disk === "shared")
       return copy === undefined || storageOf(copy) === pool ? [] : [{ table: "copy", key, record: inPool(copy, pool) }];
     if (presentPoolOf(vm) === pool) return [];
     return [

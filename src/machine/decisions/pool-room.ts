@@ -6,9 +6,16 @@ import { listCopies, listVms } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
+import { unsettledVolumes } from "../state/shared-volumes.ts";
 
 export function poolMissing(worker: WorkerRecord, name: Name): Phrase | null {
   return name === defaultPool || poolOn(worker, name) !== undefined ? null : phrase("without-pool", name);
+}
+
+/** Also if the worker has a pool of this name, but of the other kind. Its report may be older than the change. */
+export function poolLack(state: MachineState, worker: WorkerRecord, name: Name): Phrase | null {
+  const isOtherKind = (poolOn(worker, name)?.kind === "ceph") !== state.sharedPools.has(name);
+  return isOtherKind ? phrase("without-pool", name) : poolMissing(worker, name);
 }
 
 /** Unlike a pool that is missing, this one may return with its data. */
@@ -25,9 +32,18 @@ export function snapshotMibIn(worker: WorkerRecord, name: Name): number {
 }
 
 /** Returns the room that no volume, copy or snapshot has. It is negative if the pool has become smaller. */
-export function unassignedMib(state: Pick<MachineState, "usage">, worker: WorkerRecord, name: Name): number {
+export function unassignedMib(state: MachineState, worker: WorkerRecord, name: Name): number {
+  if (state.sharedPools.has(name)) return unassignedSharedMib(state, name);
   const sizeMib = name === defaultPool ? worker.diskMib : (poolOn(worker, name)?.sizeMib ?? 0);
   return sizeMib - (state.usage.get(usageKey(worker.node, name))?.diskMib ?? 0) - snapshotMibIn(worker, name);
+}
+
+/** Does the same for a pool in Ceph. A draft counts until its VM exists. */
+export function unassignedSharedMib(state: MachineState, name: Name): number {
+  const draftsMib = unsettledVolumes(state)
+    .filter((volume) => volume.pool === name && volume.state === "draft" && !state.vmUuids.has(volume.uuid))
+    .reduce((sum, { diskMib }) => sum + diskMib, 0);
+  return (state.sharedPools.get(name)?.sizeMib ?? 0) - (state.poolUsage.get(name) ?? 0) - draftsMib;
 }
 
 /** Returns the VMs that have a disk or a copy in a pool of this worker, or whose disks belong there. */

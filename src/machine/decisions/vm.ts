@@ -25,6 +25,7 @@ import { copyOfSpec } from "./vm-spec.ts";
 import { addressWrites, withAddresses } from "./network-addresses.ts";
 import { withPcSettings } from "./pc.ts";
 import { isToRun } from "./start-order.ts";
+import { wantsSharedPool } from "../state/shared-volumes.ts";
 
 type Command<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 
@@ -47,8 +48,10 @@ export function decideCreate(state: MachineState, command: Command<"vm-create">,
   if ("accepted" in spec) return spec;
   const taken = connectionTaken(state, spec, uuid) ?? clusterPortTaken(state, spec);
   if (taken !== null) return taken;
+  // A draft in Ceph has its room already.
+  const need = command.hasDisk === true && wantsSharedPool(state, spec) ? { ...spec, diskMib: 0 } : spec;
   const placed =
-    spec.timeoutMs === undefined ? placeOrPreempt(state, spec, start, node, index) : placeTask(state, spec, node);
+    spec.timeoutMs === undefined ? placeOrPreempt(state, need, start, node, index) : placeTask(state, spec, node);
   if ("accepted" in placed) return placed;
   const { placement, writes, waiting } = placed;
   const record: VmRecord = {

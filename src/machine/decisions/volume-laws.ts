@@ -14,6 +14,8 @@ import { listCopies, secondCopyOf, workerName } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import { copyKey, hasVolume, type CopyRecord } from "../model/volume-record.ts";
 import { copyWritesFor } from "./second-copy.ts";
+import { wantsSharedPool } from "../state/shared-volumes.ts";
+import { restoredWrites, sharedSettingsRefusal, sharedWritesFor } from "./shared-laws.ts";
 
 type VmWrite = Extract<Write, { table: "vm" }>;
 
@@ -28,8 +30,13 @@ export function withVolume(state: MachineState, command: Command, decision: Deci
     const allowed = write.table === "vm" ? writesFor(state, command, write, index) : [write];
     if ("accepted" in allowed) return allowed;
     writes.push(...allowed);
-    if (write.table !== "vm" || write.record === null) continue;
-    const copies = copyWritesFor(state, state.vms.get(write.formerKey ?? write.key), write.record, index);
+    if (write.table !== "vm") continue;
+    const before = state.vms.get(write.formerKey ?? write.key);
+    const shared = before === undefined ? [] : sharedWritesFor(state, command, before, write.record);
+    if ("accepted" in shared) return shared;
+    writes.push(...shared);
+    if (write.record === null) continue;
+    const copies = copyWritesFor(state, before, write.record, index);
     if (!("accepted" in copies)) writes.push(...copies);
     // A backup must be restored also where no second worker is left. The owner asks for a copy when there is one.
     else if (copies.code !== "NO_CAPACITY" || !isRestoring(command)) return copies;
@@ -41,12 +48,18 @@ function writesFor(state: MachineState, command: Command, write: VmWrite, index:
   const before = state.vms.get(write.formerKey ?? write.key);
   const { record } = write;
   if (write.formerKey !== undefined) return [write, ...renameCopies(state, write)];
+  const refusal = record === null ? null : sharedSettingsRefusal(state, before, record);
+  if (refusal !== null) return refusal;
+  if (record !== null && isRestoring(command) && wantsSharedPool(state, record.spec))
+    return restoredWrites(state, record);
   if (before === undefined)
     return record !== null && hasVolume(record.spec)
       ? [{ ...write, record: withFirstVolume(record, command) }]
       : [write];
   if (!hasVolume(before.spec)) return [write];
   if (record === null) return [write, ...forgetCopies(state, before, command.kind === "vm-reassign", index)];
+  // An older copy at the new owner stays a copy.
+  if (before.disk === "shared") return [write];
   return record.owner === before.owner
     ? [write, ...endMigration(state, before, record, index)]
     : changeOwner(state, before, record, command.kind, index);
@@ -136,7 +149,7 @@ function forgetCopies(state: MachineState, vm: VmRecord, isLeft: boolean, index:
     const { state: _, ...older } = copy;
     return { table: "copy", key: copyKey(copy.uuid, copy.node), record: { ...older, isForgotten: true } };
   });
-  return isLeft ? [...writes, copyOf(vm, vm.owner, index, { isForgotten: true })] : writes;
+  return isLeft && vm.disk !== "shared" ? [...writes, copyOf(vm, vm.owner, index, { isForgotten: true })] : writes;
 }
 
 function copyOf(

@@ -17,7 +17,7 @@ import { decideReplacement } from "./disk-replacement.ts";
 import type { NodeId, VmRecord, VolumeState } from "../model/records.ts";
 import type { MachineState } from "../state/state.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
-import { copyKey, hasVolume, type CopyRecord } from "../model/volume-record.ts";
+import { copyKey, hasVolume, isVolumeMade, type CopyRecord } from "../model/volume-record.ts";
 import { phrase } from "../texts/wording.ts";
 import { usedMib } from "../model/volume-layout.ts";
 import { copyOrderLevel, levelOf } from "../model/level.ts";
@@ -25,6 +25,7 @@ import { copyInSync, isAlive, workerName } from "../state/query.ts";
 import { copyRefusal } from "./copy-guard.ts";
 import { chooseSource } from "./data-loss.ts";
 import { decideSecondCopy, exclude, withCopyRoom } from "./second-copy.ts";
+import { presentPoolOf } from "../model/pool-record.ts";
 
 type Of<K extends VolumeCommand["kind"]> = Extract<VolumeCommand, { kind: K }>;
 
@@ -83,6 +84,7 @@ function decideMade(state: MachineState, command: Of<"volume-made">, index: numb
   if ("accepted" in vm) return vm;
   if (vm.owner !== command.node)
     return refuse("CONFLICT", "report-owner-differs", command.name, vm.owner, command.node);
+  if (vm.disk === "shared") return accept(answerFor(vm, false));
   const wasMade = command.made || (vm.disk === undefined && hasRun(vm));
   const disk: VolumeState = wasMade ? "made" : (vm.disk ?? "absent");
   const { source: _, ...kept } = vm;
@@ -116,6 +118,7 @@ function decideGiveUp(state: MachineState, command: Of<"volume-give-up">, index:
   const { name, from, isBrought } = command;
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
+  if (vm.disk === "shared") return refuse("WRONG_STATE", "disk-in-ceph", name, presentPoolOf(vm));
   if (!hasVolumeToGiveUp(state, vm)) return accept(answerFor(vm, false));
   if (!isExpired(state, vm.owner)) return refuse("WRONG_STATE", "disk-worker-answers", name, vm.owner);
   const bond = bondProblem(state, vm);
@@ -197,7 +200,7 @@ function decideForget(state: MachineState, { uuid, node }: Of<"volume-forget">):
   if (copy.state !== undefined) return refuse("CONFLICT", "copy-is-second", copy.vm, node);
   const vm = state.vms.get(copy.vm);
   if (vm?.uuid === uuid && vm.migration?.disk?.to === node) return refuse("CONFLICT", "copy-in-use", copy.vm, node);
-  if (vm?.uuid === uuid && vm.disk !== "made") return refuse("WRONG_STATE", "copy-is-last", copy.vm);
+  if (vm?.uuid === uuid && !isVolumeMade(vm)) return refuse("WRONG_STATE", "copy-is-last", copy.vm);
   const needed = copyRefusal(state, { kind: "forget", node, uuid });
   if (needed !== null) return needed;
   return accept({ changed: true } satisfies WorkerAnswered, {

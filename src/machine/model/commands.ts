@@ -40,6 +40,8 @@ import type { Rescue } from "./volume-record.ts";
 import type { WorkerSnapshots } from "./snapshot-record.ts";
 import type { StopCommand, StopReport } from "./stop-timeout.ts";
 import type { StoredVolume, WorkerPool } from "./pool-record.ts";
+import type { SharedPoolCommand } from "./shared-pool-record.ts";
+import type { SharedVolumeCommand, WriterCommand } from "./shared-volume-record.ts";
 
 /** One operation on the tree (row S1). `ifVersion` 0 means that the key must be absent. */
 export type KvOperation =
@@ -386,6 +388,9 @@ export type Command =
   | StopReport
   | AddressReport
   | VolumeCommand
+  | SharedPoolCommand
+  | SharedVolumeCommand
+  | WriterCommand
   | DamageCommand
   | FormerCommand
   | TraceCommand

@@ -31,6 +31,8 @@ import type { AcknowledgementRecord } from "./violation-record.ts";
 import type { IncidentRecord, TargetRecord } from "./incident-record.ts";
 import type { RoundRecord } from "./round-record.ts";
 import type { LayoutRecord, ShardRecord, ShareRecord } from "./shard-record.ts";
+import type { SharedPoolRecord } from "./shared-pool-record.ts";
+import type { SharedVolumeRecord } from "./shared-volume-record.ts";
 
 /** One row to write; null deletes it. A decision contains each row at most once. */
 export type Write =
@@ -41,6 +43,8 @@ export type Write =
   | { readonly table: "worker"; readonly key: NodeId; readonly record: WorkerRecord | null }
   | { readonly table: "image"; readonly key: string; readonly record: ImageRecord | null }
   | { readonly table: "copy"; readonly key: string; readonly record: CopyRecord | null }
+  | { readonly table: "shared-pool"; readonly key: string; readonly record: SharedPoolRecord | null }
+  | { readonly table: "shared-volume"; readonly key: string; readonly record: SharedVolumeRecord | null }
   | { readonly table: "former-worker"; readonly key: NodeId; readonly record: FormerWorkerRecord }
   | { readonly table: "former-disk"; readonly key: string; readonly record: FormerDiskRecord | null }
   | { readonly table: "project"; readonly key: string; readonly record: ProjectRecord | null }

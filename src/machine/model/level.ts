@@ -261,7 +261,7 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   7: {
     summary:
-      "the cluster knows which copy of a disk is the newest, starts a VM from it after a loss, and keeps the copies that it passes over; it records damaged and replaced disks; former members bring their disks; disks can be in storage pools; VMs can be protected from deletion; guests have their own time to shut down; the whole cluster shuts down and starts in order; users can be limited to projects; events name the credential and the address of a request; and traces have the terms of leases and the reasons of kills and refusals",
+      "the cluster knows which copy of a disk is the newest, starts a VM from it after a loss, and keeps the copies that it passes over; it records damaged and replaced disks; former members bring their disks; disks can be in storage pools, also in Ceph; VMs can be protected from deletion; guests have their own time to shut down; the whole cluster shuts down and starts in order; users can be limited to projects; events name the credential and the address of a request; and traces have the terms of leases and the reasons of kills and refusals",
     commands: [
       "worker-leave",
       "volume-damage",
@@ -275,6 +275,20 @@ export const levels: Readonly<Record<number, Level>> = {
       "cluster-startup",
       "shutdown-step",
       "boot-report",
+      "pool-set",
+      "pool-remove",
+      "pool-confirm",
+      "shared-draft",
+      "shared-use",
+      "shared-leave",
+      "shared-replace",
+      "shared-replaced",
+      "shared-drop",
+      "shared-deleted",
+      "writer-fence",
+      "writer-admit",
+      "writer-end",
+      "writer-found",
     ],
     fields: [
       "volume-give-up.from",
@@ -300,7 +314,7 @@ export const levels: Readonly<Record<number, Level>> = {
       "project-create.ports",
       "project-set.ports",
     ],
-    tables: ["former-worker", "former-disk"],
+    tables: ["former-worker", "former-disk", "shared-pool", "shared-volume"],
     entryKinds: [],
   },
 };

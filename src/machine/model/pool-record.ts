@@ -8,6 +8,7 @@
 import { type Check, isCount, isIdentifier, isListOf, isMessage, isName, isOneOf } from "./check-value.ts";
 import { isShape, shape } from "./check-value.ts";
 import type { Name } from "./names.ts";
+import { mostSharedPools } from "./shared-pool-record.ts";
 
 export const defaultPool = "default" as Name;
 /** Of one worker. */
@@ -17,9 +18,9 @@ export const mostStoredVolumes = 200;
 
 export interface WorkerPool {
   readonly name: Name;
-  /** `directory`: only this worker reaches the files. */
-  readonly kind: "directory";
-  /** The directory that an admin has named. */
+  /** `directory`: only this worker reaches the files. `ceph`: a pool of the cluster (`shared-pool-record.ts`). */
+  readonly kind: "directory" | "ceph";
+  /** The directory that an admin has named, or the name of the pool in Ceph. */
   readonly path: string;
   /** The room that placement may assign. For `default`, the worker's `diskMib` counts instead. */
   readonly sizeMib: number;
@@ -64,9 +65,9 @@ export function poolOn(worker: HasPools | undefined, name: string): WorkerPool |
   return worker?.pools?.find((pool) => pool.name === name);
 }
 
-/** Returns the pools that admins have added. */
+/** Returns the pools that admins have added on this worker. */
 export function addedPools(worker: HasPools | undefined): readonly WorkerPool[] {
-  return worker?.pools?.filter(({ name }) => name !== defaultPool) ?? [];
+  return worker?.pools?.filter(({ name, kind }) => name !== defaultPool && kind === "directory") ?? [];
 }
 
 /** Returns the key under which the usage of a worker has the room of this pool. */
@@ -83,11 +84,11 @@ export function isFilling(pool: Pick<WorkerPool, "freeMib" | "totalMib">, share:
 
 const sizes = { sizeMib: isCount(0), snapshotMib: isCount(0), totalMib: isCount(0), freeMib: isCount(0) };
 const poolShape = shape(
-  { name: isName, kind: isOneOf("directory"), path: isMessage, ...sizes },
+  { name: isName, kind: isOneOf("directory", "ceph"), path: isMessage, ...sizes },
   { problem: isMessage },
 );
 
-const areSomePools = isListOf(isShape(poolShape), mostPools + 1);
+const areSomePools = isListOf(isShape(poolShape), mostPools + mostSharedPools + 1);
 
 /** The list is empty when the last pool has been removed. */
 export const areWorkerPools: Check = (value) =>

@@ -247,9 +247,9 @@ export interface VmExit {
 /**
  * `absent`: the volume was never created, so the owner creates it before the first start. `made`: the volume was
  * created, and the VM can only start from it. `given-up`: the volume is on a worker that does not answer, and a user
- * wants the VM to start without it.
+ * wants the VM to start without it. `shared`: the volume was created, and is in Ceph, so no worker has it.
  */
-export type VolumeState = "absent" | "made" | "given-up";
+export type VolumeState = "absent" | "made" | "given-up" | "shared";
 
 export interface VmRecord {
   readonly spec: VmSpec;
@@ -285,6 +285,8 @@ export interface VmRecord {
    */
   readonly disk?: VolumeState;
   readonly storedIn?: StoredIn;
+  /** Only while the volume is shared: the key of its row (`shared-volume-record.ts`). */
+  readonly sharedImage?: string;
   /** Only while the volume is given up: the worker of the copy from which the VM starts. */
   readonly source?: NodeId;
   /** Damage of its volume or of a copy that no operator has acknowledged, the oldest first. */

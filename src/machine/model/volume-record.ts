@@ -60,11 +60,16 @@ export function hasVolume({ diskMib, driver }: Pick<VmSpec, "diskMib" | "driver"
   return diskMib > 0 && driver !== "runner";
 }
 
+/** Returns whether the volume was created, on the owner or in Ceph. */
+export function isVolumeMade({ disk }: Pick<VmRecord, "disk">): boolean {
+  return disk === "made" || disk === "shared";
+}
+
 /** Returns whether the volume exists, and neither a guest nor a move uses it. */
 export function isVolumeAtRest(vm: VmRecord): boolean {
   const hasEnded = vm.observed === "stopped" || vm.observed === "failed" || vm.desired === "stopped";
   const isSettled = hasEnded && vm.observedGeneration === vm.generation;
-  return isSettled && vm.disk === "made" && vm.desired !== "deleted" && vm.migration === undefined;
+  return isSettled && isVolumeMade(vm) && vm.desired !== "deleted" && vm.migration === undefined;
 }
 
 export function holdsData({ isForgotten, state }: CopyRecord): boolean {

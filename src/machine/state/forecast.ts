@@ -40,6 +40,7 @@ export class Forecast {
   constructor(real: MachineState) {
     const copied = {
       usage: new Map(real.usage),
+      poolUsage: new Map(real.poolUsage),
       vmsByMark: new Map([...real.vmsByMark].map(([node, marks]) => [node, new Map(marks)])),
       publishing: new Map([...real.publishing].map(([port, names]) => [port, new Set(names)])),
       secondCopies: new Map(real.secondCopies),

@@ -16,6 +16,7 @@ import { copyKey } from "../model/volume-record.ts";
 import { listCopies } from "./query.ts";
 import { carryOut } from "./write.ts";
 import { shareOf } from "./shards.ts";
+import { sharedRecoveryEvents, sharedRecoveryWrites } from "./shared-recovery.ts";
 
 /** A member of the group, with the fields that events show. */
 export interface PlacedMember {
@@ -109,11 +110,18 @@ export function applyRecovery(
     runningRound(state) === undefined
       ? []
       : [{ kind: "cluster", what: "maintenance-cancelled", subject: "round", node: null, text: "" }];
-  const happened = [recovered, ...cancelled, ...memberEvents(before, [after])];
+  const happened = [recovered, ...cancelled, ...memberEvents(before, [after]), ...sharedRecoveryEvents(state)];
   const changes = changeState(state, entry, happened, leaving(before, [after]));
   const store = state as Store;
   const workers = recordLostWorkers(store, after.id, lost, entry.index - 1);
-  return [...changes, ...workers, ...dropAssertions(store), ...setCopiesAside(store), ...cancelRound(store)];
+  const aside = [...dropAssertions(store), ...setCopiesAside(store), ...setCephAside(store)];
+  return [...changes, ...workers, ...aside, ...cancelRound(store)];
+}
+
+function setCephAside(store: Store): readonly RowChange[] {
+  const changes: RowChange[] = [];
+  for (const write of sharedRecoveryWrites(store)) carryOut(store, write, changes);
+  return changes;
 }
 
 function recordLostWorkers(store: Store, founder: NodeId, lost: LostEpoch, lastIndex: number): readonly RowChange[] {

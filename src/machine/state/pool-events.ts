@@ -1,14 +1,15 @@
 /** The events that a change of the pools of a worker causes. */
 
-import { addedPools, poolOn } from "../model/pool-record.ts";
+import { addedPools, defaultPool, poolOn } from "../model/pool-record.ts";
 import type { Happening, WorkerRecord } from "../model/records.ts";
 import { phrase } from "../texts/wording.ts";
 
 export function poolEvents(before: WorkerRecord, after: WorkerRecord): readonly Pick<Happening, "what" | "text">[] {
   const events: Pick<Happening, "what" | "text">[] = [];
-  for (const { name, path, sizeMib, problem } of addedPools(after)) {
+  for (const { name, kind, path, sizeMib, problem } of after.pools ?? []) {
+    if (name === defaultPool) continue;
     const was = poolOn(before, name);
-    if (was?.path !== path || was.sizeMib !== sizeMib)
+    if (kind === "directory" && (was?.path !== path || was.sizeMib !== sizeMib))
       events.push({ what: "pool-added", text: phrase("pool-added", name, path, sizeMib) });
     if (problem === was?.problem) continue;
     if (problem === undefined) events.push({ what: "pool-available", text: phrase("pool-named", name) });

@@ -45,6 +45,9 @@ import type { NetworkRecord } from "../model/network-record.ts";
 import type { RoundRecord } from "../model/round-record.ts";
 import type { BatchRecord } from "../model/commands.ts";
 import type { LayoutRecord, ShardRecord, ShareRecord } from "../model/shard-record.ts";
+import type { SharedPoolRecord } from "../model/shared-pool-record.ts";
+import type { SharedVolumeRecord } from "../model/shared-volume-record.ts";
+import { viewSharedVolume } from "./shared-views.ts";
 
 export type Mark =
   | "timeMs"
@@ -77,6 +80,9 @@ export interface MachineState {
   readonly images: ReadableTable<ImageRecord>;
   /** Copies of volumes other than the primary ones, by `copyKey`. */
   readonly copies: ReadableTable<CopyRecord>;
+  /** Pools in Ceph by their name, and volumes in them by the name of the image. */
+  readonly sharedPools: ReadableTable<SharedPoolRecord>;
+  readonly sharedVolumes: ReadableTable<SharedVolumeRecord>;
   readonly projects: ReadableTable<ProjectRecord>;
   readonly networks: ReadableTable<NetworkRecord>;
   /** By subject, such as `node/UUID`. */
@@ -143,6 +149,11 @@ export interface MachineState {
   readonly secondCopies: ReadonlyMap<string, NodeId>;
   /** View: the workers that have any copy of a volume, in order, by uuid of the VM. */
   readonly copyHolders: ReadonlyMap<string, readonly NodeId[]>;
+  /** View: the images that are drafts, dropped or in doubt, and those that have a writer of each worker. */
+  readonly unsettledImages: ReadonlySet<string>;
+  readonly writtenImages: ReadonlyMap<NodeId, ReadonlySet<string>>;
+  /** View: the MiB of all VMs in each pool but `default`, whatever their workers. */
+  readonly poolUsage: ReadonlyMap<string, number>;
   /** View: what the others must take over from each worker, and the share of each VM with a second copy in it. */
   readonly failoverLoads: ReadonlyMap<NodeId, FailoverLoad>;
   readonly replicatedDemands: ReadonlyMap<string, Demand>;
@@ -178,6 +189,8 @@ export interface Store extends MachineState {
   readonly tokens: Table<TokenRecord>;
   readonly images: Table<ImageRecord>;
   readonly copies: Table<CopyRecord>;
+  readonly sharedPools: Table<SharedPoolRecord>;
+  readonly sharedVolumes: Table<SharedVolumeRecord>;
   readonly projects: Table<ProjectRecord>;
   readonly networks: Table<NetworkRecord>;
   readonly credentials: Table<CredentialRecord>;
@@ -213,6 +226,9 @@ export interface Store extends MachineState {
   readonly networkVms: Map<string, Set<string>>;
   readonly secondCopies: Map<string, NodeId>;
   readonly copyHolders: Map<string, readonly NodeId[]>;
+  readonly unsettledImages: Set<string>;
+  readonly writtenImages: Map<NodeId, Set<string>>;
+  readonly poolUsage: Map<string, number>;
   readonly failoverLoads: Map<NodeId, FailoverLoad>;
   readonly replicatedDemands: Map<string, Demand>;
   readonly migrating: Set<string>;
@@ -354,6 +370,8 @@ function emptyStore(): Store {
     tokens: new Table("token", json<TokenRecord>(), sum),
     images: new Table("image", json<ImageRecord>(), sum),
     copies: new Table("copy", json<CopyRecord>(), sum),
+    sharedPools: new Table("shared-pool", json<SharedPoolRecord>(), sum),
+    sharedVolumes: new Table("shared-volume", json<SharedVolumeRecord>(), sum),
     networks: new Table("network", json<NetworkRecord>(), sum),
     projects: new Table("project", json<ProjectRecord>(), sum),
     credentials: new Table("credential", json<CredentialRecord>(), sum),
@@ -397,6 +415,9 @@ function emptyViews() {
     networkVms: new Map(),
     secondCopies: new Map(),
     copyHolders: new Map(),
+    unsettledImages: new Set(),
+    writtenImages: new Map(),
+    poolUsage: new Map(),
     failoverLoads: new Map(),
     replicatedDemands: new Map(),
     migrating: new Set(),
@@ -425,6 +446,8 @@ function loadRow(
       return viewReservation(store, undefined, store.reservations.load(key, text));
     case "copy":
       return viewCopy(store, undefined, store.copies.load(key, text));
+    case "shared-volume":
+      return viewSharedVolume(store, undefined, store.sharedVolumes.load(key, text));
     default: {
       const plain = tables.get(table);
       if (plain === undefined) throw new Error("no such table in this version");

@@ -17,6 +17,7 @@ import { reservedSpecs } from "../model/vm-size.ts";
 import { shareOf } from "../model/project-record.ts";
 import { portNic } from "../model/nic.ts";
 import { type FailoverViews, viewFailover, viewFailoverCopy } from "./failover-loads.ts";
+import { viewPoolUsage } from "./shared-views.ts";
 
 /**
  * Resources in use on a worker: processors and memory by reservations, disk by all VMs that are placed there. The disk
@@ -33,6 +34,7 @@ export const noUsage: Usage = { cpus: 0, memoryMib: 0, diskMib: 0, vms: 0 };
 
 interface VmViews extends FailoverViews {
   readonly projectUsage: Map<string, Usage>;
+  readonly poolUsage: Map<string, number>;
   readonly usage: Map<NodeId, Usage>;
   readonly needingAction: Map<NodeId, Set<string>>;
   readonly active: Map<NodeId, Set<string>>;
@@ -111,6 +113,7 @@ export function viewVm(views: VmViews, before: VmRecord | undefined, after: VmRe
   if (before !== undefined) {
     viewArrival(views, before, -1);
     viewProject(views, before, -1);
+    viewPoolUsage(views, before, -1);
     viewFailover(views, before, -1);
     if (holdsPlace(before)) for (const node of holders(before)) countVm(views, before, node, -1);
     views.waiting.delete(before.spec.name);
@@ -126,6 +129,7 @@ export function viewVm(views: VmViews, before: VmRecord | undefined, after: VmRe
   if (after !== undefined) {
     viewArrival(views, after, 1);
     viewProject(views, after, 1);
+    viewPoolUsage(views, after, 1);
     viewFailover(views, after, 1);
     if (holdsPlace(after)) for (const node of holders(after)) countVm(views, after, node, 1);
     if (isOver(after)) views.finished.add(after.spec.name);

@@ -11,7 +11,7 @@ import type { MachineState } from "./state.ts";
 /** See `TracedDisk`. */
 interface VolumePlaces {
   readonly home: NodeId;
-  readonly state: VolumeState | "unknown" | "none";
+  readonly state: Exclude<VolumeState, "shared"> | "unknown" | "none";
   readonly target: NodeId;
   readonly arrived: boolean;
   readonly copies: readonly {
@@ -57,7 +57,8 @@ function volumesOf(state: MachineState, write: Write): readonly string[] {
 
 function causeOf(state: MachineState, command: Command): Pick<VolumeChange, "op" | "node" | "since"> {
   const { kind: op } = command;
-  const node = (op.startsWith("volume-") || op === "worker-remove") && "node" in command ? (command.node ?? "") : "";
+  const namesNode = op.startsWith("volume-") || op.startsWith("shared-") || op === "worker-remove";
+  const node = namesNode && "node" in command ? (command.node ?? "") : "";
   if (command.kind === "volume-made") return { op, node, since: getVmByUuid(state, command.uuid)?.createdIndex ?? 0 };
   if (command.kind === "volume-copied") return { op, node, since: command.move };
   if (command.kind === "vm-hand-over" && state.vms.get(command.name)?.migration?.copy !== undefined)
@@ -67,13 +68,15 @@ function causeOf(state: MachineState, command: Command): Pick<VolumeChange, "op"
 
 function placesOf(state: MachineState, uuid: string): VolumePlaces {
   const found = getVmByUuid(state, uuid);
-  const vm = found !== undefined && hasVolume(found.spec) ? found : undefined;
+  const disk = found !== undefined && hasVolume(found.spec) ? (found.disk ?? "unknown") : "none";
+  // A volume in Ceph is on no worker. `spec/SharedVolumes.tla` follows it.
+  const vm = disk === "none" || disk === "shared" ? undefined : found;
   const move = vm?.migration?.disk;
   const copies = listCopies(state, uuid);
   const synced = copies.flatMap(({ node, syncedIndex: index }) => (index === undefined ? [] : [{ node, index }]));
   return {
     home: vm?.owner ?? "",
-    state: vm === undefined ? "none" : (vm.disk ?? "unknown"),
+    state: disk === "shared" ? "none" : disk,
     target: move?.to ?? "",
     arrived: move?.state === "complete",
     copies: copies.map((copy) => ({ node: copy.node, state: stateOf(copy), since: copy.sinceIndex })),

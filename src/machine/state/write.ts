@@ -10,6 +10,7 @@ import { type ReservationRecord, startWithinMs } from "../model/reservation.ts";
 import { neededSize, type VmSize } from "../model/vm-size.ts";
 import { viewCopy, viewReservation, viewVm } from "./views.ts";
 import { type Claims, claimsOf } from "../model/vm-claims.ts";
+import { viewSharedVolume } from "./shared-views.ts";
 
 /** The requested and the observed state of a VM. */
 export interface VmState {
@@ -86,6 +87,9 @@ export function carryOut(store: Store, write: Write, changes: RowChange[]): void
     case "copy":
       viewCopy(store, store.copies.get(key), write.record ?? undefined);
       return void changes.push(put(store.copies, write));
+    case "shared-volume":
+      viewSharedVolume(store, store.sharedVolumes.get(key), write.record ?? undefined);
+      return void changes.push(put(store.sharedVolumes, write));
     case "reservation":
       viewReservation(store, store.reservations.get(key), write.record ?? undefined);
       return void changes.push(put(store.reservations, write));
@@ -112,6 +116,7 @@ const plainTables = {
   login: "logins",
   "former-worker": "formerWorkers",
   "former-disk": "formerDisks",
+  "shared-pool": "sharedPools",
   schedule: "schedules",
   backup: "backups",
   cluster: "cluster",

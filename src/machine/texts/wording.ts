@@ -32,6 +32,7 @@ import { poolWordings } from "./pool-wording.ts";
 import { projectWordings } from "./project-wording.ts";
 import { treeLimitWordings } from "./tree-limit-wording.ts";
 import { shardWordings } from "./shard-wording.ts";
+import { sharedWordings } from "./shared-wording.ts";
 
 const wordings = {
   ...refusalWordings,
@@ -50,6 +51,7 @@ const wordings = {
   ...processorWordings,
   ...projectWordings,
   ...poolWordings,
+  ...sharedWordings,
   ...notifyWordings,
   ...treeLimitWordings,
   ...shardWordings,

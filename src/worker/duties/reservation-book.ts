@@ -8,6 +8,7 @@ import { Pace } from "./pace.ts";
 import type { Name, NodeId } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { shutdownBeforeStartMs } from "../../machine/model/stop-timeout.ts";
+import { isOnSharedPool } from "../../machine/state/shared-volumes.ts";
 
 /** The reason why a start is rolled back. The fields are those of the trace. */
 export interface Lapse {
@@ -35,7 +36,8 @@ export class ReservationBook {
   /**
    * Returns the starts that must be rolled back now. `isRenewing` tells whether a worker renews its lease. A silent
    * worker loses its lease first, because a rollback would not free its room any sooner. A VM that may have a volume on
-   * its worker, or is bound to it, is not rolled back, because no other worker could start it.
+   * its worker, or is bound to it, is not rolled back, because no other worker could start it. Neither is one
+   * in Ceph, because all workers would wait for the same pool.
    */
   lapsed(
     state: MachineState,
@@ -52,7 +54,8 @@ export class ReservationBook {
     for (const name of [...state.unconfirmed].sort()) {
       const { vm, uuid, generation, node, ttlMs } = state.reservations.get(name) ?? { ttlMs: null };
       const record = state.vms.get(name);
-      if (ttlMs === null || vm === undefined || (record !== undefined && staysAtWorker(record))) continue;
+      const mayWait = record !== undefined && (staysAtWorker(record) || isOnSharedPool(state, record));
+      if (ttlMs === null || vm === undefined || mayWait) continue;
       let seen = this.#seen.get(name);
       if (seen?.uuid !== uuid || seen.generation !== generation)
         this.#seen.set(

@@ -82,6 +82,7 @@ function* adopt(worker: Worker, vm: VmRecord): Steps {
       trace(worker, { event: "AdoptVm", vm: spec.name, uuid, generation });
       const running = addProcess(worker, { uuid, name: spec.name, generation, launchedMs, isFree });
       running.mayBeLinked = found.hasLink === true;
+      running.held = found.isHeld === true ? {} : null;
       running.isSuspended = yield* isStill(worker, vm, running);
       yield* renewProcess(worker, running);
       log(worker, "info", "VM adopted", { vm: spec.name, uuid, pid });

@@ -7,6 +7,8 @@ import type { HealthProbe, NodeId, VmExit, VmRecord, VmSpec } from "../../machin
 import type { DiskFault } from "../../machine/model/volume-record.ts";
 import type { RecordEffect } from "../record-effect.ts";
 import type { Refusal, WantedKind } from "./job-table.ts";
+import type { ErrorCode } from "../../base/errors.ts";
+import type { ImageNotes, SharedVolumeRecord, TurnStep } from "../../machine/model/shared-volume-record.ts";
 
 /** What an earlier daemon left in the directory of a VM. */
 export type FoundVm =
@@ -30,6 +32,8 @@ export type FoundVm =
       readonly isFree?: boolean;
       /** Whether an earlier daemon has begun to link the process with a second copy. */
       readonly hasLink?: boolean;
+      /** Whether the process has a volume in Ceph, and `let-write` has not succeeded for it. */
+      readonly isHeld?: boolean;
     };
 
 export interface ProcessEnd {
@@ -64,6 +68,28 @@ export type JobEffect =
   /** `cancel-job`: the job runs, and must end. */
   | { readonly kind: "refuse-job" | "cancel-job"; readonly id: number; readonly refusal: Refusal };
 
+/** A request within the turn that the request `begun` has begun (`shell/volume-writers.ts`). */
+export type TurnAsk = { readonly begun: number } & (
+  | { readonly kind: "admit"; readonly addresses: readonly string[] }
+  | { readonly kind: "release"; readonly addresses: readonly string[]; readonly isOrderly: boolean }
+  | { readonly kind: "commit"; readonly step: TurnStep }
+  | { readonly kind: "end" }
+);
+
+export type WriterAsk =
+  | ({ readonly kind: "draft" } & Pick<SharedVolumeRecord, "uuid" | "pool" | "diskMib">)
+  | { readonly kind: "drop"; readonly image: string }
+  | { readonly kind: "begin"; readonly image: string }
+  | TurnAsk;
+
+export interface WriterAnswer {
+  readonly kind: "answer-writer";
+  readonly id: number;
+  readonly outcome:
+    | { readonly ok: true; readonly volume: SharedVolumeRecord | undefined }
+    | { readonly ok: false; readonly code: ErrorCode; readonly message: string };
+}
+
 export type VmEvent =
   /** The daemon has started. `directories` has the uuids of the VMs that have a directory here. */
   | { readonly kind: "started"; readonly directories: readonly string[] }
@@ -81,18 +107,53 @@ export type VmEvent =
   | { readonly kind: ShutdownPhase }
   | { readonly kind: "job-asked"; readonly job: AskedJob }
   | { readonly kind: "job-changed"; readonly uuid: string; readonly id: number; readonly stage: "ending" | "ended" }
+  | { readonly kind: "writer-asked"; readonly id: number; readonly ask: WriterAsk }
   | { readonly kind: "memory-asked"; readonly question: MemoryQuestion }
   /** During `send-memory`: the transfer is nearer to its end than ever before. */
   | { readonly kind: "memory-advanced"; readonly uuid: string }
   /** The outcome of a request. */
   | { readonly kind: "done"; readonly id: number; readonly result: Result }
-  | { readonly kind: "failed"; readonly id: number; readonly reason: string };
+  | { readonly kind: "failed"; readonly id: number; readonly reason: string; readonly code?: ErrorCode };
 
-/** Whether a process waits for the memory of its guest. `in-place`: it uses the second copy here as its volume. */
+/** Whether a process waits for the memory of its guest. `in-place`: its volume is in Ceph, or the second copy here. */
 export type Waits = boolean | "in-place";
+
+/** A request about a volume in Ceph. It fails with `POOL_UNAVAILABLE` if Ceph refuses or does not answer in time. */
+export type SharedRequest =
+  /** Put the addresses on the blocklist for ten years, and break their locks, but no other lock. */
+  | { readonly kind: "fence-writers"; readonly volume: SharedVolumeRecord; readonly addresses: readonly string[] }
+  /** Returns the addresses of all connections of a held process. Fails if they are in doubt. */
+  | { readonly kind: "find-writers"; readonly uuid: string }
+  /** Note the addresses in the metadata. From then on, `resume` may continue the guest. May be repeated. */
+  | {
+      readonly kind: "let-write";
+      readonly uuid: string;
+      readonly volume: SharedVolumeRecord;
+      readonly addresses: readonly string[];
+    }
+  /**
+   * End the tools that an earlier daemon has left on this image. Fails unless it is certain that no process with one of
+   * these addresses exists. Returns those whose process has closed the image in order.
+   */
+  | { readonly kind: "confirm-end"; readonly volume: SharedVolumeRecord; readonly addresses: readonly string[] }
+  /**
+   * With `blocks`, let the addresses be on the blocklist for an hour from now, and break their locks. Remove them from
+   * the metadata; a failure of that alone is no failure of the request.
+   */
+  | {
+      readonly kind: "release-writers";
+      readonly volume: SharedVolumeRecord;
+      readonly addresses: readonly string[];
+      readonly blocks: boolean;
+    }
+  /** Read the metadata. An image that does not exist has no notes. */
+  | { readonly kind: "read-notes"; readonly volume: SharedVolumeRecord }
+  /** Delete the image, its snapshots, its namespace and its key, as far as they exist and belong to this cluster. */
+  | { readonly kind: "delete-image"; readonly volume: SharedVolumeRecord };
 
 /** A request. Its outcome is reported by an event `done` or `failed`. */
 export type Request =
+  | SharedRequest
   /** Wait until the applied state includes everything that was committed before. */
   | { readonly kind: "catch-up" }
   | { readonly kind: "adopt"; readonly uuid: string }
@@ -104,9 +165,16 @@ export type Request =
   /** Fetch all of an image, and enter this worker as one of its holders. */
   | { readonly kind: "keep-image"; readonly image: ImageRecord }
   /** Prepare the disks of a VM for its start. Returns their damage instead; a VM that has run must have them. */
-  | { readonly kind: "check-volume"; readonly uuid: string; readonly spec: VmSpec; readonly hasRun: boolean }
-  /** Create and sync the volume of a VM. An existing volume is not changed. */
-  | { readonly kind: "make-volume"; readonly uuid: string; readonly spec: VmSpec }
+  | {
+      readonly kind: "check-volume";
+      readonly uuid: string;
+      readonly spec: VmSpec;
+      readonly hasRun: boolean;
+      /** The volume is in Ceph. If a replacement is open, its snapshot must be copied back. */
+      readonly volume?: SharedVolumeRecord;
+    }
+  /** Create and sync the volume of a VM. An existing volume is not changed. `volume`: make this draft in Ceph. */
+  | { readonly kind: "make-volume"; readonly uuid: string; readonly spec: VmSpec; readonly volume?: SharedVolumeRecord }
   /** Returns whether a VM has a volume here, or ran here and therefore had one. */
   | { readonly kind: "find-volume"; readonly uuid: string }
   /** Copy the volume of a VM from its owner, for the move that began at entry `move`. */
@@ -149,6 +217,8 @@ export type Request =
       readonly waits: Waits;
       /** The guest waits for the link with the copy of this row, or for `unlink-copy`. */
       readonly linkedSince?: number;
+      /** The process opens this image, and is held: it writes nothing before `let-write` and `resume`. */
+      readonly volume?: SharedVolumeRecord;
     }
   /** Wait until the guest has reported that it is up. Fails at the deadline. */
   | { readonly kind: "await-guest"; readonly uuid: string; readonly deadlineMs: number }
@@ -228,6 +298,9 @@ interface Results {
   readonly "ask-guest": boolean;
   readonly "check-volume": Damage | undefined;
   readonly "find-volume": boolean;
+  readonly "find-writers": readonly string[];
+  readonly "confirm-end": readonly string[];
+  readonly "read-notes": ImageNotes;
   readonly "take-equal-mark": boolean;
   readonly "copy-volume": VolumeReceived;
   readonly "watch-link": string;
@@ -255,6 +328,7 @@ export type Result = ResultOf<Request["kind"]>;
 export type VmEffect =
   | RecordEffect
   | JobEffect
+  | WriterAnswer
   | (Request & { readonly id: number })
   /** The outcome of this request is not needed any more. */
   | { readonly kind: "cancel"; readonly id: number }

@@ -11,7 +11,7 @@ import { copyInSync, getVm } from "../../machine/state/query.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { log, request, trace, wakeAt, workBeside } from "./work.ts";
 import type { LeavingVm, Process, Steps, Worker } from "./worker.ts";
-import { isTracked, traceDisk } from "./volume.ts";
+import { isOnWorker, traceDisk } from "./volume.ts";
 
 /** Whether the move is still in progress according to the applied state. */
 export function isOpen(worker: Worker, { uuid, spec, migration }: LiveMigratingVm): boolean {
@@ -22,7 +22,7 @@ export function isOpen(worker: Worker, { uuid, spec, migration }: LiveMigratingV
 /** Resumes a guest that was suspended for a move. Only its owner may do that. */
 export function* continueVm(worker: Worker, vm: VmRecord, running: Process): Steps {
   const { spec, uuid, generation } = vm;
-  if (isTracked(worker.machine, vm) && vm.carriedTo === generation) {
+  if (isOnWorker(worker.machine, vm) && vm.carriedTo === generation) {
     const copy = running.mayBeLinked ? copyInSync(worker.machine, vm) : undefined;
     traceDisk(worker, running, { event: "OpenDisk", ...(copy === undefined ? {} : { linkedSince: copy.sinceIndex }) });
   }

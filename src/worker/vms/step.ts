@@ -16,6 +16,7 @@ import { endAll, noteEnd } from "./vm-end.ts";
 import { renewLease } from "./vm-launch.ts";
 import { advanceWorks, workBeside } from "./work.ts";
 import type { Outcome, StepContext, Worker } from "./worker.ts";
+import { receiveAsk } from "./writer-turns.ts";
 
 /** Handles one event. It changes `worker` in place and returns the effects. */
 export function step(worker: Worker, event: VmEvent, { machine, nowMs, mayRun }: StepContext): readonly VmEffect[] {
@@ -63,6 +64,8 @@ function receive(worker: Worker, event: VmEvent): void {
       return askForJob(worker, event.job);
     case "job-changed":
       return noteJob(worker, event.uuid, event.id, event.stage);
+    case "writer-asked":
+      return receiveAsk(worker, event.id, event.ask);
     case "memory-asked":
       return workBeside(worker, sendMemory(worker, event.question));
     case "memory-advanced":
@@ -70,7 +73,7 @@ function receive(worker: Worker, event: VmEvent): void {
     case "done":
       return settle(worker, event.id, { ok: true, result: event.result });
     case "failed":
-      return settle(worker, event.id, { ok: false, reason: event.reason });
+      return settle(worker, event.id, { ok: false, reason: event.reason, code: event.code });
     default:
       return unreachable(event);
   }

@@ -24,6 +24,7 @@ import { watchSecondCopies } from "./second-copy.ts";
 import { watchStoppedCopies } from "./stopped-copy.ts";
 import { watchCopyImages } from "./copy-images.ts";
 import { rescueVms } from "./rescue.ts";
+import { checkSharedVolumes } from "./shared-check.ts";
 
 export function checkVms(worker: Worker): void {
   const { machine, mayRun, options } = worker;
@@ -46,6 +47,7 @@ export function checkVms(worker: Worker): void {
   checkLiveMigrations(worker, own);
   checkTimeLimits(worker, own);
   checkVolumes(worker, own);
+  checkSharedVolumes(worker);
   for (const vm of own) {
     const runs = worker.processes.has(vm.uuid);
     if (hasUnreportedEnd(vm, runs) && mayRun) workOn(worker, vm.spec.name, () => handleOwnEnd(worker, vm));

@@ -11,19 +11,21 @@ import { traceEnd, traceKill } from "./kill-lines.ts";
 import { reportVm } from "./vm-report.ts";
 import { log, request, RequestFailed, trace, workBeside } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
-import { isTracked, traceDisk } from "./volume.ts";
+import { isOnWorker, traceDisk } from "./volume.ts";
 import { stopReportOf } from "../../machine/decisions/stop-report.ts";
 import { stopTimeoutOf } from "../../machine/model/stop-timeout.ts";
+import { awaitRelease } from "./shared-check.ts";
 
 export function* stopVm(worker: Worker, vm: VmRecord): Steps {
   const exit = yield* endAsRequested(worker, vm, "requested");
+  yield* awaitRelease(worker, vm);
   yield* reportVm(worker, vm, "stopped", exit);
 }
 
 export function* deleteVm(worker: Worker, vm: VmRecord): Steps {
   const { uuid, spec } = vm;
   yield* endVm(worker, vm, "requested", true);
-  if (isTracked(worker.machine, vm)) traceDisk(worker, { uuid, name: spec.name }, { event: "DeleteDisk" });
+  if (isOnWorker(worker.machine, vm)) traceDisk(worker, { uuid, name: spec.name }, { event: "DeleteDisk" });
   yield* asJob(worker, { uuid, kind: "delete" }, request(worker, { kind: "remove-directory", uuid, spec }));
   worker.seen.delete(uuid);
   worker.ended.delete(uuid);
@@ -60,8 +62,9 @@ export function* endVm(
   } else {
     traceKill(worker, running, reason);
   }
-  // A suspended guest does not respond to requests.
-  yield* stop(worker, running, graceMs ?? worker.options.stopGraceMs, force || running.isSuspended);
+  // A guest that is suspended or held does not respond to requests.
+  const isStill = running.isSuspended || running.held !== null;
+  yield* stop(worker, running, graceMs ?? worker.options.stopGraceMs, force || isStill);
   return lastExit(worker, vm);
 }
 

@@ -8,7 +8,7 @@ import type { VmRecord } from "../../machine/model/records.ts";
 import { withNextSettings } from "../../machine/model/vm-size.ts";
 import type { TracedClusterStep } from "../../trace/event.ts";
 import { titleOf } from "../../base/workload-name.ts";
-import { prepareVolume, isTracked, traceDisk } from "./volume.ts";
+import { deleteFormerFiles, prepareVolume, isOnWorker, traceDisk } from "./volume.ts";
 import { isUsedUp, startsOnce } from "./single-start.ts";
 import { log, request, RequestFailed, trace, workBeside } from "./work.ts";
 import type { LeasedProcess, Process, Steps, Worker } from "./worker.ts";
@@ -17,6 +17,9 @@ import { asJob } from "./jobs.ts";
 import { isOpen } from "./live-migration.ts";
 import { prepareCopy } from "./second-copy.ts";
 import { defaultPool, storageOf } from "../../machine/model/pool-record.ts";
+import type { SharedVolumeRecord } from "../../machine/model/shared-volume-record.ts";
+import { admitGuest, startHeld } from "./shared-start.ts";
+import { traceImage } from "./writers.ts";
 
 /** The start has not failed: it is left to the next check. */
 export class StartUsedUp extends RequestFailed {}
@@ -28,13 +31,40 @@ export function* launch(worker: Worker, present: VmRecord): Steps<Process> {
   yield* request(worker, { kind: "bring-image", vm }, isOver);
   const usesPool = storageOf(vm.spec) !== defaultPool || vm.storedIn !== undefined;
   if (usesPool) yield* request(worker, { kind: "await-pool", vm }, isOver);
+  yield* deleteFormerFiles(worker, vm);
   return yield* asJob(worker, { uuid: vm.uuid, kind: "start", isOver }, boot(worker, vm, isOver));
 }
 
 function* boot(worker: Worker, vm: VmRecord, isOver: () => boolean): Steps<Process> {
-  const { uuid, generation, spec } = vm;
   yield* prepareVolume(worker, vm);
-  const linkedSince = yield* prepareCopy(worker, vm);
+  const { sharedImage } = latestOf(worker.machine, vm);
+  if (sharedImage === undefined) {
+    const linkedSince = yield* prepareCopy(worker, vm);
+    return yield* startGuest(worker, vm, isOver, linkedSince === undefined ? {} : { linkedSince });
+  }
+  const running = yield* startHeld(worker, sharedImage, isOver, (volume) => startGuest(worker, vm, isOver, { volume }));
+  yield* runHeld(worker, vm, running);
+  return running;
+}
+
+/** Admits a held process as the writer of its volume, and lets its guest begin. */
+export function* runHeld(worker: Worker, vm: VmRecord, running: Process): Steps {
+  const { uuid } = running;
+  const isOver = (): boolean => isSuperseded(worker.machine, vm);
+  yield* admitGuest(worker, vm, running, isOver);
+  if (isOver()) throw new RequestFailed("the VM has a newer request");
+  if (worker.processes.get(uuid) === running) yield* request(worker, { kind: "resume", uuid });
+}
+
+/** The fields of `launch` that say where a guest writes, if not only to a file here. */
+interface Storage {
+  readonly linkedSince?: number;
+  readonly volume?: SharedVolumeRecord;
+}
+
+function* startGuest(worker: Worker, vm: VmRecord, isOver: () => boolean, storage: Storage): Steps<Process> {
+  const { uuid, generation, spec } = vm;
+  const { linkedSince } = storage;
   // The VM may have been stopped while its image was fetched or its volume was checked.
   if (isOver()) throw new RequestFailed(`${titleOf(spec.name)} was stopped or changed before it could start`);
   // Meanwhile, a report of an earlier daemon may have been committed, or the level was raised.
@@ -43,7 +73,7 @@ function* boot(worker: Worker, vm: VmRecord, isOver: () => boolean): Steps<Proce
   const once = startsOnce(worker, vm) ? { once: true as const } : {};
   const linked = linkedSince === undefined ? {} : { linkedSince };
   const line = { event: "LaunchVm", vm: spec.name, uuid, generation, ...at, ...once, ...linked } as const;
-  const running = yield* startProcess(worker, vm, line, generation, false, linked);
+  const running = yield* startProcess(worker, vm, line, generation, false, storage);
   if (linkedSince !== undefined) {
     running.mayBeLinked = true;
     worker.isDue = true;
@@ -56,8 +86,18 @@ export function* awaitMemory(worker: Worker, vm: LiveMigratingVm): Steps<Process
   const { uuid, generation, spec, migration } = vm;
   const line = { event: "AwaitVm", vm: spec.name, uuid, generation, move: migration.sinceIndex } as const;
   const linked = migration.copy === undefined ? {} : { linkedSince: migration.sinceIndex };
-  const steps = startProcess(worker, vm, line, generation + 1, movesToCopy(vm) ? "in-place" : true, linked);
-  const running = yield* asJob(worker, { uuid, kind: "start", isOver: () => !isOpen(worker, vm) }, steps);
+  const isOver = (): boolean => !isOpen(worker, vm);
+  function* startOn(volume: SharedVolumeRecord): Steps<Process> {
+    if (isOver()) throw new RequestFailed("the VM has a newer request");
+    return yield* startProcess(worker, vm, line, generation + 1, "in-place", { volume });
+  }
+  const steps =
+    vm.sharedImage === undefined
+      ? startProcess(worker, vm, line, generation + 1, movesToCopy(vm) ? "in-place" : true, linked)
+      : startHeld(worker, vm.sharedImage, isOver, startOn);
+  const running = yield* asJob(worker, { uuid, kind: "start", isOver }, steps);
+  // The admission comes before the memory, so that the guest is not suspended for it.
+  if (running.held !== null) yield* admitGuest(worker, vm, running, isOver);
   running.mayBeLinked = migration.copy !== undefined;
   return running;
 }
@@ -68,14 +108,16 @@ function* startProcess(
   line: TracedClusterStep,
   generation: number,
   waits: Waits,
-  linked: { readonly linkedSince?: number },
+  storage: Storage,
 ): Steps<Process> {
+  const { volume, ...linked } = storage;
   const { options, mayRun, machine } = worker;
   const { uuid, spec } = vm;
   if (!options.drivers.has(spec.driver)) throw new RequestFailed(`this node has no driver ${spec.driver}`);
   if (!mayRun) throw new RequestFailed("this worker does not hold its lease");
   if (!waits) worker.launched.set(uuid, generation);
-  if (!waits && isTracked(machine, vm)) traceDisk(worker, { uuid, name: spec.name }, { event: "OpenDisk", ...linked });
+  if (!waits && isOnWorker(machine, vm)) traceDisk(worker, { uuid, name: spec.name }, { event: "OpenDisk", ...linked });
+  if (volume !== undefined) traceImage(worker, volume, { event: "OpenImage" });
   trace(worker, line);
   const isFree = !waits && bondOf(latestOf(machine, vm)) === "never";
   if (isFree) trace(worker, { event: "FreeVm", vm: spec.name, uuid, generation });
@@ -90,7 +132,7 @@ function* startProcess(
       generation,
       leaseUntilMs,
       waits,
-      ...linked,
+      ...storage,
     });
     return addProcess(worker, { ...launching, generation, launchedMs, launchedMib: spec.diskMib }, waits !== false);
   } catch (error) {
@@ -117,6 +159,7 @@ export function addProcess(
     isForced: false,
     mayBeLinked: false,
     isBeingRescued: false,
+    held: null,
   };
   worker.processes.set(running.uuid, added);
   worker.seen.add(running.uuid);

@@ -10,10 +10,11 @@ import { hasRebooted } from "./guest-reboot.ts";
 import { continueVm, giveUpMigration } from "./live-migration.ts";
 import { endAsRequested, endVm } from "./vm-end.ts";
 import { isResumed, isUsedUp, startsOnce } from "./single-start.ts";
-import { launch, StartUsedUp } from "./vm-launch.ts";
+import { launch, runHeld, StartUsedUp } from "./vm-launch.ts";
 import { reportInterruption, reportOwnEnd, reportVm } from "./vm-report.ts";
 import { cancel, log, request, RequestFailed, send, trace } from "./work.ts";
 import type { EndedProcess, Process, Steps, Worker } from "./worker.ts";
+import { delayStart, isDelay, NotAdmitted } from "./shared-start.ts";
 
 const lostLease = "its worker lost its lease";
 
@@ -34,6 +35,8 @@ export function* startVm(worker: Worker, vm: VmRecord): Steps {
     running = yield* processFor(worker, vm);
   } catch (error) {
     if (!(error instanceof RequestFailed) || error instanceof StartUsedUp) throw error;
+    if (error instanceof NotAdmitted && worker.mayRun) yield* endVm(worker, vm, "start-failed", true);
+    if (isDelay(worker, vm, error)) return yield* delayStart(worker, vm, error.message);
     const failure = error instanceof DiskDamaged ? yield* leaveDamagedDisk(worker, vm, error.damage) : error.message;
     return failure === null ? undefined : yield* reportFailedStart(worker, vm, before, failure);
   }
@@ -65,7 +68,8 @@ function* processFor(worker: Worker, vm: VmRecord): Steps<Process> {
     yield* endAsRequested(worker, vm, "move-over");
     return yield* launch(worker, vm);
   }
-  if (yield* request(worker, { kind: "ask-guest", uuid, whether: "paused" }))
+  if (running.held !== null) yield* runHeld(worker, vm, running);
+  else if (yield* request(worker, { kind: "ask-guest", uuid, whether: "paused" }))
     yield* request(worker, { kind: "resume", uuid });
   return running;
 }

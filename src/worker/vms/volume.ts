@@ -20,6 +20,8 @@ import { CommandRefused, log, request, RequestFailed, sleep, workOn, trace } fro
 import type { Steps, Worker } from "./worker.ts";
 import type { VolumeTransfer } from "../../machine/model/placement-record.ts";
 import type { TracedDiskStep } from "../../trace/event.ts";
+import { isOnSharedPool } from "../../machine/state/shared-volumes.ts";
+import { dropOwnDrafts, prepareSharedVolume } from "./shared-start.ts";
 
 /** If the source has sent nothing for this time although it has a lease, the target cancels the move. */
 const sourceSilentMs = 60_000;
@@ -34,6 +36,11 @@ export function isTracked(machine: MachineState, { spec }: VmRecord): boolean {
   return levelOf(machine) >= volumeLevel && hasVolume(spec);
 }
 
+/** Returns whether the trace follows the volume as a file of a worker. */
+export function isOnWorker(machine: MachineState, vm: VmRecord): boolean {
+  return isTracked(machine, vm) && latestOf(machine, vm).disk !== "shared";
+}
+
 type DiskStep<Step = TracedDiskStep> = Step extends unknown ? Omit<Step, "vm" | "uuid"> : never;
 
 /** Writes a line about the volume of a VM. */
@@ -46,7 +53,10 @@ export function traceDisk(worker: Worker, { uuid, name }: { uuid: string; name: 
 export function* prepareVolume(worker: Worker, read: VmRecord): Steps {
   const { uuid, spec } = read;
   if (isTracked(worker.machine, read) && read.disk === undefined) yield* reportFormerVolume(worker, read);
+  if (latestOf(worker.machine, read).disk === "made") yield* dropOwnDrafts(worker, read);
   const vm = latestOf(worker.machine, read);
+  if (isOnSharedPool(worker.machine, vm))
+    return yield* prepareSharedVolume(worker, read, () => isSuperseded(worker.machine, read));
   const isMade = vm.disk === "made";
   if (!isTracked(worker.machine, vm) || isMade) {
     const damage = yield* request(worker, { kind: "check-volume", uuid, spec, hasRun: isMade || hasRun(vm) });
@@ -122,6 +132,18 @@ function* receiveVolume(worker: Worker, vm: Moving): Steps {
     if (received.hasAdvanced || isExpired(worker.machine, from)) silentSinceMs = worker.nowMs;
     if (worker.nowMs - silentSinceMs > sourceSilentMs) return yield* reportResult(reason);
     yield* sleep(worker, retryPauseMs, isOver);
+  }
+}
+
+/** Deletes the files that a volume has left when it moved into Ceph. A running guest would keep them for its life. */
+export function* deleteFormerFiles(worker: Worker, vm: VmRecord): Steps {
+  const copy = worker.machine.copies.get(copyKey(vm.uuid, worker.options.self));
+  if (copy?.isForgotten !== true || latestOf(worker.machine, vm).disk !== "shared") return;
+  try {
+    yield* deleteCopy(worker, copy);
+  } catch (error) {
+    if (!(error instanceof RequestFailed)) throw error;
+    log(worker, "warn", "the former files of a disk could not be deleted", { vm: copy.vm, error: error.message });
   }
 }
 

@@ -13,6 +13,7 @@ import type { LogEffect } from "../record-effect.ts";
 import type { Request, ResultOf } from "./event.ts";
 import type { WantedKind } from "./job-table.ts";
 import type { Steps, Work, Worker, WorkSubject } from "./worker.ts";
+import type { ErrorCode } from "../../base/errors.ts";
 
 /** Minimum time between a failure and the next attempt. */
 const retryPauseMs = 500;
@@ -22,6 +23,12 @@ const retryPauseMs = 500;
  */
 export class RequestFailed extends Error {
   override readonly name = "RequestFailed";
+  readonly code: ErrorCode | undefined;
+
+  constructor(message: string, code?: ErrorCode) {
+    super(message);
+    this.code = code;
+  }
 }
 
 /** The state has refused a command. */
@@ -158,7 +165,7 @@ export function* request<R extends Request>(
     const outcome = worker.outcomes.get(id);
     if (outcome != null) {
       worker.outcomes.delete(id);
-      if (!outcome.ok) throw new RequestFailed(outcome.reason);
+      if (!outcome.ok) throw new RequestFailed(outcome.reason, outcome.code);
       return outcome.result as ResultOf<R["kind"]>;
     }
     if (isOver()) {

@@ -8,8 +8,9 @@ import type { DriverName, NodeId } from "../../machine/model/records.ts";
 import type { DiskFault } from "../../machine/model/volume-record.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { KillReason } from "../../trace/traced-cause.ts";
-import type { AskedJob, ProcessEnd, Result, ShutdownPhase, VmEffect } from "./event.ts";
+import type { AskedJob, ProcessEnd, Result, ShutdownPhase, TurnAsk, VmEffect } from "./event.ts";
 import type { JobTable, Refusal } from "./job-table.ts";
+import type { ErrorCode } from "../../base/errors.ts";
 
 export interface WorkerOptions {
   readonly self: NodeId;
@@ -68,6 +69,8 @@ export interface Process {
   /** Why the linked guest cannot continue with its own volume, and whether its move was asked for (`rescue.ts`). */
   diskFault: DiskFault | null;
   isBeingRescued: boolean;
+  /** Set until the process may write its volume in Ceph. The turn of an earlier daemon is not known. */
+  held: { readonly turn?: number } | null;
 }
 
 export interface EndedProcess extends ProcessEnd {
@@ -104,7 +107,12 @@ export interface Job extends Omit<AskedJob, "id"> {
   isEnding: boolean;
 }
 
-export type Outcome = { readonly ok: true; readonly result: Result } | { readonly ok: false; readonly reason: string };
+export type Outcome =
+  | { readonly ok: true; readonly result: Result }
+  | { readonly ok: false; readonly reason: string; readonly code?: ErrorCode | undefined };
+
+/** The requests of one turn that wait, in their order. */
+export type TurnQueue = { readonly id: number; readonly ask: TurnAsk }[];
 
 /** What the renewal of a lease needs to know about a process. */
 export type LeasedProcess = Pick<Process, "uuid" | "name" | "isFree">;
@@ -162,6 +170,19 @@ export interface Worker extends StepContext {
   readonly givingUp: Set<number>;
   /** VMs that have moved away but have data here. */
   readonly keptData: Set<string>;
+  /** The images in Ceph on which a work is in progress (`writers.ts`). */
+  readonly heldImages: Set<string>;
+  /** The open turns of tools, by the id of the request that has begun them. */
+  readonly turns: Map<number, TurnQueue>;
+  /** The drafts of this daemon with the time of their last use, and the number of those that it is committing. */
+  readonly drafts: Map<string, number>;
+  askedDrafts: number;
+  /** Since when the worker of each other draft is known to be lost. */
+  readonly lostDrafts: Map<string, number>;
+  /** Why a start waits for Ceph, by uuid of the VM. */
+  readonly poolWaits: Map<string, string>;
+  /** The pauses after failures of Ceph: by uuid of the VM, or by image. */
+  readonly poolPauses: GrowingPauses;
 }
 
 /** A command about one generation of a VM that is submitted at a certain time. */
@@ -232,5 +253,12 @@ export function newWorker(options: WorkerOptions, context: StepContext): Worker 
     leaving: new Map(),
     givingUp: new Set(),
     keptData: new Set(),
+    heldImages: new Set(),
+    turns: new Map(),
+    drafts: new Map(),
+    askedDrafts: 0,
+    lostDrafts: new Map(),
+    poolWaits: new Map(),
+    poolPauses: new GrowingPauses(500, 10_000, 120_000),
   };
 }

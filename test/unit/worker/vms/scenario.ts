@@ -6,11 +6,12 @@
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import type { VmExit } from "../../../../src/machine/model/records.ts";
 import type { TracedClusterStep } from "../../../../src/trace/event.ts";
-import type { FoundVm, Request, Result, VmEffect, VmEvent } from "../../../../src/worker/vms/event.ts";
+import type { FoundVm, Request, Result, VmEffect, VmEvent, WriterAnswer } from "../../../../src/worker/vms/event.ts";
 import { step } from "../../../../src/worker/vms/step.ts";
 import { newWorker, type Worker } from "../../../../src/worker/vms/worker.ts";
 import { emptyState } from "../../../../src/machine/state/state.ts";
 import { MachineLog, uuidFor, worker } from "../../machine/machine-log.ts";
+import type { ErrorCode } from "../../../../src/base/errors.ts";
 
 type Kind = Request["kind"];
 
@@ -38,6 +39,7 @@ export class Scenario {
   readonly results = new Map<Kind, Result>();
   /** All trace lines and submitted commands so far. */
   readonly traced: TracedClusterStep[] = [];
+  readonly answers = new Map<number, WriterAnswer["outcome"]>();
   readonly submitted: Command[] = [];
   readonly #open = new Map<Kind, number>();
   #worker: Worker;
@@ -107,8 +109,8 @@ export class Scenario {
     return this.handle({ kind: "done", id: this.idOf(kind), result });
   }
 
-  fail(kind: Kind, reason: string): readonly string[] {
-    return this.handle({ kind: "failed", id: this.idOf(kind), reason });
+  fail(kind: Kind, reason: string, code?: ErrorCode): readonly string[] {
+    return this.handle({ kind: "failed", id: this.idOf(kind), reason, ...(code && { code }) });
   }
 
   idOf(kind: Kind): number {
@@ -122,6 +124,7 @@ export class Scenario {
     if (line !== null) this.#lines.push(line);
     if (effect.kind === "trace") this.traced.push(effect.step);
     if (effect.kind === "submit") this.submitted.push(effect.command);
+    if (effect.kind === "answer-writer") return void this.answers.set(effect.id, effect.outcome);
     if (!("id" in effect) || effect.kind === "cancel" || effect.kind === "grant-job" || "refusal" in effect) return;
     this.#open.set(effect.kind, effect.id);
     if (this.held.has(effect.kind)) return;

@@ -1,0 +1,46 @@
+/**
+ * The effect of a recovery on Ceph. The recovered state may be much older than the images, and the cluster from which
+ * it comes may still run. So no row that would overwrite or delete data keeps its force.
+ */
+
+import type { Write } from "../model/decision.ts";
+import type { Happening } from "../model/records.ts";
+import type { SharedVolumeRecord } from "../model/shared-volume-record.ts";
+import { copyKey } from "../model/volume-record.ts";
+import { phrase } from "../texts/wording.ts";
+import { getVmByUuid, listCopies } from "./query.ts";
+import { listSharedPools, listSharedVolumes } from "./shared-volumes.ts";
+import type { MachineState } from "./state.ts";
+
+/** A draft may have become the volume of a VM since, and the entry that drops an image may be uncommitted. */
+export function sharedRecoveryWrites(state: MachineState): readonly Write[] {
+  const pools = listSharedPools(state).map((pool): Write => {
+    return { table: "shared-pool", key: pool.name, record: { ...pool, isUnconfirmed: true } };
+  });
+  const volumes = listSharedVolumes(state).map((volume): Write => {
+    const record = volume.state === "used" ? { ...volume, isInDoubt: true as const } : null;
+    return { table: "shared-volume", key: volume.image, record };
+  });
+  // The volume may have moved back to the worker that was to delete its former file.
+  const files = listCopies(state).flatMap(({ isForgotten, ...copy }): readonly Write[] =>
+    isForgotten === true && getVmByUuid(state, copy.uuid)?.disk === "shared"
+      ? [{ table: "copy", key: copyKey(copy.uuid, copy.node), record: { ...copy, isOnly: true } }]
+      : [],
+  );
+  return [...pools, ...volumes, ...files];
+}
+
+/** Call it before the writes are carried out. */
+export function sharedRecoveryEvents(state: MachineState): readonly Happening[] {
+  const pools = listSharedPools(state).map(({ name }) => poolEvent("unconfirmed", name, phrase("pool-named", name)));
+  const left = listSharedVolumes(state).filter((volume) => volume.state !== "used");
+  return [...pools, ...left.map(imageLeftEvent)];
+}
+
+export function imageLeftEvent({ pool, namespace, image }: SharedVolumeRecord): Happening {
+  return poolEvent("image-left", pool, phrase("image-left", namespace, image));
+}
+
+export function poolEvent(what: string, pool: string, text: Happening["text"]): Happening {
+  return { kind: "cluster", what: `pool-${what}`, subject: pool, node: null, text };
+}

@@ -1,0 +1,40 @@
+/** Views of volumes in Ceph. With them, neither placement nor a worker looks at the rows of stopped VMs. */
+
+import { defaultPool, presentPoolOf, storageOf } from "../model/pool-record.ts";
+import type { NodeId, VmRecord } from "../model/records.ts";
+import type { SharedVolumeRecord } from "../model/shared-volume-record.ts";
+import { usedMib } from "../model/volume-layout.ts";
+
+export interface SharedViews {
+  readonly unsettledImages: Set<string>;
+  readonly writtenImages: Map<NodeId, Set<string>>;
+  readonly poolUsage: Map<string, number>;
+}
+
+export function viewSharedVolume(
+  { unsettledImages, writtenImages }: SharedViews,
+  before: SharedVolumeRecord | undefined,
+  after: SharedVolumeRecord | undefined,
+): void {
+  if (before !== undefined) {
+    unsettledImages.delete(before.image);
+    for (const { node } of before.writers) {
+      writtenImages.get(node)?.delete(before.image);
+      if (writtenImages.get(node)?.size === 0) writtenImages.delete(node);
+    }
+  }
+  if (after === undefined) return;
+  if (after.state !== "used" || after.isInDoubt === true) unsettledImages.add(after.image);
+  for (const { node } of after.writers)
+    writtenImages.set(node, (writtenImages.get(node) ?? new Set()).add(after.image));
+}
+
+/** Enters or removes the room of a VM. A volume that is to move needs room in both pools. */
+export function viewPoolUsage({ poolUsage }: Pick<SharedViews, "poolUsage">, vm: VmRecord, sign: 1 | -1): void {
+  if (vm.spec.storage === undefined && vm.storedIn === undefined) return;
+  for (const pool of new Set([storageOf(vm.spec), presentPoolOf(vm)])) {
+    const mib = (poolUsage.get(pool) ?? 0) + sign * usedMib(vm.spec);
+    if (mib === 0 || pool === defaultPool) poolUsage.delete(pool);
+    else poolUsage.set(pool, mib);
+  }
+}

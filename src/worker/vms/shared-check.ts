@@ -1,0 +1,134 @@
+/** Starts the work on images in Ceph that no VM waits for: releases, fences of lost workers, and deletions. */
+
+import { isGone } from "../../machine/decisions/shared-volume.ts";
+import { accessRefusal } from "../../machine/decisions/writers.ts";
+import type { NodeId, VmRecord } from "../../machine/model/records.ts";
+import { type SharedVolumeRecord, unfencedWriters } from "../../machine/model/shared-volume-record.ts";
+import { getVmByUuid } from "../../machine/state/query.ts";
+import { isConfirmed, reachesPool, sharedVolumeOf } from "../../machine/state/shared-volumes.ts";
+import { unsettledVolumes, volumesWrittenBy } from "../../machine/state/shared-volumes.ts";
+import type { MachineState } from "../../machine/state/state.ts";
+import { forgetWaits } from "./shared-start.ts";
+import { log, request, RequestFailed, sleep, watchOnce } from "./work.ts";
+import type { Steps, Worker } from "./worker.ts";
+import { accessibleRow, beginTurn, commit, dropDraft, fence, hasProcess, holdingImage } from "./writers.ts";
+import { ownAddresses, releaseEnded, resolveDoubt, traceImage } from "./writers.ts";
+
+/** A draft is dropped if nothing has written it for this time, because its client has gone. */
+const idleDraftMs = 3_600_000;
+/** A restore goes on after a short loss of the lease, so the draft of a lost worker is kept for this time. */
+const lostDraftMs = 600_000;
+/** The report of a stop waits this long for the release, so that the next owner need not fence the process. */
+const releaseWaitMs = 3_000;
+
+export function checkSharedVolumes(worker: Worker): void {
+  const { machine, options, heldImages } = worker;
+  forgetWaits(worker);
+  if (machine.sharedVolumes.size === 0) return;
+  for (const volume of volumesWrittenBy(machine, options.self)) {
+    const { image, uuid, pool } = volume;
+    if (heldImages.has(image) || !isConfirmed(machine, pool)) continue;
+    if (!hasProcess(worker, uuid)) inBackground(worker, image, () => holding(worker, image, releaseEnded));
+    else if (lostWriters(worker, volume).length > 0)
+      inBackground(worker, image, () => holding(worker, image, fenceLost));
+  }
+  const unsettled = unsettledVolumes(machine);
+  forgetDrafts(worker);
+  for (const { image } of unsettled.filter((volume) => isAbandoned(worker, volume)))
+    inBackground(worker, `draft ${image}`, () => dropDraft(worker, image));
+  // One image of a pool at a time: a recovery concerns all of them, and a large deletion loads Ceph.
+  for (const volume of unsettled) {
+    const { image, pool, state } = volume;
+    if (state === "draft" || heldImages.has(image) || !isDue(worker, volume)) continue;
+    const steps = state === "dropped" ? deleteImage : resolveDoubt;
+    watchOnce(worker, `${state} images of ${pool}`, () => attempt(worker, image, holding(worker, image, steps)));
+  }
+}
+
+function holding(worker: Worker, image: string, steps: (worker: Worker, image: string) => Steps): Steps {
+  return holdingImage(worker, image, steps(worker, image));
+}
+
+function inBackground(worker: Worker, key: string, begin: () => Steps): void {
+  if (!worker.poolPauses.isPaused(key, worker.nowMs))
+    watchOnce(worker, `work on ${key}`, () => attempt(worker, key, begin()));
+}
+
+/** After a failure, a later check tries again. Other images have their turn meanwhile. */
+function* attempt(worker: Worker, key: string, steps: Steps): Steps {
+  try {
+    yield* steps;
+  } catch (error) {
+    if (!(error instanceof RequestFailed)) throw error;
+    log(worker, "warn", "a step for a volume in Ceph failed, and is tried again", { image: key, error: error.message });
+    worker.poolPauses.begin(key, worker.nowMs);
+  }
+}
+
+function isDue({ machine, options, poolPauses, nowMs }: Worker, volume: SharedVolumeRecord): boolean {
+  if (poolPauses.isPaused(volume.image, nowMs) || accessRefusal(machine, volume, options.self) !== null) return false;
+  return volume.state === "dropped"
+    ? deleterOf(machine, volume) === options.self
+    : reachesPool(machine, options.self, volume.pool);
+}
+
+/** Two workers may disagree for a moment. Then both delete the image, which does no harm. */
+function deleterOf(machine: MachineState, { node, pool }: SharedVolumeRecord): NodeId | undefined {
+  return [node, ...machine.workers.keys()].find((one) => !isGone(machine, one) && reachesPool(machine, one, pool));
+}
+
+function* deleteImage(worker: Worker, image: string): Steps {
+  yield* beginTurn(worker, image);
+  const volume = accessibleRow(worker, image);
+  traceImage(worker, volume, { event: "DeleteImage" });
+  yield* request(worker, { kind: "delete-image", volume });
+  yield* commit(worker, { kind: "shared-deleted", image, node: worker.options.self });
+  log(worker, "info", "a volume in Ceph was deleted, as the cluster allowed", { image, pool: volume.pool });
+}
+
+/** The other side of a live migration never writes again. But if it hangs, it may hold the lock of the image. */
+function lostWriters({ machine, options, processes }: Worker, volume: SharedVolumeRecord): readonly string[] {
+  const vm = getVmByUuid(machine, volume.uuid);
+  const isOwn = vm?.owner === options.self && vm.sharedImage === volume.image && vm.migration === undefined;
+  if (!isOwn || processes.get(volume.uuid)?.held !== null || volume.isInDoubt === true) return [];
+  const lost = unfencedWriters(volume).filter(({ node }) => node !== options.self && isGone(machine, node));
+  return lost.map(({ address }) => address);
+}
+
+function* fenceLost(worker: Worker, image: string): Steps {
+  const volume = accessibleRow(worker, image);
+  yield* fence(worker, volume, lostWriters(worker, volume));
+}
+
+function forgetDrafts({ machine, drafts, lostDrafts }: Worker): void {
+  for (const image of drafts.keys()) if (machine.sharedVolumes.get(image)?.state !== "draft") drafts.delete(image);
+  for (const image of lostDrafts.keys()) {
+    const volume = machine.sharedVolumes.get(image);
+    if (volume?.state !== "draft" || !isGone(machine, volume.node)) lostDrafts.delete(image);
+  }
+}
+
+/** A draft of this worker that this daemon does not know has lost its client with the former daemon. */
+function isAbandoned(worker: Worker, volume: SharedVolumeRecord): boolean {
+  const { machine, options, nowMs, drafts, lostDrafts } = worker;
+  const { image, node, state } = volume;
+  if (state !== "draft" || worker.heldImages.has(image)) return false;
+  if (node === options.self) {
+    const usedMs = drafts.get(image);
+    return usedMs === undefined ? worker.askedDrafts === 0 : nowMs - usedMs >= idleDraftMs;
+  }
+  if (!isGone(machine, node)) return false;
+  const sinceMs = lostDrafts.get(image) ?? nowMs;
+  lostDrafts.set(image, sinceMs);
+  return nowMs - sinceMs >= lostDraftMs && deleterOf(machine, volume) === options.self;
+}
+
+/** Waits briefly until the process that has ended is no writer any more. */
+export function* awaitRelease(worker: Worker, vm: VmRecord): Steps {
+  const isOver = (): boolean => {
+    const volume = sharedVolumeOf(worker.machine, vm);
+    if (volume === undefined || !isConfirmed(worker.machine, volume.pool)) return true;
+    return ownAddresses(worker, volume).length === 0 || worker.poolPauses.isPaused(volume.image, worker.nowMs);
+  };
+  yield* sleep(worker, releaseWaitMs, isOver);
+}

@@ -1,0 +1,136 @@
+/** The start of a guest whose volume is in Ceph (`writers.ts`). While Ceph refuses, it waits and does not fail. */
+
+import type { ErrorCode } from "../../base/errors.ts";
+import { storageOf } from "../../machine/model/pool-record.ts";
+import type { VmRecord } from "../../machine/model/records.ts";
+import type { SharedVolumeRecord } from "../../machine/model/shared-volume-record.ts";
+import { usedMib } from "../../machine/model/volume-layout.ts";
+import { getVmByUuid } from "../../machine/state/query.ts";
+import { draftsOf, isOnSharedPool, unsettledVolumes } from "../../machine/state/shared-volumes.ts";
+import { isSuperseded, latestOf } from "../../machine/state/vm-mismatch.ts";
+import { phrase } from "../../machine/texts/wording.ts";
+import { DiskDamaged } from "./damaged-start.ts";
+import { log, request, RequestFailed, sleep } from "./work.ts";
+import type { Process, Steps, Worker } from "./worker.ts";
+import { accessibleRow, beginTurn, commit, dropDraft, holdingImage, isAdmitted, makeDraft } from "./writers.ts";
+import { noteAdmission, refusal, resolveDoubt, rowOf } from "./writers.ts";
+
+/** The start is tried again after a pause. */
+class StartDelayed extends RequestFailed {}
+
+/** The process must end first, because it can never be admitted. */
+export class NotAdmitted extends StartDelayed {}
+
+const passingCodes: ReadonlySet<ErrorCode | undefined> = new Set(["POOL_UNAVAILABLE", "DISK_FULL", "CONFLICT"]);
+
+/** No further image is made for a VM while this many of its former attempts wait for their deletion. */
+const mostDroppedDrafts = 2;
+
+export function isDelay({ machine }: Worker, vm: VmRecord, error: RequestFailed): boolean {
+  if (error instanceof StartDelayed) return true;
+  return passingCodes.has(error.code) && isOnSharedPool(machine, latestOf(machine, vm));
+}
+
+export function* delayStart(worker: Worker, vm: VmRecord, reason: string): Steps {
+  const isOver = (): boolean => isSuperseded(worker.machine, vm);
+  if (isOver()) return;
+  if (worker.poolWaits.get(vm.uuid) !== reason)
+    log(worker, "warn", "a VM waits for its pool in Ceph", { vm: vm.spec.name, reason });
+  worker.poolWaits.set(vm.uuid, reason);
+  yield* sleep(worker, worker.poolPauses.begin(vm.uuid, worker.nowMs), isOver);
+}
+
+/** Forgets why VMs waited that run, or are not to start here any more. */
+export function forgetWaits({ machine, options, poolWaits }: Worker): void {
+  for (const uuid of poolWaits.keys()) {
+    const vm = getVmByUuid(machine, uuid);
+    const isToStart = vm?.owner === options.self && vm.desired === "running" && vm.observedGeneration < vm.generation;
+    if (!isToStart) poolWaits.delete(uuid);
+  }
+}
+
+/** Turns every failure of `steps` into a delay. */
+function* patiently<T>(steps: Steps<T>): Steps<T> {
+  try {
+    return yield* steps;
+  } catch (error) {
+    throw error instanceof RequestFailed && !(error instanceof StartDelayed) ? new StartDelayed(error.message) : error;
+  }
+}
+
+/** Precedes a start from local files: a late entry must not replace them with a copy from before this start. */
+export function* dropOwnDrafts(worker: Worker, { uuid }: VmRecord): Steps {
+  for (const { image } of draftsOf(worker.machine, uuid)) yield* patiently(dropDraft(worker, image));
+}
+
+/** Creates the image before the first start. Later it must exist. */
+export function* prepareSharedVolume(worker: Worker, vm: VmRecord, isOver: () => boolean): Steps {
+  const { uuid, spec } = vm;
+  const { sharedImage } = latestOf(worker.machine, vm);
+  if (sharedImage === undefined) return yield* makeVolume(worker, vm, isOver);
+  yield* patiently(resolveDoubt(worker, sharedImage, isOver));
+  const volume = accessibleRow(worker, sharedImage);
+  const damage = yield* request(worker, { kind: "check-volume", uuid, spec, hasRun: true, volume }, isOver);
+  if (damage !== undefined) throw new DiskDamaged(damage);
+}
+
+/** Each attempt has an image of its own, because the process of a former one may still create or write its image. */
+function* makeVolume(worker: Worker, { uuid, spec }: VmRecord, isOver: () => boolean): Steps {
+  if (isOver()) throw new RequestFailed("the VM has a newer request");
+  if (unsettledVolumes(worker.machine).filter((one) => one.uuid === uuid).length >= mostDroppedDrafts)
+    throw new StartDelayed(worker.poolWaits.get(uuid) ?? "the images of its former attempts must be deleted first");
+  const volume = yield* patiently(makeDraft(worker, { uuid, pool: storageOf(spec), diskMib: usedMib(spec) }));
+  const { image } = volume;
+  try {
+    yield* request(worker, { kind: "make-volume", uuid, spec, volume }, isOver);
+    const turn = yield* patiently(holdingImage(worker, image, beginTurn(worker, image, isOver), isOver));
+    yield* patiently(commit(worker, { kind: "shared-use", image, node: worker.options.self, turn }));
+  } finally {
+    // `shared-check.ts` drops it, unless it is in use.
+    worker.drafts.delete(image);
+  }
+}
+
+/** Fences the former writers, and then calls `start` for a process that does not write yet. */
+export function startHeld(
+  worker: Worker,
+  image: string,
+  isOver: () => boolean,
+  start: (volume: SharedVolumeRecord) => Steps<Process>,
+): Steps<Process> {
+  function* steps(): Steps<Process> {
+    const turn = yield* patiently(beginTurn(worker, image, isOver));
+    const volume = accessibleRow(worker, image);
+    if (volume.state !== "used") throw refusal(worker, "CONFLICT", phrase("image-in-other-state", image, volume.state));
+    if (volume.replacing !== undefined)
+      throw refusal(worker, "CONFLICT", phrase("image-half-replaced", image, volume.replacing));
+    const running = yield* start(volume);
+    running.held = { turn };
+    return running;
+  }
+  return holdingImage(worker, image, steps(), isOver);
+}
+
+/** Lets a held process write. It stays held after `StartDelayed`, and can continue here. */
+export function* admitGuest(worker: Worker, vm: VmRecord, running: Process, isOver: () => boolean): Steps {
+  const { uuid } = running;
+  const { sharedImage: image = "" } = latestOf(worker.machine, vm);
+  let addresses: readonly string[];
+  let volume: SharedVolumeRecord;
+  try {
+    addresses = yield* request(worker, { kind: "find-writers", uuid }, isOver);
+    const row = rowOf(worker, image);
+    if (addresses.length === 0 || !addresses.every((address) => isAdmitted(worker, row, address))) {
+      const turn = running.held?.turn;
+      if (turn === undefined) throw new RequestFailed("its daemon restarted before it could write");
+      const { self: node } = worker.options;
+      yield* commit(worker, { kind: "writer-admit", image, node, addresses, turn, isGuest: true });
+    }
+    volume = noteAdmission(worker, image, addresses);
+  } catch (error) {
+    throw error instanceof RequestFailed && !isOver() ? new NotAdmitted(error.message) : error;
+  }
+  yield* patiently(request(worker, { kind: "let-write", uuid, volume, addresses }, isOver));
+  running.held = null;
+  worker.poolWaits.delete(uuid);
+}

@@ -1,0 +1,201 @@
+/**
+ * The steps by which a process becomes the only writer of an image in Ceph, and stops being one. Guests
+ * (`shared-start.ts`) and the tools for volumes at rest (`writer-turns.ts`) take the same steps:
+ *
+ *     fence ──► start the process ──► commit its addresses ──► let it write ──► release
+ *
+ * A daemon may freeze between any two of them. So each step reads its right and its addresses from one applied state,
+ * and the log refuses what comes too late (`decisions/writers.ts`).
+ */
+
+import { accessRefusal, writersInTheWay } from "../../machine/decisions/writers.ts";
+import type { Acceptance } from "../../machine/model/commands.ts";
+import { levelOf } from "../../machine/model/level.ts";
+import type { SharedVolumeCommand, SharedVolumeRecord } from "../../machine/model/shared-volume-record.ts";
+import { type DraftCreated, mostAddresses, type WriterCommand } from "../../machine/model/shared-volume-record.ts";
+import { isConfirmed } from "../../machine/state/shared-volumes.ts";
+import { phrase, textOf } from "../../machine/texts/wording.ts";
+import type { Phrase } from "../../machine/texts/phrase.ts";
+import type { ErrorCode } from "../../base/errors.ts";
+import type { TracedImageStep } from "../../trace/traced-image.ts";
+import { log, request, RequestFailed, trace, wakeAt } from "./work.ts";
+import type { Steps, Worker } from "./worker.ts";
+
+type ImageStep<Step = TracedImageStep> = Step extends unknown ? Omit<Step, "vm" | "uuid" | "pool" | "image"> : never;
+
+export function traceImage(worker: Worker, { uuid, pool, image }: SharedVolumeRecord, step: ImageStep): void {
+  trace(worker, { ...step, vm: "unknown", uuid, pool, image });
+}
+
+export function refusal({ machine }: Worker, code: ErrorCode, text: Phrase): RequestFailed {
+  return new RequestFailed(textOf(text, levelOf(machine)), code);
+}
+
+export function rowOf(worker: Worker, image: string): SharedVolumeRecord {
+  const volume = worker.machine.sharedVolumes.get(image);
+  if (volume === undefined) throw refusal(worker, "NOT_FOUND", phrase("image-unknown", image));
+  return volume;
+}
+
+/** Returns the row if this worker may fence and write the image now. */
+export function accessibleRow(worker: Worker, image: string): SharedVolumeRecord {
+  const volume = rowOf(worker, image);
+  const refused = accessRefusal(worker.machine, volume, worker.options.self);
+  if (refused !== null) throw refusal(worker, refused.code, refused.message);
+  return volume;
+}
+
+export function* commit(worker: Worker, command: WriterCommand | SharedVolumeCommand): Steps<Acceptance> {
+  const reply = yield* request(worker, { kind: "submit", command });
+  if (!reply.ok) throw new RequestFailed(reply.message, reply.code);
+  return reply;
+}
+
+/** Runs `steps` while no other work of this worker fences, admits or releases writers of the image. */
+export function* holdingImage<T>(worker: Worker, image: string, steps: Steps<T>, isOver = () => false): Steps<T> {
+  while (worker.heldImages.has(image)) {
+    if (isOver()) throw new RequestFailed("the VM has a newer request");
+    yield;
+  }
+  worker.heldImages.add(image);
+  try {
+    return yield* steps;
+  } finally {
+    worker.heldImages.delete(image);
+    // Works that were advanced before this one may wait for the image.
+    wakeAt(worker, worker.nowMs);
+  }
+}
+
+export function hasProcess({ processes, launching }: Worker, uuid: string): boolean {
+  return processes.has(uuid) || [...launching].some((one) => one.uuid === uuid);
+}
+
+export function ownAddresses({ options }: Worker, { writers }: SharedVolumeRecord): readonly string[] {
+  return writers.filter(({ node }) => node === options.self).map(({ address }) => address);
+}
+
+/** After a recovery, puts into the row what only the metadata of the image knows. */
+export function* resolveDoubt(worker: Worker, image: string, isOver?: () => boolean): Steps {
+  const volume = accessibleRow(worker, image);
+  if (volume.isInDoubt !== true) return;
+  const { addresses, replacing } = yield* request(worker, { kind: "read-notes", volume }, isOver);
+  if (addresses.length > mostAddresses)
+    throw new RequestFailed(`the metadata of the volume ${image} names more than ${mostAddresses} writers`);
+  const open = replacing === undefined ? {} : { replacing };
+  yield* commit(worker, { kind: "writer-found", image, node: worker.options.self, addresses, ...open });
+}
+
+/** Fences all writers but the source of a live migration, and returns the new turn. The caller holds the image. */
+export function* beginTurn(worker: Worker, image: string, isOver?: () => boolean): Steps<number> {
+  yield* resolveDoubt(worker, image, isOver);
+  try {
+    yield* releaseEnded(worker, image, isOver);
+  } catch (error) {
+    if (!(error instanceof RequestFailed) || error.code === "POOL_UNAVAILABLE" || isOver?.() === true) throw error;
+    log(worker, "warn", "a former writer of a volume may still run here, and is fenced", {
+      image,
+      error: error.message,
+    });
+  }
+  for (;;) {
+    const volume = accessibleRow(worker, image);
+    const addresses = writersInTheWay(worker.machine, volume).map(({ address }) => address);
+    const turn = yield* fence(worker, volume, addresses, isOver);
+    // An admission that an earlier daemon has submitted may have been committed meanwhile.
+    if (writersInTheWay(worker.machine, accessibleRow(worker, image)).length === 0) return turn;
+  }
+}
+
+/** Returns the index of the entry that records the fence. */
+export function* fence(
+  worker: Worker,
+  volume: SharedVolumeRecord,
+  addresses: readonly string[],
+  isOver?: () => boolean,
+): Steps<number> {
+  if (addresses.length > 0) {
+    traceImage(worker, volume, { event: "FenceWriters", addresses });
+    yield* request(worker, { kind: "fence-writers", volume, addresses }, isOver);
+    traceImage(worker, volume, { event: "WritersFenced", addresses });
+  }
+  const { image } = volume;
+  return (yield* commit(worker, { kind: "writer-fence", image, node: worker.options.self, addresses })).index;
+}
+
+/** Call it right before the process may write. Throws unless the applied state has it as a writer. */
+export function noteAdmission(worker: Worker, image: string, addresses: readonly string[]): SharedVolumeRecord {
+  const volume = accessibleRow(worker, image);
+  const fenced = addresses.find((address) => !isAdmitted(worker, volume, address));
+  if (fenced !== undefined) throw refusal(worker, "CONFLICT", phrase("writer-fenced", image, fenced));
+  for (const address of addresses) traceImage(worker, volume, { event: "AdmitWriter", address });
+  return volume;
+}
+
+export function isAdmitted({ options }: Worker, { writers }: SharedVolumeRecord, address: string): boolean {
+  return writers.some((one) => one.address === address && one.node === options.self && one.isFenced !== true);
+}
+
+/** Releases the writers of this worker, unless the VM has a process here. The caller holds the image. */
+export function* releaseEnded(worker: Worker, image: string, isOver?: () => boolean): Steps {
+  const volume = rowOf(worker, image);
+  const addresses = ownAddresses(worker, volume);
+  if (addresses.length === 0 || hasProcess(worker, volume.uuid)) return;
+  const closed = yield* request(worker, { kind: "confirm-end", volume, addresses }, isOver);
+  const killed = addresses.filter((address) => !closed.includes(address));
+  yield* release(
+    worker,
+    image,
+    addresses.filter((address) => closed.includes(address)),
+    true,
+    isOver,
+  );
+  yield* release(worker, image, killed, false, isOver);
+}
+
+/**
+ * Takes the addresses of a process that has ended from the row. Unless the process has closed the image in order,
+ * writes may be in flight, so they get an hour on the blocklist first. That also shortens the time of a fence.
+ */
+export function* release(
+  worker: Worker,
+  image: string,
+  addresses: readonly string[],
+  isOrderly: boolean,
+  isOver?: () => boolean,
+): Steps {
+  if (addresses.length === 0) return;
+  const volume = rowOf(worker, image);
+  if (!isConfirmed(worker.machine, volume.pool))
+    throw refusal(worker, "POOL_UNAVAILABLE", phrase("pool-unconfirmed", volume.pool));
+  const blocks = !isOrderly || addresses.some((address) => !isAdmitted(worker, volume, address));
+  if (!isOrderly) traceImage(worker, volume, { event: "FenceWriters", addresses });
+  yield* request(worker, { kind: "release-writers", volume, addresses, blocks }, isOver);
+  if (!isOrderly) traceImage(worker, volume, { event: "WritersFenced", addresses });
+  for (const address of addresses) traceImage(worker, volume, { event: "WriterEnded", address, orderly: isOrderly });
+  yield* commit(worker, { kind: "writer-end", image, node: worker.options.self, addresses });
+}
+
+/** Commits the row of a new image, which may be made afterwards. */
+export function* makeDraft(
+  worker: Worker,
+  wanted: Pick<SharedVolumeRecord, "uuid" | "pool" | "diskMib">,
+): Steps<SharedVolumeRecord> {
+  const { uuid, pool, diskMib } = wanted;
+  worker.askedDrafts += 1;
+  try {
+    const { value } = yield* commit(worker, { kind: "shared-draft", uuid, pool, node: worker.options.self, diskMib });
+    const draft = accessibleRow(worker, (value as DraftCreated).image);
+    if (draft.state !== "draft") throw refusal(worker, "CONFLICT", phrase("image-outdated", draft.image));
+    worker.drafts.set(draft.image, worker.nowMs);
+    traceImage(worker, draft, { event: "MakeImage" });
+    return draft;
+  } finally {
+    worker.askedDrafts -= 1;
+  }
+}
+
+/** Throws `WRONG_STATE` if the draft has become the volume of its VM. */
+export function* dropDraft(worker: Worker, image: string): Steps {
+  yield* commit(worker, { kind: "shared-drop", image, node: worker.options.self });
+}
