@@ -123,6 +123,7 @@ export const commandRows: Readonly<Record<string, CommandRow>> = {
   "notify:remove": { badDay: harmless, notInWeek: "notifications.test.ts has the receivers." },
   "notify:test": { badDay: harmless, notInWeek: "notifications.test.ts has the receivers." },
   "pool:add": { badDay: creates },
+  "pool:confirm": { badDay: harmless },
   "pool:list": { badDay: harmless },
   "pool:remove": { badDay: harmless },
   "project:create": { badDay: harmless },

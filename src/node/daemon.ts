@@ -74,6 +74,7 @@ import { UsageKeeper } from "./worker/usage-keeper.ts";
 import { parseAddress } from "../transport/address.ts";
 import { Groups } from "./shards/groups.ts";
 import { Shards } from "./shards/shards.ts";
+import { CephPools } from "./worker/ceph-pools.ts";
 import { storageOf } from "../machine/model/pool-record.ts";
 import { getVmByUuid } from "../machine/state/query.ts";
 
@@ -169,6 +170,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const confines = (): boolean => levelOf(node.machine()) >= confinementLevel;
   const { drivers, probes } = await probedDrivers(config, images, qemu, confines, log.for("qemu"));
   const pools = await openPools(config, log.for("disks"));
+  const cephPools = new CephPools({ ...node, dataDir: config.dataDir });
   const poolOf = (uuid: string) => storageOf(getVmByUuid(node.machine(), uuid)?.spec ?? {});
   const runs = openRunDirectories(config, { pools, poolOf });
   const networking = networksOf(node, requests, confines, log.for("networks"));
@@ -177,6 +179,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     drivers,
     runs,
     pools,
+    cephPools,
     images,
     networks: networking.networks,
     requests,

@@ -21,7 +21,7 @@ export const topics = [
   { name: "network", description: "Private networks for VMs." },
   { name: "node", description: "Daemons, one on each machine." },
   { name: "notify", description: "Notifications about failures, by webhook or mail." },
-  { name: "pool", description: "Directories on workers for the disks of VMs." },
+  { name: "pool", description: "Directories on workers, and Ceph, for the disks of VMs." },
   { name: "project", description: "Groups of VMs, services and tasks that share limits." },
   { name: "provider", description: "The provider for OpenTofu and Terraform." },
   { name: "raft", description: "The status of Raft groups." },

@@ -53,7 +53,7 @@ export function reviewRemoval(operation: Operation, state: Values): void {
 }
 
 function warnOfLoss(operation: Operation, name: string, fate: string): void {
-  const detail = `Its snapshots and its second copy are deleted, too. \`blixard vm backup ${name}\` saves the data.`;
+  const detail = `Its snapshots and any second copy are deleted, too. \`blixard vm backup ${name}\` saves the data.`;
   operation.warn(`VM ${name} is ${fate}: ${dataLoss}`, detail);
 }
 

@@ -158,6 +158,8 @@ export interface WorkloadPage {
   readonly placement: readonly { readonly worker: string; readonly reason: string; readonly free: string }[];
   readonly disks: readonly (readonly [string, string])[];
   readonly secondCopy: State | null;
+  /** The Ceph pool that has the disks, or empty. */
+  readonly sharedPool: string;
   /** `worker` is empty for a snapshot on the worker of the VM. */
   readonly snapshots: readonly {
     readonly name: string;

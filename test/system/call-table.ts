@@ -187,6 +187,7 @@ export const calls: Readonly<Record<string, CallRow>> = {
   "Vm.Vnc": { may: `node ${operators}` },
   "Vm.WriteDisk": { may: `node ${operators}` },
   "Worker.AddPool": { may: `node ${admins}` },
+  "Worker.ConfirmPool": { may: admins },
   "Worker.HandOverSamples": { may: nodes },
   "Worker.List": { may: `node ${users}`, sample: ({ worker }) => worker.list({ read }) },
   "Worker.ListPools": { may: users, sample: ({ worker }) => worker.listPools({ read }) },
@@ -198,5 +199,6 @@ export const calls: Readonly<Record<string, CallRow>> = {
   "Worker.RemovePool": { may: `node ${admins}` },
   "Worker.Reservations": { may: users, sample: ({ worker }) => worker.reservations({ read }) },
   "Worker.SetAdmin": { may: operators },
+  "Worker.TryCeph": { may: nodes },
   "Worker.Usage": { may: `node ${users}` },
 };

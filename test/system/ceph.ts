@@ -43,7 +43,7 @@ export type CephServer = "mon" | "osd" | "mgr";
 export interface CephOptions {
   /** The size of the OSD, which is a sparse file. Default: 4 GiB. */
   readonly sizeMib?: number;
-  /** Only with a manager does Ceph know its free space. It needs `ceph-mgr`, and costs seconds. */
+  /** Only with a manager does Ceph know its free space. It needs `ceph-mgr`. */
   readonly hasManager?: boolean;
 }
 
@@ -83,7 +83,8 @@ export class TestCeph {
 
   /** The flags of `blixard pool add NAME`. */
   get flags(): readonly string[] {
-    return ["--ceph", this.pool, "--ceph-config", this.configFile, "--ceph-keyring", this.keyringFile];
+    const size = this.#options.hasManager === true ? [] : ["--size", "64GiB"];
+    return ["--ceph", this.pool, "--ceph-config", this.configFile, "--ceph-keyring", this.keyringFile, ...size];
   }
 
   access(name = "big"): CephAccess {

@@ -276,7 +276,9 @@ const unknownToFormer = (directory: string): readonly (readonly [string, number,
   ...["create shop", "set shop --vms 1", "list", "delete shop"].map(
     (it) => [`project ${it}`, 1, "NOT_IMPLEMENTED"] as const,
   ),
-  ...[`add fast ${directory}`, "list", "remove fast"].map((it) => [`pool ${it}`, 1, "NOT_IMPLEMENTED"] as const),
+  ...[`add fast ${directory}`, "list", "remove fast", "confirm fast"].map(
+    (it) => [`pool ${it}`, 1, "NOT_IMPLEMENTED"] as const,
+  ),
   ...["create lan", "list", "status lan", "delete lan"].map((it) => [`network ${it}`, 1, "NOT_IMPLEMENTED"] as const),
   ...[
     `schedule daily --vms all --at 02:00 --to ${directory}`,

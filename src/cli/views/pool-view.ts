@@ -25,7 +25,7 @@ export const poolListing: Listing<PoolView> = {
       sortBy: ({ freeMib }) => freeMib,
       right: true,
     },
-    path: { cell: ({ path }) => path || "the data directory" },
+    path: { cell: ({ kind, path }) => (kind === "ceph" ? `Ceph pool ${path}` : path || "the data directory") },
   },
   usual: () => ["name", "worker", "state", "size", "unassigned", "free", "path"],
   filters: ["name", "worker", "state"],
@@ -42,6 +42,12 @@ export function poolList({ pools, freshness }: ListPoolsResponse, choice: Choice
 }
 
 export function poolAdded({ index, pool, sharesBlocks, notes }: PoolResponse): Answer {
+  if (pool?.kind === "ceph")
+    return {
+      json: { ...poolJson(pool), index },
+      text: () => `pool ${pool.name} has ${formatMebibytes(pool.sizeMib)} in the Ceph pool ${pool.path}`,
+      notes: [...notes, ...(pool.state === "unconfirmed" ? poolWarnings([pool]) : [])],
+    };
   const snapshots = sharesBlocks
     ? "snapshots and clones in this pool are instant: its file system shares blocks, as XFS and Btrfs do"
     : "each snapshot and clone in this pool copies all data; XFS and Btrfs make snapshots instant";
@@ -54,8 +60,15 @@ export function poolAdded({ index, pool, sharesBlocks, notes }: PoolResponse): A
 
 export function poolRemoved({ index, pool }: PoolResponse): Answer {
   return {
-    json: { name: pool?.name, worker: pool?.worker, index },
-    text: () => `pool ${pool?.name} removed from ${pool?.worker}`,
+    json: { name: pool?.name, worker: pool?.worker || null, index },
+    text: () => `pool ${pool?.name} removed from ${pool?.worker || "the cluster"}`,
+  };
+}
+
+export function poolConfirmed({ index, pool }: PoolResponse): Answer {
+  return {
+    json: { ...(pool && poolJson(pool)), index },
+    text: () => `pool ${pool?.name} is confirmed: this cluster starts its VMs, and fences their former writers`,
   };
 }
 
@@ -64,8 +77,8 @@ function poolJson({ name, kind, nodeId, worker, path, state, problem, ...sizes }
   return {
     name,
     kind,
-    nodeId,
-    worker,
+    nodeId: nodeId || null,
+    worker: worker || null,
     path: path || null,
     state,
     problem: problem || null,

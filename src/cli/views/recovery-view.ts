@@ -198,7 +198,19 @@ function mergedNotes({ shards, keys, raisedLimitMib, sources = [] }: Merged): re
 
 /** The answer after a recovery or a restore. */
 export function founded(done: Founded, verb: "recovered" | "restored", evidence: Evidence | null): Answer {
-  const { name, clusterId, epoch, index, term, dataDir, bound, disks, formerWorkers, merged } = done;
+  const {
+    name,
+    clusterId,
+    epoch,
+    index,
+    term,
+    dataDir,
+    bound,
+    disks,
+    formerWorkers,
+    merged,
+    unconfirmedPools = [],
+  } = done;
   // With shards, the index continues above those of all groups.
   const unlisted = `VMs that were bound or moved after index ${merged?.metaIndex ?? index - 1} are not known here, and could run twice: before you start ${name}, turn off or run \`blixard node end-vms\` on ${formerWorkers.join(", ")}`;
   return {
@@ -214,6 +226,10 @@ export function founded(done: Founded, verb: "recovered" | "restored", evidence:
       ...bound.map(
         ({ worker, vms }) =>
           `the former ${worker} may still run ${vms.join(", ")}: let it join with --keep-disks, which ends them. If it is lost, turn it off, then \`blixard worker drain ${worker} --dead --assert TEXT --confirm ${worker}\`. The drain moves VMs without a disk; \`blixard vm status NAME\` says how one with a disk goes on`,
+      ),
+      ...unconfirmedPools.map(
+        (pool) =>
+          `the VMs in the Ceph pool ${pool} wait: when all machines of the former cluster are off, run \`blixard pool confirm ${pool}\`. Never run it in a trial`,
       ),
       ...(formerWorkers.length === 0 ? [] : [unlisted]),
     ],

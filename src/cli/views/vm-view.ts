@@ -39,6 +39,7 @@ interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts" | "killed"
   readonly damages?: readonly DiskDamage[];
   readonly storedIn?: string;
   readonly storageFailure?: string;
+  readonly sharedPool?: string;
   readonly scrub?: VmScrub;
   /** `to` is null until the worker is chosen. */
   readonly move?: { readonly to: string | null; readonly live: boolean };
@@ -240,7 +241,7 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     ["wishes", place === undefined ? null : placementPolicyText(place)],
     ...otherSettings(settings),
     ["next start", nextStartText(settings)],
-    ["placement", placement && placementText(placement, vm.diskMib > 0)],
+    ["placement", placement && placementText(placement, vm.diskMib > 0 && details.sharedPool === undefined)],
     ["uuid", vm.uuid],
     ["generation", vm.generation],
     ["changed", `index ${vm.changedIndex}`],
@@ -253,8 +254,8 @@ function moveCell({ doing }: VmView, { move }: VmDetails): Cell {
   return { text, tone: "warning" };
 }
 
-function storedInCell({ jobs }: VmView, { storedIn, storageFailure, move }: VmDetails): Cell {
-  if (storedIn === undefined) return null;
+function storedInCell({ jobs }: VmView, { storedIn, storageFailure, sharedPool, move }: VmDetails): Cell {
+  if (storedIn === undefined) return sharedPool === undefined ? null : `Ceph pool ${sharedPool}`;
   const isMoving = move !== undefined || jobs.some(({ kind }) => kind === "relocate");
   const until = isMoving ? "its disks have moved" : "the VM is stopped or restarted";
   const why = storageFailure === undefined ? `, until ${until}` : `: ${storageFailure}`;

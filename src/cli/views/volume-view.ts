@@ -10,7 +10,7 @@ export const volumeListing: Listing<VolumeView> = {
   what: "disk",
   columns: {
     vm: { cell: ({ vm }) => vm },
-    worker: { cell: ({ nodeName }) => nodeName },
+    worker: { cell: ({ nodeName, sharedPool }) => (sharedPool ? `Ceph pool ${sharedPool}` : nodeName) },
     state: { cell: ({ state }) => state },
     size: { cell: ({ diskMib }) => `${diskMib} MiB`, sortBy: ({ diskMib }) => diskMib, right: true },
     uuid: { cell: ({ uuid }) => uuid },
@@ -23,10 +23,14 @@ export function volumeList({ volumes, freshness }: VolumeListResponse, choice: C
   const shown = chosenRows(volumeListing, volumes, choice);
   const none = volumes.length === 0 ? "no VM has a disk" : "no disk matches the filters";
   return {
-    json: { volumes: shown, freshness: freshnessJson(freshness) },
+    json: { volumes: shown.map(volumeJson), freshness: freshnessJson(freshness) },
     notes: [...freshnessNotes(freshness), ...(shown.length === 0 ? [none] : [])],
     text: (paint) => renderListing(volumeListing, shown, choice, paint),
   };
+}
+
+function volumeJson({ sharedPool, ...volume }: VolumeView): object {
+  return sharedPool ? { ...volume, sharedPool } : volume;
 }
 
 /** The answer of `volume attach`, `detach` and `delete`. */

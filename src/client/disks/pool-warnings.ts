@@ -18,11 +18,47 @@ export async function listedPools(asked: Connection, options: CallOptions): Prom
 }
 
 export function poolWarnings(pools: readonly PoolView[]): readonly string[] {
-  return pools.flatMap(({ name, worker, state, problem, freeMib, totalMib }) => {
-    const pool = `pool ${name} of worker ${worker}`;
-    if (state === "unavailable") return `${pool} ${problem}; its VMs wait until it is back`;
-    if (state !== "filling") return [];
-    const free = `${formatMebibytes(freeMib)} of ${formatMebibytes(totalMib)} free`;
-    return `${pool} has only ${free}, and guests pause when it is full; enlarge it, or move VMs with \`blixard vm migrate --storage\``;
+  const shared = pools.filter(({ kind }) => kind === "ceph");
+  const names = [...new Set(shared.map(({ name }) => name))];
+  return [
+    ...pools.filter(({ kind }) => kind !== "ceph").flatMap(directoryWarning),
+    ...names.flatMap((name) =>
+      cephWarnings(
+        name,
+        shared.filter((pool) => pool.name === name),
+      ),
+    ),
+  ];
+}
+
+function directoryWarning(view: PoolView): readonly string[] {
+  const pool = `pool ${view.name} of worker ${view.worker}`;
+  if (view.state === "unavailable") return [`${pool} ${view.problem}; its VMs wait until it is back`];
+  if (view.state !== "filling") return [];
+  const advice = "enlarge it, or move VMs with `blixard vm migrate --storage`";
+  return [`${pool} has only ${freeText(view)}, and guests pause when it is full; ${advice}`];
+}
+
+/** All workers share the pool, so each warning is given once. */
+function cephWarnings(name: string, views: readonly PoolView[]): readonly string[] {
+  const problems = new Set(views.map(({ problem }) => problem).filter((problem) => problem !== ""));
+  const warnings = [...problems].map((problem) => {
+    const workers = views.filter((view) => view.problem === problem).map(({ worker }) => worker);
+    const waiting = problem.includes("; ") ? "" : "; its VMs there wait until it is back";
+    return `on ${workers.join(", ")}, pool ${name} ${problem}${waiting}`;
   });
+  if (views.some(({ state }) => state === "unconfirmed"))
+    warnings.push(
+      `pool ${name} is unconfirmed after a recovery, so its VMs wait; when all machines of the former cluster are off, run \`blixard pool confirm ${name}\``,
+    );
+  const filling = views.find(({ state }) => state === "filling");
+  if (filling !== undefined)
+    warnings.push(
+      `pool ${name} has only ${freeText(filling)}, and guests wait when it is full; see \`ceph df\`, and give Ceph more room`,
+    );
+  return warnings;
+}
+
+function freeText({ freeMib, totalMib }: PoolView): string {
+  return `${formatMebibytes(freeMib)} of ${formatMebibytes(totalMib)} free`;
 }

@@ -1,4 +1,5 @@
 import { Args, Flags } from "@oclif/core";
+import { cephFlags, cephSourceOf } from "../../cli/flags/ceph-flags.ts";
 import { poolArgument, poolNodeFlag } from "../../cli/flags/pool-arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { poolAdded } from "../../cli/views/pool-view.ts";
@@ -6,16 +7,18 @@ import { defaultWaitMs } from "../../client/session/daemon-session.ts";
 import { diskBounds, parseMebibytes } from "../../client/values/size.ts";
 
 export default class PoolAdd extends DaemonCommand {
-  static override summary = "Let a worker keep disks of VMs in a directory, such as the mount point of a data disk.";
+  static override summary =
+    "Keep disks of VMs in a directory of a worker, such as the mount point of a data disk, or in Ceph.";
   static override description =
-    "VMs choose the pool with --storage. Give it the same name on each worker, so that they can move and have a second copy. On XFS and Btrfs, snapshots and clones are instant. Run the command again to change the size.";
+    "VMs choose the pool with --storage. Give a directory the same name on each worker, so that VMs can move and have a second copy. On XFS and Btrfs, snapshots and clones are instant. A Ceph pool is added once for the cluster, after each worker has tried it. Run the command again to change the size, or the key and the monitors of Ceph.";
   static override examples = [
     "<%= config.bin %> pool add fast /mnt/nvme",
     "<%= config.bin %> pool add fast /mnt/nvme --node n2 --size 2TiB",
+    "<%= config.bin %> pool add big --ceph vms --ceph-config ceph.conf --ceph-keyring blixard.keyring",
   ];
   static override args = {
     name: poolArgument,
-    path: Args.string({ required: true, description: "Absolute path on the worker, on a local file system." }),
+    path: Args.string({ description: "Absolute path on the worker, on a local file system. Not with --ceph." }),
   };
   static override flags = {
     node: poolNodeFlag,
@@ -26,20 +29,23 @@ export default class PoolAdd extends DaemonCommand {
     "new-disk": Flags.boolean({
       description: "The disk of this pool is lost, and a new one is mounted. Its former files then count as missing.",
     }),
+    ...cephFlags,
   };
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(PoolAdd);
+    const { ceph, notes } = cephSourceOf(flags, args.path);
     const asked = {
       name: args.name,
       path: args.path,
       node: flags.node,
       sizeMib: flags.size,
       newDisk: flags["new-disk"],
+      ceph,
     };
     const added = await this.daemon(flags).write((daemon, _request, options) => daemon.worker.addPool(asked, options), {
       defaultMs: defaultWaitMs,
     });
-    await this.print(flags, poolAdded(added));
+    await this.print(flags, poolAdded({ ...added, notes: [...notes, ...added.notes] }));
   }
 }

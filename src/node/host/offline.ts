@@ -8,6 +8,7 @@ import type { Member } from "../../raft/configuration.ts";
 import { boundTo } from "../../machine/decisions/bond.ts";
 import { mayHaveData } from "../../machine/decisions/local-volume.ts";
 import { listVms, listWorkers } from "../../machine/state/query.ts";
+import { isOnSharedPool, listSharedPools } from "../../machine/state/shared-volumes.ts";
 import { nodeSubject } from "../../machine/model/credential-record.ts";
 import { credentialLevel, lastLevel, levelOf, newestLevel } from "../../machine/model/level.ts";
 import { mergedShards, type GroupStates } from "../../machine/merged-shards.ts";
@@ -76,6 +77,8 @@ export interface Founded {
   readonly formerWorkers: readonly string[];
   /** The VMs that have their disks on former members. */
   readonly disks: readonly { readonly worker: string; readonly vms: readonly string[] }[];
+  /** The Ceph pools, which stay unused until an admin confirms them. Only if there are some. */
+  readonly unconfirmedPools?: readonly string[];
   /** Only if the cluster had shards. */
   readonly merged?: Merged;
 }
@@ -286,11 +289,13 @@ async function found(
   const bound = byWorker((node) => boundTo(machine, node));
   const disks = byWorker((node) =>
     listVms(machine, node)
-      .filter(mayHaveData)
+      .filter((vm) => mayHaveData(vm) && !isOnSharedPool(machine, vm))
       .map(({ spec }) => spec.name),
   );
   const formerWorkers = former.map((worker) => worker.name).sort();
-  return { dataDir, name, nodeId, clusterId: clusterId ?? "", epoch, index, term, bound, formerWorkers, disks };
+  const unconfirmedPools = listSharedPools(machine).map((pool) => pool.name);
+  const done = { dataDir, name, nodeId, clusterId: clusterId ?? "", epoch, index, term, bound, formerWorkers, disks };
+  return unconfirmedPools.length === 0 ? done : { ...done, unconfirmedPools };
 }
 
 async function stage(storage: Storage, group: string, token: string, rows: Iterable<Row>): Promise<void> {

@@ -44,7 +44,8 @@ import { treeLimitOf } from "../../machine/decisions/tree-limit.ts";
 import { lagOf } from "../requests/freshness.ts";
 import { groupName } from "../../machine/model/shard-layout.ts";
 import { snapshotMibIn } from "../../machine/decisions/pool-room.ts";
-import { defaultPool } from "../../machine/model/pool-record.ts";
+import { defaultPool, presentPoolOf } from "../../machine/model/pool-record.ts";
+import { isOnSharedPool } from "../../machine/state/shared-volumes.ts";
 import { poolWait } from "./disks/pool-view.ts";
 
 /** Role of this node as operators see it. A node outside of the configuration is `unknown` (row M9). */
@@ -135,7 +136,10 @@ export function vmView(
   machine: MachineState,
   record: VmRecord,
   ownerName: string,
-  here: Pick<VmHere, "pid" | "blocked" | "isolated" | "unconfined" | "guest" | "isGone" | "scrub" | "storageFailure"> &
+  here: Pick<
+    VmHere,
+    "pid" | "blocked" | "isolated" | "unconfined" | "guest" | "isGone" | "scrub" | "storageFailure" | "poolWait"
+  > &
     Silence,
   isTyped = true,
 ): Init<VmView> {
@@ -147,7 +151,7 @@ export function vmView(
   const image = spec.boot === undefined ? spec.image : "";
   const wait = volumeWait(machine, vm) ?? workerWait(machine, vm);
   const unseen = unseenText(machine, vm);
-  const poolLack = poolWait(machine, vm);
+  const poolLack = poolWait(machine, vm) ?? here.poolWait ?? null;
   const awaitsPool = poolLack !== null && vm.observedGeneration !== generation && desired === "running";
   const reported = unseen !== null ? "unreachable" : awaitsPool ? "waiting" : observedState(vm, wait, blocked);
   const doubt = doubtAbout(reported, ownerName, here);
@@ -158,6 +162,7 @@ export function vmView(
     { isolated, unconfined, secondCopy: secondCopyView(machine, record), guest: here.guest, scrub: here.scrub },
     record.damages === undefined ? {} : { damages: damageViews(machine, record) },
     vm.storedIn === undefined ? {} : { storedIn: vm.storedIn.pool, storageFailure: here.storageFailure },
+    isOnSharedPool(machine, vm) ? { sharedPool: presentPoolOf(vm) } : {},
     moveDetails(machine, vm),
   );
   // If an object began with a spread and got more fields, V8 would leave 7 kB of old garbage for each VM of a list.

@@ -6,6 +6,7 @@ import type { TraceWriter } from "../../trace/writer-contract.ts";
 import type { VmDriver } from "../../vm/driver.ts";
 import type { MachinePools } from "../../vm/pools/machine-pools.ts";
 import type { DialNode, RunDirectories } from "../host/concrete.ts";
+import type { CephPools } from "./ceph-pools.ts";
 import type { LocalImages } from "./local-images.ts";
 import type { LocalNetworks } from "./local-networks.ts";
 import type { TransferPacer } from "./transfer-pacer.ts";
@@ -20,6 +21,7 @@ export interface ExecutorOptions {
   readonly drivers: ReadonlyMap<DriverName, VmDriver>;
   readonly runs: RunDirectories;
   readonly pools: MachinePools;
+  readonly cephPools: CephPools;
   readonly images: Pick<LocalImages, "recordOf" | "ensure" | "cdOf" | "cdPath">;
   readonly networks: Pick<LocalNetworks, "prepare" | "connect" | "reach">;
   readonly machine: () => MachineState;

@@ -11,8 +11,10 @@ import { defaultPool, fillingShares, isFilling, isSamePools, poolOn } from "../.
 import { mostStoredVolumes, presentPoolOf, storageOf } from "../../machine/model/pool-record.ts";
 import type { StoredVolume, WorkerPool } from "../../machine/model/pool-record.ts";
 import type { Name } from "../../machine/model/records.ts";
+import type { SharedPoolRecord } from "../../machine/model/shared-pool-record.ts";
 import { copyKey } from "../../machine/model/volume-record.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
+import { listSharedPools } from "../../machine/state/shared-volumes.ts";
 import type { AddedPool, MachinePool, NewPool } from "../../vm/pools/machine-pools.ts";
 import type { PoolSpace } from "../../vm/pools/pool-directory.ts";
 import { isUuid, monotonicClock, poolFiles } from "../host/concrete.ts";
@@ -22,7 +24,7 @@ import type { ExecutorOptions } from "./executor-options.ts";
 import type { SnapshotDuty } from "./snapshot-duty.ts";
 import type { VolumeMover } from "./volume-mover.ts";
 
-type Options = Pick<ExecutorOptions, "self" | "runs" | "pools" | "machine" | "requests" | "log">;
+type Options = Pick<ExecutorOptions, "self" | "runs" | "pools" | "cephPools" | "machine" | "requests" | "log">;
 /** Writes a report to the log, in the name of the user who has caused it. */
 export type SubmitReport = (command: Command) => Promise<unknown>;
 
@@ -53,12 +55,17 @@ export class PoolDuty {
     this.#disks = disks;
   }
 
+  get cephPools(): Options["cephPools"] {
+    return this.#options.cephPools;
+  }
+
   async start(): Promise<void> {
     await within(firstCheckMs, Promise.all(this.#options.pools.all.map(({ watch }) => watch.check())), undefined);
   }
 
   /** Must be called periodically. */
   maintain(): void {
+    this.#options.cephPools.maintain(() => void this.report());
     if (monotonicClock() >= this.#checkAtMs) {
       this.#checkAtMs = monotonicClock() + checkEveryMs;
       for (const { watch } of this.#options.pools.all) void watch.check();
@@ -118,6 +125,7 @@ export class PoolDuty {
       const stored = await this.#review();
       const pools = [
         ...this.#options.pools.all.map((pool) => this.#described(pool)),
+        ...listSharedPools(machine()).flatMap((pool) => this.#describedCeph(pool) ?? []),
         ...(await this.#fillingDefault()),
       ];
       if (stored.length === 0 && isSamePools(machine().workers.get(node)?.pools, pools)) return;
@@ -152,6 +160,14 @@ export class PoolDuty {
     const snapshotMib = inPool.reduce((sum, [, usedMib]) => sum + usedMib, 0);
     const sizes = { sizeMib, snapshotMib, ...this.#spaceToReport(name, watch.space) };
     return { name: name as Name, kind: "directory", path, ...sizes, ...(problem !== null && { problem }) };
+  }
+
+  /** Until the first check of a new daemon has ended, the last report of the former one stands. */
+  #describedCeph({ name, cephPool, sizeMib }: SharedPoolRecord): WorkerPool | undefined {
+    const { problem, space = null } = this.#options.cephPools.watch(name) ?? {};
+    if (problem === undefined) return this.#reported(name)?.kind === "ceph" ? this.#reported(name) : undefined;
+    const sizes = { sizeMib, snapshotMib: 0, ...this.#spaceToReport(name, space) };
+    return { name, kind: "ceph", path: cephPool, ...sizes, ...(problem !== null && { problem }) };
   }
 
   /** Returns the data directory if it has disks and fills up. Otherwise the state needs no row for it. */

@@ -19,10 +19,12 @@ export const fenceSeconds = 10 * 365 * 24 * 3_600;
 const withoutMachineFiles = { log_file: "", admin_socket: "", crash_dir: "" };
 /** librbd blocklists the dead holder of a lock by itself. Its default of an hour would replace a longer entry. */
 const lastingFence = { rbd_blocklist_expire_seconds: String(fenceSeconds) };
+/** By default, a client also accepts monitors that prove nothing. */
+const withCephx = { auth_client_required: "cephx" };
 
 /** Returns a `ceph.conf`. `keyring` is a plain path, which may be relative to the working directory of the client. */
 export function configText(config: CephAccess["config"], keyring: string): string {
-  const lines = Object.entries({ ...config, ...withoutMachineFiles, ...lastingFence, keyring }).map(
+  const lines = Object.entries({ ...config, ...withoutMachineFiles, ...lastingFence, ...withCephx, keyring }).map(
     ([key, value]) => `${key} = ${value}`,
   );
   return `[global]\n${lines.join("\n")}\n`;

@@ -8,6 +8,7 @@ import { randomUUID } from "node:crypto";
 import { chmod, mkdir, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
+import { SerialQueue } from "../../base/serial-queue.ts";
 import { withOrdinaryOomScore } from "../../system/oom-score.ts";
 import { toolPath } from "../network/tools.ts";
 import { CephError, errnoOfStatus } from "./ceph-error.ts";
@@ -40,14 +41,25 @@ interface Outcome {
 }
 
 export class CephRunner {
-  readonly access: CephAccess;
+  #access: CephAccess;
   readonly #directory: string;
+  readonly #writes = new SerialQueue();
   #written: Promise<void> | null = null;
 
   /** `directory` is private to this pool. The first command creates it, and replaces the files in it. */
   constructor(directory: string, access: CephAccess) {
     this.#directory = directory;
-    this.access = access;
+    this.#access = access;
+  }
+
+  get access(): CephAccess {
+    return this.#access;
+  }
+
+  /** Later commands use this key and these monitors. */
+  change(access: CephAccess): void {
+    this.#access = access;
+    this.#written = null;
   }
 
   /** Returns the output. Each failure is a `CephError`. */
@@ -90,16 +102,18 @@ export class CephRunner {
 
   #writeFiles(): Promise<void> {
     const { config, user, key } = this.access;
-    this.#written ??= (async () => {
-      await mkdir(this.#directory, { recursive: true, mode: 0o700 });
-      await chmod(this.#directory, 0o700);
-      await replaceFile(join(this.#directory, keyringFile), keyringText(user, key));
-      await replaceFile(join(this.#directory, configFile), configText(config, keyringFile));
-    })().catch((error: Error) => {
-      this.#written = null;
-      const message = `the files for the pool ${this.access.name} cannot be written: ${error.message}`;
-      throw new CephError("refused", null, message, "Check that the disk of the data directory works and has room.");
-    });
+    this.#written ??= this.#writes
+      .run(async () => {
+        await mkdir(this.#directory, { recursive: true, mode: 0o700 });
+        await chmod(this.#directory, 0o700);
+        await replaceFile(join(this.#directory, keyringFile), keyringText(user, key));
+        await replaceFile(join(this.#directory, configFile), configText(config, keyringFile));
+      })
+      .catch((error: Error) => {
+        this.#written = null;
+        const message = `the files for the pool ${this.access.name} cannot be written: ${error.message}`;
+        throw new CephError("refused", null, message, "Check that the disk of the data directory works and has room.");
+      });
     return this.#written;
   }
 
@@ -110,7 +124,8 @@ export class CephRunner {
       return new CephError("not-installed", null, message, "Install the package ceph-common on this worker.");
     }
     // `ceph` and `rados` exit with 1 after many errors, and name the reason only in their text.
-    const errno = errnoOfStatus(Number(/\[errno (\d+)\]/.exec(stderr)?.[1] ?? status));
+    const named = status === 1 ? /\[errno (\d+)\]|: \((\d+)\) [A-Z].*\s*$/.exec(stderr) : null;
+    const errno = errnoOfStatus(Number(named?.[1] ?? named?.[2] ?? status));
     const what = `\`${commandName(program, args)}\``;
     if (status === null || errno === "ETIMEDOUT" || /timed out/i.test(stderr)) {
       const message = `Ceph has not answered ${what} for the pool ${name} within ${seconds} s`;

@@ -24,6 +24,7 @@ export const withheldCalls: Readonly<Record<string, string>> = {
   "Cluster.CreateUserToken": makesCredential,
   "Worker.AddPool": namesDirectory,
   "Worker.RemovePool": namesDirectory,
+  "Worker.ConfirmPool": "lets a recovered cluster fence the VMs of another one",
   "Cluster.ListHeldFiles": readsDataDirectory,
   "Cluster.ReadHeldFile": readsDataDirectory,
 };

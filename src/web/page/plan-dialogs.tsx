@@ -134,8 +134,9 @@ export function ChangeDialog({ page: { row, form: present } }: { page: WorkloadP
   );
 }
 
-export function MoveDialog({ page: { row, group } }: { page: WorkloadPage }) {
-  const { name, worker, disk } = row;
+export function MoveDialog({ page: { row, group, sharedPool } }: { page: WorkloadPage }) {
+  const { name, worker } = row;
+  const copiesDisk = row.disk !== "" && sharedPool === "";
   const { value: plan, error } = useRead<MovePlanData>("Vm.Plan", { name, isMove: true });
   const [picked, pick] = useState("");
   const [wish, setWish] = useState<"live" | "restart" | null>(null);
@@ -170,7 +171,7 @@ export function MoveDialog({ page: { row, group } }: { page: WorkloadPage }) {
               <Prose
                 text={
                   asSentence(liveRefusal) ||
-                  `Its ${disk ? "disk and its memory are" : "memory is"} copied. It pauses briefly.`
+                  `Its ${copiesDisk ? "disk and its memory are" : "memory is"} copied. It pauses briefly.`
                 }
               />
             </span>
@@ -178,7 +179,7 @@ export function MoveDialog({ page: { row, group } }: { page: WorkloadPage }) {
           <Option group="how" isChosen={!live} onChoose={() => setWish("restart")}>
             {name} is stopped
             <span class="why">
-              {disk
+              {copiesDisk
                 ? `Only what ${to || "the worker"} lacks of its disk is copied.`
                 : "It starts again on the other worker."}
             </span>

@@ -135,7 +135,8 @@ function Placement({ page: { placement } }: { page: WorkloadPage }) {
   );
 }
 
-function Disks({ page: { row, disks, secondCopy, snapshots, snapshotWarnings, canAddDisk } }: { page: WorkloadPage }) {
+function Disks({ page }: { page: WorkloadPage }) {
+  const { row, disks, secondCopy, sharedPool, snapshots, snapshotWarnings, canAddDisk } = page;
   const { open } = useShell();
   const { name } = row;
   const button = (snapshot: string, effects: readonly string[], action: "restore" | "delete", text: string) => (
@@ -185,6 +186,7 @@ function Disks({ page: { row, disks, secondCopy, snapshots, snapshotWarnings, ca
           <Prose text={warning} />
         </p>
       ))}
+      {sharedPool && <p class="note">In the Ceph pool {sharedPool}, not on a worker.</p>}
       {secondCopy && (
         <p class="note">
           <StateWord state={secondCopy} />

@@ -7,7 +7,7 @@ import { choiceText } from "../../client/vms/vm-words.ts";
 import type { Placement, VmSpec } from "../../machine/model/records.ts";
 import { damageText } from "../../client/disks/damage-text.ts";
 import { rollbackNotes } from "../../client/snapshots/snapshot-notes.ts";
-import type { DiskDamage, ClusterEvent, SnapshotView, VmView } from "../../transport/messages.generated.ts";
+import type { DiskDamage, ClusterEvent, SnapshotView } from "../../transport/messages.generated.ts";
 import { type SettingName, settingNames, settingValue } from "../../machine/model/vm-settings.ts";
 import { disksOf } from "../../machine/model/volume-layout.ts";
 import type { Kind, State, Timeline, WorkloadPage } from "../page-data.ts";
@@ -15,7 +15,7 @@ import { asSentence, commandText } from "../sentence.ts";
 import { eventRows } from "../timeline/event-rows.ts";
 import { type ClusterState, namesIn } from "./cluster-state.ts";
 import { formValues } from "./vm-form.ts";
-import { canStartWithoutDisk, type Workload } from "./workloads.ts";
+import { canStartWithoutDisk, hasLocalDisk, type Workload } from "./workloads.ts";
 import { killText } from "../../base/stop-timeout.ts";
 
 const latestSteps = 12;
@@ -69,16 +69,22 @@ export function workloadPage(state: ClusterState, workload: Workload, parts: Wor
     canStartWithoutDisk: canStartWithoutDisk(workload),
     mayHaveScreen: isQemu && view.image !== "default",
     canAddDisk: isQemu,
-    placement: placementOf(view, nameOf),
+    placement: placementOf(workload, nameOf),
     disks: disks.map(({ name, diskMib, isDetached }) => [
       `${name}${isDetached ? " (detached)" : ""}`,
       formatMebibytes(diskMib),
     ]),
     secondCopy: secondCopyOf(workload),
+    sharedPool: details.sharedPool ?? "",
     snapshots: parts.snapshots.snapshots.map((one) => {
       const { snapshot, createdMs, nodeName } = one;
       const effects = rollbackNotes(one).map((note) => asSentence(note));
-      return { name: snapshot, createdMs, worker: nodeName === row.worker ? "" : nodeName, effects };
+      return {
+        name: snapshot,
+        createdMs,
+        worker: nodeName === row.worker || details.sharedPool !== undefined ? "" : nodeName,
+        effects,
+      };
     }),
     snapshotWarnings: [...(details.damages ?? []).map(damageNote), ...parts.snapshots.warnings].map((warning) =>
       asSentence(warning),
@@ -109,11 +115,11 @@ function endOf({ lanes, rows, stretches }: Timeline): Timeline {
   };
 }
 
-function placementOf({ placement, diskMib }: VmView, nameOf: (node: string) => string): WorkloadPage["placement"] {
-  const { node, strategy, score, rejected } = JSON.parse(placement) as Placement;
+function placementOf(workload: Workload, nameOf: (node: string) => string): WorkloadPage["placement"] {
+  const { node, strategy, score, rejected } = JSON.parse(workload.view.placement) as Placement;
   if (node === "") return [];
   return [
-    { worker: nameOf(node), reason: choiceText(strategy, diskMib > 0), free: formatMebibytes(score) },
+    { worker: nameOf(node), reason: choiceText(strategy, hasLocalDisk(workload)), free: formatMebibytes(score) },
     ...rejected.slice(0, mostWorkers).map((other) => ({
       worker: nameOf(other.node),
       reason: other.score === undefined ? String(other.reason).replace("is where it is now", "had it before") : "",

@@ -19,6 +19,7 @@ export interface Details extends SettingDetails, Pick<VmRecord, "killed"> {
   readonly moving?: boolean;
   readonly createdIndex?: number;
   readonly damages?: readonly DiskDamage[];
+  readonly sharedPool?: string;
   readonly secondCopy?: {
     readonly worker: string;
     readonly state: string;
@@ -125,10 +126,14 @@ export class Workloads {
   }
 }
 
+export function hasLocalDisk({ diskMib, details }: Workload): boolean {
+  return diskMib > 0 && details.sharedPool === undefined;
+}
+
 function loadOf(owned: readonly Workload[]): Load {
   const reserving = owned.filter(({ group }) => group !== "failed");
   const movable = { cpus: 0, memoryMib: 0 };
-  for (const { cpus, memoryMib } of reserving.filter(({ diskMib }) => diskMib === 0)) {
+  for (const { cpus, memoryMib } of reserving.filter((one) => !hasLocalDisk(one))) {
     movable.cpus += cpus;
     movable.memoryMib += memoryMib;
   }

@@ -10,19 +10,20 @@ import type { Connection } from "../../../transport/client.ts";
 import type { AddPoolRequest, PoolResponse, RemovePoolRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import type { DialNode } from "../../host/concrete.ts";
 import { clientEnvelope } from "../../requests/client-envelope.ts";
 import type { PoolDuty, SubmitReport } from "../../worker/pool-duty.ts";
-import { readAs, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { readAs, requireLevel, timeoutOf } from "../service-parts.ts";
+import { addCephPool, type CephParts, changeCephPool, tryCeph } from "./ceph-pool-service.ts";
 import { poolView, poolViews } from "./pool-view.ts";
 
-export type PoolHandlers = Pick<ServiceHandlers["worker"], "addPool" | "listPools" | "removePool">;
+export type PoolHandlers = Pick<
+  ServiceHandlers["worker"],
+  "addPool" | "listPools" | "removePool" | "confirmPool" | "tryCeph"
+>;
 
-interface Parts extends ServiceParts {
-  readonly self: { readonly id: NodeId; readonly name: string };
+interface Parts extends CephParts {
   readonly resolveNode: (node: string) => NodeId;
-  readonly dialNode: DialNode;
-  readonly poolDuty: Pick<PoolDuty, "add" | "remove">;
+  readonly poolDuty: Pick<PoolDuty, "add" | "remove" | "cephPools">;
 }
 
 const namedUsers = 5;
@@ -31,6 +32,9 @@ export function poolHandlers(parts: Parts): PoolHandlers {
   return {
     addPool: (asked, context) => addPool(parts, asked, context),
     removePool: (asked, context) => removePool(parts, asked, context),
+    confirmPool: async (asked, context) =>
+      changeCephPool(parts, { kind: "pool-confirm", name: await nameAskedFor(parts, asked, context) }, context),
+    tryCeph: (asked) => tryCeph(parts, asked),
     async listPools({ read }, context) {
       return { freshness: await readAs(parts, read, context), pools: poolViews(parts.replica.machine) };
     },
@@ -38,7 +42,11 @@ export function poolHandlers(parts: Parts): PoolHandlers {
 }
 
 async function addPool(parts: Parts, asked: AddPoolRequest, context: CallContext): Promise<Init<PoolResponse>> {
-  const { name, worker } = await poolAskedFor(parts, asked, context);
+  const name = await nameAskedFor(parts, asked, context);
+  if (asked.ceph !== null) return addCephPool(parts, name, asked, context);
+  if (parts.replica.machine.sharedPools.has(name))
+    throw new UserError("ALREADY_EXISTS", `${name} is the name of a Ceph pool`, { next: "Choose another name." });
+  const worker = workerAskedFor(parts, asked);
   const { node } = worker;
   if (node !== parts.self.id) return atWorker(parts, node, context, (to) => to.worker.addPool({ ...asked, node }));
   if (poolOn(worker, name) === undefined && addedPools(worker).length >= mostPools)
@@ -55,7 +63,19 @@ async function addPool(parts: Parts, asked: AddPoolRequest, context: CallContext
 }
 
 async function removePool(parts: Parts, asked: RemovePoolRequest, context: CallContext): Promise<Init<PoolResponse>> {
-  const { name, worker } = await poolAskedFor(parts, asked, context);
+  const name = await nameAskedFor(parts, asked, context);
+  if (parts.replica.machine.sharedPools.has(name)) {
+    if (asked.node !== "")
+      throw new UserError("INVALID_ARGUMENT", `the Ceph pool ${name} belongs to the whole cluster`, {
+        next: "Leave out --node.",
+      });
+    return changeCephPool(
+      parts,
+      { kind: "pool-remove", name, ...(asked.leavesImages && { leavesImages: true }) },
+      context,
+    );
+  }
+  const worker = workerAskedFor(parts, asked);
   const { node } = worker;
   if (node !== parts.self.id) return atWorker(parts, node, context, (to) => to.worker.removePool({ ...asked, node }));
   if (poolOn(worker, name) === undefined)
@@ -72,11 +92,7 @@ async function removePool(parts: Parts, asked: RemovePoolRequest, context: CallC
   return { index: parts.replica.machine.lastIndex, pool };
 }
 
-async function poolAskedFor(
-  parts: Parts,
-  asked: RemovePoolRequest,
-  context: CallContext,
-): Promise<{ readonly name: Name; readonly worker: WorkerRecord }> {
+async function nameAskedFor(parts: Parts, asked: { readonly name: string }, context: CallContext): Promise<Name> {
   await readAs(parts, { consistent: true }, context);
   requireLevel(parts, storageLevel, "workers have storage pools");
   const name = parseName(asked.name, "pool name");
@@ -84,8 +100,12 @@ async function poolAskedFor(
     throw new UserError("INVALID_ARGUMENT", "the pool default is the data directory, which every worker has", {
       next: "Choose another name. `blixard worker register --disk 0` keeps new disks out of the data directory.",
     });
+  return name;
+}
+
+function workerAskedFor(parts: Parts, asked: { readonly node: string }): WorkerRecord {
   const worker = parts.replica.machine.workers.get(asked.node === "" ? parts.self.id : parts.resolveNode(asked.node));
-  if (worker !== undefined) return { name, worker };
+  if (worker !== undefined) return worker;
   throw new UserError("NOT_FOUND", `node ${asked.node || parts.self.name} is no worker`, {
     next: "Name a worker with --node, or run `blixard worker register` first.",
   });

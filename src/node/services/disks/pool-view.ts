@@ -1,22 +1,34 @@
 /** Pools, and the pool of a VM, as clients see them. */
 
 import { isExpired } from "../../../machine/decisions/lease.ts";
-import { poolMissing, poolUnavailable, unassignedMib } from "../../../machine/decisions/pool-room.ts";
+import {
+  poolMissing,
+  poolUnavailable,
+  unassignedMib,
+  unassignedSharedMib,
+} from "../../../machine/decisions/pool-room.ts";
 import { levelOf } from "../../../machine/model/level.ts";
 import { addedPools, defaultPool, isFilling, poolOn, presentPoolOf } from "../../../machine/model/pool-record.ts";
 import type { Name, VmRecord, WorkerRecord } from "../../../machine/model/records.ts";
+import type { SharedPoolRecord } from "../../../machine/model/shared-pool-record.ts";
 import { hasVolume } from "../../../machine/model/volume-record.ts";
 import { listWorkers } from "../../../machine/state/query.ts";
+import { listSharedPools } from "../../../machine/state/shared-volumes.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
-import { textOf } from "../../../machine/texts/wording.ts";
+import { phrase, textOf } from "../../../machine/texts/wording.ts";
 import type { PoolView } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";
 
 /** Returns the pools of all workers, by pool and worker. */
 export function poolViews(machine: MachineState): Init<PoolView>[] {
-  const views = listWorkers(machine).flatMap(({ worker }) =>
+  const workers = listWorkers(machine).map(({ worker }) => worker);
+  const local = workers.flatMap((worker) =>
     [defaultPool, ...addedPools(worker).map(({ name }) => name)].map((name) => poolView(machine, worker, name)),
   );
+  const shared = listSharedPools(machine).flatMap((pool) =>
+    workers.length === 0 ? [ofCluster(machine, pool)] : workers.map((worker) => onWorker(machine, pool, worker)),
+  );
+  const views = [...local, ...shared];
   const keyOf = ({ name, worker }: Init<PoolView>): string => `${name} ${worker}`;
   return views.sort((one, other) => (keyOf(one) < keyOf(other) ? -1 : 1));
 }
@@ -41,9 +53,31 @@ export function poolView(machine: MachineState, worker: WorkerRecord, name: Name
   };
 }
 
+/** Returns a Ceph pool without a worker. It is available if any worker can use it. */
+export function sharedPoolView(machine: MachineState, name: Name): Init<PoolView> | null {
+  const pool = machine.sharedPools.get(name);
+  if (pool === undefined) return null;
+  const views = listWorkers(machine).map(({ worker }) => onWorker(machine, pool, worker));
+  const best = ["available", "filling", "unavailable"].flatMap((state) => views.filter((it) => it.state === state));
+  return { ...(best[0] ?? ofCluster(machine, pool)), nodeId: "", worker: "" };
+}
+
+function ofCluster(machine: MachineState, { name, cephPool, sizeMib, isUnconfirmed }: SharedPoolRecord) {
+  const room = { sizeMib, unassignedMib: Math.max(0, unassignedSharedMib(machine, name)) };
+  return { name, kind: "ceph", path: cephPool, state: isUnconfirmed === true ? "unconfirmed" : "unknown", ...room };
+}
+
+function onWorker(machine: MachineState, pool: SharedPoolRecord, worker: WorkerRecord): Init<PoolView> {
+  const reported = poolView(machine, worker, pool.name);
+  const hasReported = reported.kind === "ceph" && pool.isUnconfirmed !== true;
+  return { ...reported, ...ofCluster(machine, pool), ...(hasReported && { state: reported.state ?? "" }) };
+}
+
 /** Returns why the owner cannot reach the disks of a VM, or null. */
 export function poolWait(machine: MachineState, vm: VmRecord): string | null {
   const pool = presentPoolOf(vm);
+  if (machine.sharedPools.get(pool)?.isUnconfirmed === true && hasVolume(vm.spec))
+    return textOf(phrase("pool-unconfirmed", pool), levelOf(machine));
   const worker = pool === defaultPool || !hasVolume(vm.spec) ? undefined : machine.workers.get(vm.owner);
   const lack = worker === undefined ? null : (poolMissing(worker, pool) ?? poolUnavailable(worker, pool));
   return lack === null ? null : `worker ${worker?.name} ${textOf(lack, levelOf(machine))}`;

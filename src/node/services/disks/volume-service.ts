@@ -5,6 +5,8 @@ import type { VmAnswered, VolumeCommand } from "../../../machine/model/commands.
 import { volumeLevel } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
+import { presentPoolOf } from "../../../machine/model/pool-record.ts";
+import { isOnSharedPool } from "../../../machine/state/shared-volumes.ts";
 import { hasVolume, type CopyRecord } from "../../../machine/model/volume-record.ts";
 import { listCopies, listVms } from "../../../machine/state/query.ts";
 import type {
@@ -63,10 +65,13 @@ async function listVolumes(
   );
   const volumes: Init<VolumeView>[] = [];
   for await (const vms of slicesOf(listVms(machine), 1_000)) {
-    for (const { spec, uuid, owner, disk, migration } of vms.filter((vm) => hasVolume(vm.spec))) {
+    for (const vm of vms.filter(({ spec }) => hasVolume(spec))) {
+      const { spec, uuid, owner, disk, migration } = vm;
       const name = spec.name;
       const diskMib = usedMib(spec);
-      volumes.push(view(name, uuid, owner, diskMib, disk === "absent" ? "not created" : "disk"));
+      const own = view(name, uuid, owner, diskMib, disk === "absent" ? "not created" : "disk");
+      const isShared = isOnSharedPool(machine, vm);
+      volumes.push(isShared ? { ...own, nodeId: "", nodeName: "", sharedPool: presentPoolOf(vm) } : own);
       if (migration?.disk !== undefined) volumes.push(view(name, uuid, migration.disk.to, diskMib, "copying"));
     }
   }

@@ -52,6 +52,7 @@ export function limitWeb(handlers: ServiceHandlers): ServiceHandlers {
     worker: {
       ...worker,
       addPool: refusing(worker.addPool, "add a pool"),
+      confirmPool: refusing(worker.confirmPool, "confirm a pool"),
       removePool: refusing(worker.removePool, "remove a pool"),
     },
     service: { ...service, start: refusing(service.start, "name the program of a service", hasProgram) },

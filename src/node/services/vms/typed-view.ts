@@ -46,6 +46,8 @@ export interface ViewDetails extends Omit<SettingDetails, "timeoutMs" | "boot"> 
   /** The pool that has the disks, if that is not the one of `storage`, and why they have not moved. */
   readonly storedIn?: string;
   readonly storageFailure?: string | undefined;
+  /** The Ceph pool that has the disks. */
+  readonly sharedPool?: string;
   readonly scrub?: ScrubProgress | undefined;
   readonly moving?: true;
   readonly move?: { readonly to: string | null; readonly live: boolean };
@@ -148,6 +150,7 @@ function statusOf(details: ViewDetails): Init<VmStatus> {
     boot,
     damages: details.damages,
     storedIn: details.storedIn,
+    sharedPool: details.sharedPool,
     scrub: details.scrub,
     killed: details.killed,
     startsWithCluster: details.startsWithCluster,

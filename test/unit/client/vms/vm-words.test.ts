@@ -26,6 +26,18 @@ test("`vm status` says in words how a VM has ended and why it is on its worker, 
   expect(json).toMatchObject({ exit: { how: "host-stop", code: 0 }, placement: { strategy: "manual" } });
 });
 
+test("neither `vm status` nor the page says that a worker has the disk of a VM in Ceph", () => {
+  const shownWith = (details: object): string => {
+    const vm = { ...endedVm("host-stop", "manual"), diskMib: 4, details: JSON.stringify(details) };
+    const state = stateOf([vm]);
+    const page = workloadPage(state, state.workloads.vm.get("a")!, { story: null, snapshots: noSnapshots });
+    return vmStatus({ ...decode(readVmResponse, nothing), vm }).text(plain) + JSON.stringify(page);
+  };
+  expect(shownWith({}).match(/it has the disk/g)).toHaveLength(2);
+  expect(shownWith({ sharedPool: "big" })).toMatch(/stored in +Ceph pool big.*"sharedPool":"big"/s);
+  expect(shownWith({ sharedPool: "big" })).not.toContain("it has the disk");
+});
+
 test.each(exitReasons.map((how, at) => [how, strategies[at % strategies.length]!]))(
   "neither `vm inspect` nor the page shows the terms %s and %s",
   (how, strategy) => {

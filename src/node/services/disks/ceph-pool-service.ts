@@ -1,0 +1,161 @@
+/** Handlers for pools in Ceph. Each worker tries new settings before an entry makes them those of the cluster. */
+
+import { randomUUID } from "node:crypto";
+import { setTimeout as delay } from "node:timers/promises";
+
+import { cephSettingProblem, isCephKey, isCephName } from "../../../base/ceph-settings.ts";
+import { UserError } from "../../../base/errors.ts";
+import { isExpired } from "../../../machine/decisions/lease.ts";
+import type { Command } from "../../../machine/model/commands.ts";
+import type { Name, NodeId, WorkerRecord } from "../../../machine/model/records.ts";
+import { listWorkers } from "../../../machine/state/query.ts";
+import { reachesPool } from "../../../machine/state/shared-volumes.ts";
+import type { AddPoolRequest, CephSource, PoolResponse } from "../../../transport/messages.generated.ts";
+import type { TryCephRequest, TryCephResponse } from "../../../transport/messages.generated.ts";
+import type { CallContext } from "../../../transport/service.ts";
+import type { Init } from "../../../transport/wire.ts";
+import type { CephAccess } from "../../../vm/ceph/ceph-files.ts";
+import { accessProblem, type DialNode, examineCeph, monotonicClock } from "../../host/concrete.ts";
+import { clientEnvelope } from "../../requests/client-envelope.ts";
+import type { PoolDuty } from "../../worker/pool-duty.ts";
+import { type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { sharedPoolView } from "./pool-view.ts";
+
+export interface CephParts extends ServiceParts {
+  readonly self: { readonly id: NodeId; readonly name: string };
+  readonly dialNode: DialNode;
+  readonly poolDuty: Pick<PoolDuty, "cephPools">;
+}
+
+/** A trial of one worker runs two programs, of which each may wait ten seconds. */
+const trialMs = 25_000;
+/** The answer waits so long for the reports of the workers, so that the next command can place a VM. */
+const reportsMs = 15_000;
+const pollMs = 100;
+
+interface Trial {
+  readonly worker: WorkerRecord;
+  readonly problem: string;
+}
+
+export async function addCephPool(
+  parts: CephParts,
+  name: Name,
+  asked: AddPoolRequest,
+  context: CallContext,
+): Promise<Init<PoolResponse>> {
+  if (asked.path !== "" || asked.node !== "" || asked.newDisk)
+    throw new UserError("INVALID_ARGUMENT", "a Ceph pool belongs to the whole cluster, and has no directory", {
+      next: "Leave out the path, --node and --new-disk.",
+    });
+  const endMs = monotonicClock() + timeoutOf(context);
+  const leftMs = (): number => Math.max(1, endMs - monotonicClock());
+  const { cephPool, user, key, config } = checkedAccess(name, asked.ceph);
+  const request = { name, ceph: asked.ceph, examines: false };
+  const trials = await Promise.all(
+    listWorkers(parts.replica.machine).map(async ({ worker }) => {
+      const { problem = "" } = await tryAt(parts, worker.node, request, Math.min(trialMs, leftMs()));
+      return { worker, problem };
+    }),
+  );
+  const reaching = reachingWorkers(parts, name, trials);
+  const examiner = reaching.find(({ node }) => node === parts.self.id) ?? (reaching[0] as WorkerRecord);
+  const found = await tryAt(parts, examiner.node, { ...request, examines: true }, leftMs());
+  if (found.problem) throw unusable(name, [{ worker: examiner, problem: found.problem }]);
+  const sizeMib = asked.sizeMib || parts.replica.machine.sharedPools.get(name)?.sizeMib || found.freeMib;
+  if (!sizeMib)
+    throw new UserError("INVALID_ARGUMENT", `Ceph does not say how much room its pool ${cephPool} has`, {
+      next: "Check with `ceph df` that a manager runs, or give --size.",
+    });
+  const command = { name, fsid: found.fsid ?? "", cephPool, user, secretKey: key, config, sizeMib };
+  await submit(parts, { kind: "pool-set", ...command }, context, leftMs());
+  const waitEndMs = monotonicClock() + Math.min(reportsMs, leftMs() / 2);
+  const haveReported = () => reaching.every(({ node }) => reachesPool(parts.replica.machine, node, name));
+  while (!haveReported() && monotonicClock() < waitEndMs) await delay(pollMs);
+  const { machine } = parts.replica;
+  const notes = causesOf(name, trials).map((cause) => `${cause}; its VMs run on the other workers`);
+  return { index: machine.lastIndex, pool: sharedPoolView(machine, name), notes };
+}
+
+export async function changeCephPool(
+  parts: CephParts,
+  command: Extract<Command, { kind: "pool-remove" | "pool-confirm" }>,
+  context: CallContext,
+): Promise<Init<PoolResponse>> {
+  const before = sharedPoolView(parts.replica.machine, command.name);
+  await submit(parts, command, context, timeoutOf(context));
+  const { machine } = parts.replica;
+  return { index: machine.lastIndex, pool: sharedPoolView(machine, command.name) ?? before };
+}
+
+/** Tries the settings on this worker. */
+export function tryCeph(parts: CephParts, asked: TryCephRequest): Promise<Init<TryCephResponse>> {
+  return parts.poolDuty.cephPools.withTrial(checkedAccess(asked.name, asked.ceph), async (ceph) => {
+    if (!asked.examines) return { problem: (await accessProblem(ceph)) ?? "" };
+    // A cluster that may be a trial beside the living one changes nothing in Ceph.
+    const mayWrite = parts.replica.machine.sharedPools.get(asked.name)?.isUnconfirmed !== true;
+    const found = await examineCeph(ceph, mayWrite ? `blixard-trial-${randomUUID()}` : null);
+    return "problem" in found ? found : { fsid: found.fsid, freeMib: found.space?.freeMib ?? 0 };
+  });
+}
+
+async function tryAt(parts: CephParts, node: NodeId, request: TryCephRequest, timeoutMs: number) {
+  if (node === parts.self.id) return tryCeph(parts, request);
+  const notTried = (why: string): Init<TryCephResponse> => ({ problem: `was not tried: ${why}` });
+  const worker = isExpired(parts.replica.machine, node) ? null : parts.dialNode(node, Math.ceil(timeoutMs));
+  if (worker === null) return notTried("the worker has failed");
+  return worker.worker
+    .tryCeph(request)
+    .catch((error: Error) => notTried(error.message))
+    .finally(() => worker.close());
+}
+
+/** Throws if no worker can use the pool, or if the new settings would take it from a worker. */
+function reachingWorkers(parts: CephParts, name: Name, trials: readonly Trial[]): readonly WorkerRecord[] {
+  if (trials.length === 0)
+    throw new UserError("NOT_FOUND", "the cluster has no worker that could try the pool", {
+      next: "Run `blixard worker register` first.",
+    });
+  const { machine } = parts.replica;
+  const reaching = trials.filter(({ problem }) => problem === "").map(({ worker }) => worker);
+  if (reaching.length === 0) throw unusable(name, trials);
+  const losing = trials.filter(
+    ({ worker: { node }, problem }) => problem !== "" && reachesPool(machine, node, name) && !isExpired(machine, node),
+  );
+  if (losing.length > 0) throw unusable(name, losing);
+  return reaching;
+}
+
+function unusable(name: Name, trials: readonly Trial[]): UserError {
+  return new UserError("POOL_UNAVAILABLE", `with these settings, ${causesOf(name, trials).join("; and ")}`, {
+    next: "Correct this, and run the command again. Nothing was changed.",
+  });
+}
+
+/** Returns each problem once, with the workers that have it. */
+function causesOf(name: Name, trials: readonly Trial[]): readonly string[] {
+  const problems = new Set(trials.map(({ problem }) => problem).filter((problem) => problem !== ""));
+  return [...problems].map((problem) => {
+    const workers = trials.filter((trial) => trial.problem === problem).map(({ worker }) => worker.name);
+    return `on ${workers.sort().join(", ")}, pool ${name} ${problem}`;
+  });
+}
+
+/** The command line has checked all this, but other clients may not have. */
+function checkedAccess(name: string, source: CephSource | null): CephAccess {
+  const { pool: cephPool = "", user = "", key = "", settings = [] } = source ?? {};
+  const config = Object.fromEntries(settings.map((setting) => [setting.name, setting.value]));
+  const [problem] = [
+    isCephName(cephPool) ? null : "the name of the pool in Ceph may have only letters, digits, '_', '.' and '-'",
+    isCephName(user) ? null : "the name of the user of Ceph may have only letters, digits, '_', '.' and '-'",
+    isCephKey(key) ? null : "the key is no cephx key",
+    ...settings.map((setting) => cephSettingProblem(setting.name, setting.value)),
+    config["mon_host"] === undefined ? "the settings lack mon_host" : null,
+  ].filter((one) => one !== null);
+  if (problem === undefined) return { name, cephPool, user, key, config };
+  throw new UserError("INVALID_ARGUMENT", problem, { next: "See `blixard pool add --help`." });
+}
+
+function submit({ requests, replica }: CephParts, command: Command, { caller }: CallContext, timeoutMs: number) {
+  return requests.execute(clientEnvelope(replica.machine, command, caller), timeoutMs);
+}
