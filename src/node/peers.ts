@@ -33,6 +33,8 @@ export interface VmHere {
   readonly hasData?: boolean;
   /** Why its disks have not moved to its pool. */
   readonly storageFailure?: string;
+  /** Why its start waits for Ceph. */
+  readonly poolWait?: string;
   /** The process runs, and the guest has reported that it is up. Absent: not known. */
   readonly isUp?: boolean;
   /** The worker has neither a process of the VM nor a lease, so the state may still say that the VM runs. */

@@ -85,6 +85,7 @@ export const registry: Readonly<Record<string, LoadCommand>> = {
   "notify:remove": () => import("../commands/notify/remove.ts"),
   "notify:test": () => import("../commands/notify/test.ts"),
   "pool:add": () => import("../commands/pool/add.ts"),
+  "pool:confirm": () => import("../commands/pool/confirm.ts"),
   "pool:list": () => import("../commands/pool/list.ts"),
   "pool:remove": () => import("../commands/pool/remove.ts"),
   "project:create": () => import("../commands/project/create.ts"),

@@ -89,6 +89,9 @@ import {
 } from "../../vm/run-directory.ts";
 import { defaultPool } from "../../machine/model/pool-record.ts";
 import { MachinePools } from "../../vm/pools/machine-pools.ts";
+import type { CephAccess } from "../../vm/ceph/ceph-files.ts";
+import { CephRunner } from "../../vm/ceph/ceph-runner.ts";
+import { CephWatch } from "../../vm/ceph/ceph-watch.ts";
 import { spaceAt } from "../../vm/pools/pool-directory.ts";
 import { endRelocation, isRelocating, relocateVolume } from "../../vm/pools/volume-relocation.ts";
 import { confirmHome, hasOwnVolume, linkedPools, poolOf, unlessStalled } from "../../vm/volume-directory.ts";
@@ -314,6 +317,16 @@ export interface RunDirectories {
   /** Prepares the disks of a VM for its start. Throws if they are damaged. */
   readonly requireVolume: (dir: RunDir, spec: VmSpec) => Promise<void>;
 }
+
+export function openCeph(directory: string, access: CephAccess): CephRunner {
+  return new CephRunner(directory, access);
+}
+
+export function watchCeph(ceph: CephRunner): CephWatch {
+  return new CephWatch(ceph, monotonicClock);
+}
+
+export { accessProblem, examineCeph } from "../../vm/ceph/ceph-trial.ts";
 
 export function openPools({ dataDir }: Pick<DaemonConfig, "dataDir">, log: Log): Promise<MachinePools> {
   const recover = (pool: string): Promise<void> => removeRemains(join(dataDir, "vms"), pool);

@@ -131,6 +131,7 @@ export class LocalExecutor {
     this.#executor.stop();
     this.snapshotDuty.stop();
     this.#mover.stop();
+    this.#options.cephPools.stop();
   }
 
   /**
@@ -217,6 +218,7 @@ export class LocalExecutor {
   async localInfoOf(uuid: string): Promise<VmHere & JobsHere> {
     const files = await this.#vms.filesOf(uuid);
     const storageFailure = this.#mover.failureOf(uuid);
+    const poolWait = this.#executor.poolWaitOf(uuid);
     const handle = this.#vms.handleOf(uuid);
     const doing =
       this.#images.doingFor(uuid) ||
@@ -235,6 +237,7 @@ export class LocalExecutor {
       ...(obstacle === undefined ? {} : { obstacle }),
       ...files,
       ...(storageFailure === undefined ? {} : { storageFailure }),
+      ...(poolWait === undefined ? {} : { poolWait }),
       ...(blocked === null ? {} : { blocked }),
       ...(handle?.diskFault == null ? {} : { diskFault: handle.diskFault }),
       ...(this.#vms.hasJob(uuid, "adopt") ? { isAdopting: true } : {}),

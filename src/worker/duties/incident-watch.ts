@@ -21,6 +21,7 @@ import type { MachineState } from "../../machine/state/state.ts";
 import { textOf } from "../../machine/texts/wording.ts";
 import { FailoverWatch } from "./failover-watch.ts";
 import { LastingProblems } from "./lasting-problems.ts";
+import { cephProblems, cutOffWorkers } from "./ceph-problems.ts";
 import { poolProblems } from "./pool-problems.ts";
 
 /** A new or restarted VM is without its copy for a moment, and may fail its health check. */
@@ -52,7 +53,11 @@ export class IncidentWatch {
   report(seen: Observation): NotifyCommand | null {
     const { machine, nowMs } = seen;
     const vms = listVms(machine);
-    const mayPass = [...missingCopies(machine, vms), ...vms.flatMap((vm) => sicknessOf(vm) ?? [])];
+    const mayPass = [
+      ...missingCopies(machine, vms),
+      ...vms.flatMap((vm) => sicknessOf(vm) ?? []),
+      ...cutOffWorkers(machine),
+    ];
     const problems: readonly Problem[] = [
       ...failedWorkers(machine),
       ...this.#failovers.problems(machine, nowMs),
@@ -60,6 +65,7 @@ export class IncidentWatch {
       ...this.#lasting.among(mayPass, nowMs),
       ...damagedDisks(machine, vms),
       ...poolProblems(machine),
+      ...cephProblems(machine),
       ...failedBackups(machine),
       ...expiringCertificates(seen),
     ];
