@@ -8,7 +8,7 @@
 (* Lines of all nodes come merged by their logical clocks, which is an     *)
 (* order in which every message is sent before it is received.             *)
 (***************************************************************************)
-EXTENDS Expiries, Reads
+EXTENDS Images, Reads
 
 VARIABLES
     origin,  \* whether the group is a shard, and how many of its first entries the logs here leave out
@@ -19,10 +19,10 @@ VARIABLES
 
 causeVars == <<causes, refusals, killVars, expiries, terms>>
 
-vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, causeVars, quotas, shardSteps, origin, trimmed, heard>>
+vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, causeVars, quotas, images, shardSteps, origin, trimmed, heard>>
 
 Init == RaftInit /\ ClusterInit /\ TasksInit /\ DisksInit /\ ReadsInit /\ origin = [isShard |-> FALSE, skipped |-> 0]
-        /\ quotas = NoQuotas /\ shardSteps = <<>> /\ EffectsInit /\ KillsInit /\ ExpiriesInit
+        /\ quotas = NoQuotas /\ images = NoImages /\ shardSteps = <<>> /\ EffectsInit /\ KillsInit /\ ExpiriesInit
         /\ trimmed = [i \in Server |-> 0] /\ heard = [i \in Server |-> [atMs |-> 0, waitMs |-> 0, promisedMs |-> 0]]
 
 -----------------------------------------------------------------------------
@@ -227,6 +227,7 @@ IndicesOf(told) == {told[k].index : k \in 1..Len(told)}
 DigestsAreTold(e) ==
     {e.index} \cup {e.vmChanges[k].index : k \in 1..Len(e.vmChanges)}
               \cup IndicesOf(ToldIn(e, "leaseChanges")) \cup IndicesOf(ToldIn(e, "roomChanges")) \cup IndicesOf(ToldIn(e, "diskChanges"))
+              \cup IndicesOf(ToldIn(e, "imageChanges"))
         \subseteq {e.digests[k].index : k \in 1..Len(e.digests)}
 
 (* A leader calls a lease expired only after it acknowledged no renewal    *)
@@ -473,7 +474,8 @@ WithoutGaps(told, skipped, isVm) ==
         CASE field \in {"configuration", "command", "before", "after"} \/ (field = "move" /\ isVm) ->
                  WithoutGaps(told[field], skipped, FALSE)
           [] field \in {"digests", "configurations", "entries", "vms", "vmChanges", "leases", "leaseChanges",
-                        "roomChanges", "diskChanges", "quotaChanges", "copies", "synced", "refusals", "leaseTerms"} ->
+                        "roomChanges", "diskChanges", "quotaChanges", "imageChanges", "poolChanges",
+                        "copies", "synced", "refusals", "leaseTerms"} ->
                  [k \in 1..Len(told[field]) |-> WithoutGaps(told[field][k], skipped, field \in {"vms", "vmChanges"})]
           [] \/ field \in IndexFields \cup {"generation", "since", "linkedSince", "causesSince"}
              \/ field = "move" /\ ~isVm
@@ -572,6 +574,22 @@ CauseAction(i, e) ==
     ELSE KillAction(i, e) /\ ExpiryAction(i, e) /\ UNCHANGED <<causes, refusals, terms>>
 
 -----------------------------------------------------------------------------
+(* What a step is to the images in Ceph.                                   *)
+
+CephEvents == ImageEvents \cup {"Apply", "Resume", "Recover", "LaunchVm", "AwaitVm", "VmReady", "ContinueVm"}
+
+CephAction(i, e) ==
+    CASE e.event = "Recover" -> images' = [NoImages EXCEPT !.past = "recovered"]
+      [] e.event = "Resume"  -> IF role[i] = Unknown THEN ResumeImages(i, e.commitIndex) ELSE UNCHANGED images
+      [] OTHER ->
+            IF role[i] = Unknown THEN UNCHANGED images
+            ELSE IF e.event = "Apply"
+            THEN ApplyToImages(i, e.index, ToldIn(e, "poolChanges") \o ToldIn(e, "imageChanges"), e.vmChanges)
+            ELSE IF e.event \in {"LaunchVm", "AwaitVm"} THEN StartOnImage(i, e.uuid)
+            ELSE IF e.event \in {"VmReady", "ContinueVm"} THEN GuestIsAdmitted(i, e.uuid) /\ UNCHANGED images
+            ELSE ImageAction(i, e, ToSet(ToldIn(e, "addresses")))
+
+-----------------------------------------------------------------------------
 Step(line) ==
   LET after == OriginAfter(line)
       e     == IF after.skipped = 0 THEN line
@@ -595,7 +613,7 @@ Step(line) ==
        ELSE IF e.event \in DiskEvents
        THEN DiskAction(e.node, e) /\ UNCHANGED <<raftVars, clusterVars, taskVars, readVars>>
        ELSE IF e.event \in ImageEvents
-       THEN UNCHANGED <<raftVars, clusterVars, taskVars, fileVars, readVars>>
+       THEN NameAsTold(e.node, e) /\ UNCHANGED <<raftVars, clusterVars, taskVars, fileVars, readVars>>
        ELSE IF e.event \in ShardEvents
        THEN e.index \in (applied[e.node] + 1)..commitIndex[e.node] /\ UNCHANGED <<raftVars, clusterVars, taskVars, fileVars, readVars>>
        ELSE /\ RaftAction(e.node, e)
@@ -604,6 +622,7 @@ Step(line) ==
             /\ IF e.event = "Restart" THEN Forget(e.node) /\ ForgetReads(e.node) ELSE UNCHANGED <<clusterVars, readVars>>
     /\ IF e.event \in HistoryEvents THEN HistoryAction(e.node, e) ELSE UNCHANGED <<quotas, shardSteps>>
     /\ CauseAction(e.node, e)
+    /\ IF e.event \in CephEvents THEN CephAction(e.node, e) ELSE UNCHANGED images
 
 (* Every member has removed its log up to some index: no restart begins    *)
 (* earlier, no leader sends such entries, and nobody can refer to that     *)
@@ -662,8 +681,9 @@ MayBeServed(grant) ==
     \E i \in Server : readAsked[i].open /\ readAsked[i].leader = grant.server /\ IsLater(grant, readAsked[i].round)
 
 DropHistory ==
-    /\ IF TrimmedByAll > DroppedUpTo /\ (SomeAreAssumed => AreKnownAt(TrimmedByAll)) THEN DropUpTo(TrimmedByAll) /\ DropDisks(TrimmedByAll)
-       ELSE UNCHANGED <<outcomes, grants, rooms, digests, reports, finished, taskVars, fileVars, quotas, shardSteps,
+    /\ IF TrimmedByAll > DroppedUpTo /\ (SomeAreAssumed => AreKnownAt(TrimmedByAll))
+       THEN DropUpTo(TrimmedByAll) /\ DropDisks(TrimmedByAll) /\ DropImages(TrimmedByAll)
+       ELSE UNCHANGED <<outcomes, grants, rooms, digests, reports, finished, taskVars, fileVars, quotas, images, shardSteps,
                         killed, refusals, terms, log, durable, pending, committedLog>>
     /\ readGrants' = {grant \in readGrants : MayBeServed(grant)}
     /\ UNCHANGED <<messages, currentTerm, votedFor, role, commitIndex, configurationIndex, votes, matchIndex, leaders,

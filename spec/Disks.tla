@@ -164,7 +164,7 @@ Exclude(s) ==
 (* begun, and no copy stays in sync: either would bring the former content *)
 (* back.  Without a second copy, the record stays as it is.                *)
 Replace(s) ==
-    /\ s.node = s.before.home /\ s.before.state = "made" /\ s.before.target = ""
+    /\ s.before.state # "none" => s.node = s.before.home /\ s.before.state = "made" /\ s.before.target = ""
     /\ IF SecondOf(s.before) = {} THEN s.after = s.before ELSE Exclude(s)
 
 Found(s) == CopyAt(s.before, s.node).state = "none" /\ OnlyCopies(s, CopiesOf(s.before) \cup {Copy(s.node, "only", s.index)})
@@ -179,7 +179,16 @@ ForgetCopy(s) ==
 Discard(s) ==
     /\ s.after.state = "none" /\ s.after.target = ""
     /\ CopiesOf(s.after) = {[c EXCEPT !.state = "forgotten"] : c \in CopiesOf(s.before)}
-                             \cup (IF s.op = "vm-reassign" THEN {Copy(s.before.home, "forgotten", s.index)} ELSE {})
+                             \cup (IF s.op = "vm-reassign" /\ s.before.home # "" THEN {Copy(s.before.home, "forgotten", s.index)} ELSE {})
+
+(* The volume is in Ceph from now on, which Images follows.  A file that   *)
+(* the home has made is left over.                                         *)
+EnterCeph(s) ==
+    /\ s.node = s.before.home /\ s.before.state \in {"absent", "made"} /\ SecondOf(s.before) = {}
+    /\ s.before.target = "" /\ s.after.state = "none" /\ SameMove(s)
+    /\ CopiesOf(s.after) = CopiesOf(s.before) \cup IF s.before.state = "made" THEN {Copy(s.node, "forgotten", s.index)} ELSE {}
+
+LeaveCeph(s) == s.before.state = "none" /\ s.after.home = s.node /\ s.after.state = "made" /\ SameMove(s) /\ SameCopies(s)
 
 IsDiskChange(s) ==
     /\ IsDisk(s.before) /\ IsDisk(s.after) /\ (s.before # s.after \/ s.op = "volume-replace")
@@ -195,8 +204,10 @@ IsDiskChange(s) ==
          [] s.op = "volume-dropped" -> CopyAt(s.before, s.node).state = "forgotten" /\ OnlyCopies(s, Others(s.before, {s.node}))
          [] s.op = "worker-remove"  -> OnlyCopies(s, Others(s.before, {s.node}))
          [] s.op = "volume-add"     -> Create(s)
-         [] OTHER -> IF s.before.state = "none" THEN s.op \in {"vm-create", "vm-set"} /\ Create(s)
-                     ELSE IF s.after.state = "none" THEN Discard(s)
+         [] s.op = "shared-use"     -> EnterCeph(s)
+         [] s.op = "shared-leave"   -> LeaveCeph(s)
+         [] OTHER -> IF s.after.state = "none" THEN Discard(s)
+                     ELSE IF s.before.state = "none" THEN s.op \in {"vm-create", "vm-set"} /\ Create(s)
                      ELSE IF s.after.home # s.before.home THEN Switch(s)
                      ELSE IF s.op = "vm-set" THEN OnlyCopies(s, Released(s.before)) \/ (SameHome(s) /\ SameMove(s) /\ Place(s))
                      ELSE MigrateOrStay(s)
@@ -220,7 +231,8 @@ KeepsCopyOrder(s) ==
             SyncedAt(s.after, c.node) = (IF HasAllData(s.before, c.node) THEN s.index ELSE SyncedAt(s.before, c.node))
 
 VolumeOps == {"volume-made", "volume-copied", "volume-give-up", "volume-place", "volume-in-sync", "volume-exclude",
-              "volume-found", "volume-forget", "volume-dropped", "volume-add", "volume-replace"}
+              "volume-found", "volume-forget", "volume-dropped", "volume-add", "volume-replace",
+              "shared-use", "shared-leave"}
 
 (* Lines do not list the commands about disks alone.                       *)
 FitsEntry(s, entry) ==
@@ -267,14 +279,15 @@ DiskAt(history, uuid, n) ==
     LET earlier == SelectSeq(history[uuid].changes, LAMBDA s : s.index <= n)
     IN  IF earlier = <<>> THEN history[uuid].changes[1].before ELSE LastOf(earlier).after
 
-(* The home of a disk is the owner of its VM.                              *)
+(* The home of a disk is the owner of its VM.  A volume in Ceph has none.  *)
 FollowsOwner(history, change) ==
     change.index > diskSpan.from /\ Has(history, change.uuid) /\ change.index >= history[change.uuid].first =>
-        DiskAt(history, change.uuid, change.index).home = (IF change.toDesired = "absent" THEN "" ELSE change.owner)
+        \/ DiskAt(history, change.uuid, change.index).home = (IF change.toDesired = "absent" THEN "" ELSE change.owner)
+        \/ \A n \in {change.index - 1, change.index} : DiskAt(history, change.uuid, n).state = "none"
 
 (* The owner changes with the home, and the disk is discarded with its VM. *)
 HasVmChange(s, vmChanges) ==
-    s.before.home \notin {"", s.after.home} =>
+    s.before.home \notin {"", s.after.home} /\ s.op # "shared-use" =>
         \E m \in 1..Len(vmChanges) : vmChanges[m].index = s.index /\ vmChanges[m].uuid = s.uuid
 
 (* i applies the entries up to n, and all nodes list the same changes.     *)
@@ -355,7 +368,7 @@ MayWrite(i, uuid, since) ==
 
 (* The log has the disk at i, and no target has copied it for its move.    *)
 IsOnlyPlace(i, uuid) ==
-    Knows(i, uuid) /\ ~HasEndedWithLease(Process(i, uuid)) =>
+    Knows(i, uuid) /\ View(i, uuid).state # "none" /\ ~HasEndedWithLease(Process(i, uuid)) =>
         Latest(uuid).home = i /\ ~Has(filled, MoveKey(uuid, Latest(uuid).target))
 
 (* A guest that was suspended for a move goes on, here or at its target.   *)

@@ -10,8 +10,10 @@ import type {
   TracedRoomChange,
   TracedVmChange,
 } from "../trace/event.ts";
+import type { TracedImageChange, TracedPoolChange } from "../trace/traced-image.ts";
 import type { TracedQuotaChange } from "../trace/traced-quota.ts";
 import { CauseLines } from "./cause-lines.ts";
+import type { CephChanges } from "./image-lines.ts";
 import { tracedRanges } from "./quota-lines.ts";
 import { tracedChange, tracedRoomChanges } from "./traced.ts";
 
@@ -24,6 +26,8 @@ export class AppliedLine {
   readonly #leaseChanges: (TracedLease & { readonly index: number })[] = [];
   readonly #roomChanges: TracedRoomChange[] = [];
   readonly #diskChanges: TracedDiskChange[] = [];
+  readonly #imageChanges: TracedImageChange[] = [];
+  readonly #poolChanges: TracedPoolChange[] = [];
   readonly #quotaChanges: TracedQuotaChange[] = [];
   readonly #causes: CauseLines;
 
@@ -47,6 +51,13 @@ export class AppliedLine {
     if (volumeChanges.length === 0) return false;
     for (const change of volumeChanges) this.#diskChanges.push({ index, ...change });
     return true;
+  }
+
+  /** Returns true if the entry has changed an image. */
+  addImages({ images, pools }: CephChanges): boolean {
+    for (const change of images) this.#imageChanges.push(change);
+    for (const change of pools) this.#poolChanges.push(change);
+    return images.length > 0;
   }
 
   addCauses(entry: Entry, applied: Applied, machine: MachineState): void {
@@ -83,6 +94,8 @@ export class AppliedLine {
       ...leases,
       ...rooms,
       ...(this.#diskChanges.length === 0 ? {} : { diskChanges: this.#diskChanges }),
+      ...(this.#imageChanges.length === 0 ? {} : { imageChanges: this.#imageChanges }),
+      ...(this.#poolChanges.length === 0 ? {} : { poolChanges: this.#poolChanges }),
       ...(this.#quotaChanges.length === 0 ? {} : { quotaChanges: this.#quotaChanges }),
       ...this.#causes.fields,
       configurations,

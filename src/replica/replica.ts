@@ -36,6 +36,7 @@ import { levelIn } from "./entry-level.ts";
 import { leaderOf, placedMembers } from "./group-entry.ts";
 import { isCalm, resumption } from "./resumption.ts";
 import { configurationsIn, tracedLeases, tracedStep, tracedVms } from "./traced.ts";
+import { ImageLines } from "./image-lines.ts";
 import { QuotaLines } from "./quota-lines.ts";
 import { ShardLines } from "./shard-lines.ts";
 import { Waiters } from "./waiters.ts";
@@ -67,6 +68,7 @@ export class Replica {
   readonly #waiters = new Waiters();
   readonly #unread = new UnreadRows();
   readonly #lag = new Lag();
+  readonly #imageLines = new ImageLines();
   readonly #quotaLines = new QuotaLines();
   readonly #shardLines = new ShardLines();
   #reads: { id: number; index: number }[] = [];
@@ -89,6 +91,7 @@ export class Replica {
     this.#machine = options.machine ?? (stored === undefined ? emptyState() : stateFromRows(stored.rows));
     this.#applied = { index: restored.applied.index, term: restored.applied.term };
     this.#quotaLines.restart(this.#machine);
+    this.#imageLines.restart(this.#machine);
     this.#members = placedMembers(restored.applied.configuration);
     this.history = new KeyHistory(options.history ?? defaultHistoryLimits, this.#applied.index);
     this.raft = restoreRaft(group, self, options.raft, options.random, restored, nowMs);
@@ -297,6 +300,7 @@ export class Replica {
     this.history.restart(index);
     this.#shardLines.restart();
     this.#quotaLines.restart(this.#machine);
+    this.#imageLines.restart(this.#machine);
     this.#filesWithState = 0;
     this.#append({
       event: "ApplySnapshot",
@@ -338,7 +342,7 @@ export class Replica {
     this.#unread.leave(this.raft.log.startIndex);
     this.#append(traced.line(index, configurationsIn(entries)));
     // The line lacks changes of settings and disks, but a running guest may have to get them.
-    const vmsChanged = traced.vmsChanged || rows.some(({ table }) => table === "vm");
+    const vmsChanged = traced.vmsChanged || rows.some(({ table }) => table === "vm" || table.startsWith("shared-"));
     this.#outputs.push({ kind: "applied", index, vmsChanged, usersChanged: this.#usersChanged });
     this.#usersChanged = false;
     this.#answerReads();
@@ -373,8 +377,9 @@ export class Replica {
     const changed = entry.kind === "vm" && traced.add(index, applied, this.#machine);
     traced.addCauses(entry, applied, this.#machine);
     traced.addQuotas(this.#quotaLines.changesOf(this.#machine, index, applied));
+    const changesImage = traced.addImages(this.#imageLines.changesOf(entry, applied));
     if (id !== undefined && mine) this.#outputs.push({ kind: "replied", id, reply: applied.reply });
-    return traced.addDisks(index, applied) || changed;
+    return traced.addDisks(index, applied) || changesImage || changed;
   }
 
   #applyGroupEntry(entry: Entry): readonly RowChange[] {

@@ -7,6 +7,7 @@ import { assert } from "../base/assert.ts";
 import { newestLevel } from "../machine/model/level.ts";
 import { defaultRaftOptions } from "../raft/state.ts";
 import type { RaftOptions } from "../raft/state.ts";
+import { Ceph } from "./world/ceph.ts";
 import { Chance } from "./world/chance.ts";
 import { Client } from "./clients/client.ts";
 import { Faults, goodDisk, healAll } from "./faults/faults.ts";
@@ -126,6 +127,7 @@ function newWorld(options: SimulationOptions, chance: Chance): World {
   const planted = options.planted ?? null;
   const raft = { ...crampedRaft, ...(options.learners && { learnersPerTick: 1 }), ...options.raft };
   const waiting: (() => Promise<void>)[] = [];
+  const problems: string[] = [];
   return {
     scheduler,
     chance,
@@ -149,9 +151,10 @@ function newWorld(options: SimulationOptions, chance: Chance): World {
     scarce: options.scarce === true,
     slowVmsMs: options.slowVmsMs ?? 0,
     backups: null,
+    ceph: new Ceph(scheduler, chance.stream("ceph"), (text) => recordProblem({ problems, scheduler }, text)),
     hangChance: options.scarce === true ? 0.04 : 0,
     written: new Map(),
-    problems: [],
+    problems,
     stats: noStats(),
   };
 }

@@ -6,7 +6,7 @@
 import type { EndReason, KillReason, TracedRefusal, TracedTerms } from "./traced-cause.ts";
 import type { TracedRoomChange, TracedSize, TracedVmCommand } from "./traced-command.ts";
 import type { TracedDiskChange, TracedDiskStep } from "./traced-disk.ts";
-import type { TracedImageStep } from "./traced-image.ts";
+import type { TracedImageChange, TracedImageStep, TracedPoolChange } from "./traced-image.ts";
 import type { TracedQuotaChange, TracedRange } from "./traced-quota.ts";
 import type { TracedShardStep, TracedShare } from "./traced-shard.ts";
 import type { Role } from "../raft/message.ts";
@@ -308,6 +308,9 @@ export type TracedClusterStep =
       readonly roomChanges?: readonly TracedRoomChange[];
       /** Changes of disks; absent if there are none. */
       readonly diskChanges?: readonly TracedDiskChange[];
+      /** Changes of images in Ceph, and the pools there that workers may use from now on; absent if there are none. */
+      readonly imageChanges?: readonly TracedImageChange[];
+      readonly poolChanges?: readonly TracedPoolChange[];
       /** Changes of projects and of the shares of their VMs; absent if there are none. */
       readonly quotaChanges?: readonly TracedQuotaChange[];
       /** Index of the entry that has brought the cluster to level 7. The next two fields exist from there on. */

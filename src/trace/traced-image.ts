@@ -1,5 +1,32 @@
 /** Form of the steps of images on Ceph in a trace (`spec/Images.tla`). Only clusters at level 7 write them. */
 
+/** The row of an image after an applied entry that has changed it. */
+export interface TracedImageChange {
+  readonly index: number;
+  /** The kind of the command. */
+  readonly op: string;
+  /** The worker that a command about an image names. Otherwise `""`. */
+  readonly node: string;
+  /** The entry admits the process of a guest. */
+  readonly guest?: true;
+  readonly image: string;
+  readonly uuid: string;
+  readonly pool: string;
+  /** `none`: the row is deleted. */
+  readonly state: "draft" | "used" | "dropped" | "none";
+  /** `node` is `""` for an address from the metadata of the image. */
+  readonly writers: readonly { readonly address: string; readonly node: string; readonly fenced: boolean }[];
+  readonly replacing: boolean;
+  /** The cluster was recovered, and has not read the metadata of the image since. */
+  readonly inDoubt: boolean;
+}
+
+/** An applied entry has added a pool in Ceph, or has confirmed it after a recovery. */
+export interface TracedPoolChange {
+  readonly index: number;
+  readonly pool: string;
+}
+
 /** What a worker does in Ceph. `image` is the name that the row of the VM has, and `pool` the name in blixard. */
 export type TracedImageStep = {
   readonly vm: string;

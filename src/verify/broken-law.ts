@@ -6,6 +6,7 @@ import type { BrokenLaw } from "./verdict.ts";
 import { brokenAgreement } from "./broken-agreement.ts";
 import { brokenDiskLaw } from "./broken-disk-law.ts";
 import { brokenGuard } from "./broken-guard.ts";
+import { brokenImageLaw } from "./broken-image-law.ts";
 import { Facts, field } from "./state-facts.ts";
 
 /**
@@ -15,7 +16,8 @@ import { Facts, field } from "./state-facts.ts";
  * `conjunct` is the false conjunct before which the most others were true.
  */
 export function brokenLaw(line: TraceLine, state: State, conjunct = ""): BrokenLaw | undefined {
-  const ofGuard = brokenDiskLaw(line, conjunct) ?? brokenGuard(line, new Facts(state), conjunct);
+  const ofGuard =
+    brokenImageLaw(line, conjunct) ?? brokenDiskLaw(line, conjunct) ?? brokenGuard(line, new Facts(state), conjunct);
   // The state of a shard counts indexes from its founding, so its facts do not fit those of the line.
   if (ofGuard !== undefined || isShard(line.group)) return ofGuard;
   const noQuorum = conjunct.includes("IsQuorum(");

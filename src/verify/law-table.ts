@@ -230,6 +230,35 @@ const ofDisks: Readonly<Record<string, LawEntry>> = {
   },
 };
 
+const ofImages: Readonly<Record<string, LawEntry>> = {
+  OneWriter: {
+    words: "an image in Ceph never has two writers",
+    steps: ["admission of a writer", "admissions of writers"],
+    events: ["AdmitWriter"],
+  },
+  OwnerIsNotFenced: {
+    words: "no former owner blocks the present writer of an image",
+    steps: ["fence", "fences"],
+    events: ["FenceWriters"],
+    counts: ({ line }) => "addresses" in line && line.addresses.length > 0,
+  },
+  NoMixtureStarts: {
+    words: "no guest starts from a half-replaced image",
+    steps: ["applied step of a replacement", "applied steps of replacements"],
+    ...inApply(({ imageChanges = [] }) => imageChanges.some(({ replacing }) => replacing)),
+  },
+  ImageHasEntry: {
+    words: "an image is created and deleted only after an entry",
+    steps: ["creation or deletion", "creations and deletions"],
+    events: ["MakeImage", "DeleteImage"],
+  },
+  UnconfirmedPoolRests: {
+    words: "a cluster changes nothing in a pool that is not confirmed",
+    steps: ["step in Ceph", "steps in Ceph"],
+    events: ["MakeImage", "FenceWriters", "OpenImage", "AdmitWriter", "DeleteImage"],
+  },
+};
+
 const splits = ["step of a split", "steps of splits"] as const;
 const ofShards: Readonly<Record<string, LawEntry>> = {
   OneHome: { words: "one shard serves a key", steps: splits, events: ["PartKeys", "Recover", "OpenShard"] },
@@ -258,5 +287,6 @@ export const lawTable: ReadonlyMap<string, LawEntry> = new Map([
   ...all(ofVms, { isAboutVms: true }),
   ...all(ofState),
   ...all(ofDisks, { isAboutVms: true, needs: "disks" }),
+  ...all(ofImages, { isAboutVms: true, needs: "images" }),
   ...all(ofShards, { isOfShards: true, needs: "origin" }),
 ]);

@@ -18,9 +18,9 @@ export function vmsOf(line: TraceLine, state: State | undefined): readonly strin
 function namesIn(line: TraceLine, facts: Facts | undefined): readonly string[] {
   const nameOf = (uuid: Value | undefined): readonly string[] => facts?.namesOf(line.node, uuid) ?? [];
   if (line.event === "Apply") {
-    const { vmChanges, roomChanges = [], quotaChanges = [], diskChanges = [] } = line;
+    const { vmChanges, roomChanges = [], quotaChanges = [], diskChanges = [], imageChanges = [] } = line;
     const named = [...vmChanges, ...roomChanges, ...quotaChanges].map(({ vm }) => vm ?? "");
-    return [...named, ...diskChanges.flatMap(({ uuid }) => nameOf(uuid))];
+    return [...named, ...[...diskChanges, ...imageChanges].flatMap(({ uuid }) => nameOf(uuid))];
   }
   if ("vms" in line) return differingVms(line, facts);
   if ("entries" in line) return line.entries.flatMap((entry) => (entry.kind === "vm" ? entry.command.vm : []));

@@ -17,6 +17,11 @@ const topics = {
       "is in doubt whether the process of a VM still runs.",
   ],
   disks: ["Disks", "A disk can have a second copy on another node. A resync makes the two copies equal."],
+  images: [
+    "Disks in Ceph",
+    "Every worker can open a disk in Ceph, which is called an image. Before a process writes it, Ceph blocks " +
+      "(fences) the former writers, and an entry admits the new one. After a recovery, an admin confirms the pool.",
+  ],
   agreement: [
     "Agreement between the nodes",
     "The nodes elect a leader for a numbered term. The leader puts all decisions into one order, the log. A read is " +
@@ -28,7 +33,7 @@ const topics = {
 function topicOf(law: string): keyof typeof topics {
   const { isOfShards = false, isAboutVms = false, needs } = lawTable.get(law) ?? {};
   if (isOfShards || needs === "shardSteps") return "shards";
-  if (needs === "disks") return "disks";
+  if (needs === "disks" || needs === "images") return needs;
   return isAboutVms ? "vms" : "agreement";
 }
 

@@ -12,6 +12,7 @@ import { attachedDisks } from "../../machine/model/volume-layout.ts";
 import { kindOf } from "../../base/workload-name.ts";
 import type { FoundVm, Request } from "../../worker/vms/event.ts";
 import type { Waiting } from "./virtual-vms.ts";
+import { GuestImages } from "./guest-images.ts";
 import { GuestVolumes } from "./guest-volumes.ts";
 import type { SimulatedNode } from "./node.ts";
 import { recordProblem } from "../world/world.ts";
@@ -38,6 +39,10 @@ export interface Process {
   isSending: boolean;
   /** Time at which the watchdog ends the process even if the daemon is dead, from the clock of this machine. */
   untilMs: number | null;
+  /** Whether that time has passed while the machine was frozen. */
+  isOverdue: boolean;
+  /** Whether it has not booted, because it may not write its volume in Ceph yet. */
+  awaitsBoot: boolean;
   /** How the process ended, or null while it runs. */
   exit: VmExit | null;
   /** What is left of its directory after a power failure, with which the process ended at the latest. */
@@ -75,6 +80,8 @@ export interface HostTrouble {
 const writeBackMs = 5_000;
 const bootMs = { least: 20, most: 400 };
 const stopMs = { least: 5, most: 100 };
+/** A machine that continues after a freeze runs its guests for up to this time, until its watchdogs act. */
+const thawMs = 300;
 const taskMs = 400;
 const taskHangs = 0.3;
 const taskSucceeds = 0.5;
@@ -86,6 +93,9 @@ export class Host {
   readonly #ended = new Map<string, Process>();
   readonly volumes: GuestVolumes;
   readonly links: CopyLinks;
+  readonly images: GuestImages;
+  /** While the whole machine stands still, no watchdog ends a process, and nothing reaches Ceph. */
+  isFrozen = false;
   /** The VMs, by uuid, whose images are on this host. Each VM counts as having an image of its own. */
   readonly #images = new Set<string>();
   readonly trouble: HostTrouble = {};
@@ -97,6 +107,7 @@ export class Host {
     this.#node = node;
     this.volumes = new GuestVolumes(world, node.member.name);
     this.links = new CopyLinks(node);
+    this.images = new GuestImages(node);
   }
 
   /** Returns the uuids of the VMs that have a directory here. */
@@ -114,7 +125,9 @@ export class Host {
       const { name, generation } = process;
       const isFree = process.untilMs === noDeadlineMs;
       const hasLink = this.links.hasLink(uuid);
-      return { kind: "running", name, generation, pid: 1, launchedMs: this.#launchedMs(process), isFree, hasLink };
+      const isHeld = this.images.isHeld(uuid);
+      const launchedMs = this.#launchedMs(process);
+      return { kind: "running", name, generation, pid: 1, launchedMs, isFree, hasLink, isHeld };
     }
     this.processes.delete(uuid);
     const ended = process ?? this.#ended.get(uuid);
@@ -217,6 +230,7 @@ export class Host {
     if (!this.#images.has(uuid))
       recordProblem(this.#world, `VM ${spec.name} is launched on ${this.#node.member.name} without its image`);
     if (waits) this.startReceiver(uuid, spec.name, generation);
+    else if (request.volume !== undefined) this.#startHeld(uuid, spec.name, generation);
     else this.start(uuid, spec.name, generation, spec.diskMib > 0);
     if (linkedSince !== undefined) this.links[waits ? "awaitJoin" : "awaitLink"](uuid, linkedSince);
     if (leaseUntilMs !== undefined) this.renew(uuid, leaseUntilMs);
@@ -228,12 +242,27 @@ export class Host {
 
   start(uuid: string, name: string, generation: number, hasDisk = false): void {
     if (this.processes.get(uuid)?.exit === null) return;
-    const memory = `booted at ${this.#node.member.name} at ${this.#world.scheduler.nowMs}`;
-    const process = this.#add(uuid, name, generation, memory);
+    const process = this.#add(uuid, name, generation, this.#newMemory());
     this.#checkRunsOnce(uuid, name);
     if (hasDisk && this.links.hasServer(uuid))
       recordProblem(this.#world, `VM ${name} starts on a disk that a former link may still write`);
     if (hasDisk) this.volumes.begin(uuid, name);
+    this.#boot(process);
+  }
+
+  #startHeld(uuid: string, name: string, generation: number): void {
+    const process = this.#add(uuid, name, generation, this.#newMemory());
+    process.awaitsBoot = true;
+    process.isPaused = true;
+  }
+
+  #newMemory(): string {
+    return `booted at ${this.#node.member.name} at ${this.#world.scheduler.nowMs}`;
+  }
+
+  #boot(process: Process): void {
+    const { uuid, name } = process;
+    process.awaitsBoot = false;
     this.#world.stats.vmLaunches += 1;
     const { chance } = this.#node;
     // If leaders roll back starts, some guests never come up.
@@ -262,6 +291,8 @@ export class Host {
       isPaused: false,
       isSending: false,
       untilMs: null,
+      isOverdue: false,
+      awaitsBoot: false,
       exit: null,
       afterPowerCut: null,
       onReady: null,
@@ -299,9 +330,11 @@ export class Host {
    * Records a problem if the VM is running on another host at this moment (row W6). The cluster itself cannot see this.
    */
   #checkRunsOnce(uuid: string, name: string): void {
+    // No lease can end the guest of a frozen machine. Only Ceph stops its writes.
+    if (this.processes.get(uuid)?.isOverdue === true) return;
     for (const { host, member } of this.#world.nodes.values()) {
       const other = host.processes.get(uuid);
-      if (host === this || other === undefined || other.exit !== null || other.isSuspended) continue;
+      if (host === this || other === undefined || other.exit !== null || other.isSuspended || other.isOverdue) continue;
       recordProblem(this.#world, `VM ${name} is started on ${this.#node.member.name} while it runs on ${member.name}`);
     }
   }
@@ -312,6 +345,7 @@ export class Host {
     if (process?.exit !== null) return false;
     process.isPaused = true;
     this.volumes.end(uuid);
+    this.images.rest(uuid);
     return true;
   }
 
@@ -319,6 +353,7 @@ export class Host {
   suspend(process: Process): void {
     process.isSuspended = true;
     this.volumes.end(process.uuid);
+    this.images.rest(process.uuid);
   }
 
   /** Resumes the guest after a pause or a move. */
@@ -333,7 +368,9 @@ export class Host {
     if (this.links.hasServer(uuid))
       recordProblem(this.#world, `VM ${process.name} continues on a disk that a former link may still write`);
     this.links.completeJoin(uuid);
-    if (this.volumes.has(uuid)) this.volumes.begin(uuid, process.name);
+    if (this.images.clientOf(uuid) !== undefined) this.images.begin(uuid);
+    else if (this.volumes.has(uuid)) this.volumes.begin(uuid, process.name);
+    if (process.awaitsBoot) this.#boot(process);
     if (hadMoved) this.reportReady(process);
     return true;
   }
@@ -350,6 +387,10 @@ export class Host {
   #watch(process: Process): void {
     const leftMs = (process.untilMs ?? 0) - this.#node.clock.localMs();
     if (process.exit !== null || process.untilMs === noDeadlineMs || this.#world.planted?.outlivesLease) return;
+    if (leftMs <= 0 && this.isFrozen) {
+      process.isOverdue = true;
+      return this.#world.scheduler.after(thawMs, () => this.#watch(process));
+    }
     if (leftMs <= 0) return this.end(process.uuid, "lease-expired");
     // The clock of the machine may differ from the simulated time by up to a tenth.
     this.#world.scheduler.after(Math.max(1, leftMs * 0.9), () => this.#watch(process));
@@ -385,6 +426,7 @@ export class Host {
     this.#world.stats.powerCuts += 1;
     this.links.endServers();
     this.volumes.losePower();
+    this.images.closed.clear();
     for (const process of this.alive()) this.#end(process, { how: "unknown", code: null, signal: null });
     for (const process of [...this.processes.values(), ...this.#ended.values()]) {
       const isSynced = kindOf(process.name) === "task" || this.volumes.has(process.uuid);
@@ -412,6 +454,7 @@ export class Host {
     process.exit = exit;
     this.volumes.end(process.uuid);
     this.links.endProcess(process.uuid, exit.how === "host-stop" && !process.isSuspended);
+    this.images.end(process.uuid, exit.how === "host-stop");
     this.#ended.set(process.uuid, process);
   }
 

@@ -111,6 +111,7 @@ export class MemoryTransfers {
       if (process === undefined || process.exit !== null || host.trouble.send === "fails")
         return waiting.failed("the driver cannot send the memory");
       if (!host.links.flush(uuid)) return waiting.failed("its second copy cannot be flushed");
+      if (!host.images.flush(uuid)) return waiting.failed("its image cannot be flushed");
       host.suspend(process);
       waiting.done();
     });

@@ -1,12 +1,16 @@
 /** Connects the executor of the daemon to the virtual processes of a simulated host. */
 
+import { UserError } from "../../base/errors.ts";
 import type { DriverName } from "../../machine/model/records.ts";
 import type { Replica } from "../../replica/replica.ts";
 import { Executor, type MachineRequest, type MachineVms } from "../../shell/executor.ts";
 import type { Pending } from "../../shell/ports.ts";
+import { run } from "../../shell/task.ts";
 import type { Result } from "../../worker/vms/event.ts";
 import { step } from "../../worker/vms/step.ts";
+import { isCephRequest, performInCeph } from "./ceph-requests.ts";
 import { Died } from "./crash-point.ts";
+import { ImageTools } from "./image-tools.ts";
 import { fetchVolume } from "./volume-transfers.ts";
 import { MemoryTransfers } from "./memory-transfers.ts";
 import { mayCrashInLaunch } from "./node-faults.ts";
@@ -22,7 +26,7 @@ const urgent: ReadonlySet<MachineRequest["kind"]> = new Set(["launch", "renew", 
 /** Callbacks for the outcome of a request. */
 export interface Waiting {
   readonly done: (result?: Result) => void;
-  readonly failed: (reason: string) => void;
+  readonly failed: (reason: string | UserError) => void;
   /** Returns false if the request has an outcome or was cancelled. */
   readonly isOpen: () => boolean;
 }
@@ -30,6 +34,7 @@ export interface Waiting {
 export class VirtualVms implements MachineVms {
   readonly executor: Executor;
   readonly memory: MemoryTransfers;
+  readonly tools: ImageTools;
   readonly #node: SimulatedNode;
 
   constructor(node: SimulatedNode, replica: Replica) {
@@ -53,6 +58,7 @@ export class VirtualVms implements MachineVms {
         return planted?.vmEffects?.(node, effects) ?? effects;
       },
     });
+    this.tools = new ImageTools(node, this.executor.writers);
   }
 
   /** Must be called when a process has ended, for whatever reason. Its start is reported first. */
@@ -99,10 +105,17 @@ export class VirtualVms implements MachineVms {
   #perform(request: MachineRequest, waiting: Waiting): void {
     const { done } = waiting;
     const { host } = this.#node;
+    if (isCephRequest(request))
+      return run(performInCeph(this.#node, this.tools, request), done, (error) => {
+        if (!(error instanceof UserError)) throw error;
+        waiting.failed(error);
+      });
     switch (request.kind) {
       case "launch":
         // The daemon may crash between the trace line and the start of the process.
         if (mayCrashInLaunch(this.#node)) throw new Died();
+        if (request.volume !== undefined && !host.images.open(request.uuid, request.volume.image))
+          return waiting.failed(new UserError("POOL_UNAVAILABLE", "QEMU cannot open the image"));
         return done(host.launch(request));
       case "adopt":
         return done(host.findVm(request.uuid));

@@ -5,6 +5,7 @@ import type { NodeId } from "../../raft/message.ts";
 import type { RaftOptions } from "../../raft/state.ts";
 import type { RowDelayLimits } from "../../replica/pending-write.ts";
 import type { BackupTarget } from "./backup-target.ts";
+import type { Ceph } from "./ceph.ts";
 import type { Chance } from "./chance.ts";
 import type { Network } from "./network.ts";
 import type { NodeDisk } from "../disk/node-disk.ts";
@@ -76,6 +77,8 @@ export interface World {
   readonly slowVmsMs: number;
   /** Null if the nodes carry out no schedules of backups. */
   backups: BackupTarget | null;
+  /** It does nothing until a VM is in a pool of it. */
+  readonly ceph: Ceph;
   /** Probability that a started process never becomes ready. */
   hangChance: number;
   /**

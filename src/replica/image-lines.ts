@@ -1,0 +1,85 @@
+/** Builds the parts of trace lines about images and pools in Ceph (`spec/Images.tla`). No key gets into them. */
+
+import { assert, present } from "../base/assert.ts";
+import { type Entry, payloadOf } from "../base/entry.ts";
+import type { Applied } from "../machine/apply.ts";
+import { decodeEnvelope } from "../machine/envelope.ts";
+import type { Command } from "../machine/model/commands.ts";
+import type { Write } from "../machine/model/decision.ts";
+import { isSharedVolumeCommand, isWriterCommand } from "../machine/model/shared-volume-record.ts";
+import { listSharedVolumes } from "../machine/state/shared-volumes.ts";
+import type { MachineState } from "../machine/state/state.ts";
+import type { TracedImageChange, TracedPoolChange } from "../trace/traced-image.ts";
+
+export interface CephChanges {
+  readonly images: readonly TracedImageChange[];
+  readonly pools: readonly TracedPoolChange[];
+}
+
+type Cause = Pick<TracedImageChange, "index" | "op" | "node" | "guest">;
+type WriteTo<Table> = Extract<Write, { table: Table }>;
+
+const none: CephChanges = { images: [], pools: [] };
+
+const isOfImage = (write: Write): write is WriteTo<"shared-volume"> => write.table === "shared-volume";
+const isOfPool = (write: Write): write is WriteTo<"shared-pool"> => write.table === "shared-pool";
+
+/** Follows the entries that one replica applies. */
+export class ImageLines {
+  /** The rows before the next entry, because the write that deletes one has only its key. */
+  readonly #images = new Map<string, Pick<TracedImageChange, "uuid" | "pool">>();
+  #pools = new Set<string>();
+
+  /** Call it when the state is restored, or a snapshot has replaced it. */
+  restart(machine: MachineState): void {
+    this.#images.clear();
+    for (const { image, uuid, pool } of listSharedVolumes(machine)) this.#images.set(image, { uuid, pool });
+    this.#pools = new Set(machine.sharedPools.keys());
+  }
+
+  /** Returns what an entry that was just applied has changed. */
+  changesOf(entry: Entry, { writes }: Applied): CephChanges {
+    if (writes[0]?.table === "kv" || !(writes.some(isOfImage) || writes.some(isOfPool))) return none;
+    const envelope = decodeEnvelope(payloadOf(entry));
+    assert(!("refused" in envelope), "an entry that has written rows has a command");
+    const cause = causeOf(entry.index, envelope.command);
+    return {
+      images: writes.filter(isOfImage).map((write) => this.#imageChange(cause, write)),
+      pools: writes.filter(isOfPool).flatMap((write) => this.#poolChange(cause, write)),
+    };
+  }
+
+  #imageChange(cause: Cause, { key: image, record }: WriteTo<"shared-volume">): TracedImageChange {
+    const { uuid, pool } = record ?? present(this.#images.get(image), "a row that is deleted has existed");
+    if (record === null) this.#images.delete(image);
+    else this.#images.set(image, { uuid, pool });
+    return {
+      ...cause,
+      image,
+      uuid,
+      pool,
+      state: record?.state ?? "none",
+      writers: (record?.writers ?? []).map(({ address, node, isFenced }) => ({
+        address,
+        node,
+        fenced: isFenced === true,
+      })),
+      replacing: record?.replacing !== undefined,
+      inDoubt: record?.isInDoubt === true,
+    };
+  }
+
+  /** The command decides, not the row, so that the check finds a pool that a recovery has failed to mark. */
+  #poolChange({ index, op }: Cause, { key: pool, record }: WriteTo<"shared-pool">): readonly TracedPoolChange[] {
+    const isNew = !this.#pools.has(pool);
+    if (record === null) this.#pools.delete(pool);
+    else this.#pools.add(pool);
+    return isNew || op === "pool-confirm" ? [{ index, pool }] : [];
+  }
+}
+
+function causeOf(index: number, command: Command): Cause {
+  const node = isWriterCommand(command) || isSharedVolumeCommand(command) ? command.node : "";
+  const isGuest = command.kind === "writer-admit" && command.isGuest === true;
+  return { index, op: command.kind, node, ...(isGuest && { guest: true }) };
+}

@@ -1,0 +1,100 @@
+/**
+ * The simulated programs that write an image at rest. They get their turns from the real worker, and take the steps of
+ * a copier in `spec/SharedVolumes.tla`. All errors are `UserError`s.
+ */
+
+import { present } from "../../base/assert.ts";
+import { UserError } from "../../base/errors.ts";
+import { type Task, tried, wait } from "../../shell/task.ts";
+import type { Turn, VolumeWriters } from "../../shell/volume-writers.ts";
+import { type Client, mixture } from "../world/ceph.ts";
+import type { CephLink } from "./ceph-link.ts";
+import type { SimulatedNode } from "./node.ts";
+
+export class ImageTools {
+  readonly #node: SimulatedNode;
+  readonly #link: CephLink;
+  readonly #writers: VolumeWriters;
+
+  constructor(node: SimulatedNode, writers: VolumeWriters) {
+    this.#node = node;
+    this.#link = node.host.images.link;
+    this.#writers = writers;
+  }
+
+  /** Creates the image of a draft. `finish` may commit a step in the same turn. */
+  *make(name: string, content: string, finish?: (turn: Turn) => Task<void>): Task<void> {
+    const link = this.#link;
+    yield* link.change("creates an image", () => this.#node.world.ceph.create(name));
+    yield* this.inTurn(name, function* (turn, client) {
+      yield* link.write(client, content);
+      client.image.promised = new Set([content]);
+      if (finish !== undefined) yield* finish(turn);
+    });
+  }
+
+  /** Undoes a replacement that is open. */
+  copyBack(name: string): Task<void> {
+    return this.inTurn(name, (turn, client) => this.#copyBack(turn, client));
+  }
+
+  /** A rollback, or a restore in place. */
+  replace(name: string, content: string): Task<void> {
+    return this.inTurn(name, (turn, client) => this.#replace(turn, client, content));
+  }
+
+  /** Runs `steps` with a process that is the admitted writer of the image. */
+  *inTurn(name: string, steps: (turn: Turn, client: Client) => Task<void>): Task<void> {
+    const { world, member } = this.#node;
+    const turn = yield* wait(this.#writers.begin(name));
+    try {
+      const image = yield* this.#link.call(() => world.ceph.images.get(name));
+      if (image === undefined) throw new UserError("NOT_FOUND", `Ceph has no image ${name}`);
+      yield* this.#admitted(turn, world.ceph.connect(image, member.name, 1), steps);
+    } finally {
+      turn.end();
+    }
+  }
+
+  *#admitted(turn: Turn, client: Client, steps: (turn: Turn, client: Client) => Task<void>): Task<void> {
+    const { addresses, image } = client;
+    let isOrderly = false;
+    try {
+      yield* wait(turn.admit(addresses));
+      yield* this.#link.change("notes a writer", () => addresses.forEach((one) => image.addresses.add(one)));
+      this.#node.world.ceph.beginWriting(client);
+      yield* steps(turn, client);
+      isOrderly = true;
+    } finally {
+      yield* tried(wait(turn.release(addresses, isOrderly)));
+    }
+  }
+
+  *#copyBack(turn: Turn, client: Client): Task<void> {
+    const { replacing: before } = turn.volume;
+    if (before === undefined) return;
+    yield* this.#copy(turn, client, before, present(client.image.snapshots.get(before), "the snapshot exists"));
+    yield* wait(turn.commit({ kind: "shared-replaced" }));
+  }
+
+  *#replace(turn: Turn, client: Client, content: string): Task<void> {
+    if (turn.volume.replacing !== undefined) return yield* this.#copyBack(turn, client);
+    const { image } = client;
+    const snapshot = `before-${client.addresses.join()}`;
+    yield* this.#link.change("takes a snapshot", () => image.snapshots.set(snapshot, image.content));
+    yield* wait(turn.commit({ kind: "shared-replace", snapshot }));
+    // Until the entry that closes it, the replacement may count or not.
+    image.promised.add(content);
+    yield* this.#copy(turn, client, snapshot, content);
+    yield* wait(turn.commit({ kind: "shared-replaced" }));
+    image.promised.delete(image.snapshots.get(snapshot) ?? "");
+  }
+
+  *#copy({ volume }: Turn, client: Client, before: string, content: string): Task<void> {
+    const note = { before, isDone: false };
+    yield* this.#link.change("notes a copy", () => client.image.copies.set(volume.turn, note));
+    yield* this.#link.write(client, mixture);
+    yield* this.#link.write(client, content);
+    yield* this.#link.change("notes a copy", () => void (note.isDone = true));
+  }
+}

@@ -1,0 +1,33 @@
+/**
+ * Simulates faults around a VM in Ceph: `npm run simulate:ceph -- [SEEDS [FIRST-SEED]]`. The traces of every fifth seed
+ * are checked.
+ */
+
+import { verifyLines } from "../../../src/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import { verdictText } from "../../../src/verify/report/report.ts";
+import { cephBySeed } from "./ceph-runs.ts";
+
+const [seeds = 5_000, first = 1] = process.argv.slice(2).map(Number);
+const total = { seeds: 0, episodes: 0, failovers: 0, problems: 0 };
+
+function fail(text: string): void {
+  console.log(text);
+  total.problems += 1;
+  process.exitCode = 1;
+}
+
+for (let seed = first; seed < first + seeds; seed++) {
+  const { result, counts } = cephBySeed(seed);
+  for (const problem of result.problems) fail(`seed ${seed}: ${problem}`);
+  if (seed % 5 === 0) {
+    const lines = result.lines.map((node) => node.lines);
+    const verdict = await verifyLines(lines, { specDirectory: ownSpecDirectory() });
+    if (verdict.kind !== "accepted") fail(`seed ${seed}: ${verdictText(verdict)}`);
+  }
+  total.seeds += 1;
+  total.episodes += counts.episodes;
+  total.failovers += counts.failovers;
+  if (total.seeds % 500 === 0) console.log(JSON.stringify(total));
+}
+console.log(JSON.stringify(total));

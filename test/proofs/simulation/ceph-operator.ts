@@ -1,0 +1,148 @@
+/** An operator of a VM whose volume is in the simulated Ceph. */
+
+import { UserError } from "../../../src/base/errors.ts";
+import type { Name, VmSpec } from "../../../src/machine/model/records.ts";
+import type { SharedVolumeRecord } from "../../../src/machine/model/shared-volume-record.ts";
+import { sharedVolumeOf } from "../../../src/machine/state/shared-volumes.ts";
+import type { MachineState } from "../../../src/machine/state/state.ts";
+import { run, type Task, wait } from "../../../src/shell/task.ts";
+import type { NodeParts } from "../../../src/sim/node/node-parts.ts";
+import type { SimulatedNode } from "../../../src/sim/node/node.ts";
+import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";
+import type { Image } from "../../../src/sim/world/ceph.ts";
+import { leaderOf } from "../../../src/sim/world/operator.ts";
+import type { World } from "../../../src/sim/world/world.ts";
+import { BondOperator, type Steps } from "./bound-vms.ts";
+
+export const name = "db" as Name;
+export const uuid = "uuid-of-db";
+export const pool = "big" as Name;
+export const secretKey = "QVFCU2VjcmV0S2V5T2ZDZXBo";
+const diskMib = 64;
+
+/** The work of a tool. `isOver` stays false if its daemon dies. */
+export interface Job {
+  isOver: boolean;
+  error?: UserError;
+}
+
+export class CephOperator extends BondOperator {
+  readonly world: World;
+  readonly #parts: SimulationParts;
+
+  constructor(parts: SimulationParts) {
+    super(parts);
+    this.world = parts.world;
+    this.#parts = parts;
+  }
+
+  get machine(): MachineState | undefined {
+    return leaderOf(this.world)?.replica?.machine;
+  }
+
+  get owner(): SimulatedNode | undefined {
+    return this.ownerOf(name);
+  }
+
+  get row(): SharedVolumeRecord | undefined {
+    return this.machine && sharedVolumeOf(this.machine, this.vm(name));
+  }
+
+  get image(): Image | undefined {
+    return this.world.ceph.images.get(this.row?.image ?? "");
+  }
+
+  /** Returns whether the condition holds within this time. */
+  *until(holds: () => boolean, withinMs = 30_000, everyMs = 20): Steps<boolean> {
+    for (let ms = 0; ms < withinMs && !holds(); ms += everyMs) yield everyMs;
+    return holds();
+  }
+
+  /** Returns whether the VM runs, and Ceph takes a write of its guest, within this time. */
+  untilWriting(withinMs?: number): Steps<boolean> {
+    const before = this.image?.content;
+    const writes = (): boolean => {
+      const { content = "" } = this.image ?? {};
+      const isOfOwner = content.startsWith(`the write of ${this.owner?.member.name} `);
+      return this.is("running") && content !== before && isOfOwner;
+    };
+    return this.until(writes, withinMs);
+  }
+
+  is(observed: string): boolean {
+    const vm = this.vm(name);
+    return vm?.observed === observed && vm.observedGeneration === vm.generation && vm.migration === undefined;
+  }
+
+  /** Adds the pool, which all workers reach, and creates the VM. */
+  createVm(more: Partial<VmSpec> = { storage: pool }, node?: SimulatedNode): void {
+    const { operator } = this.#parts;
+    const settings = { fsid: "ceph-1", cephPool: "vms", user: "blixard", secretKey, config: { mon_host: "mon" } };
+    operator.enqueueCommand({ kind: "pool-set", name: pool, ...settings, sizeMib: 4_096 });
+    const sizes = { sizeMib: 4_096, snapshotMib: 0, totalMib: 4_096, freeMib: 4_096 };
+    const pools = [{ name: pool, kind: "ceph", path: "vms", ...sizes }] as const;
+    for (const id of this.world.nodes.keys()) operator.enqueueCommand({ kind: "worker-report", node: id, pools });
+    const spec = { name, driver: "qemu", cpus: 1, memoryMib: 64, diskMib, image: "default" as Name, ...more } as const;
+    operator.enqueueCommand({ kind: "vm-create", spec, uuid, start: true, ...(node && { node: node.id }) });
+  }
+
+  *stop(withinMs?: number): Steps<boolean> {
+    this.give({ kind: "vm-stop", name, force: false });
+    return yield* this.until(() => this.is("stopped"), withinMs);
+  }
+
+  /** Freezes the whole machine, with its guests and watchdogs. The returned function lets it continue. */
+  freeze(node: SimulatedNode): () => void {
+    node.pause();
+    node.host.isFrozen = true;
+    return () => {
+      node.host.isFrozen = false;
+      node.resume();
+    };
+  }
+
+  /** Begins a rollback of the stopped VM. */
+  replace(node: SimulatedNode, content: string): Job {
+    const image = this.row?.image ?? "";
+    return this.#begin(node, ({ tools }) => tools.replace(image, content));
+  }
+
+  /** Begins to fill an image for a VM that does not exist yet, as a restore does. */
+  fill(node: SimulatedNode, newUuid: string, content: string): Job {
+    return this.#begin(node, function* ({ tools, executor }) {
+      const { image } = yield* wait(executor.writers.draft({ uuid: newUuid, pool, diskMib }));
+      yield* tools.make(image, content);
+    });
+  }
+
+  /** Begins to move the volume of the stopped VM from the files of its owner into Ceph. */
+  enterCeph(node: SimulatedNode): Job {
+    const { written } = this.world;
+    return this.#begin(node, function* ({ tools, executor }) {
+      const { image } = yield* wait(executor.writers.draft({ uuid, pool, diskMib }));
+      // From here on, the laws of the simulated Ceph follow the content.
+      written.delete(uuid);
+      yield* tools.make(image, "the local content", (turn) => wait(turn.commit({ kind: "shared-use" })));
+    });
+  }
+
+  leaveCeph(node: SimulatedNode): Job {
+    const image = this.row?.image ?? "";
+    return this.#begin(node, ({ tools }) =>
+      tools.inTurn(image, function* (turn) {
+        node.host.volumes.make(uuid);
+        yield* wait(turn.commit({ kind: "shared-leave", pool: "default" as Name }));
+      }),
+    );
+  }
+
+  #begin(node: SimulatedNode, work: (vms: NodeParts["vms"]) => Task<void>): Job {
+    const job: Job = { isOver: false };
+    const end = (error?: unknown): void => {
+      if (error !== undefined && !(error instanceof UserError)) throw error;
+      Object.assign(job, { isOver: true, error });
+    };
+    node.enter(() => run(work(node.parts!.vms), end, end));
+    return job;
+  }
+}
