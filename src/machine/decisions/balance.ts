@@ -104,7 +104,7 @@ function gainOf(vm: VmRecord, source: MemoryUse, target: MemoryUse): number {
 }
 
 function diskToSend(state: MachineState, { vm, to }: { readonly vm: VmRecord; readonly to: WorkerRecord }): number {
-  return state.secondCopies.get(vm.uuid) === to.node ? 0 : vm.spec.diskMib;
+  return vm.disk === "shared" || state.secondCopies.get(vm.uuid) === to.node ? 0 : vm.spec.diskMib;
 }
 
 /** Returns whether the preferences and the strategy of the VM rank the target no worse than its worker, room apart. */

@@ -70,7 +70,7 @@ export function lastCopiesOn(
 ): readonly HeldCopy[] {
   const isCovered = (copy: CopyRecord): boolean =>
     listCopies(state, copy.uuid).some((other) => other.node !== node && answers(other.node) && isAsNew(other, copy));
-  return copiesOn(state, node).filter(({ vm, copy }) => !answers(vm.owner) && !isCovered(copy));
+  return copiesOn(state, node).filter(({ vm, copy }) => vm.disk !== "shared" && !answers(vm.owner) && !isCovered(copy));
 }
 
 /** Returns the copies on `node` that have data of a VM that exists. */

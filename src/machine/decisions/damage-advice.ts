@@ -8,11 +8,17 @@ import { backupKey } from "../model/schedule-record.ts";
 import { holdsData } from "../model/volume-record.ts";
 import { listCopies, workerName } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
+import { sharedVolumeOf } from "../state/shared-volumes.ts";
 
 const namedLimit = 10;
 
 /** Returns whole sentences, for a VM that cannot start from a copy in sync. */
 export function damageAdvice(state: MachineState, vm: VmRecord, { kind }: Damage): string {
+  const volume = sharedVolumeOf(state, vm);
+  if (volume !== undefined) {
+    const place = `Its disks belong in the image ${volume.namespace}/${volume.image} of pool ${volume.pool}.`;
+    return [place, ...copyAdvice(state, vm), backupAdvice(state, vm, "`blixard vm restore FILE`")].join(" ");
+  }
   const start = `\`blixard vm start ${vm.spec.name} --accept-data-loss\``;
   const rescue = {
     missing: `If you have the file, put it back. ${start} starts the VM with an empty disk.`,
@@ -21,7 +27,7 @@ export function damageAdvice(state: MachineState, vm: VmRecord, { kind }: Damage
   return [
     ...copyAdvice(state, vm),
     snapshotAdvice(state, vm),
-    backupAdvice(state, vm),
+    backupAdvice(state, vm, "`blixard vm restore FILE --in-place`"),
     rescue ?? `${start} starts the VM with what is left of the file.`,
   ].join(" ");
 }
@@ -47,12 +53,11 @@ function snapshotAdvice(state: MachineState, { uuid, spec: { name } }: VmRecord)
   return `It has the snapshots ${names.slice(0, namedLimit).join(", ")}: ${restore}.`;
 }
 
-function backupAdvice(state: MachineState, { uuid }: VmRecord): string {
+function backupAdvice(state: MachineState, { uuid }: VmRecord, restore: string): string {
   const [newest] = state.schedules
     .keys()
     .flatMap((schedule) => state.backups.get(backupKey(schedule, uuid))?.good ?? [])
     .sort((one, other) => other.takenMs - one.takenMs);
-  const restore = "`blixard vm restore FILE --in-place`";
   return newest === undefined
     ? `No schedule has a backup of it; ${restore} restores one of your own.`
     : `Its newest backup is ${newest.file}: ${restore}.`;

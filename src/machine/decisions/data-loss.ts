@@ -39,6 +39,7 @@ export function chooseSource(state: MachineState, vm: VmRecord, from?: NodeId): 
 
 /** Places a VM whose owner has lost its lease, and that has no copy in sync. */
 export function placeWithoutVolume(state: MachineState, vm: VmRecord): Placed {
+  if (vm.disk === "shared") return placeAgain(state, vm);
   if (vm.disk !== "given-up" || levelOf(state) < copyOrderLevel) return placeAtCopy(state, vm) ?? placeAgain(state, vm);
   const source = chooseSource(state, vm, vm.source);
   if ("accepted" in source) return source;

@@ -18,6 +18,7 @@ import { inFailoverOrder, mustLeave, reassignOf } from "./failover-order.ts";
 import { decideReassign } from "./lease.ts";
 import { missingImage } from "./takeover.ts";
 import { withVolume } from "./volume-laws.ts";
+import { isOnSharedPool } from "../state/shared-volumes.ts";
 
 /** Long work that yields the cost of each step, as the number of pairs of a VM and a worker that it has examined. */
 export type Work<Result> = Generator<number, Result, undefined>;
@@ -78,7 +79,8 @@ function stayOf(state: MachineState, vm: VmRecord): FailoverOutcome {
   if (isStopped(vm)) return { vm, action: "stay", reason: "" };
   const worker = workerName(state, vm.owner);
   const disk = wantsSecondCopy(vm.spec) ? "its second copy is not in sync" : "its disk has no second copy";
-  const why = isBound(vm) && (vm.spec.diskMib === 0 || wantsSecondCopy(vm.spec)) ? "it is bound to it" : disk;
+  const couldLeave = vm.spec.diskMib === 0 || wantsSecondCopy(vm.spec) || isOnSharedPool(state, vm);
+  const why = isBound(vm) && couldLeave ? "it is bound to it" : disk;
   return { vm, action: "down", reason: `${titleOf(vm.spec.name)} waits for worker ${worker}, because ${why}` };
 }
 

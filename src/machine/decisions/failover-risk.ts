@@ -9,6 +9,7 @@ import { neededSize, type VmSize } from "../model/vm-size.ts";
 import { failoverKind, type FailoverLoad, isInLoad, type Load, noLoad, withVm } from "../state/failover-loads.ts";
 import type { MachineState } from "../state/state.ts";
 import { acceptsVms } from "./affinity.ts";
+import { wantsSharedPool } from "../state/shared-volumes.ts";
 
 /** VMs without a disk that need a place, and how many places the other workers have for them. */
 interface Wanted {
@@ -67,9 +68,10 @@ export class FailoverRisk {
 
   /** Returns the risk that the VM adds to the loss of its own worker. */
   #ownRisk(node: NodeId): number {
-    const kind = failoverKind(this.#spec);
-    if (kind !== "replicated") return kind === null ? 0 : this.ofCopy(node, null);
     const vm = this.#state.vms.get(this.#spec.name);
+    const isShared = vm?.disk === "shared" || (vm?.disk !== "made" && wantsSharedPool(this.#state, this.#spec));
+    const kind = failoverKind({ spec: this.#spec, ...(isShared && { disk: "shared" }) });
+    if (kind !== "replicated") return kind === null ? 0 : this.ofCopy(node, null);
     const copy = this.#state.secondCopies.get(vm?.uuid ?? "");
     // A VM that moves to its second copy changes places with it.
     if (vm !== undefined && copy !== undefined) return this.ofCopy(node, copy === node ? vm.owner : copy);
@@ -85,7 +87,7 @@ export class FailoverRisk {
     const { cpus, memoryMib } = this.#state.reservations.get(vm.spec.name) ?? nothing;
     if (free !== undefined) this.#free.set(vm.owner, { cpus: free.cpus + cpus, memoryMib: free.memoryMib + memoryMib });
     const load = this.#loads.get(vm.owner);
-    const copy = failoverKind(vm.spec) === "diskless" ? null : this.#state.secondCopies.get(vm.uuid);
+    const copy = failoverKind(vm) === "diskless" ? null : this.#state.secondCopies.get(vm.uuid);
     if (load !== undefined && isInLoad(vm) && copy !== undefined)
       this.#loads.set(vm.owner, withVm(load, neededSize(vm), copy, -1));
   }

@@ -67,7 +67,7 @@ function evidentlyFit(state: MachineState, vms: readonly VmRecord[], others: rea
   for (const vm of vms) {
     const need = needOf(vm);
     const copy = copyInSync(state, vm);
-    if (need.diskMib > (copy?.diskMib ?? 0)) return false;
+    if (vm.disk !== "shared" && need.diskMib > (copy?.diskMib ?? 0)) return false;
     if (copy === undefined) {
       diskless.push(need);
       continue;

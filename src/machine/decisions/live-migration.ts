@@ -20,7 +20,7 @@ import { placeElsewhere, placeUnopposed, type Objection, type Placed } from "./p
 import { usesWorker } from "../model/worker-resources.ts";
 import { copyInSync } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
-import { volumeTransfer } from "./migration.ts";
+import { unconfirmedRefusal, volumeTransfer } from "./migration.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
@@ -94,7 +94,7 @@ function decideBegin(state: MachineState, command: Command<"vm-carry">, index: n
     return refuse("WRONG_STATE", "vm-without-memory", name, vm.observed, vm.desired);
   }
   if (to === vm.owner) return accept(answerFor(vm, false));
-  const placed = placeGuest(state, vm, command);
+  const placed = unconfirmedRefusal(state, vm) ?? placeGuest(state, vm, command);
   if ("accepted" in placed) return placed;
   const { placement, writes } = placed;
   const disk = command.disk === true ? volumeTransfer(state, vm, placement.node) : null;

@@ -27,6 +27,7 @@ import type { VolumeTransfer } from "../model/placement-record.ts";
 import { copiesInDrain, strandedCopies } from "./copy-drain.ts";
 import { snapshotsInDrain } from "./snapshot-drain.ts";
 import { withoutGrace } from "../model/stop-timeout.ts";
+import { isConfirmed, sharedVolumeOf } from "../state/shared-volumes.ts";
 
 /** A command that the leader proposes to continue moves, drains and other tasks. */
 export type MigrationCommand =
@@ -47,6 +48,8 @@ export function decideMigrate(state: MachineState, { name, to }: Of<"vm-migrate"
   const placed = placeElsewhere(state, vm, to);
   if ("accepted" in placed) return placed;
   const runs = vm.desired === "running";
+  const unconfirmed = runs ? unconfirmedRefusal(state, vm) : null;
+  if (unconfirmed !== null) return unconfirmed;
   const disk = levelOf(state) < volumeLevel ? null : volumeTransfer(state, vm, placed.placement.node);
   if (disk !== null && "accepted" in disk) return disk;
   const migration: Migration = {
@@ -66,6 +69,12 @@ export function decideMigrate(state: MachineState, { name, to }: Of<"vm-migrate"
       }
     : { ...vm, migration, changedIndex: index };
   return accept(answerFor(record, true), { table: "vm", key: name, record });
+}
+
+/** No other worker could start the VM, so a guest that has survived a recovery is not moved. */
+export function unconfirmedRefusal(state: MachineState, vm: VmRecord): Refused | null {
+  const pool = sharedVolumeOf(state, vm)?.pool;
+  return pool === undefined || isConfirmed(state, pool) ? null : refuse("WRONG_STATE", "pool-unconfirmed", pool);
 }
 
 /**

@@ -44,7 +44,9 @@ export function decideWithStorage(
     write.table === "vm" && write.record?.migration !== undefined
       ? { ...write, record: { ...write.record, migration: { ...write.record.migration, setsStorage: true } } }
       : write;
-  return { ...decision, writes: decision.writes.map(marked) };
+  const isCancelled = awaitsCeph && decision.writes.length > 0;
+  const events = isCancelled ? [recordVmEvent(state, vm, "changed", phrase("stays-local", storageOf(vm.spec)))] : [];
+  return { ...decision, writes: [...decision.writes.map(marked), ...events] };
 }
 
 /** Adds the pools to the rows of a decision. Returns a refusal if a worker cannot give a VM its new pool. */

@@ -44,6 +44,7 @@ export function snapshotObstacle(state: MachineState, { vm, node, usedMib }: Sto
   const silent = [node, vm.owner].find((id) => isExpired(state, id) || state.former.has(id));
   if (silent !== undefined) return `worker ${nameOf(silent)} does not answer`;
   if (vm.owner === node) return null;
+  if (vm.disk === "shared") return "the disks of its VM have moved into Ceph, where a snapshot cannot follow them";
   const owner = state.workers.get(vm.owner);
   if (owner === undefined || vm.disk !== "made") return "its VM has no disk yet";
   const freeMib = freeOn(state, owner, vm.spec.name).diskMib;

@@ -3,7 +3,7 @@
  * at any VM (`decisions/failover-risk.ts`).
  */
 
-import type { NodeId, VmRecord, VmSpec } from "../model/records.ts";
+import type { NodeId, VmRecord } from "../model/records.ts";
 import { isTask } from "../model/task-state.ts";
 import { neededSize, type VmSize } from "../model/vm-size.ts";
 import { hasVolume, wantsSecondCopy } from "../model/volume-record.ts";
@@ -34,17 +34,20 @@ export interface FailoverViews {
 
 export const noLoad: FailoverLoad = { replicated: new Map(), diskless: new Map() };
 
-/** Returns null for a workload that waits for its worker, and for a task, which may wait for a place. */
-export function failoverKind(spec: VmSpec): keyof FailoverLoad | null {
+/**
+ * Returns null for a workload that waits for its worker, and for a task, which may wait for a place. A VM whose volume
+ * is in Ceph has no disk on any worker.
+ */
+export function failoverKind({ spec, disk }: Pick<VmRecord, "spec" | "disk">): keyof FailoverLoad | null {
   if (spec.failover === "never" || isTask({ spec })) return null;
-  if (!hasVolume(spec)) return "diskless";
+  if (!hasVolume(spec) || disk === "shared") return "diskless";
   return wantsSecondCopy(spec) ? "replicated" : null;
 }
 
 /** Returns whether a failover would start the VM, as far as its own record tells. */
 export function isInLoad(vm: VmRecord): boolean {
   const runs = vm.desired === "running" || vm.migration?.restart === true;
-  return runs && vm.owner !== "" && failoverKind(vm.spec) !== null;
+  return runs && vm.owner !== "" && failoverKind(vm) !== null;
 }
 
 /** Adds or removes one VM. `copy` is the worker of its second copy; null for a VM without a disk. */
@@ -63,7 +66,7 @@ export function withVm(load: FailoverLoad, size: VmSize, copy: NodeId | null, si
 export function viewFailover(views: FailoverViews, vm: VmRecord, sign: 1 | -1): void {
   if (!isInLoad(vm)) return;
   const demand = { owner: vm.owner, ...neededSize(vm) };
-  if (failoverKind(vm.spec) === "diskless") return addDemand(views, demand, null, sign);
+  if (failoverKind(vm) === "diskless") return addDemand(views, demand, null, sign);
   if (sign === 1) views.replicatedDemands.set(vm.uuid, demand);
   else views.replicatedDemands.delete(vm.uuid);
   const copy = views.secondCopies.get(vm.uuid);

@@ -31,6 +31,7 @@ export const sharedWordings = {
     `${titleOf(vm)} cannot have its disks in pool ${pool}: only the driver qemu can use Ceph, not ${driver}`,
   "move-across-ceph": (vm: string, pool: string) =>
     `the disks of ${titleOf(vm)} cannot move into or out of Ceph while it changes its worker; run \`blixard vm set ${vm} --storage ${pool}\` before or after the migration`,
+  "stays-local": (pool: string) => `its disks had not moved to pool ${pool} yet, and the migration cancels that move`,
   "copy-in-the-way": (vm: string, worker: string) =>
     `worker ${worker} keeps an older copy of the disks of ${titleOf(vm)}, which their move out of Ceph would overwrite; migrate the VM to another worker first`,
   "disk-in-ceph": (vm: string, pool: string) =>
