@@ -468,6 +468,20 @@ describe.skipIf(reason !== null)(`the repair of a second copy${reason === null ?
     expect(await link().hasEnded()).toBe(true);
   });
 
+  test.for([undefined, "owner"] as const)(
+    "lets QEMU go on if the server hangs before its greeting (other release: %s)",
+    async (other, context) => {
+      skipWithoutRelease(context, other);
+      const { server, link, copy, connect } = await pair(other);
+      const place = { link: "link", bytes, host: "127.0.0.1" };
+      const target = await server.start({ ...place, base: "", usedBytes: 0, ports: { first: 7300, last: 7999 } });
+      process.kill(Number(readFileSync(join(copy, "..", "copy-server", "pid"), "utf8")), "SIGSTOP");
+      await expect(link().attach({ ...place, ...target, since: 7 }, () => {})).rejects.toThrow("QEMU refuses");
+      await link().detach();
+      expect(await connect()).toBe("all");
+    },
+  );
+
   test("is refused before anything is sent if QEMU has no driver `quorum`", async () => {
     const { run, connect, link } = await pair();
     const real = run.getMockImplementation()!;

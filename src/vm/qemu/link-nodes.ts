@@ -29,6 +29,8 @@ export function fileOptions(dir: RunDir): QmpArguments {
 }
 
 const keyObject = "link-key";
+/** QEMU and its guest stand still until the server has greeted, and `cut` works only after that. */
+const greetingSeconds = 10;
 
 export interface QemuCommands {
   readonly pid: number;
@@ -68,9 +70,8 @@ export class LinkNodes {
     await this.run("object-add", { ...key, dir: linkDirectoryName });
     const { address } = await lookup(host);
     const server = { type: "inet", host: address, port: String(port) };
-    await whileAllowed(this.#qemu.pid, address, port, () =>
-      this.add(nodes.copy, { driver: "nbd", server, export: link, "tls-creds": keyObject, discard: "unmap" }),
-    );
+    const copy = { driver: "nbd", server, export: link, "tls-creds": keyObject, "open-timeout": greetingSeconds };
+    await whileAllowed(this.#qemu.pid, address, port, () => this.add(nodes.copy, { ...copy, discard: "unmap" }));
   }
 
   /** Removes all nodes that the guest does not use. */
