@@ -4,6 +4,7 @@
  *
  * At rest, the anchor is the stamp of the volume's file, which each write, resize or replacement changes. Only a power
  * cut can keep a write and lose its stamp. So these marks are removed durably before a guest or a copy server writes.
+ * The stamp of an image in Ceph names the last admission of a writer.
  */
 
 import type { BigIntStats } from "node:fs";
@@ -139,11 +140,12 @@ export async function trackRestingVolume(
   held: HeldVolume,
   tracking: WriteTracking,
   isInUse: () => boolean,
+  anchorOf = (): Promise<string> => settledStamp(dir),
 ): Promise<HeldVolume> {
   const { series, id, since } = tracking;
   const { bytes } = held;
   const track = async (): Promise<Uint8Array | undefined> => {
-    const anchor = await settledStamp(dir);
+    const anchor = await anchorOf();
     await held.check(); // so the stamp is that of the held content
     const stored = await readMarks(dir, restingFile);
     const known = stored?.anchor === anchor && stored.bytes === bytes ? [...stored.holds] : [];

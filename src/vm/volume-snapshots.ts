@@ -37,7 +37,7 @@ import { confirmPool, poolOf, snapshotFolderName, volumeDirectory } from "./volu
 
 const ending = ".raw";
 /** Begins the names of the snapshots that have the content from before a replacement. */
-const formerPrefix = "before-";
+export const formerPrefix = "before-";
 /** Leaves room for a number in a name of 63 characters. */
 const numberedNameLength = 56;
 

@@ -10,7 +10,7 @@ import type { ImageDisk } from "../volume-store.ts";
 import { type ChunkSource, isZero, readChunk } from "../volume-transfer.ts";
 import type { ChunkSet } from "./chunk-set.ts";
 import type { Segment } from "./content-plan.ts";
-import type { ImageDevice } from "./image-device.ts";
+import type { ImageWriter } from "./image-writer.ts";
 
 export interface ContentSource extends ChunkSource {
   readonly bytes: number;
@@ -25,7 +25,7 @@ const noSource: ContentSource = { bytes: 0, read: () => Promise.resolve(Buffer.a
 /** Resolves when the segments are durable. */
 export async function copySegments(
   source: ContentSource,
-  target: ImageDevice,
+  target: ImageWriter,
   segments: readonly Segment[],
   { onBytes, signal }: CopyOptions,
 ): Promise<void> {
@@ -48,7 +48,7 @@ export async function copySegments(
 /** Copies the disk of an image to `offsetMib`. Throws `IMAGE_DAMAGED` if it does not have its hash. */
 export async function copyImageDisk(
   { path, sha256 }: ImageDisk,
-  target: ImageDevice,
+  target: ImageWriter,
   offsetMib: number,
 ): Promise<void> {
   const { size: bytes } = await stat(path);
@@ -66,7 +66,7 @@ export async function copyImageDisk(
   if (found !== sha256) throw damaged(sha256, `its content is sha256:${found}`);
 }
 
-export function clearSegments(target: ImageDevice, segments: readonly Segment[]): Promise<void> {
+export function clearSegments(target: ImageWriter, segments: readonly Segment[]): Promise<void> {
   return copySegments(noSource, target, segments, { onBytes: () => undefined });
 }
 
@@ -86,12 +86,12 @@ function candidatesOf({ offsetMib, fromMib }: Segment, { data, differing }: Cont
 }
 
 class ChunkWriter {
-  readonly #target: ImageDevice;
+  readonly #target: ImageWriter;
   readonly #present = Buffer.alloc(chunkBytes);
   /** Ceph frees an object only if one request covers it. So neighbouring chunks of zeros are collected. */
   #zeros = { first: 0, end: 0 };
 
-  constructor(target: ImageDevice) {
+  constructor(target: ImageWriter) {
     this.#target = target;
   }
 

@@ -9,12 +9,11 @@ import { isZero } from "../volume-transfer.ts";
 import type { ChunkSet } from "./chunk-set.ts";
 import { clearSegments } from "./content-copy.ts";
 import { ImageReader } from "./image-reader.ts";
-import { copyBack, type ImageParts } from "./image-replacement.ts";
-import type { ServerPlace } from "./image-server.ts";
+import { ImageWriter, type WriterSite } from "./image-writer.ts";
 
-/** The former writers are fenced, and no replacement is open. */
-export async function fitImage(parts: ImageParts, place: ServerPlace, layout: Volume & PcSettings): Promise<void> {
-  const { image, writers } = parts;
+/** No replacement is open. */
+export async function fitImage(site: WriterSite, layout: Volume & PcSettings): Promise<void> {
+  const { image, place } = site;
   const bytes = await image.size();
   if (relocationsOf(layout, bytes / chunkBytes).length === 0) {
     if (bytes < layout.diskMib * chunkBytes) await image.grow(layout.diskMib * chunkBytes);
@@ -24,8 +23,7 @@ export async function fitImage(parts: ImageParts, place: ServerPlace, layout: Vo
       (gapsOf(layout).length > 0 && hasDataInGaps(reader, await image.chunks(), layout));
     if (!(await needsWriter().finally(() => reader.close()))) return;
   }
-  await writers.write(async (device) => {
-    await copyBack(parts, device);
+  await ImageWriter.use(site, async (device) => {
     await fitVolume(device, layout);
     await prepareVariables(device, layout);
     await clearSegments(

@@ -1,27 +1,27 @@
-/**
- * The row of an image in the replicated state, as one worker may use it (`spec/Images.tla`). A method that submits an
- * entry resolves when this worker has applied it, and rejects if it is refused or its outcome is unknown. The methods
- * that begin something throw unless this worker may do that now.
- */
+/** The row of an image in the replicated state, as the work on the image needs it. */
+
+import type { SharedVolumeRecord, TurnStep } from "../../machine/model/shared-volume-record.ts";
+
+/** A result that comes later, and can be awaited. */
+interface Pending<Value> {
+  then(done: (value: Value) => void, failed: (error: unknown) => void): unknown;
+}
+
+/** The right to change the image, while all former writers are fenced. See `shell/volume-writers.ts`. */
+export interface ImageTurn {
+  admit(addresses: readonly string[]): Pending<void>;
+  release(addresses: readonly string[], isOrderly: boolean): Pending<void>;
+  commit(step: TurnStep): Pending<void>;
+  end(): void;
+}
 
 export interface ImageRecord {
-  /** Whether the image has had its content. If it is missing then, it is lost, and no empty one replaces it. */
-  isMade(): boolean;
-  beginMaking(): void;
-  beginDeletion(): void;
-
-  /** Returns the addresses that must be fenced before this worker opens the image for writing. */
-  beginFence(): readonly string[];
-  noteFenced(addresses: readonly string[]): Promise<void>;
-  beginOpening(): void;
-  /** Commits the address of a `qemu-nbd`. Returns the index of the entry. */
-  admit(address: string): Promise<number>;
-  /** The process has ended. `isOrderly`: it has closed the image; otherwise it is on the blocklist. */
-  release(address: string, isOrderly: boolean): Promise<void>;
-
-  /** Returns the snapshot that has the former content while a replacement is open; otherwise null. */
-  replacement(): string | null;
-  /** Both are refused unless `address` is an admitted writer. */
-  openReplacement(address: string, before: string): Promise<void>;
-  closeReplacement(address: string): Promise<void>;
+  /** As this worker has applied it. Throws if the row is deleted. */
+  row(): SharedVolumeRecord;
+  /** Returns a text that changes with each admission of a writer, and never comes back. */
+  stamp(): string;
+  /** Throws unless this worker may now make a change that needs no turn, such as a snapshot. */
+  requireRight(): void;
+  /** Waits for the end of another turn of this worker. Fails while the VM runs. */
+  begin(signal?: AbortSignal): Promise<ImageTurn>;
 }

@@ -8,37 +8,34 @@ import type { ArrivedVolume, VolumeDraft } from "../volume-store.ts";
 import { askSize, confirmSize, fetchSection, hashBytes, isZero, sectionChunks } from "../volume-transfer.ts";
 import { copySegments } from "./content-copy.ts";
 import { plainSegments } from "./content-plan.ts";
-import type { ImageDevice } from "./image-device.ts";
-import type { ImageParts } from "./image-replacement.ts";
-import type { ImageWriters } from "./image-writers.ts";
-
-type Session = Awaited<ReturnType<ImageWriters["open"]>>;
+import type { ImageWork } from "./image-replacement.ts";
+import { ImageWriter } from "./image-writer.ts";
 
 export class RbdDraft implements VolumeDraft {
   readonly bytes: number;
   readonly isFilled: boolean;
-  readonly #parts: ImageParts;
-  readonly #session: Session;
+  readonly #work: ImageWork;
+  readonly #writer: ImageWriter;
   readonly #requests = new SerialQueue();
   readonly #received = new Set<number>();
   #isComplete = false;
 
-  private constructor(parts: ImageParts, session: Session, bytes: number, isFilled: boolean) {
-    this.#parts = parts;
-    this.#session = session;
+  private constructor(work: ImageWork, writer: ImageWriter, bytes: number, isFilled: boolean) {
+    this.#work = work;
+    this.#writer = writer;
     this.bytes = bytes;
     this.isFilled = isFilled;
   }
 
-  /** The image exists, and has no content yet. */
-  static async open(parts: ImageParts, wanted: NewVolume): Promise<RbdDraft> {
-    await parts.image.grow(wanted.bytes);
-    const session = await parts.writers.open();
+  /** The image exists, and has no content yet. The draft ends the turn, unless this fails. */
+  static async open(work: ImageWork, wanted: NewVolume): Promise<RbdDraft> {
+    await work.image.grow(wanted.bytes);
+    const writer = await ImageWriter.open(work);
     try {
-      if (session.device.data.size > 0) throw new UserError("CONFLICT", `the image ${parts.image.spec} is not empty`);
-      return new RbdDraft(parts, session, wanted.bytes, await fill(session.device, wanted));
+      if (writer.data.size > 0) throw new UserError("CONFLICT", `the image ${work.image.spec} is not empty`);
+      return new RbdDraft(work, writer, wanted.bytes, await fill(writer, wanted));
     } catch (error) {
-      await session.close();
+      await writer.close();
       throw error;
     }
   }
@@ -46,7 +43,7 @@ export class RbdDraft implements VolumeDraft {
   async write(chunk: DiskChunk): Promise<void> {
     await requireIntactChunk(chunk, this.bytes);
     await this.#requests.run(async () => {
-      if (!isZero(chunk.data)) await this.#session.device.write(chunk.data, chunk.place * chunkBytes);
+      if (!isZero(chunk.data)) await this.#writer.write(chunk.data, chunk.place * chunkBytes);
       this.#received.add(chunk.place);
     });
   }
@@ -55,9 +52,9 @@ export class RbdDraft implements VolumeDraft {
     return this.#requests.run(async () => {
       if (this.#isComplete) return;
       requireAllChunks(this.#received.size, chunks);
-      await this.#session.device.flush();
-      await this.#parts.image.noteComplete();
-      await this.#session.close();
+      await this.#writer.flush();
+      await this.#work.image.noteComplete();
+      await this.#end();
       this.#isComplete = true;
     });
   }
@@ -65,7 +62,7 @@ export class RbdDraft implements VolumeDraft {
   async handOver(chunks: number, take: (arrived: ArrivedVolume) => Promise<void>): Promise<void> {
     await this.complete(chunks);
     await this.#requests.run(async () => {
-      const volume = await this.#parts.snapshots.hold();
+      const volume = await this.#work.snapshots.hold();
       await take({ kind: "held", volume }).finally(() => volume.release());
     });
   }
@@ -77,12 +74,16 @@ export class RbdDraft implements VolumeDraft {
 
   /** The client may have gone while its last request is in progress. */
   close(): Promise<void> {
-    return this.#requests.run(() => this.#session.close());
+    return this.#requests.run(() => this.#end());
+  }
+
+  async #end(): Promise<void> {
+    await this.#writer.close().finally(() => this.#work.turn.end());
   }
 }
 
 /** Returns false if the client must send the content. */
-async function fill(device: ImageDevice, { like, copying, fetching }: NewVolume): Promise<boolean> {
+async function fill(device: ImageWriter, { like, copying, fetching }: NewVolume): Promise<boolean> {
   if (fetching !== undefined) await fetchContent(device, fetching);
   else if (like === undefined || copying === undefined) return false;
   else {
@@ -94,7 +95,7 @@ async function fill(device: ImageDevice, { like, copying, fetching }: NewVolume)
 }
 
 /** The image is empty, so it asks for all chunks that differ from a hole. */
-async function fetchContent(device: ImageDevice, { ask, onProgress }: NonNullable<NewVolume["fetching"]>) {
+async function fetchContent(device: ImageWriter, { ask, onProgress }: NonNullable<NewVolume["fetching"]>) {
   const total = await askSize(ask);
   await device.grow(total);
   const writes = new SerialQueue();

@@ -1,18 +1,19 @@
 /**
  * The image of one VM in Ceph, with its namespace, its key and its metadata. Nothing here changes its content; only an
- * admitted process does that (`image-writers.ts`). Each request may be repeated.
+ * admitted process does that (`image-writer.ts`). Each request may be repeated.
  *
  * A daemon may freeze and send a request an hour later. So each fact in the metadata has a key of its own:
  *
  *     blixard.cluster           the id of the cluster that has made the image
  *     blixard.complete          its first content is durable
  *     blixard.writer.ADDRESS    a process that may write it
- *     blixard.copy.INDEX        the writer of this admission replaces the content; the value names the former one
- *     blixard.done.INDEX        that writer has finished
+ *     blixard.copy.NUMBER       a writer replaces the content; the value names the snapshot with the former one
+ *     blixard.done.NUMBER       that writer has finished
  *     blixard.snapshot.ID       time, size and disks of a snapshot (`rbd-snapshots.ts`)
  */
 
 import { UserError } from "../../base/errors.ts";
+import type { ImageNotes } from "../../machine/model/shared-volume-record.ts";
 import { CephError, ifRefused, isRefusal } from "./ceph-error.ts";
 import { fenceSeconds } from "./ceph-files.ts";
 import {
@@ -107,26 +108,25 @@ export class RbdImage {
     return this.note(`writer.${address}`, "yes");
   }
 
-  /** Returns the processes that may write the image, also those of a cluster from which this one was recovered. */
-  async notedWriters(): Promise<readonly string[]> {
-    return keysBelow(await this.#ownNotes(), "writer.")
-      .filter(isClientAddress)
-      .sort();
+  /** Only an admitted writer calls this. Returns the number for `noteDone`. */
+  async noteCopy(before: string): Promise<number> {
+    // A recovered cluster uses the indexes of its log again, so they cannot order these notes.
+    const number = latestCopy(await this.notes()) + 1;
+    await this.note(`copy.${number}`, before);
+    return number;
   }
 
-  noteCopy(index: number, before: string): Promise<void> {
-    return this.note(`copy.${index}`, before);
+  noteDone(number: number): Promise<void> {
+    return this.note(`done.${number}`, "yes");
   }
 
-  noteDone(index: number): Promise<void> {
-    return this.note(`done.${index}`, "yes");
-  }
-
-  /** Returns the snapshot with the former content if the latest replacement has not ended; otherwise null. */
-  async notedReplacement(): Promise<string | null> {
+  /** Returns the writers and the open replacement, also those of a cluster from which this one was recovered. */
+  async notedWork(): Promise<ImageNotes> {
     const notes = await this.#ownNotes();
-    const latest = Math.max(...keysBelow(notes, "copy.").map(Number));
-    return notes?.has(`done.${latest}`) === true ? null : (notes?.get(`copy.${latest}`) ?? null);
+    const latest = latestCopy(notes);
+    const replacing = notes?.has(`done.${latest}`) === true ? undefined : notes?.get(`copy.${latest}`);
+    const addresses = keysBelow(notes, "writer.").filter(isClientAddress).sort();
+    return { addresses, ...(replacing !== undefined && { replacing }) };
   }
 
   /** Creates the image with the size 0, unless it exists. Throws if it is not of this cluster. */
@@ -223,6 +223,10 @@ export class RbdImage {
     await removeVmKey(this.ceph, this.name.namespace);
     await removeNamespace(this.ceph, this.name.namespace).catch(ifRefused("EBUSY"));
   }
+}
+
+function latestCopy(notes: Notes | null): number {
+  return Math.max(0, ...keysBelow(notes, "copy.").map(Number).filter(Number.isSafeInteger));
 }
 
 function keysBelow(notes: Notes | null, start: string): string[] {

@@ -8,11 +8,13 @@ import { SerialQueues } from "../../base/serial-queue.ts";
 import type { Damage } from "../../machine/model/damage-record.ts";
 import type { PcSettings } from "../../machine/model/pc-settings.ts";
 import { imageOffsetMib, type Volume } from "../../machine/model/volume-layout.ts";
+import { trackRestingVolume } from "../backup-marks.ts";
 import { chunkBytes } from "../chunk-reader.ts";
 import type { RunDir } from "../driver.ts";
-import { type AtPoint, type HeldVolume, startedMeanwhile } from "../held-volume.ts";
+import { type AtPoint, type HeldVolume, startedMeanwhile, type WriteTracking } from "../held-volume.ts";
 import type { NewVolume } from "../incoming-volume.ts";
-import type { CopyOptions, VolumeSnapshot } from "../volume-snapshots.ts";
+import { makeRunDirectory } from "../run-directory.ts";
+import { type CopyOptions, formerPrefix, type VolumeSnapshot } from "../volume-snapshots.ts";
 import type { ArrivedVolume, ImageDisk, Replacement, Rollback, VolumeDraft, VolumeStore } from "../volume-store.ts";
 import { forEachVersion } from "../volume-versions.ts";
 import { copyImageDisk, copySegments } from "./content-copy.ts";
@@ -21,15 +23,21 @@ import { rbdNode, writeClientFiles } from "./image-client.ts";
 import { fitImage } from "./image-fitting.ts";
 import { ImageReader } from "./image-reader.ts";
 import type { ImageRecord } from "./image-record.ts";
-import { copyBack, type ImageParts, ownSnapshot, replaceContent, undoOpenReplacement } from "./image-replacement.ts";
+import {
+  type ImageWork,
+  type NewContent,
+  ownSnapshot,
+  replaceContent,
+  undoOpenReplacement,
+} from "./image-replacement.ts";
 import type { ServerPlace } from "./image-server.ts";
-import { ImageWriters } from "./image-writers.ts";
+import { ImageWriter } from "./image-writer.ts";
 import { RbdDraft } from "./rbd-draft.ts";
 import type { RbdImage } from "./rbd-image.ts";
 import { RbdSnapshots } from "./rbd-snapshots.ts";
 
-/** By image. A second writer of this daemon would fence the first. */
-const changes = new SerialQueues<string>();
+/** By image: a replacement, and the removal of the snapshot that it needs for its way back. */
+const replacements = new SerialQueues<RbdImage>();
 
 const mibOf = (bytes: number): number => Math.ceil(bytes / chunkBytes);
 
@@ -38,14 +46,15 @@ export class RbdVolume implements VolumeStore {
   readonly #dir: RunDir;
   readonly #image: RbdImage;
   readonly #place: ServerPlace;
-  readonly #parts: ImageParts;
+  readonly #record: ImageRecord;
+  readonly #snapshots: RbdSnapshots;
 
   constructor(dir: RunDir, image: RbdImage, record: ImageRecord, place: ServerPlace) {
     this.#dir = dir;
     this.#image = image;
     this.#place = place;
-    const writers = new ImageWriters(image, record, place);
-    this.#parts = { image, record, writers, snapshots: new RbdSnapshots(image, place) };
+    this.#record = record;
+    this.#snapshots = new RbdSnapshots(image, place);
   }
 
   async exists(): Promise<boolean> {
@@ -63,54 +72,45 @@ export class RbdVolume implements VolumeStore {
       : { kind: "missing", detail: `the image ${this.#image.spec} is missing in Ceph` };
   }
 
-  makeFromImage(layout: Volume, disk: ImageDisk): Promise<void> {
-    return this.#change(async () => {
-      if (await this.exists()) return;
+  async makeFromImage(layout: Volume, disk: ImageDisk): Promise<void> {
+    if (await this.exists()) return;
+    await this.#inTurn(async (work) => {
       await this.#create();
       const offsetMib = imageOffsetMib(layout);
       await this.#image.grow(offsetMib * chunkBytes + (await stat(disk.path)).size);
-      await this.#parts.writers.write(async (device) => {
-        // This daemon may have been frozen, while another one has made the image and run its guest.
+      await ImageWriter.use(work, async (writer) => {
+        // It may have been made while this call waited for its turn.
         if (await this.exists()) return;
-        await copyImageDisk(disk, device, offsetMib);
+        await copyImageDisk(disk, writer, offsetMib);
         await this.#image.noteComplete();
       });
     });
   }
 
-  fit(layout: Volume & PcSettings): Promise<void> {
-    return this.#change(async () => {
-      if (layout.diskMib === 0) return;
-      if (!(await this.exists())) await this.#makeEmpty(layout);
-      await this.#settle();
-      await fitImage(this.#parts, this.#place, layout);
+  async fit(layout: Volume & PcSettings): Promise<void> {
+    if (layout.diskMib === 0) return;
+    await this.#inTurn(async (work) => {
+      if (await this.exists()) await this.#snapshots.removeFormerHolds();
+      else await this.#makeEmpty(layout);
+      await fitImage(work, layout);
     });
   }
 
   /** No disk has content yet, so none needs to be relocated. */
   async #makeEmpty({ diskMib }: Volume): Promise<void> {
     await this.#create();
-    if ((await this.size()) > 0 && !(await this.exists()))
+    if ((await this.size()) > 0)
       throw new UserError("WRONG_STATE", `the image ${this.#image.spec} in Ceph has not got all its content yet`);
     await this.#image.noteComplete();
     await this.#image.grow(diskMib * chunkBytes);
   }
 
+  /** A new image in the place of a lost one would hide the loss. */
   async #create(): Promise<void> {
-    const { record } = this.#parts;
-    if (record.isMade())
-      throw new UserError("DISK_FAILED", `the image ${this.#image.spec} is missing in Ceph`, {
-        next: "Look for it with `rbd trash ls`, or restore a backup as a new VM.",
-      });
-    record.beginMaking();
-    await this.#image.create();
-  }
-
-  /** Afterwards the image is no mixture, and nothing is left of a former worker or daemon. */
-  async #settle(): Promise<void> {
-    await this.#parts.writers.fence();
-    await undoOpenReplacement(this.#parts);
-    await this.releaseFormerHolds();
+    if (this.#record.row().state === "draft") return this.#image.create();
+    throw new UserError("DISK_FAILED", `the image ${this.#image.spec} is missing in Ceph`, {
+      next: "Look for it with `rbd trash ls`, or restore a backup as a new VM.",
+    });
   }
 
   async read(position: number, length: number): Promise<Buffer> {
@@ -121,27 +121,21 @@ export class RbdVolume implements VolumeStore {
   }
 
   write(position: number, data: Uint8Array): Promise<void> {
-    return this.#change(() =>
-      this.#parts.writers.write(async (device) => {
-        await copyBack(this.#parts, device);
-        await device.write(data, position);
-      }),
-    );
+    return this.#inTurn((work) => ImageWriter.use(work, (writer) => writer.write(data, position)));
   }
 
-  grow(bytes: number): Promise<void> {
-    return this.#image.grow(bytes);
+  async grow(bytes: number): Promise<void> {
+    this.#record.requireRight();
+    await this.#image.grow(bytes);
   }
 
-  /** A second writer would fence the guest. */
+  /** Only the guest's own process may write now. */
   async freeUnused(): Promise<void> {}
 
-  remove(): Promise<void> {
-    return this.#change(async () => {
-      this.#parts.record.beginDeletion();
-      await this.#parts.writers.fence();
-      await this.#image.remove();
-    });
+  async remove(): Promise<void> {
+    assert(this.#record.row().state === "dropped", "only an entry lets a worker delete an image");
+    this.#record.requireRight();
+    await this.#image.remove();
   }
 
   grantAccess(): Promise<void> {
@@ -153,26 +147,31 @@ export class RbdVolume implements VolumeStore {
   }
 
   /** The hold is a snapshot, so the VM may start while it is read. */
-  hold(isInUse: () => boolean): Promise<HeldVolume> {
-    return this.#change(async () => {
-      // The fence reads the row in this same turn, so it cannot hit a guest that starts later.
-      if (isInUse()) throw startedMeanwhile();
-      await this.#settle();
-      return this.#parts.snapshots.hold();
+  async hold(isInUse: () => boolean, tracking?: WriteTracking): Promise<HeldVolume> {
+    if (isInUse()) throw startedMeanwhile();
+    return this.#inTurn(async () => {
+      if (tracking?.lasts === true) await makeRunDirectory(this.#dir);
+      await this.#snapshots.removeFormerHolds();
+      const anchor = this.#record.stamp();
+      const held = await this.#snapshots.hold();
+      return tracking?.lasts === true
+        ? trackRestingVolume(this.#dir, held, tracking, isInUse, async () => anchor)
+        : held;
     });
   }
 
   async holdRunning(atPoint: AtPoint): Promise<HeldVolume> {
     await this.releaseFormerHolds();
-    return this.#parts.snapshots.hold(atPoint);
+    return this.#snapshots.hold(atPoint);
   }
 
-  releaseFormerHolds(): Promise<void> {
-    return this.#parts.snapshots.removeFormerHolds();
+  async releaseFormerHolds(): Promise<void> {
+    this.#record.requireRight();
+    await this.#snapshots.removeFormerHolds();
   }
 
   listSnapshots(): Promise<readonly VolumeSnapshot[]> {
-    return this.#parts.snapshots.list();
+    return this.#snapshots.list();
   }
 
   async createSnapshot(name: string, held: HeldVolume, options: CopyOptions & { readonly layout: Volume }) {
@@ -185,13 +184,16 @@ export class RbdVolume implements VolumeStore {
   }
 
   holdSnapshot(name: string): Promise<HeldVolume> {
-    return this.#parts.snapshots.open(name);
+    return this.#snapshots.open(name);
   }
 
-  removeSnapshot(name: string, createdMs?: number): Promise<void> {
-    return this.#change(async () => {
-      if (this.#parts.record.replacement() === name) await undoOpenReplacement(this.#parts);
-      await this.#parts.snapshots.remove(name, createdMs);
+  async removeSnapshot(name: string, createdMs?: number): Promise<void> {
+    this.#record.requireRight();
+    if (!name.startsWith(formerPrefix)) return this.#snapshots.remove(name, createdMs);
+    await replacements.run(this.#image, async () => {
+      const { replacing, isInDoubt } = this.#record.row();
+      const remove = (): Promise<void> => this.#snapshots.remove(name, createdMs);
+      await (replacing === name || isInDoubt === true ? this.#inTurn(remove) : remove());
     });
   }
 
@@ -201,19 +203,25 @@ export class RbdVolume implements VolumeStore {
       throw new UserError("WRONG_STATE", "the snapshot is a file of another worker, and the disks are in Ceph", {
         next: "Clone the VM from that snapshot instead.",
       });
-    const held = await this.#parts.snapshots.open(snapshot);
+    const held = await this.#snapshots.open(snapshot);
     const content = {
       source: () => ownSnapshot(this.#image, held, snapshot),
       segments: (present: Volume) => segmentsOf(present, saved, mibOf(held.bytes)),
       check: () => held.check(),
     };
-    await this.#change(() => replaceContent(this.#parts, content, rollback, rollback)).finally(() => held.release());
+    await this.#replace(content, rollback, rollback).finally(() => held.release());
     return [];
   }
 
   async receive(wanted: NewVolume): Promise<VolumeDraft> {
-    await this.#create();
-    return RbdDraft.open(this.#parts, wanted);
+    const work = await this.#begin(wanted.copying?.signal);
+    try {
+      await this.#create();
+      return await RbdDraft.open(work, wanted);
+    } catch (error) {
+      work.turn.end();
+      throw error;
+    }
   }
 
   async replace(arrived: ArrivedVolume, replacement: Replacement): Promise<void> {
@@ -224,36 +232,54 @@ export class RbdVolume implements VolumeStore {
       segments: (present: Volume) => segmentsOf(present, undefined, mibOf(volume.bytes)),
       check: () => volume.check(),
     };
-    await this.#change(() => replaceContent(this.#parts, content, replacement, { onBytes: () => undefined }));
+    await this.#replace(content, replacement, { onBytes: () => undefined });
   }
 
-  /** An image never shrinks, so it has the size of the largest version. The note of a snapshot has its own size. */
+  #replace(content: NewContent, replacement: Replacement, options: CopyOptions): Promise<void> {
+    assert(replacement.former.startsWith(formerPrefix), "`removeSnapshot` knows the snapshot by its name");
+    const replace = (work: ImageWork): Promise<void> => replaceContent(work, content, replacement, options);
+    return replacements.run(this.#image, () => this.#inTurn(replace, options.signal));
+  }
+
   copyFrom(source: VolumeStore, layout: Volume, options: CopyOptions): Promise<void> {
-    return this.#change(async () => {
+    return this.#inTurn(async (work) => {
       if (await this.exists()) throw new UserError("CONFLICT", `the image ${this.#image.spec} is not empty`);
       await this.#create();
       await this.#image.grow(layout.diskMib * chunkBytes);
-      await this.#parts.writers.write(async (device) => {
-        await forEachVersion(source, options, async (held, snapshot, copying) => {
-          await device.grow(held.bytes);
-          const imageMib = mibOf(await device.size());
-          const heldMib = mibOf(held.bytes);
-          const segments =
-            snapshot === null
-              ? segmentsOf({ ...layout, diskMib: imageMib }, undefined, heldMib)
-              : plainSegments(heldMib, imageMib);
-          await copySegments(held, device, segments, copying);
-          await held.check();
-          if (snapshot === null) return;
-          const { name, createdMs, bytes, description } = snapshot;
-          await this.#parts.snapshots.take(name, { createdMs, bytes, description });
-        });
-        await this.#image.noteComplete();
-      }, options.signal);
+      await ImageWriter.use(work, (writer) => this.#copyVersions(source, writer, layout, options), options.signal);
+      await this.#image.noteComplete();
+    }, options.signal);
+  }
+
+  /** An image never shrinks. So the note of a snapshot has its own size, and the last version gets the present disks. */
+  #copyVersions(source: VolumeStore, writer: ImageWriter, layout: Volume, options: CopyOptions): Promise<void> {
+    return forEachVersion(source, options, async (held, snapshot, copying) => {
+      await writer.grow(held.bytes);
+      const diskMib = mibOf(await writer.size());
+      const heldMib = mibOf(held.bytes);
+      const segments =
+        snapshot === null ? segmentsOf({ ...layout, diskMib }, undefined, heldMib) : plainSegments(heldMib, diskMib);
+      await copySegments(held, writer, segments, copying);
+      await held.check();
+      if (snapshot === null) return;
+      const { name, createdMs, bytes, description } = snapshot;
+      await this.#snapshots.take(name, { createdMs, bytes, description });
     });
   }
 
-  #change<T>(work: () => Promise<T>): Promise<T> {
-    return changes.run(this.#place.directory + this.#image.spec, work);
+  /** Runs `run` while no other process can write the image, and it is no mixture of two contents. */
+  async #inTurn<T>(run: (work: ImageWork) => Promise<T>, signal?: AbortSignal): Promise<T> {
+    const work = await this.#begin(signal);
+    try {
+      await undoOpenReplacement(work);
+      return await run(work);
+    } finally {
+      work.turn.end();
+    }
+  }
+
+  async #begin(signal: AbortSignal | undefined): Promise<ImageWork> {
+    const turn = await this.#record.begin(signal);
+    return { image: this.#image, place: this.#place, record: this.#record, snapshots: this.#snapshots, turn };
   }
 }

@@ -16,6 +16,7 @@ describe("a volume in files", () => {
     scratch: () => scratch,
     forVm: () => newFileVolume(scratch),
     forDraft: async () => new FileVolume(runDirectory(scratch, randomUUID())),
+    use: () => Promise.resolve(),
     remove: (store) => store.remove(),
   });
 });

@@ -36,6 +36,8 @@ export interface VolumeSubject {
   forVm(): Promise<VolumeStore>;
   /** The same for a VM that does not exist yet. */
   forDraft(): Promise<VolumeStore>;
+  /** Tells the cluster that the VM has its first volume. */
+  use(store: VolumeStore): Promise<void>;
   /** Deletes the volume as the daemon does after the deletion of its VM. */
   remove(store: VolumeStore): Promise<void>;
 }
@@ -60,6 +62,7 @@ export function volumeContract(subject: VolumeSubject): void {
     const target = store ?? (await subject.forVm());
     await target.fit(sized(diskMib));
     await target.write(0, contentOf(diskMib, marks));
+    if (store === undefined) await subject.use(target);
     return target;
   }
 
@@ -75,6 +78,7 @@ export function volumeContract(subject: VolumeSubject): void {
 
     await store.makeFromImage(spec, image);
     await store.fit(spec);
+    await subject.use(store);
     const variables = readFileSync(firmwareFiles.uefi.variables);
     expect((await store.read(nvramOffsets.uefi, variables.length)).equals(variables)).toBe(true);
     await store.write(4 * mebibyte, Buffer.from("mine"));
@@ -85,7 +89,6 @@ export function volumeContract(subject: VolumeSubject): void {
     expect([await store.size(), await store.inspect()]).toEqual([10 * mebibyte, null]);
 
     await takeSnapshot(store, "one", spec);
-    await subject.remove(store);
     await subject.remove(store);
     expect([await store.exists(), await store.listSnapshots()]).toEqual([false, []]);
   });
@@ -175,6 +178,7 @@ export function volumeContract(subject: VolumeSubject): void {
     await draft.complete(2);
     await draft.complete(2);
     await draft.close();
+    await subject.use(store);
     expect(await marksOf(store)).toEqual({ 1: "sent", 5: "sent" });
 
     const layout = sized(6);

@@ -1,0 +1,144 @@
+/**
+ * The one process through which the daemon writes an image. Ceph's `exclusive-lock` does not keep others out: living
+ * clients pass it back and forth, and a frozen one takes it again later. Only the blocklist stops a client for good.
+ *
+ *     a turn begins ── start ── find its address ── commit it ── note it ── it writes ── it ends ── release
+ *
+ * A daemon may die or freeze between any two steps. The next turn then finds the address in the row and fences it, or
+ * the process has never written.
+ */
+
+import { assert } from "../../base/assert.ts";
+import type { Holes } from "../../system/holes.ts";
+import type { BlockDevice } from "../block-device.ts";
+import type { NbdClient } from "../nbd-client.ts";
+import type { ChunkSet } from "./chunk-set.ts";
+import { findAddresses } from "./image-client.ts";
+import { readFrom } from "./image-reader.ts";
+import type { ImageTurn } from "./image-record.ts";
+import { ImageServer, type ServerPlace } from "./image-server.ts";
+import type { RbdImage } from "./rbd-image.ts";
+
+export interface WriterSite {
+  readonly image: RbdImage;
+  readonly place: ServerPlace;
+  readonly turn: ImageTurn;
+}
+
+interface Admitted {
+  readonly server: ImageServer;
+  readonly addresses: readonly string[];
+  ending?: Promise<void>;
+}
+
+export class ImageWriter implements BlockDevice {
+  /** The chunks that may have data. */
+  readonly data: ChunkSet;
+  readonly #site: WriterSite;
+  #process: Admitted;
+
+  private constructor(site: WriterSite, process: Admitted, data: ChunkSet) {
+    this.#site = site;
+    this.#process = process;
+    this.data = data;
+  }
+
+  /** The writer must be closed before its turn ends. */
+  static async open(site: WriterSite): Promise<ImageWriter> {
+    const data = await site.image.chunks();
+    return new ImageWriter(site, await admit(site), data);
+  }
+
+  /** Runs `work` with a writer, and makes its writes durable. `signal` also ends a write that waits for Ceph. */
+  static async use<T>(site: WriterSite, work: (writer: ImageWriter) => Promise<T>, signal?: AbortSignal): Promise<T> {
+    const writer = await ImageWriter.open(site);
+    const abort = (): void => void writer.close().catch(() => undefined); // it is awaited below
+    signal?.addEventListener("abort", abort);
+    try {
+      signal?.throwIfAborted();
+      const result = await work(writer);
+      await writer.flush();
+      return result;
+    } catch (error) {
+      signal?.throwIfAborted();
+      throw error;
+    } finally {
+      signal?.removeEventListener("abort", abort);
+      await writer.close();
+    }
+  }
+
+  close(): Promise<void> {
+    return (this.#process.ending ??= end(this.#site, this.#process));
+  }
+
+  size(): Promise<number> {
+    return this.#use(async (client) => client.size);
+  }
+
+  read(buffer: Buffer, position: number): Promise<number> {
+    return readFrom(this.#process.server, buffer, position);
+  }
+
+  holes(): Holes {
+    return this.data.holes();
+  }
+
+  reserve(bytes: number): Promise<void> {
+    return this.grow(bytes);
+  }
+
+  write(data: Uint8Array, position: number): Promise<void> {
+    this.data.addBytes(position, data.length);
+    return this.#use((client) => {
+      assert(position + data.length <= client.size, "an image is enlarged before it is written");
+      return client.write(data, position);
+    });
+  }
+
+  /** Ceph frees each of its objects that lies within the range. */
+  writeZeros(position: number, length: number): Promise<void> {
+    return this.#use((client) => client.writeZeros(position, length));
+  }
+
+  flush(): Promise<void> {
+    return this.#use((client) => client.flush());
+  }
+
+  /** A server knows only the size that the image had at its start, so another one is admitted. */
+  async grow(bytes: number): Promise<void> {
+    if ((await this.size()) >= bytes) return;
+    await this.flush();
+    await this.close();
+    await this.#site.image.grow(bytes);
+    this.#process = await admit(this.#site);
+  }
+
+  #use<T>(work: (client: NbdClient) => Promise<T>): Promise<T> {
+    return this.#process.server.use(work);
+  }
+}
+
+async function admit(site: WriterSite): Promise<Admitted> {
+  const { image, place, turn } = site;
+  const server = await ImageServer.start(image, place, "write");
+  let addresses: readonly string[] = [];
+  try {
+    addresses = await findAddresses(server.dir, image, 1);
+    await turn.admit(addresses);
+    for (const address of addresses) await image.noteWriter(address);
+    return { server, addresses };
+  } catch (error) {
+    await end(site, { server, addresses });
+    throw error;
+  }
+}
+
+async function end({ turn }: WriterSite, { server, addresses }: Admitted): Promise<void> {
+  const isOrderly = await server.end();
+  try {
+    await turn.release(addresses, isOrderly);
+  } catch {
+    // The worker releases it after the turn.
+  }
+}
