@@ -75,8 +75,7 @@ import { parseAddress } from "../transport/address.ts";
 import { Groups } from "./shards/groups.ts";
 import { Shards } from "./shards/shards.ts";
 import { CephPools } from "./worker/ceph-pools.ts";
-import { storageOf } from "../machine/model/pool-record.ts";
-import { getVmByUuid } from "../machine/state/query.ts";
+import { localPoolOf, SharedVolumes } from "./worker/shared-volumes.ts";
 
 export type { DaemonOptions } from "./host/config.ts";
 export type { Daemon } from "./running-daemon.ts";
@@ -171,8 +170,20 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const { drivers, probes } = await probedDrivers(config, images, qemu, confines, log.for("qemu"));
   const pools = await openPools(config, log.for("disks"));
   const cephPools = new CephPools({ ...node, dataDir: config.dataDir });
-  const poolOf = (uuid: string) => storageOf(getVmByUuid(node.machine(), uuid)?.spec ?? {});
-  const runs = openRunDirectories(config, { pools, poolOf });
+  const sharedVolumes: SharedVolumes = new SharedVolumes({
+    ...node,
+    dataDir: config.dataDir,
+    epoch: () => node.identity.epoch,
+    writers: () => executor.writers,
+    runDirectory: (uuid) => runs.of(uuid),
+    runner: (pool) => cephPools.runner(pool),
+  });
+  await sharedVolumes.removeRemains();
+  const runs = openRunDirectories(config, {
+    pools,
+    poolOf: (uuid) => localPoolOf(node.machine(), uuid),
+    sharedVolume: (uuid) => sharedVolumes.storeOf(uuid),
+  });
   const networking = networksOf(node, requests, confines, log.for("networks"));
   const executor: LocalExecutor = new LocalExecutor({
     ...node,
@@ -180,6 +191,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     runs,
     pools,
     cephPools,
+    sharedVolumes,
     images,
     networks: networking.networks,
     requests,

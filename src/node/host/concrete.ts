@@ -88,6 +88,11 @@ import {
   volumePath,
 } from "../../vm/run-directory.ts";
 import { defaultPool } from "../../machine/model/pool-record.ts";
+import { removeFormerServers } from "../../vm/ceph/image-server.ts";
+import { RbdImage } from "../../vm/ceph/rbd-image.ts";
+import { RbdVolume } from "../../vm/ceph/rbd-volume.ts";
+import type { VolumeHome } from "../../vm/volume-choice.ts";
+import type { VolumeStore } from "../../vm/volume-store.ts";
 import { MachinePools } from "../../vm/pools/machine-pools.ts";
 import type { CephAccess } from "../../vm/ceph/ceph-files.ts";
 import { CephRunner } from "../../vm/ceph/ceph-runner.ts";
@@ -340,20 +345,26 @@ async function removeRemains(parent: string, pool: string | null): Promise<void>
   await undoReplacements(parent, pool);
 }
 
+interface VolumePlaces {
+  readonly pools: MachinePools;
+  /** Returns the pool of this machine in which the files of a VM belong. */
+  readonly poolOf: (uuid: string) => Name;
+  /** Returns the volume of a VM if it is in Ceph. */
+  readonly sharedVolume?: (uuid: string) => VolumeStore | null;
+}
+
 /** Without `storage`, no pool is checked, and none gets new files. */
-export function openRunDirectories(
-  { dataDir }: Pick<DaemonConfig, "dataDir">,
-  storage?: { readonly pools: MachinePools; readonly poolOf: (uuid: string) => Name },
-): RunDirectories {
+export function openRunDirectories({ dataDir }: Pick<DaemonConfig, "dataDir">, storage?: VolumePlaces): RunDirectories {
   const parent = join(dataDir, "vms");
   return {
     dataDir,
-    of: (uuid, chosen) => {
+    of: (uuid, chosen): VolumeHome => {
       const wanted = (): Name | null => {
         const pool = chosen ?? storage?.poolOf(uuid) ?? defaultPool;
         return pool === defaultPool ? null : pool;
       };
-      return { ...runDirectory(parent, uuid), pools: storage?.pools.access(wanted) };
+      const sharedVolume = (): VolumeStore | null => storage?.sharedVolume?.(uuid) ?? null;
+      return { ...runDirectory(parent, uuid), pools: storage?.pools.access(wanted), sharedVolume };
     },
     linkedTo: async (pool) =>
       (await readdir(parent).catch(() => [])).filter((name) =>
@@ -440,6 +451,13 @@ export const snapshotFiles = {
   receive: receiveSnapshot,
   read: readSnapshot,
   setAside: setVolumeAside,
+};
+
+/** Volumes in Ceph. */
+export const rbdVolumes = {
+  image: (...parts: ConstructorParameters<typeof RbdImage>): RbdImage => new RbdImage(...parts),
+  open: (...parts: ConstructorParameters<typeof RbdVolume>): VolumeStore => new RbdVolume(...parts),
+  removeFormerServers,
 };
 
 /** The place of the files of a VM among the pools. */

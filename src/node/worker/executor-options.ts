@@ -9,6 +9,7 @@ import type { DialNode, RunDirectories } from "../host/concrete.ts";
 import type { CephPools } from "./ceph-pools.ts";
 import type { LocalImages } from "./local-images.ts";
 import type { LocalNetworks } from "./local-networks.ts";
+import type { SharedVolumes } from "./shared-volumes.ts";
 import type { TransferPacer } from "./transfer-pacer.ts";
 import type { Log } from "../host/log.ts";
 import type { VmCount } from "../metrics/vm-count.ts";
@@ -22,6 +23,7 @@ export interface ExecutorOptions {
   readonly runs: RunDirectories;
   readonly pools: MachinePools;
   readonly cephPools: CephPools;
+  readonly sharedVolumes: SharedVolumes;
   readonly images: Pick<LocalImages, "recordOf" | "ensure" | "cdOf" | "cdPath">;
   readonly networks: Pick<LocalNetworks, "prepare" | "connect" | "reach">;
   readonly machine: () => MachineState;

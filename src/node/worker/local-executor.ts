@@ -146,6 +146,10 @@ export class LocalExecutor {
     this.#vms.stop();
   }
 
+  get writers(): Executor["writers"] {
+    return this.#executor.writers;
+  }
+
   /** The functions that the lease of this worker uses (row W6). */
   get leased(): LeasedVms {
     return this.#executor.leased;
