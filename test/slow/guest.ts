@@ -50,10 +50,11 @@ export function underSavedMemory(directory: string): readonly string[] {
   const script = join(directory, "qemu/start");
   const lines = [
     "#!/bin/bash",
+    "[ -d own ] && own=own/", // only a confined VM has it
     'case "$*" in',
     `*guest=${quick}*) exec "${real}" "$@" -incoming fd:9 9< <(exec cat "${memoryIn(directory)}") ;;`,
     // Without this state, a guest continues although it was paused when its memory was saved.
-    `*-uuid*) exec "${real}" "$@" -qmp unix:own/${savingSocket},server=on,wait=off -global migration.store-global-state=off ;;`,
+    `*-uuid*) exec "${real}" "$@" -qmp unix:"$own"${savingSocket},server=on,wait=off -global migration.store-global-state=off ;;`,
     "esac",
     `exec "${real}" "$@"`,
   ];
