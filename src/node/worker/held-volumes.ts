@@ -10,7 +10,7 @@ import { mayHaveData } from "../../machine/decisions/local-volume.ts";
 import { lastingMarksLevel } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import type { Volume } from "../../machine/model/volume-layout.ts";
-import { hasVolume } from "../../machine/model/volume-record.ts";
+import { hasVolume, isVolumeMade } from "../../machine/model/volume-record.ts";
 import type { HeldDisk, HeldDiskRequest, HoldDiskRequest, VmDiskPiece } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { Grant } from "../../shell/job-grants.ts";
@@ -253,5 +253,5 @@ export function hasVolumeHere(vm: VmRecord): boolean {
       "WRONG_STATE",
       `the disk of ${titleOf(spec.name)} is on worker ${owner}, which does not answer`,
     );
-  return hasVolume(spec) && mayHaveData(vm);
+  return hasVolume(spec) && (isVolumeMade(vm) || mayHaveData(vm));
 }

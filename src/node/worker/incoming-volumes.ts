@@ -8,7 +8,7 @@ import type { DiskChunk, IncomingDisk } from "../../transport/messages.generated
 import type { Init } from "../../transport/wire.ts";
 import type { NewVolume } from "../../vm/incoming-volume.ts";
 import type { ArrivedVolume, VolumeDraft } from "../../vm/volume-store.ts";
-import { FileVolume } from "../host/concrete.ts";
+import { type DraftOptions, openDraft } from "./volume-drafts.ts";
 import { volumePieces } from "./volume-pieces.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { heartbeat, reportUntil } from "./heartbeat.ts";
@@ -31,7 +31,7 @@ export interface AwaitedVolume {
 
 /** Called with the number of bytes that this worker has. */
 type OnBytes = (bytes: number) => void;
-type Options = Pick<ExecutorOptions, "self" | "runs" | "dialNode">;
+type Options = DraftOptions & Pick<ExecutorOptions, "self" | "dialNode">;
 
 const dialMs = 5_000;
 
@@ -74,18 +74,18 @@ export class IncomingVolumes {
 
   #open(awaited: AwaitedVolume, onBytes: OnBytes, signal: AbortSignal): Promise<VolumeDraft> {
     const { uuid, bytes, dataBytes, like, likeNodeId, copies } = awaited;
-    const { self, runs } = this.#options;
+    const { self } = this.#options;
     if (copies && like !== "" && likeNodeId !== self) return this.#fetch(awaited, onBytes, signal);
     const copying = copies ? { signal, onBytes } : undefined;
     return this.#held.use(like, (volume) =>
-      new FileVolume(runs.of(uuid, awaited.storage)).receive({ bytes, dataBytes, like: volume, copying }),
+      openDraft(this.#options, uuid, awaited.storage, { bytes, dataBytes, like: volume, copying }),
     );
   }
 
   /** Copies the volume as a move does. The source holds it, so it does not change meanwhile. */
   async #fetch(awaited: AwaitedVolume, onBytes: OnBytes, signal: AbortSignal): Promise<VolumeDraft> {
     const { uuid, bytes, dataBytes, like: id, likeNodeId: nodeId } = awaited;
-    const { dialNode, runs } = this.#options;
+    const { dialNode } = this.#options;
     const source = dialNode(nodeId, dialMs);
     if (source === null) throw new UserError("UNREACHABLE", `the address of node ${nodeId} is not known`);
     const fetching: NewVolume["fetching"] = {
@@ -94,7 +94,7 @@ export class IncomingVolumes {
       onProgress: (progress) => onBytes(progress.bytes),
     };
     try {
-      return await new FileVolume(runs.of(uuid, awaited.storage)).receive({ bytes, dataBytes, fetching });
+      return await openDraft(this.#options, uuid, awaited.storage, { bytes, dataBytes, fetching });
     } catch (error) {
       if (!(error instanceof UserError) || error.code !== "UNREACHABLE") throw error;
       throw new UserError(error.code, `the copy of the disk was interrupted: ${error.message}`, {

@@ -1,4 +1,4 @@
-/** Moves the files of VMs to their pools on this worker, and lets starts wait for that and for their pool. */
+/** Moves the volumes of VMs to their pools on this worker, and lets starts wait for that and for their pool. */
 
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
@@ -8,12 +8,14 @@ import { UserError, withAdvice } from "../../base/errors.ts";
 import { defaultPool, storageOf } from "../../machine/model/pool-record.ts";
 import type { Name, VmRecord } from "../../machine/model/records.ts";
 import { hasVolume, isVolumeAtRest } from "../../machine/model/volume-record.ts";
-import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";
+import { getVmByUuid, listVms, secondCopyOf } from "../../machine/state/query.ts";
+import { wantsSharedPool } from "../../machine/state/shared-volumes.ts";
 import { monotonicClock, poolFiles } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms } from "./local-vms.ts";
+import { SharedMove, type SharedMoveOptions } from "./shared-move.ts";
 
-type Options = Pick<ExecutorOptions, "self" | "runs" | "pools" | "machine" | "log">;
+type Options = SharedMoveOptions & Pick<ExecutorOptions, "pools">;
 
 const pollMs = 500;
 const retry = { firstMs: 10_000, lastMs: 600_000 };
@@ -23,18 +25,22 @@ const mostInBackground = 2;
 export class VolumeMover {
   readonly #options: Options;
   readonly #vms: LocalVms;
-  readonly #onMoved: () => Promise<void>;
+  readonly #shared: SharedMove;
+  readonly #onMoved: (uuid: string) => Promise<unknown>;
   readonly #moves = new Map<string, Promise<void>>();
   /** Why the last move of a VM has failed, and the request that it was for. */
   readonly #failures = new Map<string, { readonly request: string; readonly text: string }>();
   readonly #pauses = new GrowingPauses(retry.firstMs, retry.lastMs);
   readonly #doing = new Map<string, string>();
   readonly #stopped = new AbortController();
+  /** The uuids of the own VMs whose shared volumes should be in another pool. Null until they are searched again. */
+  #leavingShared: readonly string[] | null = null;
 
   /** `onMoved` resolves when the cluster has been told where the files are, or cannot be told now. */
-  constructor(options: Options, vms: LocalVms, onMoved: () => Promise<void>) {
+  constructor(options: Options, vms: LocalVms, onMoved: (uuid: string) => Promise<unknown>) {
     this.#options = options;
     this.#vms = vms;
+    this.#shared = new SharedMove(options);
     this.#onMoved = onMoved;
   }
 
@@ -63,9 +69,25 @@ export class VolumeMover {
   /** Must be called periodically for each directory. Begins a move that is due, or completes an interrupted one. */
   maintain(uuid: string): void {
     const pool = this.#targetOf(uuid);
-    const isDue = (pool !== undefined && this.#isIdle(uuid)) || poolFiles.isRelocating(this.#options.runs.of(uuid));
+    const needsRest = pool !== undefined || this.#shared.isUnsettled(uuid);
+    const isDue = (needsRest && this.#isIdle(uuid)) || poolFiles.isRelocating(this.#options.runs.of(uuid));
     if (isDue && this.#moves.size < mostInBackground && !this.#pauses.isPaused(this.#requestOf(uuid), monotonicClock()))
       void this.#move(uuid);
+  }
+
+  /** Must be called when VMs have changed in the state. */
+  wake(): void {
+    this.#leavingShared = null;
+  }
+
+  /** Must be called periodically. Like `maintain`, for shared volumes, whose VMs may have no directory here. */
+  maintainShared(): void {
+    const { machine, self } = this.#options;
+    if (machine().sharedPools.size === 0) return;
+    this.#leavingShared ??= listVms(machine(), self)
+      .filter(({ disk, storedIn }) => disk === "shared" && storedIn !== undefined)
+      .map(({ uuid }) => uuid);
+    for (const uuid of this.#leavingShared) this.maintain(uuid);
   }
 
   /** Precedes a fill of the second copy, whose link would keep the files in the wrong pool. */
@@ -86,7 +108,8 @@ export class VolumeMover {
       if (problem === null) break;
       await delay(pollMs, undefined, { signal: over });
     }
-    if (this.#targetOf(uuid) !== undefined) await Promise.race([this.#move(uuid), once(over, "abort")]);
+    if (this.#targetOf(uuid) !== undefined || this.#shared.isUnsettled(uuid))
+      await Promise.race([this.#move(uuid), once(over, "abort")]);
   }
 
   /** Returns the pool to which the files here should move, unless something has precedence. */
@@ -94,10 +117,18 @@ export class VolumeMover {
     const { machine, self } = this.#options;
     const vm = getVmByUuid(machine(), uuid);
     if (vm === undefined || vm.desired === "deleted" || vm.migration !== undefined) return undefined;
+    if (this.#involvesSharedPool(vm)) {
+      const isHurried = vm.storedIn?.failedOver === vm.generation && vm.desired !== "stopped";
+      return vm.owner === self && vm.storedIn !== undefined && !isHurried ? storageOf(vm.spec) : undefined;
+    }
     const isOwn = vm.owner === self && vm.storedIn?.failedOver !== vm.generation;
     if (!isOwn && secondCopyOf(machine(), uuid)?.node !== self) return undefined;
     const pool = storageOf(vm.spec);
     return (this.poolOf(uuid) ?? pool) === pool ? undefined : pool;
+  }
+
+  #involvesSharedPool({ disk, spec }: VmRecord): boolean {
+    return disk === "shared" || wantsSharedPool(this.#options.machine(), spec);
   }
 
   /** After a failure, another pool or a start of the VM is tried at once. */
@@ -127,7 +158,9 @@ export class VolumeMover {
     try {
       // What an interrupted move has left is used by no job, so a guest may run meanwhile.
       await poolFiles.endRelocation(runs.of(uuid));
-      if (pool === undefined || this.#vms.launched().includes(uuid)) return;
+      if (this.#vms.launched().includes(uuid)) return;
+      await this.#shared.settle(uuid);
+      if (pool === undefined) return;
       await this.#vms.asJob(uuid, "relocate", ({ cancelled, noteProgress }) =>
         this.#relocate(uuid, pool, cancelled, noteProgress),
       );
@@ -144,7 +177,7 @@ export class VolumeMover {
     } finally {
       this.#doing.delete(uuid);
     }
-    await this.#onMoved();
+    await this.#onMoved(uuid);
   }
 
   async #relocate(uuid: string, pool: Name, cancelled: AbortSignal, note: (bytes: number, total: number) => void) {
@@ -165,9 +198,11 @@ export class VolumeMover {
       // A copy would hide the damage of a file.
       const vm = getVmByUuid(machine(), uuid);
       if (vm?.owner === self && vm.disk === "made") await this.#vms.disks.requireIntact(uuid);
-      else if ((await this.#vms.disks.findInCopy(uuid)) !== null) throw new UserError("DISK_FAILED", "it is damaged");
+      else if (vm?.disk !== "shared" && (await this.#vms.disks.findInCopy(uuid)) !== null)
+        throw new UserError("DISK_FAILED", "it is damaged");
       const signal = AbortSignal.any([cancelled, outdated.signal, this.#stopped.signal]);
-      await poolFiles.relocate(dir, runs.of(uuid, pool).pools?.wanted() ?? null, { onBytes, signal });
+      if (vm !== undefined && this.#involvesSharedPool(vm)) await this.#shared.move(vm, pool, { onBytes, signal });
+      else await poolFiles.relocate(dir, runs.of(uuid, pool).pools?.wanted() ?? null, { onBytes, signal });
     } finally {
       clearInterval(timer);
     }

@@ -42,7 +42,8 @@ export async function beginReplacement(options: ReplacementOptions, vm: VmRecord
   }
   return () => {
     const now = requireOwnVolume(options, vm);
-    if (!hasEntry) return;
+    // The trace follows a shared volume by its writers.
+    if (!hasEntry || now.disk === "shared") return;
     trace.append(group, { event: "ReplaceDisk", vm: now.spec.name, uuid, since });
     trace.flush();
   };

@@ -7,6 +7,7 @@ import { isExpired } from "../../../machine/decisions/lease.ts";
 import { placeAtCopy } from "../../../machine/decisions/placement.ts";
 import { copyOrderLevel, levelOf } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
+import { presentPoolOf } from "../../../machine/model/pool-record.ts";
 import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
 import { copyInSync, getVm, isAlive, workerName } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
@@ -29,6 +30,8 @@ export async function giveUpVolume(
   requireVolumeLevel(parts);
   const { machine } = parts.replica;
   const vm = getVm(machine, parseWorkload("vm", request.name));
+  if (vm?.disk === "shared")
+    return `VM ${vm.spec.name} loses nothing: its disks are in the pool ${presentPoolOf(vm)}, and on no worker`;
   if (vm?.disk !== "made" && vm?.disk !== "given-up") return "";
   const { name } = vm.spec;
   const inSync = copyInSync(machine, vm)?.node;

@@ -6,7 +6,9 @@ import { hasNoProcess } from "../../../machine/decisions/vm-patch.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
 import { presentPoolOf } from "../../../machine/model/pool-record.ts";
 import type { Name, NodeId, VmRecord } from "../../../machine/model/records.ts";
-import { hasVolume } from "../../../machine/model/volume-record.ts";
+import { hasVolume, isVolumeMade } from "../../../machine/model/volume-record.ts";
+import { wantsSharedPool } from "../../../machine/state/shared-volumes.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
 
 export interface StorageMove {
   readonly storage: Name;
@@ -15,9 +17,17 @@ export interface StorageMove {
 }
 
 /** Returns the commands that move the disks on the owner, in their order. Null: the VM moves to another worker. */
-export function localMoveOf(vm: VmRecord, { storage, to, live }: StorageMove): readonly VmCommand[] | null {
+export function localMoveOf(
+  state: MachineState,
+  vm: VmRecord,
+  { storage, to, live }: StorageMove,
+): readonly VmCommand[] | null {
   const { name } = vm.spec;
   const title = titleOf(name);
+  if (live && crossesSharedPool(state, vm, storage))
+    throw new UserError("WRONG_STATE", `the disks of ${title} cannot move into or out of a Ceph pool while it runs`, {
+      next: "Leave out --live. The VM is then stopped while its disks and snapshots are copied.",
+    });
   if (to === undefined ? live : to !== vm.owner) return null;
   if (!hasVolume(vm.spec)) throw new UserError("WRONG_STATE", `${title} has no disk that could move`);
   const set = { kind: "vm-set", name, settings: { storage } } as const;
@@ -31,4 +41,9 @@ export function localMoveOf(vm: VmRecord, { storage, to, live }: StorageMove): r
       next: "Resume it or stop it first.",
     });
   return [set, { kind: "vm-restart", name, force: false }];
+}
+
+function crossesSharedPool(state: MachineState, vm: VmRecord, storage: Name): boolean {
+  const isShared = vm.disk === "shared" || wantsSharedPool(state, { storage });
+  return isShared && isVolumeMade(vm) && presentPoolOf(vm) !== storage;
 }

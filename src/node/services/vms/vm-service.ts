@@ -183,7 +183,8 @@ async function migrateVm(
   const name = parseWorkload("vm", request.name);
   const pool = request.storage === "" ? undefined : { storage: parseName(request.storage, "pool name") };
   if (pool !== undefined) requireLevel(parts, storageLevel, "disks can move to another pool");
-  const [first, last] = (pool && localMoveOf(vmNamed(parts, name), { ...pool, ...place, live: request.live })) ?? [];
+  const [first, last] =
+    (pool && localMoveOf(parts.replica.machine, vmNamed(parts, name), { ...pool, ...place, live: request.live })) ?? [];
   if (first !== undefined && last !== undefined)
     await parts.requests.execute(clientEnvelope(parts.replica.machine, first, context.caller), timeoutOf(context));
   if (first !== undefined) return changeVm(parts, request, last ?? first, context);

@@ -1,0 +1,30 @@
+/**
+ * Marks the files of a VM as a draft, while its volume is copied into them from a shared pool. They become the volume
+ * by an entry of the log. Files without the mark are never overwritten or deleted for such a move.
+ */
+
+import { existsSync } from "node:fs";
+import { mkdir, rm, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+
+import { syncDirectory } from "../../system/own-directory.ts";
+import type { RunDir } from "../driver.ts";
+
+const markPath = (dir: RunDir): string => join(dir.path, "draft");
+
+export function hasDraftMark(dir: RunDir): boolean {
+  return existsSync(markPath(dir));
+}
+
+/** Must precede the first file of the draft. */
+export async function setDraftMark(dir: RunDir): Promise<void> {
+  await mkdir(dir.path, { recursive: true, mode: 0o700 });
+  await writeFile(markPath(dir), "", { mode: 0o600 });
+  for (const directory of [dir.path, dirname(dir.path)]) await syncDirectory(directory);
+}
+
+export async function removeDraftMark(dir: RunDir): Promise<void> {
+  if (!hasDraftMark(dir)) return;
+  await rm(markPath(dir), { force: true });
+  await syncDirectory(dir.path);
+}
