@@ -97,6 +97,7 @@ import { MachinePools } from "../../vm/pools/machine-pools.ts";
 import type { CephAccess } from "../../vm/ceph/ceph-files.ts";
 import { CephRunner } from "../../vm/ceph/ceph-runner.ts";
 import { CephWatch } from "../../vm/ceph/ceph-watch.ts";
+import { hasDraftMark, removeDraftMark, setDraftMark } from "../../vm/pools/draft-mark.ts";
 import { spaceAt } from "../../vm/pools/pool-directory.ts";
 import { endRelocation, isRelocating, relocateVolume } from "../../vm/pools/volume-relocation.ts";
 import { confirmHome, hasOwnVolume, linkedPools, poolOf, unlessStalled } from "../../vm/volume-directory.ts";
@@ -471,6 +472,8 @@ export const poolFiles = {
   endRelocation,
   spaceAt,
 };
+
+export const draftMark = { isSet: hasDraftMark, set: setDraftMark, remove: removeDraftMark };
 
 /** The file of a volume or of a copy in the run directory of a VM. */
 export const volumeFiles = {

@@ -70,7 +70,9 @@ export class LocalExecutor {
     this.transfers = new VolumeTransfers(options, this.#vms);
     this.heldVolumes = new HeldVolumes(options, this.#vms);
     this.links = new CopyLinks(options, this.#vms, (event) => this.#executor.handle(event));
-    this.#mover = new VolumeMover(options, this.#vms, () => this.poolDuty.report());
+    this.#mover = new VolumeMover(options, this.#vms, (uuid) =>
+      Promise.all([this.poolDuty.report(), this.snapshotDuty.noteChange(uuid)]),
+    );
     this.#copyKeeper = new CopyKeeper(options, this.#vms, (uuid) => {
       this.#mover.requireSettled(uuid);
       return this.#keepPassedOver(uuid);
@@ -123,6 +125,7 @@ export class LocalExecutor {
   /** Must be called when the applied state has changed. */
   wake(): void {
     this.shutdown.noteStopTimeouts();
+    this.#mover.wake();
     this.#executor.wake();
   }
 

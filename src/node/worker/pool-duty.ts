@@ -72,7 +72,7 @@ export class PoolDuty {
     }
     if (monotonicClock() < this.#reviewAtMs) return;
     this.#reviewAtMs = Infinity;
-    const pauseMs = this.#options.pools.all.length === 0 ? checkEveryMs : reviewEveryMs;
+    const pauseMs = this.#hasPools() ? reviewEveryMs : checkEveryMs;
     void this.report().then(() => (this.#reviewAtMs = monotonicClock() + pauseMs));
   }
 
@@ -135,9 +135,10 @@ export class PoolDuty {
 
   /** Begins the moves that are due. Returns the files that are in another pool than the state says. */
   async #review(): Promise<readonly StoredVolume[]> {
-    const { runs, pools } = this.#options;
+    const { runs } = this.#options;
+    this.#mover.maintainShared();
     const stored: StoredVolume[] = [];
-    const uuids = (pools.all.length === 0 ? [] : await runs.list()).map(runs.uuidOf);
+    const uuids = (this.#hasPools() ? await runs.list() : []).map(runs.uuidOf);
     for (const [at, uuid] of uuids.entries()) {
       if (at % directoriesInTurn === 0) await nextTurn();
       this.#mover.maintain(uuid);
@@ -147,11 +148,16 @@ export class PoolDuty {
     return stored.slice(0, mostStoredVolumes);
   }
 
+  #hasPools(): boolean {
+    const { pools, machine } = this.#options;
+    return pools.all.length > 0 || machine().sharedPools.size > 0;
+  }
+
   #recordedPool(uuid: string): Name | undefined {
     const { machine, self } = this.#options;
     const vm = getVmByUuid(machine(), uuid);
     const copy = machine().copies.get(copyKey(uuid, self));
-    return vm?.owner === self ? presentPoolOf(vm) : copy && storageOf(copy);
+    return vm?.owner === self && vm.disk !== "shared" ? presentPoolOf(vm) : copy && storageOf(copy);
   }
 
   #described({ name, path, sizeMib, watch }: MachinePool): WorkerPool {
