@@ -7,10 +7,12 @@
 import { afterAll, expect } from "vitest";
 import { registry } from "../../src/program/registry.ts";
 import { missingProgram } from "../optional-programs.ts";
+import { missingForCeph } from "../system/ceph.ts";
 import { missingForQemu } from "../system/qemu-here.ts";
 import { useRun } from "../system/run.ts";
 import { missingForSmallMachines } from "../system/small-machine.ts";
 import { story } from "../system/story.ts";
+import { cephWork } from "./week/ceph-work.ts";
 import { audit, deleteEverything } from "./week/closing.ts";
 import { clusterWork } from "./week/cluster-work.ts";
 import { leastStretch, weekKind } from "./week/conditions.ts";
@@ -29,6 +31,8 @@ const reason =
   missingForShares() ??
   missingForSmallMachines();
 if (reason !== null) process.stdout.write(`no week is lived: ${reason}\n`);
+const lacksCeph = reason === null && missingForCeph() !== null;
+if (lacksCeph) process.stdout.write("the week has no VM in Ceph\n");
 
 const run = useRun();
 let site: Site;
@@ -46,8 +50,8 @@ step("the machines are cabled", () => {
   inspection = new Inspection(site);
 });
 
-for (const one of [...founding, ...vmWork, ...clusterWork, ...failures])
-  step(one.name, async () => {
+for (const one of [...founding, ...vmWork, ...cephWork, ...clusterWork, ...failures])
+  step.skipIf(lacksCeph && cephWork.includes(one))(one.name, async () => {
     await one.run(site, inspection);
     await inspection.after(one);
   });
@@ -60,5 +64,5 @@ step("every command has succeeded", () => {
     Object.keys(registry)
       .filter((id) => !site.given.has(id))
       .sort(),
-  ).toEqual(idsNotInWeek.toSorted());
+  ).toEqual([...idsNotInWeek, ...(lacksCeph ? ["pool:confirm"] : [])].sort());
 });

@@ -2,6 +2,7 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import { expect } from "vitest";
+import { deleteFromCeph } from "./ceph-work.ts";
 import { unexplainedIn } from "./conditions.ts";
 import { until } from "./inspection.ts";
 import type { Site } from "./site.ts";
@@ -12,6 +13,7 @@ export async function deleteEverything(site: Site): Promise<void> {
   await site.give("vm kill pc");
   await site.give("vm set db --unset protect");
   await site.give("vm delete db pc --yes --wait");
+  await deleteFromCeph(site);
   await site.give("service remove api --yes --wait");
   await site.give("network delete lan");
   await site.give("project delete shop");

@@ -3,10 +3,11 @@
 import { expect } from "vitest";
 import type { Json } from "../../system/program.ts";
 import type { SmallMachine } from "../../system/small-machine.ts";
+import { bringCephVm, takeCephVmFrom } from "./ceph-work.ts";
 import { expectKeys } from "./cluster-work.ts";
 import { stretched } from "./conditions.ts";
 import { expectNetwork, join, register } from "./founding.ts";
-import { guestsOf } from "./guests.ts";
+import { cephVm, guestsOf } from "./guests.ts";
 import { until } from "./inspection.ts";
 import { leaseKillsIn } from "./living-daemons.ts";
 import type { Site } from "./site.ts";
@@ -21,6 +22,7 @@ const guestsOn = (site: Site, { name }: SmallMachine): readonly string[] =>
   guestsOf(site).flatMap(({ vm, machine }) => (machine === name ? [vm] : []));
 
 async function reboot(site: Site, machine: SmallMachine): Promise<void> {
+  await takeCephVmFrom(site, machine.name);
   site.living.remove(machine.name);
   await until("the node may stop", () => site.give("node stop --safely", machine));
   if (guestsOn(site, machine).length > 0) await endVms(site, machine);
@@ -31,7 +33,8 @@ async function reboot(site: Site, machine: SmallMachine): Promise<void> {
 
 /** Until a worker has found that its guests have ended, the records say what ran before. */
 function guestsRun(site: Site): Promise<void> {
-  return until("both guests run", async () => expect(guestsOf(site)).toMatchObject([{ vm: "db" }, { vm: "pc" }]));
+  const vms = ["db", "pc", ...(site.ceph === null ? [] : [cephVm])];
+  return until("all guests run", async () => expect(guestsOf(site).map(({ vm }) => vm)).toEqual(vms));
 }
 
 /** A bound VM outlives its daemon. `pc` does not listen to a request to shut down. */
@@ -66,9 +69,11 @@ async function rebootOwner(site: Site): Promise<void> {
   expect(await site.give("cluster balance --dry-run")).toMatchObject({ moved: 0 });
 }
 
-/** Brings `pc` to the machine of `db`, so that one failure hits a bound VM and one with a lease. */
+/** Brings all VMs to the machine of `db`, so that one failure hits a bound VM and those with a lease. */
 async function gather(site: Site): Promise<void> {
-  await bringPc(site, await ownerOf(site, "db"));
+  const machine = await ownerOf(site, "db");
+  await bringPc(site, machine);
+  await bringCephVm(site, machine.name);
 }
 
 async function bringPc(site: Site, { name }: SmallMachine): Promise<void> {
@@ -160,6 +165,7 @@ async function visit(site: Site): Promise<void> {
 async function backUpAgain(site: Site): Promise<void> {
   await runSchedule(site);
   expect(await site.give("backup test db")).toMatchObject({ vm: "db" });
+  if (site.ceph !== null) expect(await site.give(`backup test ${cephVm}`)).toMatchObject({ vm: cephVm });
   await site.give("backup prune nightly --keep 1 --yes");
   await site.give("cluster backup by-hand/site.backup");
   const place = `--data-dir ${site.path("restored")} --id r1 --address 192.0.2.9:7100`;
@@ -169,13 +175,13 @@ async function backUpAgain(site: Site): Promise<void> {
 export const failures: readonly Step[] = [
   { name: "the machine of a second copy reboots", run: rebootCopy, boots: ["pc"] },
   { name: "the machine of a bound VM reboots", run: rebootThird, boots: ["pc"] },
-  { name: "the machine of a VM is drained and reboots", run: rebootOwner, boots: ["db", "pc"] },
-  { name: "both VMs come to one machine", run: gather, boots: ["pc"] },
-  { name: "this machine is cut off", run: cutOff, boots: ["db"] },
+  { name: "the machine of a VM is drained and reboots", run: rebootOwner, boots: ["db", "pc", cephVm] },
+  { name: "all VMs come to one machine", run: gather, boots: ["pc"] },
+  { name: "this machine is cut off", run: cutOff, boots: ["db", cephVm] },
   { name: "it is connected again", run: reconnect },
-  { name: "the site loses its power", run: cutPower, boots: ["db", "pc"] },
-  { name: "both VMs come to one machine again", run: gather, boots: ["pc"] },
-  { name: "this machine dies", run: die, boots: ["db", "pc"] },
+  { name: "the site loses its power", run: cutPower, boots: ["db", "pc", cephVm] },
+  { name: "all VMs come to one machine again", run: gather, boots: ["pc"] },
+  { name: "this machine dies", run: die, boots: ["db", "pc", cephVm] },
   { name: "a new machine replaces it", run: replace, boots: ["pc"], losesLines: true },
   { name: "two more machines join and leave", run: visit, losesLines: true },
   { name: "the schedule still makes backups that boot", run: backUpAgain, losesLines: true },

@@ -1,6 +1,7 @@
 /**
- * The two guests of the week. `db` is a Linux with a web server that keeps a diary on its disks. `pc` is only a boot
- * loader, so it starts at little cost; it is there for what only VMs with a disk image can do.
+ * The guests of the week. `db` is a Linux with a web server that keeps a diary on its disks. `pc` is only a boot
+ * loader, so it starts at little cost; it is there for what only VMs with a disk image can do. The VM in
+ * Ceph has the Linux of `db`.
  */
 
 import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -36,6 +37,8 @@ interface Guest {
   readonly machine: string;
   readonly pid: number;
 }
+
+export const cephVm = "vault";
 
 export const pcDisk = echoDisk("\r\npc login: ");
 /** Its place in the volume, behind the state of the TPM. */

@@ -7,7 +7,7 @@ import { eventually, isFinal } from "../../system/eventually.ts";
 import type { Json } from "../../system/program.ts";
 import type { SmallMachine } from "../../system/small-machine.ts";
 import { stretched, unexplainedIn } from "./conditions.ts";
-import { guestsOf, pcDisk, pcDiskOffset } from "./guests.ts";
+import { cephVm, guestsOf, pcDisk, pcDiskOffset } from "./guests.ts";
 import { type Site, waitMs } from "./site.ts";
 
 const addresses = { db: "10.100.0.2", pc: "10.100.0.3" } as const;
@@ -19,7 +19,7 @@ type Vm = (typeof vms)[number];
 /** What a step may change. All else must stay as it was. */
 export interface Changes {
   /** The VMs that may boot again. */
-  readonly boots?: readonly Vm[];
+  readonly boots?: readonly (Vm | typeof cephVm)[];
   readonly settings?: true;
   /** Members have left with the last lines of their traces. */
   readonly losesLines?: true;
@@ -46,12 +46,16 @@ const textsIn = (file: Buffer): readonly string[] =>
     file.toString("latin1", mib << 20, (mib << 20) + 32 * 1024).replaceAll("\0", ""),
   );
 
+const diaryText = (entries: number): string => Array.from({ length: entries }, (_, at) => `entry-${at};`).join("");
+
 export class Inspection {
   /** The number of entries that `db` has flushed to its diary. */
   entries = 0;
+  /** The same for the VM in Ceph. */
+  cephEntries = 0;
   readonly #site: Site;
   #settings: Json = null;
-  #boots: Partial<Record<Vm, unknown>> = {};
+  #boots: Partial<Record<Vm | typeof cephVm, unknown>> = {};
 
   constructor(site: Site) {
     this.#site = site;
@@ -61,12 +65,13 @@ export class Inspection {
     const statuses = await until("the VMs are well", () => this.#statuses());
     const written = this.#site.absent === null ? this.#site.members.map((machine) => this.#lastLine(machine)) : [];
     const bootId = await this.#diary();
+    const cephBootId = this.#site.ceph === null ? undefined : await this.#cephDiary();
     // On a busy machine, a copy may fall behind at any time. It must then catch up.
     await until("each copy has the data", async () => this.#copies(statuses));
     await until("cluster health says what is the case", () => this.#health());
 
-    const now = { db: bootId, pc: guestsOf(this.#site).find(({ vm }) => vm === "pc")?.pid };
-    for (const vm of vms.filter((name) => !boots.includes(name)))
+    const now = { db: bootId, pc: guestsOf(this.#site).find(({ vm }) => vm === "pc")?.pid, [cephVm]: cephBootId };
+    for (const vm of ([...vms, cephVm] as const).filter((name) => !boots.includes(name)))
       expect(now[vm], `${vm} has not booted again`).toBe(this.#boots[vm]);
     this.#boots = now;
 
@@ -120,8 +125,23 @@ export class Inspection {
     return expectDiary(present[0]!, `?${this.entries++}`);
   }
 
+  /** Adds an entry to the diary of the VM in Ceph, which must have all former ones. Returns the id of the boot. */
+  async #cephDiary(): Promise<string> {
+    const site = this.#site;
+    const command = `vm exec ${cephVm} -- env QUERY_STRING=${this.cephEntries++} /www/cgi-bin/diary`;
+    const stdout = await until("the VM in Ceph answers", async (): Promise<string> => {
+      const ownerName = expect.toBeOneOf(site.present.map(({ name }) => name));
+      expect(await site.give(`vm status ${cephVm} --consistent`)).toMatchObject({ observed: "running", ownerName });
+      return (await site.give(command)).stdout;
+    });
+    const [bootId = "", , ...disks] = stdout.slice(stdout.indexOf("\r\n\r\n") + 4).split("\n");
+    const text = diaryText(this.cephEntries);
+    expect(disks, "the diary in Ceph").toEqual([text, text, ""]);
+    return bootId;
+  }
+
   get #text(): string {
-    return Array.from({ length: this.entries }, (_, at) => `entry-${at};`).join("");
+    return diaryText(this.entries);
   }
 
   #copies(statuses: Record<Vm, Json>): void {

@@ -3,6 +3,7 @@
 import { type ChildProcess, execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { findCommand } from "../../../src/program/program.ts";
+import type { CephPlace, TestCeph } from "../../system/ceph.ts";
 import { makeNetwork } from "../../system/machine-network.ts";
 import { type Json, type Outcome, blixard, succeeded } from "../../system/program.ts";
 import { SmallMachine } from "../../system/small-machine.ts";
@@ -24,6 +25,8 @@ export class Site {
   readonly directory: string;
   readonly machines: readonly SmallMachine[];
   readonly workstation: Workstation;
+  /** The network namespace and the address of the workstation. */
+  readonly desk: CephPlace;
   readonly living: LivingDaemons;
   /** The ids of the commands that have succeeded. */
   readonly given = new Set<string>();
@@ -31,6 +34,8 @@ export class Site {
   members: readonly SmallMachine[];
   /** The member that is off or cut off. */
   absent: SmallMachine | null = null;
+  /** It runs on the workstation, which never fails. */
+  ceph: TestCeph | null = null;
   readonly #conditions: Conditions;
   readonly #prefix = `blixard-week-${process.pid}`;
   readonly #removeNetwork: () => void;
@@ -46,6 +51,7 @@ export class Site {
     this.#removeNetwork = makeNetwork({ ...hosts, [desk]: deskHost });
     this.members = this.machines.slice(0, 3);
     this.workstation = new Workstation(desk, directory);
+    this.desk = { network: desk, host: deskHost };
     this.living = new LivingDaemons(directory);
     this.#conditions = new Conditions(directory);
   }
@@ -157,6 +163,7 @@ export class Site {
     this.#conditions.end();
     this.workstation.end();
     await Promise.all(this.machines.map((machine) => machine.switchOff()));
+    await this.ceph?.end();
     this.#removeNetwork();
   }
 }

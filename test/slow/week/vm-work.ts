@@ -98,7 +98,7 @@ async function changeStoppedVms(site: Site, inspection: Inspection): Promise<voi
 
 export async function runSchedule(site: Site): Promise<void> {
   const { backups } = await site.give("backup run nightly --wait");
-  expect(backups.map(({ state }: Json) => state)).toEqual(["done", "done", "done"]);
+  expect(backups.map(({ state }: Json) => state)).toEqual(Array(site.ceph === null ? 3 : 4).fill("done"));
 }
 
 let entriesInBackup = 0;
