@@ -40,7 +40,15 @@ export function newCephKey(): string {
 
 export type CephServer = "mon" | "osd" | "mgr";
 
+export interface CephPlace {
+  /** The name of a network namespace that the test has made. */
+  readonly network: string;
+  readonly host: string;
+}
+
 export interface CephOptions {
+  /** Default: loopback. `runner` does not reach another place. */
+  readonly place?: CephPlace;
   /** The size of the OSD, which is a sparse file. Default: 4 GiB. */
   readonly sizeMib?: number;
   /** Only with a manager does Ceph know its free space. It needs `ceph-mgr`. */
@@ -71,7 +79,10 @@ export class TestCeph {
 
   /** Resolves when the pool takes writes. Call `end` in `afterAll`. */
   static async start(options: CephOptions = {}): Promise<TestCeph> {
-    const ceph = new TestCeph(await freeAddress(), options);
+    const ceph = new TestCeph(
+      options.place === undefined ? await freeAddress() : `${options.place.host}:3300`,
+      options,
+    );
     try {
       await ceph.#found();
       return ceph;
@@ -101,7 +112,7 @@ export class TestCeph {
   async admin(program: string, ...args: readonly string[]): Promise<string> {
     const env = { PATH: process.env["PATH"], CEPH_CONF: this.adminConfigFile };
     const options = { cwd: this.directory, env, timeout: patienceMs, maxBuffer: 2 ** 28 };
-    return (await promisify(execFile)(program, args, options)).stdout;
+    return (await promisify(execFile)(...this.#inPlace(program, args), options)).stdout;
   }
 
   /** Returns the blocklisted addresses, each with the time at which its entry ends. */
@@ -173,10 +184,18 @@ export class TestCeph {
     return this.#options.hasManager === true ? ["mon", "osd", "mgr"] : ["mon", "osd"];
   }
 
+  #inPlace(program: string, args: readonly string[]): [string, readonly string[]] {
+    const { place } = this.#options;
+    return place === undefined ? [program, args] : ["nsenter", [`--net=/run/netns/${place.network}`, program, ...args]];
+  }
+
   #launch(name: CephServer): void {
     const args = ["-f", "-c", this.adminConfigFile, "-i", name === "osd" ? "0" : "a"];
     const env = { PATH: process.env["PATH"] };
-    this.#servers.set(name, spawn(`ceph-${name}`, args, { cwd: this.directory, env, stdio: "ignore" }));
+    this.#servers.set(
+      name,
+      spawn(...this.#inPlace(`ceph-${name}`, args), { cwd: this.directory, env, stdio: "ignore" }),
+    );
   }
 
   async #found(): Promise<void> {
@@ -208,11 +227,12 @@ export class TestCeph {
     writeFileSync(this.keyringFile, keyringText(this.user, this.key));
     const client = `[global]\n\tfsid = ${this.fsid}\n\tmon_host = [v2:${this.monitor}]\n`;
     writeFileSync(this.configFile, client);
-    writeFileSync(this.adminConfigFile, client + serverSettings(this.directory, this.#options.sizeMib ?? 4_096));
+    writeFileSync(this.adminConfigFile, client + serverSettings(this.directory, this.#options));
   }
 }
 
-function serverSettings(directory: string, sizeMib: number): string {
+function serverSettings(directory: string, { sizeMib = 4_096, place }: CephOptions): string {
+  const host = place?.host ?? "127.0.0.1";
   return `keyring = ${directory}/keyring
 run_dir = ${directory}
 crash_dir = ${directory}
@@ -237,14 +257,14 @@ mgr_module_path = ${directory}/mgr
 mgr_stats_period = 1
 mgr_tick_period = 1
 [osd]
-public_addr = 127.0.0.1
-cluster_addr = 127.0.0.1
+public_addr = ${host}
+cluster_addr = ${host}
 osd_op_num_shards = 1
 osd_heartbeat_interval = 1
 osd_mon_report_interval = 1
 osd_mclock_skip_benchmark = true
 [mgr]
-public_addr = 127.0.0.1
+public_addr = ${host}
 [client]
 log_file =
 `;
