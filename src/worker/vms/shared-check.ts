@@ -13,6 +13,7 @@ import { log, request, RequestFailed, sleep, watchOnce } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
 import { accessibleRow, beginTurn, commit, dropDraft, fence, hasProcess, holdingImage } from "./writers.ts";
 import { ownAddresses, releaseEnded, resolveDoubt, traceImage } from "./writers.ts";
+import { isVolumeAtRest } from "../../machine/model/volume-record.ts";
 
 /** A draft is dropped if nothing has written it for this time, because its client has gone. */
 const idleDraftMs = 3_600_000;
@@ -25,13 +26,13 @@ export function checkSharedVolumes(worker: Worker): void {
   const { machine, options, heldImages } = worker;
   forgetWaits(worker);
   if (machine.sharedVolumes.size === 0) return;
-  for (const volume of volumesWrittenBy(machine, options.self)) {
-    const { image, uuid, pool } = volume;
-    if (heldImages.has(image) || !isConfirmed(machine, pool)) continue;
-    if (!hasProcess(worker, uuid)) inBackground(worker, image, () => holding(worker, image, releaseEnded));
-    else if (lostWriters(worker, volume).length > 0)
-      inBackground(worker, image, () => holding(worker, image, fenceLost));
-  }
+  for (const { image, uuid, pool } of volumesWrittenBy(machine, options.self))
+    if (!heldImages.has(image) && isConfirmed(machine, pool) && !hasProcess(worker, uuid))
+      inBackground(worker, image, () => holding(worker, image, releaseEnded));
+  const lost = [...machine.writtenImages.keys()].filter((node) => isGone(machine, node)).sort();
+  for (const volume of lost.flatMap((node) => volumesWrittenBy(machine, node)))
+    if (!heldImages.has(volume.image) && lostWriters(worker, volume).length > 0)
+      inBackground(worker, volume.image, () => holding(worker, volume.image, fenceLost));
   const unsettled = unsettledVolumes(machine);
   forgetDrafts(worker);
   for (const { image } of unsettled.filter((volume) => isAbandoned(worker, volume)))
@@ -86,11 +87,15 @@ function* deleteImage(worker: Worker, image: string): Steps {
   log(worker, "info", "a volume in Ceph was deleted, as the cluster allowed", { image, pool: volume.pool });
 }
 
-/** The other side of a live migration never writes again. But if it hangs, it may hold the lock of the image. */
+/**
+ * Returns the writers on lost workers that no start will fence soon. One could change the disks of a VM that counts as
+ * stopped. The other side of a live migration never writes again, but it may hold the lock of the image.
+ */
 function lostWriters({ machine, options, processes }: Worker, volume: SharedVolumeRecord): readonly string[] {
   const vm = getVmByUuid(machine, volume.uuid);
   const isOwn = vm?.owner === options.self && vm.sharedImage === volume.image && vm.migration === undefined;
-  if (!isOwn || processes.get(volume.uuid)?.held !== null || volume.isInDoubt === true) return [];
+  if (!isOwn || volume.isInDoubt === true || !isConfirmed(machine, volume.pool)) return [];
+  if (processes.get(volume.uuid)?.held !== null && !isVolumeAtRest(vm)) return [];
   const lost = unfencedWriters(volume).filter(({ node }) => node !== options.self && isGone(machine, node));
   return lost.map(({ address }) => address);
 }

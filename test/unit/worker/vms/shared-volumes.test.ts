@@ -249,6 +249,14 @@ describe("the end of a writer", () => {
     expect(scenario.cluster.volume.writers).toEqual([]);
   });
 
+  test("on a lost worker is enforced by a fence, also if the VM is not to run", () => {
+    const scenario = new SharedScenario("n2").withGuestOnN1();
+    scenario.log.accept({ kind: "vm-stop", name: db, force: false });
+    scenario.cluster.failOver();
+    expect(scenario.changed()).toEqual(fence);
+    expect(scenario.pass(60_000)).toEqual([]);
+  });
+
   test("that is not certain leads to a fence before the next start", () => {
     const scenario = running();
     scenario.held.add("confirm-end");
