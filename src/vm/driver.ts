@@ -229,8 +229,6 @@ export interface VmAdmission {
   readonly isAdmitted: boolean;
   /** Waits until the process has opened the volume. Returns its number of connections, which never changes. */
   connections(): Promise<number>;
-  /** Returns the addresses with which it was admitted, or null. */
-  addresses(): Promise<readonly string[] | null>;
   /** The cluster must have committed these addresses. The guest runs from `VmHandle.resume` on. */
   admit(addresses: readonly string[]): Promise<void>;
 }

@@ -4,6 +4,7 @@ import { atNode, UserError } from "../../base/errors.ts";
 import { briefMs, hangMs, within } from "../../base/time-limits.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { DriverName } from "../../machine/model/records.ts";
+import type { SharedVolumeRecord } from "../../machine/model/shared-volume-record.ts";
 import { portNic } from "../../machine/model/nic.ts";
 import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
 import type { Executor } from "../../shell/executor.ts";
@@ -11,7 +12,8 @@ import type { Grant, JobRequest } from "../../shell/job-grants.ts";
 import type { JobKind } from "../../worker/vms/job-table.ts";
 import type { VmDriver, VmHandle } from "../../vm/driver.ts";
 import type { ProbeOnce, Reach } from "../../vm/health-probe.ts";
-import type { FoundVm, Request, Result } from "../../worker/vms/event.ts";
+import type { VolumeHome } from "../../vm/volume-choice.ts";
+import type { FoundVm, Request, Result, SharedRequest } from "../../worker/vms/event.ts";
 import {
   endOfConsole,
   endReason,
@@ -20,6 +22,7 @@ import {
   readScrubProgress,
   snapshotFiles,
   startedMs,
+  volumeOf,
 } from "../host/concrete.ts";
 import type { VmHere } from "../peers.ts";
 import { BridgeChecks } from "./bridge-checks.ts";
@@ -47,9 +50,10 @@ type LocalRequest = Exclude<
   | { kind: "catch-up" | "submit" | "bring-image" | "fetch-memory" | "send-memory" | "mirror-volume" | "copy-volume" }
   | { kind: "link-copy" | "join-copy" | "fill-copy" | "watch-link" | "unlink-copy" | "keep-image" | "bring-cd" }
   | { kind: "await-pool" }
+  | SharedRequest
 >;
 
-type LocalVmsOptions = DiskCheckOptions & Pick<ExecutorOptions, "drivers" | "networks">;
+type LocalVmsOptions = DiskCheckOptions & Pick<ExecutorOptions, "drivers" | "networks" | "sharedVolumes">;
 
 /** What a job may do with the process beyond `WatchedVm`. */
 interface Powers {
@@ -60,7 +64,7 @@ interface Powers {
   readonly shutdown: "stop";
 }
 
-/** What may be used of a process without a grant. Only requests of the worker use `memory` and `link`. */
+/** What may be used of a process without a grant. Only requests of the worker use `memory`, `link` and `admission`. */
 export type WatchedVm = Omit<VmHandle, Powers[keyof Powers] | "pause" | "resume" | "renew" | "close">;
 export type GuestConsole = Pick<VmHandle, Powers["console"]>;
 
@@ -193,11 +197,17 @@ export class LocalVms {
 
   async perform(request: LocalRequest): Promise<Result> {
     const { runs } = this.#options;
+    if (request.kind === "make-volume" && request.volume !== undefined)
+      return void (await this.#driver(request.spec.driver).makeVolume(request.spec, this.#directoryFor(request)));
+    if (request.kind === "check-volume" && request.volume !== undefined)
+      return void (await volumeOf(this.#directoryFor(request)).fit(request.spec));
     // A launch must be known at once, because a renewal may follow it.
     if (request.kind === "launch") return this.#launch(request);
     // The other requests that use the volume belong to a job that keeps the link from changing.
-    if (request.kind === "resume") await this.endCopyServer(request.uuid);
-    else if (usesVolume(request)) await runs.copyServer(runs.of(request.uuid)).end();
+    // A guest on a shared volume has no link, and is first resumed within such a job.
+    if (request.kind === "resume") {
+      if (this.#handles.get(request.uuid)?.admission === undefined) await this.endCopyServer(request.uuid);
+    } else if (usesVolume(request)) await runs.copyServer(runs.of(request.uuid)).end();
     switch (request.kind) {
       case "list-directories":
         return this.directories();
@@ -295,10 +305,16 @@ export class LocalVms {
     return driver;
   }
 
+  /** Work on a shared volume stays with it, also if the state names another one meanwhile, or none. */
+  #directoryFor({ uuid, volume }: { readonly uuid: string; readonly volume?: SharedVolumeRecord }): VolumeHome {
+    const { runs, sharedVolumes } = this.#options;
+    return volume === undefined ? runs.of(uuid) : { ...runs.of(uuid), sharedVolume: () => sharedVolumes.store(volume) };
+  }
+
   async #launch(request: Extract<Request, { kind: "launch" }>): Promise<{ readonly launchedMs: number }> {
     const { uuid, spec, generation, leaseUntilMs, waits, linkedSince } = request;
     const { runs, networks } = this.#options;
-    const dir = runs.of(uuid);
+    const dir = this.#directoryFor(request);
     const isInNetwork = portNic(spec) !== undefined;
     const launch = { driver: this.#driver(spec.driver), untilMs: leaseUntilMs };
     this.#launches.set(uuid, launch);
@@ -340,7 +356,8 @@ export class LocalVms {
       const { name, generation, pid } = found.handle.identity;
       const isFree = await runs.isFree(dir);
       const hasLink = found.handle.link?.exists === true;
-      return { kind: "running", name, generation, pid, launchedMs: this.#add(found.handle), isFree, hasLink };
+      const isHeld = found.handle.admission?.isAdmitted === false;
+      return { kind: "running", name, generation, pid, launchedMs: this.#add(found.handle), isFree, hasLink, isHeld };
     }
     return reasons.length === 0 ? { kind: "absent" } : { kind: "foreign", reasons: reasons.join("; ") };
   }

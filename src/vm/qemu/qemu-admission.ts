@@ -8,10 +8,11 @@ import { existsSync } from "node:fs";
 import { appendFile } from "node:fs/promises";
 import { join } from "node:path";
 
+import { UserError } from "../../base/errors.ts";
 import type { RunDir, VmAdmission, VmIdentity } from "../driver.ts";
 import { readTail } from "../log-tail.ts";
-import { readJson, writeJson } from "../run-directory.ts";
-import { signalKnown } from "../vm-process.ts";
+import { readExit, readJson, uuidOf, writeJson } from "../run-directory.ts";
+import { findVmProcess, isRunning, signalKnown } from "../vm-process.ts";
 import type { QmpEvent } from "./qmp-client.ts";
 import type { AskQemu } from "./qmp-commands.ts";
 
@@ -33,6 +34,16 @@ export function awaitAdmission(dir: RunDir, connections: number): Promise<void> 
 /** Whether the last QEMU of this directory was started on a shared volume. */
 export function usesSharedVolume(dir: RunDir): boolean {
   return existsSync(join(dir.path, files.awaited));
+}
+
+/** Returns the addresses of the last QEMU if it has closed its volume in order. Throws if it may still run. */
+export async function closedAddresses(dir: RunDir): Promise<readonly string[]> {
+  const alive = findVmProcess(uuidOf(dir), dir.path);
+  if (alive !== null) throw new UserError("WRONG_STATE", `the VM still runs as process ${alive.pid}`);
+  // QEMU exits with 0 only after all its requests have ended.
+  if ((await readExit(dir))?.code !== 0) return [];
+  const { addresses } = (await readJson(dir, files.admitted)) ?? {};
+  return Array.isArray(addresses) ? addresses.map(String) : [];
 }
 
 export class QemuAdmission implements VmAdmission {
@@ -60,12 +71,9 @@ export class QemuAdmission implements VmAdmission {
     return Number((await readJson(this.#dir, files.awaited))?.["connections"]);
   }
 
-  async addresses(): Promise<readonly string[] | null> {
-    const { addresses } = (await readJson(this.#dir, files.admitted)) ?? {};
-    return Array.isArray(addresses) ? addresses.map(String) : null;
-  }
-
   async admit(addresses: readonly string[]): Promise<void> {
+    // The directory may have the next process by now.
+    if (!isRunning(this.#process)) throw new UserError("WRONG_STATE", "its process has ended");
     await writeJson(this.#dir, files.admitted, { addresses });
     this.#isAdmitted = true;
   }

@@ -1,4 +1,4 @@
-/** The QEMU driver on an image in Ceph (row D9). The test takes the steps of the worker, and of its next daemon. */
+/** The QEMU driver on an image in Ceph (row D7). The test takes the steps of the worker, and of its next daemon. */
 
 import { randomUUID } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -10,6 +10,7 @@ import type { VmSpec } from "../../../src/machine/model/records.ts";
 import { withLargerRange, withNewDisk } from "../../../src/machine/model/vm-disks.ts";
 import { disksOf, withNvramBehind } from "../../../src/machine/model/volume-layout.ts";
 import { makeNamespace } from "../../../src/vm/ceph/ceph-operations.ts";
+import { hasServerHere } from "../../../src/vm/ceph/ceph-servers.ts";
 import { findAddresses } from "../../../src/vm/ceph/image-client.ts";
 import type { ImageRecord } from "../../../src/vm/ceph/image-record.ts";
 import { RbdImage } from "../../../src/vm/ceph/rbd-image.ts";
@@ -18,15 +19,17 @@ import { ownPath } from "../../../src/vm/confined-directory.ts";
 import type { VmHandle } from "../../../src/vm/driver.ts";
 import { endReason } from "../../../src/vm/end-reason.ts";
 import { processDriver } from "../../../src/vm/process-driver.ts";
+import { closedAddresses } from "../../../src/vm/qemu/qemu-admission.ts";
 import { rangeNode } from "../../../src/vm/qemu/qemu-arguments.ts";
 import { QemuDisks } from "../../../src/vm/qemu/qemu-disks.ts";
-import { qemuDriver } from "../../../src/vm/qemu/qemu-driver.ts";
+import { qemuDriver, type QemuDriverOptions } from "../../../src/vm/qemu/qemu-driver.ts";
 import { QmpClient } from "../../../src/vm/qemu/qmp-client.ts";
 import { type AskQemu, Qmp } from "../../../src/vm/qemu/qmp-commands.ts";
 import { findSwtpm } from "../../../src/vm/qemu/tpm.ts";
+import { readIsolation } from "../../../src/vm/run-directory.ts";
 import type { VolumeHome } from "../../../src/vm/volume-choice.ts";
 import { bootDisk, journalDisk, journalOn } from "../boot-disk.ts";
-import { eventsIn, OpenedImage, roundsIn } from "../ceph-vm.ts";
+import { argumentsOf, eventsIn, OpenedImage, roundsIn } from "../ceph-vm.ts";
 import { missingForCeph, TestCeph } from "../ceph.ts";
 import { eventually } from "../eventually.ts";
 import { endProcessesIn } from "../own-processes.ts";
@@ -39,7 +42,8 @@ const pc = { name: "db", driver: "qemu", cpus: 1, memoryMib: 32, diskMib: 1, ima
 const unlinked = { enlarge: (_bytes: number, work: () => Promise<void>) => work().then(() => true) };
 let ceph: TestCeph;
 
-const newDriver = () => qemuDriver({ cacheDirectory: join(ceph.directory, "images"), confines: () => true });
+const newDriver = (more: Partial<QemuDriverOptions> = {}) =>
+  qemuDriver({ cacheDirectory: join(ceph.directory, "images"), confines: () => true, ...more });
 
 class Vm {
   readonly uuid = randomUUID();
@@ -50,13 +54,13 @@ class Vm {
   handle!: VmHandle;
   opened!: OpenedImage;
 
-  static async start(spec: VmSpec, disk: Buffer): Promise<Vm> {
+  static async start(spec: VmSpec, disk: Buffer, options?: Partial<QemuDriverOptions>): Promise<Vm> {
     const vm = new Vm();
     const file = join(ceph.directory, "first.raw");
     writeFileSync(file, Buffer.concat([disk], spec.diskMib * mebibyte));
     await makeNamespace(vm.image.ceph, vm.image.name.namespace);
     await ceph.admin("rbd", "import", "--no-progress", file, vm.image.spec);
-    vm.handle = await newDriver().start(spec, vm.uuid, 1, vm.dir);
+    vm.handle = await newDriver(options).start(spec, vm.uuid, 1, vm.dir);
     onTestFinished(async () => {
       vm.handle.close();
       await endProcessesIn(vm.dir.path);
@@ -103,7 +107,7 @@ describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("QEMU on Ceph",
     expect(await vm.addresses()).toEqual(addresses);
     await vm.handle.admission?.admit(addresses);
     await vm.adopt();
-    expect(await vm.handle.admission?.addresses()).toEqual(addresses);
+    await expect(closedAddresses(vm.dir)).rejects.toThrow(/still runs/);
     expect(eventsIn(vm.dir.path)).not.toContain("RESUME");
     expect((await vm.opened.content()).equals(journalDisk())).toBe(true);
 
@@ -128,6 +132,7 @@ describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("QEMU on Ceph",
     const resumed = vm.handle.resume(waitMs).catch(() => undefined);
     expect(await endReason(vm.dir, await vm.handle.ended)).toMatch(/Ceph has put it on its blocklist/);
     await resumed;
+    expect(await closedAddresses(vm.dir)).toEqual([]);
     expect(eventsIn(vm.dir.path).match(/RESUME/g)).toHaveLength(1);
   });
 
@@ -198,6 +203,14 @@ describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("QEMU on Ceph",
     expect((await vm.opened.content()).at(-1)).toBe(255);
     await new QemuDisks(vm.dir, qmp, unlinked).fit({ ...spec, disks: disksOf(kept) });
     expect((await vm.opened.content()).equals(Buffer.concat([content, Buffer.alloc(8 * mebibyte)]))).toBe(true);
+  });
+
+  test("on a machine with a server of Ceph, QEMU reaches it, and a guest on the user network is isolated", async () => {
+    const options = { guestAccess: true, isServedHere: () => hasServerHere(ceph.runner()) };
+    const vm = await Vm.start(pc, journalDisk(), options);
+    await vm.run();
+    expect(readIsolation(vm.dir)).toMatch(/also a server of its Ceph/);
+    expect(argumentsOf(vm.handle.identity.pid)).toContainEqual(expect.stringMatching(/^user,.*restrict=on/));
   });
 
   test("a driver other than QEMU is refused", async () => {
