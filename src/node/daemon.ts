@@ -167,9 +167,9 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const images = new LocalImages({ ...node, store: openImageStore(config), requests, log: log.for("images") });
   const qemu = new LocalQemu({ ...node, requests, describe: qemuDescriber(), log: log.for("qemu") });
   const confines = (): boolean => levelOf(node.machine()) >= confinementLevel;
-  const { drivers, probes } = await probedDrivers(config, images, qemu, confines, log.for("qemu"));
-  const pools = await openPools(config, log.for("disks"));
   const cephPools = new CephPools({ ...node, dataDir: config.dataDir });
+  const { drivers, probes } = await probedDrivers(config, { images, qemu, cephPools }, confines, log.for("qemu"));
+  const pools = await openPools(config, log.for("disks"));
   const sharedVolumes: SharedVolumes = new SharedVolumes({
     ...node,
     dataDir: config.dataDir,
@@ -359,8 +359,7 @@ function networksOf(node: LoadedNode, requests: Requests, confines: () => boolea
 
 async function probedDrivers(
   config: DaemonConfig,
-  images: LocalImages,
-  qemu: LocalQemu,
+  { images, qemu, cephPools }: { images: LocalImages; qemu: LocalQemu; cephPools: CephPools },
   confines: () => boolean,
   log: Log,
 ) {
@@ -369,6 +368,7 @@ async function probedDrivers(
     cds: images.cdPath.bind(images),
     models: qemu.modelFor.bind(qemu),
     extras: qemu.extrasFor.bind(qemu),
+    isServedHere: (uuid) => cephPools.servesHere(uuid),
     warn: (vm, problem) => log.warn("the guest may not boot", { vm, problem }),
     confines,
   });

@@ -222,7 +222,7 @@ export function openTrace(
 /** Creates the VM drivers. */
 export async function openDrivers(
   config: Pick<DaemonConfig, "dataDir" | "programUser" | "isolateGuests">,
-  sources: Pick<QemuDriverOptions, "images" | "cds" | "models" | "extras" | "warn" | "confines">,
+  sources: Pick<QemuDriverOptions, "images" | "cds" | "models" | "extras" | "warn" | "confines" | "isServedHere">,
 ): Promise<ReadonlyMap<DriverName, VmDriver>> {
   const user = config.programUser === null ? null : await findProgramUser(config.programUser);
   return new Map<DriverName, VmDriver>([
@@ -332,6 +332,10 @@ export function watchCeph(ceph: CephRunner): CephWatch {
   return new CephWatch(ceph, monotonicClock);
 }
 
+export { findAddresses } from "../../vm/ceph/image-client.ts";
+export { closedAddresses } from "../../vm/qemu/qemu-admission.ts";
+export { hasServerHere } from "../../vm/ceph/ceph-servers.ts";
+export { probeTimeoutMs, tryWrite } from "../../vm/ceph/ceph-probe.ts";
 export { accessProblem, examineCeph } from "../../vm/ceph/ceph-trial.ts";
 
 export function openPools({ dataDir }: Pick<DaemonConfig, "dataDir">, log: Log): Promise<MachinePools> {

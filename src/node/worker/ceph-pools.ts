@@ -7,12 +7,13 @@ import { join } from "node:path";
 import { UserError } from "../../base/errors.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { SharedPoolSettings } from "../../machine/model/shared-pool-record.ts";
-import { listSharedPools } from "../../machine/state/shared-volumes.ts";
+import { getVmByUuid } from "../../machine/state/query.ts";
+import { listSharedPools, sharedVolumeOf } from "../../machine/state/shared-volumes.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { CephAccess } from "../../vm/ceph/ceph-files.ts";
 import type { CephRunner } from "../../vm/ceph/ceph-runner.ts";
 import type { CephWatch } from "../../vm/ceph/ceph-watch.ts";
-import { openCeph, watchCeph } from "../host/concrete.ts";
+import { hasServerHere, openCeph, watchCeph } from "../host/concrete.ts";
 
 interface Options {
   readonly self: NodeId;
@@ -46,6 +47,13 @@ export class CephPools {
   /** Returns why the last check has failed, or null. The text follows the name of the pool. */
   problem(name: string): string | null {
     return this.#watches.get(name)?.problem ?? null;
+  }
+
+  /** Returns whether the Ceph that has the volume of this VM has a monitor or an OSD on this machine. */
+  async servesHere(uuid: string): Promise<boolean> {
+    const state = this.#options.machine();
+    const pool = sharedVolumeOf(state, getVmByUuid(state, uuid))?.pool;
+    return pool === undefined || hasServerHere(this.runner(pool));
   }
 
   watch(name: string): CephWatch | undefined {

@@ -81,8 +81,6 @@ export class DiskChecks {
   async prepare(uuid: string, spec: VmSpec, hasRun: boolean): Promise<Damage | undefined> {
     const { runs } = this.#options;
     const dir = runs.of(uuid);
-    // The driver fits a shared volume, after its former writers are fenced. No copy could replace it.
-    if (volumeOf(dir).isShared) return hasRun ? void (await this.requireIntact(uuid)) : undefined;
     if (spec.diskMib === 0 || (!hasRun && !(await runs.hadVolume(dir)))) return undefined;
     const damage = await this.findBeforeUse(uuid);
     if (damage !== null) return damage;

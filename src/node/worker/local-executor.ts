@@ -31,6 +31,8 @@ import { CopyKeeper } from "./copy-keeper.ts";
 import { VmShutdown } from "./vm-shutdown.ts";
 import { CopyLinks } from "./copy-links.ts";
 import type { LinkCopyRequest } from "../../transport/messages.generated.ts";
+import { CephOutages } from "./ceph-outages.ts";
+import { SharedRequests } from "./shared-requests.ts";
 import { PoolDuty } from "./pool-duty.ts";
 import { VolumeMover } from "./volume-mover.ts";
 
@@ -44,6 +46,8 @@ export class LocalExecutor {
   readonly #images: VmImages;
   readonly #mover: VolumeMover;
   readonly #copyKeeper: CopyKeeper;
+  readonly #shared: SharedRequests;
+  readonly #outages: CephOutages;
   /** The uuids of the VMs whose volumes a live migration is sending. */
   readonly #mirroring = new Set<string>();
   readonly pacer: TransferPacer;
@@ -66,6 +70,8 @@ export class LocalExecutor {
       (uuid) => void this.snapshotDuty.noteChange(uuid),
     );
     this.shutdown = new VmShutdown(options, this.#vms, () => this.#executor);
+    this.#shared = new SharedRequests(options, this.#vms);
+    this.#outages = new CephOutages(options, this.#vms);
     this.#images = new VmImages(options.images);
     this.transfers = new VolumeTransfers(options, this.#vms);
     this.heldVolumes = new HeldVolumes(options, this.#vms);
@@ -280,6 +286,18 @@ export class LocalExecutor {
       case "send-memory":
         await this.#requireIntact(request.question.uuid);
         return void (await this.memory.send(request, signal));
+      case "fence-writers":
+      case "find-writers":
+      case "let-write":
+      case "confirm-end":
+      case "release-writers":
+      case "read-notes":
+      case "delete-image":
+        return this.#shared.perform(request);
+      case "await-guest":
+      case "resume":
+      case "probe":
+        return this.#outages.outlast(request.uuid, signal, () => this.#vms.perform(request));
       default:
         return this.#vms.perform(request);
     }

@@ -67,10 +67,12 @@ function* transfer(worker: Worker, { vm, running, leaving, question, isOver }: T
   const overText = `the move of ${titleOf(question.name)} is over`;
   let involvesTarget = disk === undefined;
   try {
-    if (disk !== undefined) {
+    if (disk !== undefined || vm.sharedImage !== undefined) {
       // The target has started a machine with the disks that the state has decided.
       const waits = yield* request(worker, { kind: "fit-disks", uuid, spec });
       if (waits !== null) throw new RequestFailed(`the VM ${pendingDisksText(waits)}`);
+    }
+    if (disk !== undefined) {
       involvesTarget = true;
       if (!movesToCopy(vm)) yield* mirrorDisk(worker, question, leaving, isOver);
     }
