@@ -25,7 +25,7 @@ import type { TestNode } from "./test-node.ts";
 export type OwnerFault = "frozen" | "unguarded" | "cut off";
 
 const name = "journal";
-const waitMs = Number(process.env["W"] ?? 180_000);
+const waitMs = 180_000;
 
 export class FailingOwners {
   readonly #cluster: Cluster;

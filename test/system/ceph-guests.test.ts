@@ -17,7 +17,7 @@ import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
 
 const run = useRun();
-const waitMs = Number(process.env["W"] ?? 180_000);
+const waitMs = 180_000;
 const slow = { timeout: 600_000 };
 let cluster: Cluster;
 let ceph: TestCeph;
@@ -26,7 +26,7 @@ const give = (line: string): Promise<Json> => cluster.any.json(line.split(" "));
 const directoryOf = ({ ownerName, uuid }: Json): string => join(cluster.node(ownerName).dataDir, "vms", uuid);
 
 async function create(name: string, flags = "--offline"): Promise<Json> {
-  await give(`vm create ${name} --image counting --storage big --wait --timeout 70s ${flags}`);
+  await give(`vm create ${name} --image counting --storage big --wait ${flags}`);
   return cluster.vmWithPid(name);
 }
 
@@ -49,15 +49,14 @@ describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("VMs on Ceph", 
     writeFileSync(file, countingDisk());
     await give(`image import ${file} --name counting --memory 32`);
   });
-  afterEach(async ({ task }) => {
-    if (task.result?.state === "fail") return;
+  afterEach(async () => {
     await ceph.resume();
     await cluster.reset();
   });
   afterAll(() => ceph.end());
 
   test("a guest grows, and moves live and cold without a byte of its disk", slow, async () => {
-    const first = await create("db", "--node n1");
+    const first = await create("db", "--node n1 --stop-timeout 1s");
     const image = new OpenedImage(ceph, first.pid);
     expect(first.unconfined === undefined).toBe((await machineObstacle()) === null);
     expect(readFileSync(join(directoryOf(first), "ceph.keyring"), "utf8")).not.toContain(ceph.key);
@@ -66,14 +65,14 @@ describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("VMs on Ceph", 
     await give("volume create db data --size 2");
     expect(await image.content()).toHaveLength(5 * 2 ** 20);
     await cluster.node("n1").restart();
-    await give("vm migrate db --live --to n2 --wait --timeout 70s");
+    await give("vm migrate db --live --to n2 --wait");
     const moved = await cluster.vmWithPid("db");
     await writesOn(moved);
     expect(moved.ownerName).toBe("n2");
     // After a boot, the count in its memory would differ from that on its disk.
     expect(countsOn(await image.content()).differences).toBe(0);
 
-    await give("vm migrate db --to n3 --force --wait --timeout 70s");
+    await give("vm migrate db --to n3 --wait");
     const { rounds } = countsOn(await image.content());
     await writesOn(await cluster.vmWithPid("db"));
     expect(countsOn(await image.content()).rounds).toBeGreaterThan(rounds);
@@ -99,12 +98,12 @@ describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("VMs on Ceph", 
     ceph.freeze();
     await vmMatches("waiting", { waiting: expect.stringMatching(/cannot use its pool big/) });
 
-    await give("vm stop stopped --force --wait --timeout 70s");
+    await give("vm stop stopped --force --wait");
     expect(isAlive(stopped.pid)).toBe(false);
     await give("vm start stopped");
     // The next daemon asks QEMU about its disks. That reads the image, so QEMU answers nothing from then on.
     await cluster.node("n1").restart();
-    await give("vm create local --driver process --memory 16 --disk 1 --node n1 --wait --timeout 70s");
+    await give("vm create local --driver process --memory 16 --disk 1 --node n1 --wait");
     await cluster.node("n3").kill9();
     await eventually(() => !isAlive(leased.pid), waitMs, "the lease ends the guest");
     for (const name of ["stopped", "leased"])

@@ -22,8 +22,12 @@ import { poolUnavailable } from "./pool-room.ts";
 export function missingImage(state: MachineState, vm: VmRecord, node: NodeId): ImageRecord | undefined {
   const { image: name, imageDigest } = withNextSettings(vm).spec;
   const image = imageDigest === undefined ? undefined : findImage(state, name, imageDigest);
-  const isBootedFrom = (image?.manifest.kernel ?? image?.manifest.iso) !== undefined;
-  return isBootedFrom && image?.holders.includes(node) === false ? image : undefined;
+  return image !== undefined && lacksBootFiles(image, node) ? image : undefined;
+}
+
+/** Returns whether each start from this image needs a kernel or an ISO file that `node` does not have. */
+export function lacksBootFiles({ manifest, holders }: ImageRecord, node: NodeId): boolean {
+  return (manifest.kernel ?? manifest.iso) !== undefined && !holders.includes(node);
 }
 
 /** Returns what the worker lacks for the VM and cannot get by itself, or null. The text follows its name. */

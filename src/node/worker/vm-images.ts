@@ -2,6 +2,7 @@
 
 import type { ImageRecord } from "../../machine/model/image-record.ts";
 import type { VmRecord, VmSpec } from "../../machine/model/records.ts";
+import { isVolumeMade } from "../../machine/model/volume-record.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { ImageProgress } from "./local-images.ts";
 
@@ -30,7 +31,8 @@ export class VmImages {
   }
 
   /** Resolves when the VM can boot from its image. Rejects if the image is not available. */
-  async fetch({ uuid, spec, disk }: VmRecord, signal: AbortSignal): Promise<void> {
+  async fetch(vm: VmRecord, signal: AbortSignal): Promise<void> {
+    const { uuid, spec } = vm;
     // A CD must not prevent a failover. The drive stays empty until the image has arrived.
     await this.fetchCd(spec, signal).catch(() => undefined);
     const image = this.#images.recordOf(spec);
@@ -38,7 +40,7 @@ export class VmImages {
     const onProgress = (progress: ImageProgress): void =>
       void this.#doing.set(uuid, `fetching image ${image.name}: ${wordsOf(progress)}`);
     try {
-      await this.#images.ensure(image, { signal, thorough: false, needsDisk: disk !== "made", onProgress });
+      await this.#images.ensure(image, { signal, thorough: false, needsDisk: !isVolumeMade(vm), onProgress });
     } finally {
       this.#doing.delete(uuid);
     }

@@ -62,11 +62,15 @@ export class SharedGrowth implements GrowingVolume {
       const isUnused = gapsOf(volume).some(
         (gap) => gap.offsetMib <= offsetMib && offsetMib + diskMib <= gap.offsetMib + gap.diskMib,
       );
-      for (let mib = 0; isUnused && mib < diskMib; mib += freedMib) {
-        const discard = `discard -q ${mib}M ${Math.min(freedMib, diskMib - mib)}M`;
-        await this.#qmp.must("human-monitor-command", { "command-line": `qemu-io ${node} "${discard}"` });
-      }
+      if (isUnused) await this.#discard(node, diskMib);
       await this.#qmp.must("blockdev-del", { "node-name": node });
+    }
+  }
+
+  async #discard(node: string, diskMib: number): Promise<void> {
+    for (let mib = 0; mib < diskMib; mib += freedMib) {
+      const discard = `discard -q ${mib}M ${Math.min(freedMib, diskMib - mib)}M`;
+      await this.#qmp.must("human-monitor-command", { "command-line": `qemu-io ${node} "${discard}"` });
     }
   }
 }

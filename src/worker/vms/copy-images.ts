@@ -1,12 +1,13 @@
 /**
- * Fetches the images of the VMs whose second copy is here. When the copy takes over, the only other holder of the image
- * may be the machine that was lost.
+ * Fetches the images of the VMs that may fail over to this worker: their second copy is here, or it reaches their pool
+ * in Ceph. At the failover, the only other holder of the image may be the machine that was lost.
  */
 
 import { nextBackoffMs } from "../../base/backoff.ts";
-import { missingImage } from "../../machine/decisions/takeover.ts";
+import { lacksBootFiles, missingImage } from "../../machine/decisions/takeover.ts";
 import type { ImageRecord } from "../../machine/model/image-record.ts";
-import { getVmByUuid } from "../../machine/state/query.ts";
+import { getVmByUuid, listImages } from "../../machine/state/query.ts";
+import { listSharedVolumes, reachesPool } from "../../machine/state/shared-volumes.ts";
 import { pause } from "./second-copy.ts";
 import { log, request, RequestFailed, sleep, workBeside } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
@@ -17,14 +18,18 @@ export function watchCopyImages(worker: Worker): void {
 }
 
 function missingImages({ machine, options: { self } }: Worker): readonly ImageRecord[] {
-  if (machine.images.size === 0) return [];
-  return [...machine.secondCopies].flatMap(([uuid, node]) => {
-    const vm = node === self ? getVmByUuid(machine, uuid) : undefined;
+  if (!listImages(machine).some((image) => lacksBootFiles(image, self))) return [];
+  const copied = [...machine.secondCopies].filter(([, node]) => node === self).map(([uuid]) => uuid);
+  const shared = listSharedVolumes(machine).filter(
+    ({ state, pool }) => state === "used" && reachesPool(machine, self, pool),
+  );
+  return [...copied, ...shared.map(({ uuid }) => uuid)].flatMap((uuid) => {
+    const vm = getVmByUuid(machine, uuid);
     return (vm && missingImage(machine, vm, self)) ?? [];
   });
 }
 
-/** Ends when the catalogue lists this worker as a holder, or no copy here needs the image. */
+/** Ends when the catalogue lists this worker as a holder, or no such VM needs the image. */
 function* keepImage(worker: Worker, digest: string): Steps {
   worker.copyImages.add(digest);
   for (let pauseMs = pause.firstMs; ; pauseMs = nextBackoffMs(pause, pauseMs)) {
@@ -34,7 +39,7 @@ function* keepImage(worker: Worker, digest: string): Steps {
       yield* request(worker, { kind: "keep-image", image });
     } catch (error) {
       if (!(error instanceof RequestFailed)) throw error;
-      log(worker, "warn", "the image for a second copy cannot be fetched", { image: image.name, error: error.message });
+      log(worker, "warn", "the image for a failover cannot be fetched", { image: image.name, error: error.message });
     }
     yield* sleep(worker, pauseMs);
   }

@@ -161,7 +161,7 @@ export interface Worker extends StepContext {
   readonly diskWatches: Map<string, DiskWatch>;
   /** Whether the second copy of a stopped VM is being filled (`stopped-copy.ts`). */
   isFillingCopy: boolean;
-  /** Digests of the images that are being fetched for second copies (`copy-images.ts`). */
+  /** Digests of the images that are being fetched ahead of a failover (`copy-images.ts`). */
   readonly copyImages: Set<string>;
   /** Live migrations: to this worker, as the index of the move by uuid; and away from it. */
   readonly arriving: Map<string, number>;

@@ -98,8 +98,8 @@ describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("QEMU on Ceph",
     const vm = await Vm.start(pc, journalDisk());
     const addresses = await vm.addresses();
     expect(addresses).toEqual((await vm.opened.watchers()).toSorted());
-    for (const _daemon of ["first", "next"]) {
-      await expect(vm.handle.resume(500)).rejects.toThrow(/did not become running/);
+    for (const daemon of ["first", "next"]) {
+      await expect(vm.handle.resume(500), daemon).rejects.toThrow(/did not become running/);
       await expect(vm.handle.fitDisks?.({ ...pc, diskMib: 2 })).rejects.toThrow(/has not admitted it/);
       await vm.adopt();
       expect(vm.handle.admission?.isAdmitted).toBe(false);

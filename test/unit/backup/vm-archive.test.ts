@@ -78,12 +78,11 @@ beforeEach(async () => {
   sent = 0;
   isElsewhere = false;
   breaksAt = Number.POSITIVE_INFINITY;
-  const options = {
+  const { vms, options } = await startedWorker({
     self: "n1",
     runs: openRunDirectories({ dataDir: root } as DaemonConfig),
     dialNode: (node: string) => (node === "n1" ? connectClient(address, { timeoutMs: 5_000, node }) : null),
-  };
-  const { vms } = await startedWorker(options);
+  });
   vms.hasJob = () => isRunning;
   const held = new HeldVolumes(options, vms);
   const here = new IncomingVolumes(options, held);

@@ -135,10 +135,11 @@ function unusable(name: Name, trials: readonly Trial[]): UserError {
 /** Returns each problem once, with the workers that have it. */
 function causesOf(name: Name, trials: readonly Trial[]): readonly string[] {
   const problems = new Set(trials.map(({ problem }) => problem).filter((problem) => problem !== ""));
-  return [...problems].map((problem) => {
+  const causes = [...problems].map((problem) => {
     const workers = trials.filter((trial) => trial.problem === problem).map(({ worker }) => worker.name);
     return `on ${workers.sort().join(", ")}, pool ${name} ${problem}`;
   });
+  return causes.sort();
 }
 
 /** The command line has checked all this, but other clients may not have. */

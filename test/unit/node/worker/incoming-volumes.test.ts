@@ -38,12 +38,12 @@ const running = {
 async function worker() {
   const root = mkdtempSync(join(tmpdir(), "blixard-incoming-"));
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
-  const options = {
+  const given = {
     self: "n1",
     runs: openRunDirectories({ dataDir: root } as DaemonConfig),
     dialNode: () => null,
   };
-  const { vms } = await startedWorker(options, { uuid: source, handle: running });
+  const { vms, options } = await startedWorker(given, { uuid: source, handle: running });
   const held = new HeldVolumes(options, vms);
   const disks = new IncomingVolumes(options, held);
   return { held, disks, uuid: randomUUID(), vms: () => readdirSync(join(root, "vms")) };

@@ -1,8 +1,9 @@
-/** Workers see to it that a second copy can take over (row D5). */
+/** Workers see to it that they can take over a VM (rows D5 and D7). */
 
 import { expect, test } from "vitest";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import { takeoverLevel } from "../../../../src/machine/model/level.ts";
+import { createDb, pools, reportedPool, SharedCluster } from "../../machine/decisions/shared-cluster.ts";
 import { create, name, uuidFor, worker } from "../../machine/machine-log.ts";
 import { Scenario } from "./scenario.ts";
 
@@ -17,12 +18,23 @@ test("the worker of a copy fetches the image once for all VMs, with growing paus
   expect(run.ask(create("db", { ...withCopy, image: image.name }))).toEqual(["keep-image"]);
   expect(run.ask(create("web", { ...withCopy, image: image.name }))).toEqual([]);
   for (const pauseMs of [500, 1_000]) {
-    expect(run.fail("keep-image", "no answer")).toEqual(["warn: the image for a second copy cannot be fetched"]);
+    expect(run.fail("keep-image", "no answer")).toEqual(["warn: the image for a failover cannot be fetched"]);
     expect([run.pass(pauseMs - 1), run.pass(1)]).toEqual([[], ["keep-image"]]);
   }
   run.ask({ kind: "image-hold", ...image, node: "n2", held: true });
   expect([run.succeed("keep-image"), run.pass(60_000)]).toEqual([[], []]);
   expect(run.ask({ kind: "image-hold", ...image, node: "n2", held: false })).toEqual(["keep-image"]);
+});
+
+test("a worker fetches the kernel of a VM in Ceph as soon as it reaches the pool", () => {
+  const run = new Scenario("n2", 7);
+  const cluster = new SharedCluster(run.log);
+  run.held.add("keep-image");
+  run.ask({ kind: "image-add", ...image, manifest: { kernel: blob, initrd: blob }, node: "n1" });
+  run.ask(createDb({ image: image.name }));
+  cluster.use(cluster.draft());
+  expect(run.ask(pools("n2"))).toEqual([]);
+  expect(run.ask(pools("n2", reportedPool("big")))).toEqual(["keep-image"]);
 });
 
 test("a copy leaves a worker that could not start the VM, but only for one that could", () => {
