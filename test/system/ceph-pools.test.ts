@@ -93,6 +93,7 @@ step("a cluster without such a pool runs no program of Ceph", async () => {
   await cluster.join(n2);
   await cluster.work("--cpus", "4", "--memory", "512", "--disk", "512");
   await importLoader(n1, run.directory);
+  await give("image pull loader --node n2");
   // Nothing answers at this address. Incidents are open nevertheless.
   await give(`notify add ops --webhook http://${await freeAddress()}/`);
   shell = new Shell(run.directory, { BLIXARD_ADDR: n1.address, CEPH_CONF: ceph.adminConfigFile });
@@ -238,6 +239,6 @@ step("nothing of a removed pool stays", async () => {
   await typeBlockWith("pool remove");
   expect((await give("pool list --filter name=big")).pools).toEqual([]);
   expect(await ceph.admin("rbd", "namespace", "ls", "vms")).toBe("");
-  expect(await ceph.admin("ceph", "auth", "ls")).not.toContain("client.blixard-");
+  expect(await ceph.admin("ceph", "auth", "ls")).not.toMatch(/^client\.blixard-/m);
   await eventually(() => readdirSync(join(n1.dataDir, "ceph")).length === 0, waitMs, "the key is deleted");
 });

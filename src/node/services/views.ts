@@ -46,7 +46,7 @@ import { groupName } from "../../machine/model/shard-layout.ts";
 import { snapshotMibIn } from "../../machine/decisions/pool-room.ts";
 import { defaultPool, presentPoolOf } from "../../machine/model/pool-record.ts";
 import { isOnSharedPool } from "../../machine/state/shared-volumes.ts";
-import { poolWait } from "./disks/pool-view.ts";
+import { poolWait, sharedPoolOutage } from "./disks/pool-view.ts";
 
 /** Role of this node as operators see it. A node outside of the configuration is `unknown` (row M9). */
 function roleOf(raft: RaftState): string {
@@ -157,7 +157,7 @@ export function vmView(
   const doubt = doubtAbout(reported, ownerName, here);
   const isOutdated = doubt !== undefined || unseen !== null || wait !== null;
   const details: ViewDetails = Object.assign(
-    detailsOf(vm, unseen ?? (wait === null ? (doubt?.reason ?? poolLack ?? blocked) : `waits for ${wait}`)),
+    detailsOf(vm, unseen ?? (wait === null ? (doubt?.reason ?? poolLack ?? blocked) : waitText(machine, vm, wait))),
     isOutdated ? doubtedDetails(vm, doubt) : {},
     { isolated, unconfined, secondCopy: secondCopyView(machine, record), guest: here.guest, scrub: here.scrub },
     record.damages === undefined ? {} : { damages: damageViews(machine, record) },
@@ -345,4 +345,9 @@ export function reservationView(reservation: ReservationRecord, nodeName: string
 /** Returns the names of workers by node id. */
 export function workerNames(machine: MachineState): ReadonlyMap<string, string> {
   return new Map(listWorkers(machine).map(({ worker }) => [worker.node, worker.name]));
+}
+
+function waitText(machine: MachineState, vm: VmRecord, wait: string): string {
+  const outage = sharedPoolOutage(machine, vm);
+  return outage === null ? `waits for ${wait}` : `waits for ${wait}; ${outage}`;
 }

@@ -13,7 +13,7 @@ import type { Name, VmRecord, WorkerRecord } from "../../../machine/model/record
 import type { SharedPoolRecord } from "../../../machine/model/shared-pool-record.ts";
 import { hasVolume } from "../../../machine/model/volume-record.ts";
 import { listWorkers } from "../../../machine/state/query.ts";
-import { listSharedPools } from "../../../machine/state/shared-volumes.ts";
+import { isOnSharedPool, listSharedPools } from "../../../machine/state/shared-volumes.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { phrase, textOf } from "../../../machine/texts/wording.ts";
 import type { PoolView } from "../../../transport/messages.generated.ts";
@@ -81,4 +81,11 @@ export function poolWait(machine: MachineState, vm: VmRecord): string | null {
   const worker = pool === defaultPool || !hasVolume(vm.spec) ? undefined : machine.workers.get(vm.owner);
   const lack = worker === undefined ? null : (poolMissing(worker, pool) ?? poolUnavailable(worker, pool));
   return lack === null ? null : `worker ${worker?.name} ${textOf(lack, levelOf(machine))}`;
+}
+
+/** Returns why no worker can take over a VM in Ceph, if its pool is the cause; otherwise null. */
+export function sharedPoolOutage(machine: MachineState, vm: VmRecord): string | null {
+  const pool = isOnSharedPool(machine, vm) ? sharedPoolView(machine, presentPoolOf(vm)) : null;
+  if (pool?.state === "unconfirmed") return poolWait(machine, vm);
+  return pool?.state === "unavailable" ? `no worker can use its pool ${pool.name}, which ${pool.problem}` : null;
 }
