@@ -110,7 +110,10 @@ describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("VMs on Ceph", 
       await vmMatches(name, { observed: "waiting", waiting: expect.stringMatching(/pool big/) });
 
     await ceph.resume();
-    for (const name of ["waiting", "stopped", "leased"]) await vmMatches(name, { observed: "running", restarts: 0 });
+    for (const name of ["waiting", "stopped", "leased"]) {
+      await vmMatches(name, { observed: "running", failure: null });
+      expect((await cluster.vm(name)).attempts ?? 0).toBe(0);
+    }
     await vmMatches("waiting", { pid: waiting.pid });
     await writesOn(waiting);
     expect(countsOn(await new OpenedImage(ceph, waiting.pid).content()).differences).toBe(0);

@@ -179,7 +179,7 @@ step("while Ceph is full or down, each view names the cause, and the daemons wor
   };
   await ceph.fill();
   await isNamed(/is full/);
-  await incidentsAre({ kind: "pool-unavailable", subject: "big", detail: expect.stringMatching(/is full/) });
+  await incidentsAre({ kind: "pool-unavailable", subject: "big", text: expect.stringMatching(/is full/) });
   await ceph.makeRoom();
   await statesAre("available", "available");
   await incidentsAre();
@@ -230,7 +230,7 @@ step("after a recovery, the pool is unconfirmed, and each view says what to do",
   for (const line of ["pool list", "vm status db", "cluster health"])
     expect(await said(line), line).toContain("blixard pool confirm big");
   expect((await cluster.vm("db")).observed).toBe("waiting");
-  await incidentsAre({ kind: "pool-unavailable", detail: expect.stringMatching(/unconfirmed/) });
+  await incidentsAre({ kind: "pool-unavailable", text: expect.stringMatching(/unconfirmed/) });
   await typeBlockWith("pool confirm");
   await until("db runs", async () => expect((await cluster.vm("db")).observed).toBe("running"));
 });

@@ -4,10 +4,12 @@
  */
 
 import { isBound } from "../model/bond.ts";
+import { presentPoolOf } from "../model/pool-record.ts";
 import type { NodeId, VmRecord, VmSpec, WorkerRecord } from "../model/records.ts";
 import { isOver, isTask } from "../model/task-state.ts";
 import type { VmSize } from "../model/vm-size.ts";
 import { copyInSync, isAlive, listWorkers } from "../state/query.ts";
+import { reachesPool } from "../state/shared-volumes.ts";
 import type { MachineState } from "../state/state.ts";
 import { acceptsVms, Affinity } from "./affinity.ts";
 import { type FailoverOutcome, planFailover, type Work } from "./failover-plan.ts";
@@ -51,11 +53,12 @@ function needsPlace(state: MachineState, vm: VmRecord): boolean {
 }
 
 /**
- * Tasks are meant to wait for a place. Other warnings cover a VM that has a place but no image, and a second copy whose
- * worker lacks more than capacity.
+ * Tasks are meant to wait for a place. Other warnings cover a VM that has a place but no image, a second copy whose
+ * worker lacks more than capacity, and a pool in Ceph that not even the owner can use.
  */
 function isReported(state: MachineState, { vm, action, to }: FailoverOutcome): boolean {
   if (action !== "blocked" || to !== undefined) return false;
+  if (vm.disk === "shared" && !reachesPool(state, vm.owner, presentPoolOf(vm))) return false;
   return isToRun(vm) && !isTask(vm) && takeoverProblem(state, vm) === null;
 }
 

@@ -115,6 +115,12 @@ describe("a VM in Ceph", () => {
     expect(resultOf(surveyFailovers(log.state))).toMatchObject([{ worker: { node: "n1" }, vms: ["db"] }]);
   });
 
+  test("does not ask for more capacity while Ceph is down", () => {
+    const { log } = SharedCluster.withRunningVm();
+    for (const node of ["n1", "n2", "n3"]) log.accept(pools(node, reportedPool("big", { problem: "is full" })));
+    expect(resultOf(surveyFailovers(log.state))).toEqual([]);
+  });
+
   test("is drained without a transfer", () => {
     const cluster = SharedCluster.withRunningVm();
     const { log } = cluster;
