@@ -58,7 +58,7 @@ export interface SimulationOptions {
    */
   readonly upgrade?: boolean;
   /** Runs a scenario instead of random faults. */
-  readonly script?: (parts: SimulationParts) => void;
+  readonly script?: (parts: SimulationParts, stopFaults: () => void) => void;
   /** Ends the time of faults before `seconds` have passed. */
   readonly isOver?: () => boolean;
   /**

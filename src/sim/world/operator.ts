@@ -26,12 +26,14 @@ type MembershipTask = Extract<OperatorTask, { kind: "join" | "remove" | "replace
 
 const checkIntervalMs = 100;
 
-/** Returns the actual leader: the node in the role of leader with the highest term. */
+/** Returns the actual leader: the node in the role of leader with the highest epoch and term. */
 export function leaderOf(world: World): SimulatedNode | undefined {
   let leader: SimulatedNode | undefined;
   for (const node of world.nodes.values()) {
     if (node.state !== "up" || node.replica?.raft.role !== "Leader") continue;
-    if ((leader?.replica?.raft.currentTerm ?? 0) < node.replica.raft.currentTerm) leader = node;
+    // A restored cluster may have a lower term than the one beside which it runs.
+    const epochs = node.trace.epoch - (leader?.trace.epoch ?? 1);
+    if ((epochs || node.replica.raft.currentTerm - (leader?.replica?.raft.currentTerm ?? 0)) > 0) leader = node;
   }
   return leader;
 }

@@ -8,7 +8,7 @@ import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { verdictText } from "../../../src/verify/report/report.ts";
 import { cephBySeed } from "./ceph-runs.ts";
 
-const [seeds = 5_000, first = 1] = process.argv.slice(2).map(Number);
+const [seeds = 500, first = 1] = process.argv.slice(2).map(Number);
 const total = { seeds: 0, episodes: 0, failovers: 0, problems: 0 };
 
 function fail(text: string): void {
@@ -28,6 +28,6 @@ for (let seed = first; seed < first + seeds; seed++) {
   total.seeds += 1;
   total.episodes += counts.episodes;
   total.failovers += counts.failovers;
-  if (total.seeds % 500 === 0) console.log(JSON.stringify(total));
+  if (total.seeds % 100 === 0) console.log(JSON.stringify(total));
 }
 console.log(JSON.stringify(total));

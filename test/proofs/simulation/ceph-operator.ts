@@ -28,12 +28,12 @@ export interface Job {
 
 export class CephOperator extends BondOperator {
   readonly world: World;
-  readonly #parts: SimulationParts;
+  readonly parts: SimulationParts;
 
   constructor(parts: SimulationParts) {
     super(parts);
     this.world = parts.world;
-    this.#parts = parts;
+    this.parts = parts;
   }
 
   get machine(): MachineState | undefined {
@@ -50,6 +50,14 @@ export class CephOperator extends BondOperator {
 
   get image(): Image | undefined {
     return this.world.ceph.images.get(this.row?.image ?? "");
+  }
+
+  /** Whether the row has no address of a former owner. A fenced one stays if its worker never returns. */
+  get hasOneWriter(): boolean {
+    const isLost = (node: string): boolean => this.world.nodes.get(node)?.state === "lost";
+    return (
+      this.row?.writers.every(({ node, isFenced }) => (isFenced ? isLost(node) : node === this.owner?.id)) === true
+    );
   }
 
   /** Returns whether the condition holds within this time. */
@@ -76,14 +84,41 @@ export class CephOperator extends BondOperator {
 
   /** Adds the pool, which all workers reach, and creates the VM. */
   createVm(more: Partial<VmSpec> = { storage: pool }, node?: SimulatedNode): void {
-    const { operator } = this.#parts;
+    const { operator } = this.parts;
     const settings = { fsid: "ceph-1", cephPool: "vms", user: "blixard", secretKey, config: { mon_host: "mon" } };
     operator.enqueueCommand({ kind: "pool-set", name: pool, ...settings, sizeMib: 4_096 });
-    const sizes = { sizeMib: 4_096, snapshotMib: 0, totalMib: 4_096, freeMib: 4_096 };
-    const pools = [{ name: pool, kind: "ceph", path: "vms", ...sizes }] as const;
-    for (const id of this.world.nodes.keys()) operator.enqueueCommand({ kind: "worker-report", node: id, pools });
+    for (const worker of this.world.nodes.values()) this.reportPool(worker);
     const spec = { name, driver: "qemu", cpus: 1, memoryMib: 64, diskMib, image: "default" as Name, ...more } as const;
     operator.enqueueCommand({ kind: "vm-create", spec, uuid, start: true, ...(node && { node: node.id }) });
+  }
+
+  reportPool({ id }: SimulatedNode): void {
+    const sizes = { sizeMib: 4_096, snapshotMib: 0, totalMib: 4_096, freeMib: 4_096 };
+    const pools = [{ name: pool, kind: "ceph", path: "vms", ...sizes }] as const;
+    this.parts.operator.enqueueCommand({ kind: "worker-report", node: id, pools });
+  }
+
+  *setStorage(storage: Name): Steps {
+    this.give({ kind: "vm-set", name, settings: { storage } });
+    yield* this.until(() => this.vm(name)?.storedIn !== undefined, 1_000);
+  }
+
+  /** Ends the daemon for good, and freezes its machine. The returned function lets the guests there continue. */
+  giveUp(node: SimulatedNode): () => void {
+    node.crash("kept");
+    node.state = "lost";
+    node.host.isFrozen = true;
+    return () => void (node.host.isFrozen = false);
+  }
+
+  *declareDead(formers: readonly SimulatedNode[]): Steps {
+    for (const { id } of formers) this.give({ kind: "former-dead", former: id });
+    yield 100;
+  }
+
+  confirm(): void {
+    this.world.ceph.unconfirmed.clear();
+    this.give({ kind: "pool-confirm", name: pool });
   }
 
   *stop(withinMs?: number): Steps<boolean> {

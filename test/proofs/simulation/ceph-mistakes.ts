@@ -1,0 +1,122 @@
+/** Planted mistakes in what the worker and the state machine do about Ceph. */
+
+import type { SourceMistake } from "./planted-sources.ts";
+
+/** `caughtBy` has laws that the trace breaks, or parts of the problem that the simulated Ceph reports. */
+interface CephMistake extends SourceMistake {
+  /** The first seed that shows it. */
+  readonly seed: number;
+}
+
+const steps = "worker/vms/writers.ts";
+const decisions = "machine/decisions/writers.ts";
+const recovery = "machine/state/shared-recovery.ts";
+const isUnconfirmed = "!isConfirmed(state, volume.pool)";
+
+export const cephMistakes: Readonly<Record<string, CephMistake>> = {
+  "a new owner fences nobody": {
+    file: steps,
+    right: "if (addresses.length > 0) {",
+    wrong: "if (false) {",
+    caughtBy: ["OneWriter"],
+    seed: 1,
+  },
+  "a fence is traced, but not sent to Ceph": {
+    file: steps,
+    right: 'yield* request(worker, { kind: "fence-writers", volume, addresses }, isOver);',
+    wrong: "",
+    caughtBy: ["has two writers"],
+    seed: 13,
+  },
+  "a killed process is not blocked": {
+    file: steps,
+    right: "killed, false, isOver",
+    wrong: "killed, true, isOver",
+    caughtBy: ["has two writers"],
+    seed: 14,
+  },
+  "a guest writes without an admission": {
+    file: "worker/vms/vm-launch.ts",
+    right: "yield* admitGuest(worker, vm, running, isOver);\n  if (isOver())",
+    wrong: "running.held = null;\n  if (isOver())",
+    caughtBy: ["OneWriter"],
+    seed: 1,
+  },
+  "the target of a live migration fences its source": {
+    file: decisions,
+    right: ".filter(({ node }) => node !== source)",
+    wrong: "",
+    caughtBy: ["OwnerIsNotFenced"],
+    seed: 4,
+  },
+  "an entry calls all writers fenced": {
+    file: decisions,
+    right: "addresses.includes(one.address) ? {",
+    wrong: "true ? {",
+    caughtBy: ["OneWriter"],
+    seed: 4,
+  },
+  "a command of a former turn counts": {
+    file: decisions,
+    right: "turn !== volume.turn ||",
+    wrong: "",
+    caughtBy: ["OneWriter"],
+    seed: 36,
+  },
+  "a fence closes an open replacement": {
+    file: decisions,
+    right: "{ ...volume, turn: index, writers }",
+    wrong: "{ ...volume, turn: index, writers, replacing: undefined }",
+    caughtBy: ["NoMixtureStarts"],
+    seed: 7,
+  },
+  "a failover drops the image": {
+    file: "machine/decisions/shared-laws.ts",
+    right: "if (after === null)",
+    wrong: 'if (after === null || command.kind === "vm-reassign")',
+    caughtBy: ["ImageHasEntry"],
+    seed: 4,
+  },
+  "a worker deletes an image without an entry": {
+    file: "worker/vms/shared-check.ts",
+    right: 'state === "dropped" ? deleteImage : resolveDoubt',
+    wrong: "deleteImage",
+    caughtBy: ["ImageHasEntry"],
+    seed: 13,
+  },
+  "a recovery leaves the pool confirmed": {
+    file: recovery,
+    right: "{ ...pool, isUnconfirmed: true }",
+    wrong: "pool",
+    caughtBy: ["UnconfirmedPoolRests"],
+    seed: 1,
+  },
+  "a VM starts in an unconfirmed pool": {
+    file: decisions,
+    right: isUnconfirmed,
+    wrong: `${isUnconfirmed} && volume.state !== "used"`,
+    caughtBy: ["UnconfirmedPoolRests"],
+    seed: 1,
+  },
+  "a deletion begins in an unconfirmed pool": {
+    file: decisions,
+    right: isUnconfirmed,
+    wrong: `${isUnconfirmed} && volume.state !== "dropped"`,
+    caughtBy: ["UnconfirmedPoolRests"],
+    seed: 1,
+  },
+  "a recovered row is believed": {
+    file: recovery,
+    right: "{ ...volume, isInDoubt: true as const }",
+    wrong: "volume",
+    caughtBy: ["OneWriter"],
+    seed: 1,
+  },
+  "the writers in the metadata are not fenced": {
+    file: decisions,
+    right: ', ...found.map((address) => ({ address, node: "" }))',
+    wrong: "",
+    caughtBy: ["has two writers"],
+    seed: 19,
+  },
+};
