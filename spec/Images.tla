@@ -202,10 +202,12 @@ WriterEnded(i, e) == images' = IF e.orderly THEN [images EXCEPT !.harmless = @ \
 
 EntryAllows(i, image, state) == IF SeesRow(i, image) THEN RowAt(i, image).state = state ELSE images.past # "recovered"
 
+(* The other lines report an outcome, which may come after the row's end.  *)
+Acts(e) == e.event \notin {"WriterEnded", "WritersFenced"}
+
 ImageAction(i, e, addresses) ==
-    /\ e.event \notin {"WriterEnded", "WritersFenced"} =>
-          /\ PoolIsConfirmed(i, e.pool)
-          /\ IsRowUnknown(i, e.image) \/ HasRow(i, e)
+    /\ Acts(e) => PoolIsConfirmed(i, e.pool)
+    /\ SeesRow(i, e.image) \/ (Acts(e) /\ ~IsRowUnknown(i, e.image)) => HasRow(i, e)
     /\ CASE e.event = "MakeImage"     -> EntryAllows(i, e.image, "draft") /\ UNCHANGED images
          [] e.event = "DeleteImage"   -> EntryAllows(i, e.image, "dropped") /\ UNCHANGED images
          [] e.event = "FenceWriters"  -> FenceWriters(i, e, addresses)
@@ -216,10 +218,13 @@ ImageAction(i, e, addresses) ==
 
 UsesImage(i, uuid) == Has(images.used, uuid) /\ SeesRow(i, images.used[uuid]) /\ RowAt(i, images.used[uuid]).state = "used"
 
+IsNoMixture(i, uuid) == UsesImage(i, uuid) => ~RowAt(i, images.used[uuid]).replacing
+
 (* i starts a process for a guest.                                         *)
 StartOnImage(i, uuid) ==
-    images' = IF UsesImage(i, uuid) THEN [images EXCEPT !.waiting = @ \cup {<<uuid, i>>}]
-              ELSE IF images.waiting = {} THEN images ELSE [images EXCEPT !.waiting = @ \ {<<uuid, i>>}]
+    /\ IsNoMixture(i, uuid)
+    /\ images' = IF UsesImage(i, uuid) THEN [images EXCEPT !.waiting = @ \cup {<<uuid, i>>}]
+                 ELSE IF images.waiting = {} THEN images ELSE [images EXCEPT !.waiting = @ \ {<<uuid, i>>}]
 
 GuestIsAdmitted(i, uuid) == <<uuid, i>> \notin images.waiting
 

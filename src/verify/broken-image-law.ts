@@ -26,6 +26,8 @@ export function brokenImageLaw(line: TraceLine, conjunct: string): BrokenLaw | u
   const image = `the image of \`${line.vm}\``;
   if (conjunct.includes("GuestIsAdmitted"))
     return { law: "OneWriter", facts: `${node} lets a guest write ${image} without a committed address` };
+  if (/IsNoMixture|UsesImage/.test(conjunct))
+    return { law: "NoMixtureStarts", facts: `${node} starts a guest from ${image}, whose replacement is open` };
   if (!("image" in line)) return undefined;
   if (conjunct.includes("PoolIsConfirmed"))
     return { law: "UnconfirmedPoolRests", facts: `${node} acts on ${image}, and no entry has confirmed its pool` };

@@ -8,6 +8,7 @@ import { simulate, type SimulationOptions, type SimulationParts } from "../../..
 import { leaderOf } from "../../../src/sim/world/operator.ts";
 import type { Files, Line } from "../../conformance/sample-files.ts";
 import { BondOperator, type Steps } from "./bound-vms.ts";
+import { cephRecovery, cephWriters } from "./ceph-stories.ts";
 import { recover } from "./recovery.ts";
 
 const name = "web" as Name;
@@ -17,6 +18,7 @@ const small = { driver: "qemu", cpus: 1, memoryMib: 64, diskMib: 0, image: "defa
 const is = (observed: string) => (vm: VmRecord) => vm.observed === observed && vm.observedGeneration === vm.generation;
 
 class Narrator extends BondOperator {
+  readonly parts: SimulationParts;
   readonly leader: SimulatedNode;
   /** The two followers. VMs begin on the first one. */
   readonly owner: SimulatedNode;
@@ -24,6 +26,7 @@ class Narrator extends BondOperator {
 
   constructor(parts: SimulationParts) {
     super(parts);
+    this.parts = parts;
     this.leader = leaderOf(parts.world)!;
     const followers = [...parts.world.nodes.values()].filter((node) => node !== this.leader && node.state === "up");
     this.owner = followers[0]!;
@@ -234,6 +237,8 @@ export const stories = {
   "live-migrations": { steps: liveMigrations },
   copies: { steps: copies },
   recovery: { steps: recovery, options: { networkShare: 1 } },
+  "ceph-writers": { steps: cephWriters },
+  "ceph-recovery": { steps: cephRecovery },
   assertion: { steps: assertion },
   "lease-reads": {
     steps: leaseReads,

@@ -20,13 +20,16 @@ test.each([...played.keys()])("the story %s is accepted", async (name) => {
   expect(await lawBrokenBy(copyOf(name))).toBe("accepted");
 });
 
-test.each(["refusals", "kills", "long-lease"] as const)("the story %s is accepted after redaction", async (name) => {
-  const redact = redaction();
-  const redacted = (lines: Line[]) => (lines as unknown as TraceLine[]).map(redact) as unknown as Line[];
-  expect(await lawBrokenBy(new Map([...copyOf(name)].map(([node, lines]) => [node, redacted(lines)])))).toBe(
-    "accepted",
-  );
-});
+test.each(["refusals", "kills", "long-lease", "ceph-writers"] as const)(
+  "the story %s is accepted after redaction",
+  async (name) => {
+    const redact = redaction();
+    const redacted = (lines: Line[]) => (lines as unknown as TraceLine[]).map(redact) as unknown as Line[];
+    expect(await lawBrokenBy(new Map([...copyOf(name)].map(([node, lines]) => [node, redacted(lines)])))).toBe(
+      "accepted",
+    );
+  },
+);
 
 test.each(["kills", "live-migrations"] as const)(
   "at level 6, the story %s has no line or field of level 7",

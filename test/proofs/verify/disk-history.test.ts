@@ -1,17 +1,24 @@
 /** The check of disks accuses no correct run if it knows only a part of their history, and keeps only a part. */
 
 import { expect, test } from "vitest";
+import type { SimulationResult } from "../../../src/sim/simulate.ts";
 import { type FunctionValue, fromJson, setOf } from "../../../src/tla/values/values.ts";
 import { GroupChecker } from "../../../src/verify/group-checker.ts";
 import { Laws } from "../../../src/verify/laws.ts";
 import { loadTraceSpecification, ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import { cephBySeed } from "../simulation/ceph-runs.ts";
 import { copiesBySeed, uuid } from "../simulation/second-copies.ts";
 import { tracesOf, verifyRest, withoutFirst } from "./removed-lines.ts";
 
 const seeds = (process.env["BLIXARD_DISK_SEEDS"] ?? "2").split(",").map(Number);
 
-test.each(seeds)("seed %i: lines are accepted from any place on", async (seed) => {
-  const traces = tracesOf(copiesBySeed(seed).result);
+const runs = seeds.flatMap((seed) => [
+  [seed, "a second copy", copiesBySeed] as const,
+  [seed, "Ceph", cephBySeed] as const,
+]);
+
+test.each(runs)("seed %i with %s: lines are accepted from any place on", async (seed, _what, runOf) => {
+  const traces = tracesOf(runOf(seed).result);
   for (const shares of [
     [0.2, 0.3, 0.4],
     [0, 0.5, 0],
@@ -23,10 +30,11 @@ test.each(seeds)("seed %i: lines are accepted from any place on", async (seed) =
   }
 });
 
-test.each(seeds)("seed %i: old changes are dropped, and the disk stays known", async (seed) => {
-  const lines = tracesOf(copiesBySeed(seed).result)
+/** Checks the lines of the first epoch, and drops the history often. */
+async function checkAndDrop(result: SimulationResult) {
+  const lines = tracesOf(result)
     .flat()
-    .filter(({ event }) => event !== "Header")
+    .filter(({ group }) => group === "meta")
     .sort((a, b) => a.clock - b.clock || (a.node < b.node ? -1 : 1));
   const constants = new Map([["Server", setOf(new Set(lines.map(({ node }) => node)))]]);
   const specification = await loadTraceSpecification(ownSpecDirectory(), "BlixardTrace", constants);
@@ -36,6 +44,11 @@ test.each(seeds)("seed %i: old changes are dropped, and the disk stays known", a
     expect(checker.check(fromJson(line)), `line ${at}, ${line.event}`).toBeUndefined();
     if (at % 20 === 0) expect(checker.dropHistory()).toBeUndefined();
   }
+  return { lines, checker };
+}
+
+test.each(seeds)("seed %i: old changes are dropped, and the disk stays known", async (seed) => {
+  const { lines, checker } = await checkAndDrop(copiesBySeed(seed).result);
   const all = new Set(
     lines.flatMap((line) => (line.event === "Apply" && line.diskChanges?.map(({ index }) => index)) || []),
   );
@@ -44,4 +57,13 @@ test.each(seeds)("seed %i: old changes are dropped, and the disk stays known", a
   const { node } = lines.find(({ event }) => event === "MakeDisk")!;
   const again = { ...lines.at(-1), node, event: "MakeDisk", vm: "db", uuid, since: 1 };
   expect(checker.check(fromJson(again))).toMatchObject({ kind: "refused" });
+});
+
+test.each(seeds)("seed %i: old changes of an image in Ceph are dropped", async (seed) => {
+  const { lines, checker } = await checkAndDrop(cephBySeed(seed).result);
+  const all = new Set(
+    lines.flatMap((line) => (line.event === "Apply" && line.imageChanges?.map(({ index }) => index)) || []),
+  );
+  const kept = (checker.frontier[0]!.get("images") as FunctionValue).get("at") as FunctionValue;
+  expect(kept.size).toBeLessThan(all.size);
 });

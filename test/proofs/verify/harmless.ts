@@ -317,6 +317,25 @@ const reasons: Readonly<Record<string, string>> = {
   ...because(unknownDisk, ...["OpenDisk", "UnlinkCopy", "DeleteDisk"].map((event) => `field ${event}.uuid`)),
 
   ...because(
+    "cannot be seen: the line announces what a worker does in Ceph, and no line rests on it; a guest that runs without an admission is refused",
+    ...["MakeImage", "DeleteImage", "AdmitWriter"].map((event) => `hidden drop ${event}`),
+    ...["MakeImage", "DeleteImage"].map((event) => `field ${event}.event`),
+  ),
+  ...because(
+    "another line has fenced the writer; an entry that stops counting a writer without a fence or an orderly end is refused",
+    ...["FenceWriters", "WritersFenced", "WriterEnded"].map((event) => `hidden drop ${event}`),
+    ...["FenceWriters", "WritersFenced"].flatMap((event) => [`field ${event}.event`, `omit ${event}.addresses[]`]),
+    ...each("field WritersFenced", "image", "addresses[]"),
+    ...each("field WriterEnded", "image", "address", "orderly"),
+  ),
+  "field DeleteImage.vm": `the VM is deleted, so its name is ${forPeople}`,
+  ...because(
+    "cannot be seen: no line has the commands about images, and the row fits this command, too; a guest that starts during a replacement is refused at its own line",
+    ...each("field Apply.imageChanges[]", "op", "node"),
+    "omit Apply.imageChanges[].guest",
+  ),
+
+  ...because(
     "cannot be seen: only the first write to a slot since a start has a line, and no line rests on it",
     "hidden drop WriteKeys",
     "omit WriteKeys.slots[]",

@@ -79,6 +79,7 @@ test("an accepted trace gives one path with one state more than lines", async ()
     "Disks.tla",
     "Effects.tla",
     "Expiries.tla",
+    "Images.tla",
     "Kills.tla",
     "Quotas.tla",
     "README.md",
