@@ -285,6 +285,7 @@ const reasons: Readonly<Record<string, string>> = {
     ...each("all field vms[].size", "cpus", "memoryMib", "priority", "ttlMs"),
     ...each("all field offers[]", "node", "cpus", "memoryMib"),
     ...each("all field Recover", "vms[].seen", "vms[].room", "leaseTerms[].since"),
+    "all field RestoreRows.leaseTerms[].since",
     ...each("all omit Recover", "vms[].size", "vms[].room", "offers[]"),
   ),
 
