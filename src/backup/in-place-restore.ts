@@ -9,7 +9,7 @@ import { disksOf, nvramMib, type Volume } from "../machine/model/volume-layout.t
 import { type ArchiveHead, pieceBytes, sha256Of } from "./archive-format.ts";
 import type { VmArchive } from "./vm-archive.ts";
 
-/** The worker syncs the last pieces, and writes up to three entries. */
+/** An older worker answers only when it has synced the last pieces, and has written up to three entries. */
 const replaceMs = 60_000;
 
 /** Returns the present name of the VM of an archive. */
@@ -59,9 +59,15 @@ export async function restoreInPlace(
       }
       progress.end();
     },
-    ({ uuid, chunks }) =>
-      daemon.once((worker, options) => worker.vm.replaceDisk({ ...asked, layout, uuid, chunks }, options), replaceMs),
-  );
+    async ({ uuid, chunks }) => {
+      const request = { ...asked, layout, uuid, chunks, polls: true };
+      for (;;) {
+        const answer = await daemon.once((worker, options) => worker.vm.replaceDisk(request, options), replaceMs);
+        if (!answer.isRunning) return answer;
+        progress.show("replacing the disk", shareDone(answer.copied, wanted.diskMib * pieceBytes));
+      }
+    },
+  ).finally(() => progress.end());
   return { former, notes: diskNotes(spec, wanted) };
 }
 

@@ -111,7 +111,7 @@ export interface VolumeStore {
   /** Begins a volume that does not exist yet. Throws `DISK_FULL` if it is known not to fit. */
   receive(wanted: NewVolume): Promise<VolumeDraft>;
   /** Gives the volume the content of a draft, which has the disks `present`. */
-  replace(arrived: ArrivedVolume, replacement: Replacement): Promise<void>;
+  replace(arrived: ArrivedVolume, replacement: Replacement, onBytes: CopyOptions["onBytes"]): Promise<void>;
   /**
    * Makes a volume that no guest has used a durable copy of `source`, with its snapshots and their times. `source` has
    * the disks `layout`, and does not change meanwhile. After an error, the caller removes the copy.

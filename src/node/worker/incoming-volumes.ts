@@ -29,6 +29,16 @@ export interface AwaitedVolume {
   readonly storage?: Name;
 }
 
+/** An existing VM takes the content of a volume. */
+export interface Handover {
+  readonly vmUuid: string;
+  /** The snapshot that gets the former content. */
+  readonly former: string;
+  readonly done: Promise<void>;
+  /** In bytes. */
+  readonly copied: () => number;
+}
+
 /** Called with the number of bytes that this worker has. */
 type OnBytes = (bytes: number) => void;
 type Options = DraftOptions & Pick<ExecutorOptions, "self" | "dialNode">;
@@ -39,6 +49,7 @@ export class IncomingVolumes {
   readonly #options: Options;
   readonly #held: HeldVolumes;
   readonly #volumes = new Map<string, VolumeDraft>();
+  readonly #handovers = new Map<string, Handover>();
 
   constructor(options: Options, held: HeldVolumes) {
     this.#options = options;
@@ -65,6 +76,7 @@ export class IncomingVolumes {
       yield* heartbeat(signal);
     } finally {
       this.#volumes.delete(uuid);
+      this.#handovers.delete(uuid);
       await opening.then(
         (volume) => volume.close(),
         () => undefined,
@@ -145,11 +157,12 @@ export class IncomingVolumes {
   }
 
   /** Calls `take` with the complete volume, which must have this size. It accepts no more chunks. */
-  async handOver(
+  handOver(
     uuid: string,
-    { chunks, diskMib }: { readonly chunks: number; readonly diskMib: number },
-    take: (arrived: ArrivedVolume) => Promise<void>,
-  ): Promise<void> {
+    sent: Pick<Handover, "vmUuid" | "former"> & { readonly chunks: number; readonly diskMib: number },
+    take: (arrived: ArrivedVolume, onBytes: OnBytes) => Promise<void>,
+  ): Handover {
+    const { vmUuid, former, chunks, diskMib } = sent;
     const volume = this.#of(uuid);
     if (volume.bytes !== diskMib * 2 ** 20)
       throw new UserError("CONFLICT", `the disks that were sent do not have the ${diskMib} MiB of those of the VM`, {
@@ -157,7 +170,16 @@ export class IncomingVolumes {
         next: "They were not replaced. Run the command again.",
       });
     this.#volumes.delete(uuid);
-    await volume.handOver(chunks, take);
+    let copied = 0;
+    const done = volume.handOver(chunks, (arrived) => take(arrived, (bytes) => void (copied = bytes)));
+    const handover = { vmUuid, former, done, copied: () => copied };
+    this.#handovers.set(uuid, handover);
+    return handover;
+  }
+
+  /** It is known until the client ends the stream of this volume. */
+  handoverOf(uuid: string): Handover | undefined {
+    return this.#handovers.get(uuid);
   }
 
   #of(uuid: string): VolumeDraft {

@@ -35,6 +35,12 @@ export interface Rollback {
   readonly client: JobClient & { readonly signal: AbortSignal };
 }
 
+interface Restore extends Pick<Rollback, "former" | "onBytes"> {
+  readonly user: string;
+  /** Runs first, when the VM cannot start. */
+  readonly prepare: () => Promise<VmRecord>;
+}
+
 type Options = ReplacementOptions & Pick<ExecutorOptions, "runs">;
 
 export class Snapshots {
@@ -141,22 +147,20 @@ export class Snapshots {
     return snapshotFiles.read(this.#runs.of(uuid), name, createdMs, section);
   }
 
-  /** Like `revert`, with content that a client has sent. `prepare` runs first, when the VM cannot start. */
-  replace(
-    uuid: string,
-    arrived: ArrivedVolume,
-    former: string,
-    user: string,
-    prepare: () => Promise<VmRecord>,
-  ): Promise<void> {
-    return this.#change(uuid, "restore", { user }, async () => {
+  /** Like `revert`, with content that a client has sent. */
+  replace(uuid: string, arrived: ArrivedVolume, { former, user, prepare, onBytes }: Restore): Promise<void> {
+    return this.#change(uuid, "restore", { user }, async (grant) => {
       const vm = await prepare();
       const volume = volumeOf(this.#runs.of(uuid));
       if (volume.isShared === (arrived.kind === "file"))
         throw new UserError("CONFLICT", `VM ${vm.spec.name} has moved to another pool while its disks were sent`, {
           next: "Its disks were not replaced. Run the command again.",
         });
-      await volume.replace(arrived, await this.#beginReplacement(vm, former, "a backup is restored"));
+      const replacement = await this.#beginReplacement(vm, former, "a backup is restored");
+      await volume.replace(arrived, replacement, (bytes, total) => {
+        grant.noteProgress(bytes, total);
+        onBytes(bytes, total);
+      });
     });
   }
 

@@ -224,7 +224,7 @@ export class RbdVolume implements VolumeStore {
     }
   }
 
-  async replace(arrived: ArrivedVolume, replacement: Replacement): Promise<void> {
+  async replace(arrived: ArrivedVolume, replacement: Replacement, onBytes: CopyOptions["onBytes"]): Promise<void> {
     assert(arrived.kind === "held", "the new content of a volume arrives in its own pool");
     const { volume } = arrived;
     const content = {
@@ -232,7 +232,7 @@ export class RbdVolume implements VolumeStore {
       segments: (present: Volume) => segmentsOf(present, undefined, mibOf(volume.bytes)),
       check: () => volume.check(),
     };
-    await this.#replace(content, replacement, { onBytes: () => undefined });
+    await this.#replace(content, replacement, { onBytes });
   }
 
   #replace(content: NewContent, replacement: Replacement, options: CopyOptions): Promise<void> {

@@ -185,7 +185,7 @@ export function volumeContract(subject: VolumeSubject): void {
     const backup = await (await subject.forDraft()).receive({ bytes: 6 * mebibyte, dataBytes: 0 });
     await backup.write(await chunkOf(2, "backup"));
     const replacement = { former: "before-restore", layout, present: () => layout, announce() {} };
-    await backup.handOver(1, (arrived) => store.replace(arrived, replacement));
+    await backup.handOver(1, (arrived) => store.replace(arrived, replacement, quietly.onBytes));
     await backup.close();
     expect(await marksOf(store)).toEqual({ 2: "backup" });
     expect(await marksIn(store.holdSnapshot("before-restore"))).toEqual({ 1: "sent", 5: "sent" });

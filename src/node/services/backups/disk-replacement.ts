@@ -5,6 +5,7 @@
 
 import { UserError } from "../../../base/errors.ts";
 import { datedName } from "../../../base/snapshot-name.ts";
+import { settlesWithin } from "../../../base/time-limits.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import { withDisks } from "../../../machine/decisions/disk-addition.ts";
 import { findImage } from "../../../machine/decisions/image.ts";
@@ -23,6 +24,7 @@ import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import { hasVolumeHere } from "../../worker/held-volumes.ts";
+import type { Handover } from "../../worker/incoming-volumes.ts";
 import { recordAccess } from "../logins/access-record.ts";
 import { requireResources } from "../consoles/host-access.ts";
 import { readAs, requireLevel, timeoutOf } from "../service-parts.ts";
@@ -30,6 +32,8 @@ import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
 import { jobClientOf } from "../vms/vm-jobs.ts";
 import { callOwner } from "../consoles/vm-streams.ts";
 import { needsNvram } from "../../../machine/model/pc-settings.ts";
+
+const pollMs = 2_000;
 
 /** The VM of a backup. */
 export interface SavedVm {
@@ -55,6 +59,9 @@ export async function replaceDisk(
   const vm = vmNamed(parts, name);
   requireResources(context.caller, vm.spec);
   if (vm.owner !== parts.self) return callOwner(parts, vm, context, (owner) => owner.vm.replaceDisk(request));
+  const begun = request.polls ? parts.incomingVolumes.handoverOf(request.uuid) : undefined;
+  if (begun?.vmUuid === vm.uuid)
+    return { nodeId: vm.owner, layout: request.layout, ...(await outcomeOf(begun, pollMs)) };
   const { layout, changes } = planReplacement(parts.replica.machine, vm, saved);
   if (Object.keys(changes).length > 0) requireLevel(parts, patchLevel, "a restore can change the disks of a VM");
   const answer = { nodeId: vm.owner, layout: JSON.stringify(layout) };
@@ -74,11 +81,18 @@ export async function replaceDisk(
     return now;
   };
   const former = datedName("before-restore");
-  const sent = { chunks: request.chunks, diskMib: layout.diskMib };
-  await parts.incomingVolumes.handOver(request.uuid, sent, (arrived) =>
-    parts.snapshots.replace(vm.uuid, arrived, former, jobClientOf(context).user, prepare),
+  const sent = { vmUuid: vm.uuid, former, chunks: request.chunks, diskMib: layout.diskMib };
+  const handover = parts.incomingVolumes.handOver(request.uuid, sent, (arrived, onBytes) =>
+    parts.snapshots.replace(vm.uuid, arrived, { former, user: jobClientOf(context).user, prepare, onBytes }),
   );
-  return { ...answer, former };
+  return { ...answer, ...(await outcomeOf(handover, request.polls ? pollMs : Infinity)) };
+}
+
+/** A pool that cannot rename a volume copies it, which may take longer than any call. */
+async function outcomeOf({ done, former, copied }: Handover, waitMs: number): Promise<Init<ReplaceDiskResponse>> {
+  if (!(await settlesWithin(waitMs, done))) return { isRunning: true, copied: copied() };
+  await done;
+  return { former };
 }
 
 /**
