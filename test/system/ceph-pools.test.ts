@@ -45,9 +45,12 @@ const give = (line: string): Promise<Json> => n1.json(line.split(" "));
 const said = (line: string): Promise<string> => cli(line).then(({ stdout, stderr }) => stdout + stderr);
 const until = (what: string, check: () => Promise<unknown>) => eventually(() => check().then(() => true), waitMs, what);
 
+function blockWith(text: string): string {
+  return blocksIn("docs/how-to/ceph.md", "console").find((one) => one.includes(text)) as string;
+}
+
 async function typeBlockWith(text: string): Promise<void> {
-  const block = blocksIn("docs/how-to/ceph.md", "console").find((one) => one.includes(text));
-  await shell.typeBlock(block as string, (line) =>
+  await shell.typeBlock(blockWith(text), (line) =>
     line.replace("debian:13 --disk 200GiB", "loader --memory 32 --disk 4 --node n1 --stop-timeout 1s"),
   );
 }
@@ -192,6 +195,8 @@ step("while Ceph is full or down, each view names the cause, and the daemons wor
 
 step("the pool gets a new key while its VM runs", async () => {
   const { pid } = await cluster.vmWithPid("db");
+  const [creation = ""] = /ceph auth get-or-create .*/.exec(blockWith("rbd pool init")) ?? [];
+  await shell.type(creation.replace("client.blixard ", "client.blixard2 ").replace("blixard.keyring", "new.keyring"));
   await typeBlockWith("new.keyring");
   await give("snapshot create db after-change");
   expect(await cluster.vm("db")).toMatchObject({ observed: "running", pid });
