@@ -39,6 +39,14 @@ async function writesOn(vm: Json): Promise<void> {
   await eventually(() => roundsIn(directoryOf(vm)) > rounds + 2, waitMs, `${vm.name} writes`);
 }
 
+/** A restart may take longer than a short lease. No VM of n1 fails over in the minutes after this one. */
+async function restartN1(): Promise<void> {
+  const node = cluster.node("n1");
+  await node.json(["node", "stop", "--for-restart"]);
+  await node.ended;
+  await node.start();
+}
+
 describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("VMs on Ceph", () => {
   beforeAll(async () => {
     ceph = await TestCeph.start();
@@ -55,6 +63,16 @@ describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("VMs on Ceph", 
   });
   afterAll(() => ceph.end());
 
+  test(
+    "failovers from owners that continue later lose no flushed write, and let no old one through",
+    slow,
+    async () => {
+      const owners = await FailingOwners.create(cluster, ceph, run.directory);
+      await owners.failOver("frozen");
+      await owners.failOver("unguarded");
+    },
+  );
+
   test("a guest grows, and moves live and cold without a byte of its disk", slow, async () => {
     const first = await create("db", "--node n1 --stop-timeout 1s");
     const image = new OpenedImage(ceph, first.pid);
@@ -64,7 +82,7 @@ describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("VMs on Ceph", 
     await give("vm resize db --disk 3");
     await give("volume create db data --size 2");
     expect(await image.content()).toHaveLength(5 * 2 ** 20);
-    await cluster.node("n1").restart();
+    await restartN1();
     await give("vm migrate db --live --to n2 --wait");
     const moved = await cluster.vmWithPid("db");
     await writesOn(moved);
@@ -80,16 +98,6 @@ describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("VMs on Ceph", 
       expect(existsSync(join(dataDir, "vms", first.uuid, "disk.raw"))).toBe(false);
   });
 
-  test(
-    "failovers from owners that continue later lose no flushed write, and let no old one through",
-    slow,
-    async () => {
-      const owners = await FailingOwners.create(cluster, ceph, run.directory);
-      await owners.failOver("frozen");
-      await owners.failOver("unguarded");
-    },
-  );
-
   test("while Ceph is down, guests and starts wait, and a stop and the lease still end a VM", slow, async () => {
     const health = "--health process --health-interval 500ms --health-timeout 2s --restart always";
     const waiting = await create("waiting", `--offline --node n1 ${health}`);
@@ -102,7 +110,7 @@ describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("VMs on Ceph", 
     expect(isAlive(stopped.pid)).toBe(false);
     await give("vm start stopped");
     // The next daemon asks QEMU about its disks. That reads the image, so QEMU answers nothing from then on.
-    await cluster.node("n1").restart();
+    await restartN1();
     await give("vm create local --driver process --memory 16 --disk 1 --node n1 --wait");
     await cluster.node("n3").kill9();
     await eventually(() => !isAlive(leased.pid), waitMs, "the lease ends the guest");

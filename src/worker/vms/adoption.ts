@@ -7,7 +7,7 @@ import { traceEnd } from "./kill-lines.ts";
 import { removeLeftDirectories } from "./left-directory.ts";
 import { endVm } from "./vm-end.ts";
 import { addProcess, renewProcess } from "./vm-launch.ts";
-import { log, request, trace, workBeside } from "./work.ts";
+import { log, request, RequestFailed, trace, workBeside } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
 
 /**
@@ -18,23 +18,21 @@ export function* adoptAll(worker: Worker, directories: readonly string[]): Steps
   const unadopted = new Set(directories);
   worker.unadopted = unadopted;
   const { self } = worker.options;
-  for (const uuid of directories) {
-    const vm = getVmByUuid(worker.machine, uuid);
-    if (vm?.owner !== self) continue;
-    yield* adopt(worker, vm);
-    unadopted.delete(uuid);
-  }
+  const own = recordsOf(worker, directories).filter(({ owner }) => owner === self);
+  yield* adoptEach(worker, own, unadopted);
   noteMissing(worker, directories);
   yield* request(worker, { kind: "catch-up" });
+  const others = recordsOf(worker, unadopted);
+  yield* adoptEach(worker, others, unadopted);
   for (const uuid of unadopted) {
-    const vm = getVmByUuid(worker.machine, uuid);
-    if (vm === undefined) yield* reportOrphan(worker, uuid);
-    else yield* adopt(worker, vm);
+    yield* reportOrphan(worker, uuid);
     unadopted.delete(uuid);
+  }
+  for (const read of others) {
+    const vm = getVmByUuid(worker.machine, read.uuid) ?? read;
     // Keep VMs that wait for their owner here. Stop those that belong to another worker; `checkBonds` stops free ones.
-    const isExpected = vm?.owner === self || (isMigratingLive(vm) && vm.migration.to === self);
-    if (vm !== undefined && !isExpected && worker.processes.get(uuid)?.isFree !== true)
-      yield* endVm(worker, vm, "not-owner", true);
+    const isExpected = vm.owner === self || (isMigratingLive(vm) && vm.migration.to === self);
+    if (!isExpected && worker.processes.get(vm.uuid)?.isFree !== true) yield* endVm(worker, vm, "not-owner", true);
   }
   noteMissing(worker, directories);
   worker.isReady = true;
@@ -57,6 +55,30 @@ function noteMissing(worker: Worker, directories: readonly string[]): void {
     const exit: VmExit = { how: "unknown", code: null, signal: null };
     worker.ended.set(uuid, { exit, wasUp: false, generation, interruption: "its run directory is gone" });
     traceEnd(worker, { name: spec.name, uuid }, exit);
+  }
+}
+
+function recordsOf({ machine }: Worker, uuids: Iterable<string>): readonly VmRecord[] {
+  return [...uuids].flatMap((uuid) => getVmByUuid(machine, uuid) ?? []);
+}
+
+/**
+ * A QEMU whose storage hangs answers late, and the VMs after it would lose their lease if they waited for it.
+ * So all guests are asked before any answer is awaited.
+ */
+function* adoptEach(worker: Worker, vms: readonly VmRecord[], unadopted: Set<string>): Steps {
+  const questions = new Map<string, Steps>();
+  for (const read of vms) {
+    const { uuid } = read;
+    const vm = getVmByUuid(worker.machine, uuid) ?? read;
+    yield* adopt(worker, vm);
+    const question = noteSuspension(worker, vm);
+    if (question.next().done === true) unadopted.delete(uuid);
+    else questions.set(uuid, question);
+  }
+  for (const [uuid, question] of questions) {
+    yield* question;
+    unadopted.delete(uuid);
   }
 }
 
@@ -83,10 +105,20 @@ function* adopt(worker: Worker, vm: VmRecord): Steps {
       const running = addProcess(worker, { uuid, name: spec.name, generation, launchedMs, isFree });
       running.mayBeLinked = found.hasLink === true;
       running.held = found.isHeld === true ? {} : null;
-      running.isSuspended = yield* isStill(worker, vm, running);
       yield* renewProcess(worker, running);
       log(worker, "info", "VM adopted", { vm: spec.name, uuid, pid });
     }
+  }
+}
+
+function* noteSuspension(worker: Worker, vm: VmRecord): Steps {
+  const running = worker.processes.get(vm.uuid);
+  if (running === undefined) return;
+  try {
+    running.isSuspended = yield* isStill(worker, vm, running);
+  } catch (error) {
+    const hasEnded = error instanceof RequestFailed && error.code === "WRONG_STATE";
+    if (!hasEnded) throw error;
   }
 }
 

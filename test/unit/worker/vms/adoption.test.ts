@@ -13,6 +13,25 @@ test("a running VM is adopted, and not started again", () => {
   expect(run.restart("web", found)).toEqual(["adopt", "trace AdoptVm 1"]);
 });
 
+test("a guest that does not answer keeps no other VM from its adoption, and so from its lease", () => {
+  const run = new Scenario();
+  for (const vm of ["web", "db"]) run.ask(create(vm, { node: "n1" }));
+  run.held.add("ask-guest");
+  expect(run.restart(["web", "db"], found)).toEqual(["adopt", "trace AdoptVm 1", "adopt", "trace AdoptVm 1"]);
+  run.succeed("ask-guest", false);
+  expect(run.worker.isReady).toBe(false);
+});
+
+test("a VM that ends during its adoption does not keep the worker from its work", () => {
+  const run = new Scenario();
+  run.ask(create("web", { node: "n1" }));
+  run.held.add("ask-guest");
+  run.restart("web", found);
+  run.end("web", exited("crash"));
+  const lines = run.fail("ask-guest", "the VM does not run here any more", "WRONG_STATE");
+  expect(lines).toContain("submit vm-report failed it ended by itself (crash)");
+});
+
 test("no VM starts before the node has applied all committed entries", () => {
   const run = new Scenario();
   run.log.accept(create("web", { node: "n1" }));

@@ -70,11 +70,14 @@ export class Scenario {
     return { machine: this.log.state, nowMs: this.nowMs, mayRun: this.mayRun };
   }
 
-  /** Restarts the daemon, which finds this state of a VM, or no run directory. */
-  restart(vm: string, found?: FoundVm): readonly string[] {
+  /** Restarts the daemon, which finds this state of some VMs, or no run directory. */
+  restart(vms: string | readonly string[], found?: FoundVm): readonly string[] {
     this.#worker = this.#newWorker();
     this.results.set("adopt", found);
-    return this.handle({ kind: "started", directories: found === undefined ? [] : [uuidFor(vm)] });
+    return this.handle({
+      kind: "started",
+      directories: found === undefined ? [] : [vms].flat().map((vm) => uuidFor(vm)),
+    });
   }
 
   /** Handles an event and returns the lines of its effects. */
