@@ -26,7 +26,7 @@ export async function takeCephVmFrom(site: Site, worker: string): Promise<void> 
 
 async function createInCeph(site: Site): Promise<void> {
   site.ceph = await TestCeph.start({ place: site.desk });
-  await site.give(`pool add big ${site.ceph.flags.join(" ")} --size 1GiB`);
+  await site.give(`pool add big ${site.ceph.flags.join(" ")}`);
   // A pool that needs no confirmation takes one, too.
   await site.give("pool confirm big");
   const settings = "--image linux --memory 96 --disk 4 --volume data=2 --boot-deadline 4m --stop-timeout 1m";

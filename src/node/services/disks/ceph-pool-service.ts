@@ -9,7 +9,7 @@ import { isExpired } from "../../../machine/decisions/lease.ts";
 import type { Command } from "../../../machine/model/commands.ts";
 import type { Name, NodeId, WorkerRecord } from "../../../machine/model/records.ts";
 import { listWorkers } from "../../../machine/state/query.ts";
-import { reachesPool } from "../../../machine/state/shared-volumes.ts";
+import { listSharedVolumes, reachesPool } from "../../../machine/state/shared-volumes.ts";
 import type { AddPoolRequest, CephSource, PoolResponse } from "../../../transport/messages.generated.ts";
 import type { TryCephRequest, TryCephResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
@@ -69,9 +69,8 @@ export async function addCephPool(
     });
   const command = { name, fsid: found.fsid ?? "", cephPool, user, secretKey: key, config, sizeMib };
   await submit(parts, { kind: "pool-set", ...command }, context, leftMs());
-  const waitEndMs = monotonicClock() + Math.min(reportsMs, leftMs() / 2);
   const haveReported = () => reaching.every(({ node }) => reachesPool(parts.replica.machine, node, name));
-  while (!haveReported() && monotonicClock() < waitEndMs) await delay(pollMs);
+  await waitUntil(haveReported, Math.min(reportsMs, leftMs() / 2));
   const { machine } = parts.replica;
   const notes = causesOf(name, trials).map((cause) => `${cause}; its VMs run on the other workers`);
   return { index: machine.lastIndex, pool: sharedPoolView(machine, name), notes };
@@ -83,9 +82,24 @@ export async function changeCephPool(
   context: CallContext,
 ): Promise<Init<PoolResponse>> {
   const before = sharedPoolView(parts.replica.machine, command.name);
-  await submit(parts, command, context, timeoutOf(context));
+  const endMs = monotonicClock() + timeoutOf(context);
+  if (command.kind === "pool-remove" && command.leavesImages !== true)
+    await waitUntil(() => !awaitsDeletions(parts, command.name), timeoutOf(context) / 2);
+  await submit(parts, command, context, Math.max(1, endMs - monotonicClock()));
   const { machine } = parts.replica;
   return { index: machine.lastIndex, pool: sharedPoolView(machine, command.name) ?? before };
+}
+
+/** Returns whether the pool has only images that a worker is deleting. That takes longer than `vm delete --wait`. */
+function awaitsDeletions({ replica: { machine } }: CephParts, name: Name): boolean {
+  const images = listSharedVolumes(machine).filter(({ pool }) => pool === name);
+  const isUsable = ["available", "filling"].includes(sharedPoolView(machine, name)?.state ?? "");
+  return isUsable && images.length > 0 && images.every(({ state }) => state === "dropped");
+}
+
+async function waitUntil(holds: () => boolean, longestMs: number): Promise<void> {
+  const endMs = monotonicClock() + longestMs;
+  while (!holds() && monotonicClock() < endMs) await delay(pollMs);
 }
 
 /** Tries the settings on this worker. */
