@@ -110,6 +110,7 @@ function subjectsOf(call: AnyCall): readonly string[] {
 function fieldsAbout(subject: string, known: readonly string[]): Record<string, unknown> {
   const fields = {
     ...Object.fromEntries(subjectFields.map((field) => [field, subject])),
+    newName: "renamed",
     schedule: "nightly",
     worker: "n2",
     driver: "qemu",
@@ -177,7 +178,7 @@ describe.skipIf(missingForQemu() !== null)("a user of projects", () => {
         const { code, text } = await attempt(anna, call, request);
         expectNothingForeign(what, text, code !== "OK" && subject !== "till" ? subject : "");
         if (project === "closed") expect.soft(code, what).toBe("FORBIDDEN");
-        if (project.startsWith("vm ") && ["hush-vm", "hush-loose"].includes(subject))
+        if (project.startsWith("vm ") && ["hush-vm", uuid, "hush-loose"].includes(subject))
           expect.soft(code, what).toBe("NOT_FOUND");
       }
       if (!isRead(call) && !call.method.may.includes("stranger"))
@@ -213,7 +214,7 @@ describe.skipIf(missingForQemu() !== null)("a user of projects", () => {
         const asked = method === "GET" ? { as: null, headers } : { as: null, headers, body: fields };
         const { status, text } = await site.ask(method === "GET" ? `${path}?${query}` : path, asked);
         expectNothingForeign(`${path} about "${subject}"`, text, status !== 200 && subject !== "till" ? subject : "");
-        if (call?.method.project?.startsWith("vm ") && subject === "hush-vm")
+        if (call?.method.project?.startsWith("vm ") && ["hush-vm", uuid].includes(subject))
           expect.soft(status, path).toBeOneOf([403, 404]);
       }
     }
@@ -355,6 +356,10 @@ describe.skipIf(missingForQemu() !== null)("a user of projects", () => {
     const own = join(run.directory, "own.vmbackup");
     await json("anna", `vm export twin ${own}`);
     await json("anna", `vm restore ${own} --name twin --in-place --yes`);
+    const copies = ["vm clone db extra", `vm restore ${own} --name extra`];
+    await admin("project set shop --disk 5MiB");
+    for (const line of copies) expect(await refusal(line)).toContain("project shop uses 4 of 5 MiB of disk");
+    await admin("project set shop --disk 64MiB");
     await json("anna", "backup run nightly --vm twin --wait");
     await json("anna", "vm delete twin --wait");
     const { files } = await anna.cluster.listBackupFiles({ schedule: "nightly" });
