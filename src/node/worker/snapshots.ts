@@ -4,11 +4,12 @@
  */
 
 import { atNode, UserError } from "../../base/errors.ts";
-import { briefMs } from "../../base/time-limits.ts";
+import { briefMs, settlesWithin } from "../../base/time-limits.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { layoutOf } from "../../machine/model/snapshot-layout.ts";
 import type { Volume } from "../../machine/model/volume-layout.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
+import { sharedVolumeOf } from "../../machine/state/shared-volumes.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
 import type { ArrivedVolume, Replacement, VolumeStore } from "../../vm/volume-store.ts";
 import { FileVolume, snapshotFiles, volumeOf } from "../host/concrete.ts";
@@ -41,7 +42,10 @@ interface Restore extends Pick<Rollback, "former" | "onBytes"> {
   readonly prepare: () => Promise<VmRecord>;
 }
 
-type Options = ReplacementOptions & Pick<ExecutorOptions, "runs">;
+type Options = ReplacementOptions & Pick<ExecutorOptions, "runs" | "cephPools">;
+
+/** A full pool still lists its snapshots. One that is down must be named before the caller gives up. */
+const troubledPoolMs = 2_000;
 
 export class Snapshots {
   readonly #self: ExecutorOptions["self"];
@@ -69,9 +73,22 @@ export class Snapshots {
   async list(uuid: string): Promise<readonly VolumeSnapshot[]> {
     // The caller may know already that this worker has become the owner.
     if (volumeOf(this.#runs.of(uuid)).isShared) await this.#options.requests.linearize(briefMs);
-    const shared = (await this.#ownSharedVolume(uuid)?.listSnapshots()) ?? [];
+    const shared = await this.#listShared(uuid);
     const files = await this.listFiles(uuid);
     return [...shared, ...files.filter((file) => !shared.some(({ name }) => name === file.name))];
+  }
+
+  async #listShared(uuid: string): Promise<readonly VolumeSnapshot[]> {
+    const { machine, cephPools } = this.#options;
+    const listing = this.#ownSharedVolume(uuid)?.listSnapshots();
+    if (listing === undefined) return [];
+    const pool = sharedVolumeOf(machine(), getVmByUuid(machine(), uuid))?.pool;
+    const problem = pool === undefined ? null : cephPools.problem(pool);
+    if (problem === null || (await settlesWithin(troubledPoolMs, listing))) return listing;
+    throw new UserError("POOL_UNAVAILABLE", `pool ${pool} ${problem}`, {
+      node: this.#self,
+      next: "Run the command again when `blixard pool list` shows the pool as available.",
+    });
   }
 
   /** Returns the snapshots that take room on this worker. */

@@ -101,6 +101,7 @@ export function chooseSnapshot({ found, unreachable }: Search, vm: VmRecord, lab
     });
   const silent = unreachable.find(({ nodeName }) => (worker ?? nodeName) === nodeName);
   if (silent === undefined) throw new UserError("NOT_FOUND", `${title} has no snapshot ${label}`, { next: list });
+  if (silent.error.code === "POOL_UNAVAILABLE") throw silent.error;
   throw new UserError(
     "WRONG_STATE",
     `snapshot ${name} of ${title} may be on worker ${silent.nodeName}, which does not answer: ${silent.error.message}`,

@@ -41,6 +41,12 @@ test("an ambiguous name is refused", () => {
   expect(() => chooseSnapshot(search, vm, "old")).toThrow("VM db has a snapshot old on each of several workers");
 });
 
+test("a worker whose pool is unavailable is not called silent", () => {
+  const error = new UserError("POOL_UNAVAILABLE", "pool big is down");
+  const unreachable = [{ node: "n4", nodeName: "n4", error }];
+  expect(() => chooseSnapshot({ found, unreachable }, vm, "none")).toThrow(error);
+});
+
 test("a snapshot is called missing only if all workers that could have it have answered", () => {
   const unreachable = [{ node: "n4", nodeName: "n4", error: new UserError("UNREACHABLE", "no route") }];
   expect(() => chooseSnapshot(search, vm, "none")).toThrow("VM db has no snapshot none");
