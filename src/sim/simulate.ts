@@ -88,7 +88,8 @@ export function* eachPause(options: SimulationOptions): Generator<Pause, Simulat
   for (const client of clients) client.start();
   faults.start();
   world.upgrade?.start(options.seconds);
-  options.script?.(parts, () => faults.stop());
+  if (options.faultsForMs !== undefined) world.scheduler.after(options.faultsForMs, () => faults.stop());
+  options.script?.(parts);
   const broken = (): boolean => world.problems.length > 0 || isStorm(world, clients.length);
   yield* advance(world, world.scheduler.nowMs + options.seconds * 1_000, () => broken() || options.isOver?.() === true);
   faults.stop();

@@ -58,7 +58,9 @@ export interface SimulationOptions {
    */
   readonly upgrade?: boolean;
   /** Runs a scenario instead of random faults. */
-  readonly script?: (parts: SimulationParts, stopFaults: () => void) => void;
+  readonly script?: (parts: SimulationParts) => void;
+  /** No random fault begins after this time. By default, they go on for the whole run. */
+  readonly faultsForMs?: number;
   /** Ends the time of faults before `seconds` have passed. */
   readonly isOver?: () => boolean;
   /**

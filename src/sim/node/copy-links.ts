@@ -263,7 +263,7 @@ export class CopyLinks {
   #reopen(request: FillRequest, awaited: Link, waiting: Waiting): void {
     const { uuid } = request;
     const isAwaited = (): boolean => this.#node.host.volumes.fileOf(uuid)?.link === awaited;
-    const failed = (reason: string): void => (isAwaited() ? waiting.done(reason) : waiting.failed(reason));
+    const failed: Waiting["failed"] = (reason) => (isAwaited() ? waiting.done(String(reason)) : waiting.failed(reason));
     this.#step(request, { ...waiting, failed }, isAwaited, (other, volume) => {
       const file = other.host.volumes.fileOf(uuid);
       if (file === undefined) return failed("its file is missing");

@@ -389,7 +389,7 @@ export class Host {
     if (process.exit !== null || process.untilMs === noDeadlineMs || this.#world.planted?.outlivesLease) return;
     if (leftMs <= 0 && this.isFrozen) {
       process.isOverdue = true;
-      return this.#world.scheduler.after(thawMs, () => this.#watch(process));
+      return void this.#world.scheduler.after(thawMs, () => this.#watch(process));
     }
     if (leftMs <= 0) return this.end(process.uuid, "lease-expired");
     // The clock of the machine may differ from the simulated time by up to a tenth.

@@ -198,8 +198,7 @@ export function cephBySeed(seed: number, untilMs = 40_000): { result: Simulation
     for (const effect of effects) repeatLater(node, effect);
     return effects;
   };
-  const script = (parts: SimulationParts, stopFaults: () => void): void => {
-    parts.world.scheduler.after(untilMs, stopFaults);
+  const script = (parts: SimulationParts): void => {
     const ending = (["deletion", "restore", "recovery"] as const)[seed % 3]!;
     const plan = { isLocal: seed % 4 === 0, ending, endMs: parts.world.scheduler.nowMs + untilMs };
     operator = new CephOperator(parts);
@@ -210,7 +209,7 @@ export function cephBySeed(seed: number, untilMs = 40_000): { result: Simulation
     operator.run(steps());
   };
   const planted = { name: "late commands", caughtBy: [], vmEffects };
-  const options = { nodes: 3, clients: 0, leases: true, seed, faults: random, planted, script };
+  const options = { nodes: 3, clients: 0, leases: true, seed, faults: random, faultsForMs: untilMs, planted, script };
   const result = simulate({ ...options, seconds: untilMs / 1_000 + 400, isOver: () => isOver });
   const problems = isOver || result.problems.length > 0 ? result.problems : ["the run has not ended"];
   return { result: { ...result, problems }, counts };
