@@ -8,7 +8,6 @@ import { metaDataOf, originFor, withOrigin, withoutIdentity } from "../machine/m
 import { isOnUserNetwork, nicsOf } from "../machine/model/nic.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import { patched, type SameInCopies, type SettingName } from "../machine/model/vm-settings.ts";
-import { wantsSecondCopy } from "../machine/model/volume-record.ts";
 
 /** What the user asks for. True: keep it, or fail. False: leave it out. Undefined: keep it if that is possible. */
 export interface Wishes {
@@ -102,7 +101,7 @@ const rules: Readonly<Record<Exclude<SettingName, SameInCopies>, Rule | typeof s
     reason: "no worker has it, so the disks are in the data directory; `vm migrate --storage` moves them",
   },
   replicas: {
-    part: (spec) => (wantsSecondCopy(spec) ? "the second copy" : ""),
+    part: ({ replicas = 1 }) => (replicas > 1 ? "the second copy" : ""),
     without: (spec) => patched(spec, { replicas: null }),
     verdict: ({ isPoolShared }) => (isPoolShared === true ? "drop" : "keep"),
     reason: "all workers reach its pool, whose storage keeps the replicas",

@@ -5,8 +5,8 @@ import type { CopyOptions, VolumeSnapshot } from "./volume-snapshots.ts";
 import type { VolumeStore } from "./volume-store.ts";
 
 /**
- * Calls `copy` for each snapshot, the oldest first, and last for the volume itself, whose `snapshot` is null. Neighbours
- * in this order mostly differ little. `options` gets the progress of the whole.
+ * Calls `copy` for each snapshot, the oldest first, and last for the volume itself, whose `snapshot` is null.
+ * Neighbours in this order mostly differ little. `options` gets the progress of the whole.
  */
 export async function forEachVersion(
   source: VolumeStore,

@@ -1,6 +1,7 @@
 /**
  * While Ceph is down or full, a guest waits for its disk, and QEMU may answer nothing. That is no fault of the VM. So a
- * boot, a resume or a health check that fails meanwhile is repeated when Ceph is back. The lease and a stop do not wait.
+ * boot, a resume or a health check that fails meanwhile is repeated when Ceph is back. The lease and a stop do not
+ * wait.
  */
 
 import { setTimeout as delay } from "node:timers/promises";

@@ -1,7 +1,7 @@
 /**
  * Says where an image gets the content of each of its ranges in a rollback. A file is fitted before it replaces the
- * volume (`rollback-layout.ts`). An image is changed in place and never shrinks, so each disk goes straight to the range
- * that it has now.
+ * volume (`rollback-layout.ts`). An image is changed in place and never shrinks, so each disk goes straight to the
+ * range that it has now.
  */
 
 import { rangeIn, transfersOf } from "../../machine/model/snapshot-layout.ts";

@@ -12,7 +12,7 @@ import { isClientAddress } from "./ceph-operations.ts";
 import { addressesIn, numberLogging } from "./client-address.ts";
 import type { RbdImage } from "./rbd-image.ts";
 
-export const clientFiles = { config: "ceph.conf", keyring: "ceph.keyring", log: "ceph.log" } as const;
+const clientFiles = { config: "ceph.conf", keyring: "ceph.keyring", log: "ceph.log" } as const;
 const mostLogBytes = 16 * 1024 * 1024;
 /** The log of a client lags by a moment. */
 const search = { attempts: 8, firstPauseMs: 20 } as const;

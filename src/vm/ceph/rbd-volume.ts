@@ -251,7 +251,7 @@ export class RbdVolume implements VolumeStore {
     }, options.signal);
   }
 
-  /** An image never shrinks. So the note of a snapshot has its own size, and the last version gets the present disks. */
+  /** An image never shrinks. So each snapshot notes its own size, and the last version gets the present disks. */
   #copyVersions(source: VolumeStore, writer: ImageWriter, layout: Volume, options: CopyOptions): Promise<void> {
     return forEachVersion(source, options, async (held, snapshot, copying) => {
       await writer.grow(held.bytes);

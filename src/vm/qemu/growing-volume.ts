@@ -17,8 +17,8 @@ export interface GrowingVolume {
   /** Adds `growingNode`, which has the whole volume, and which QEMU can enlarge. */
   addGrowingNode(): Promise<void>;
   /**
-   * Enlarges the volume to `leastBytes`, and gives `front` its size. Also completes an earlier attempt that ended at any
-   * step.
+   * Enlarges the volume to `leastBytes`, and gives `front` its size. Also completes an earlier attempt that ended at
+   * any step.
    */
   renewFront(leastBytes?: number): Promise<void>;
   /** Removes these nodes of deleted disks, and frees their room. `beforeBypass` precedes a change beside `top`. */
