@@ -40,7 +40,8 @@ function joinedLines(text: string): readonly { readonly content: string; readonl
   for (const [at, part] of text.split("\n").entries()) {
     if (!isContinued) lines.push({ content: "", line: at + 1 });
     const last = lines.at(-1) as { content: string };
-    isContinued = part.endsWith("\\") && !/[#;]/.test(part.replaceAll(/\\./g, ""));
+    const unescaped = part.replaceAll(/\\./g, "");
+    isContinued = unescaped.endsWith("\\") && !/[#;]/.test(unescaped);
     last.content += isContinued ? part.slice(0, -1) : part;
   }
   return lines.map(({ content, line }) => ({ content: content.trim(), line }));

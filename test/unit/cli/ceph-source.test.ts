@@ -102,6 +102,10 @@ describe("properties", () => {
     expect(read.map(({ name, value }) => [name, value])).toEqual(entries.map((it) => [it.words.join("_"), it.value]));
   });
 
+  test("an escaped backslash at the end of a line does not continue it", () => {
+    expect(parseCephIni("[global]\na = \\\\\nb = c", "f", "").map(({ value }) => value)).toEqual(["\\", "c"]);
+  });
+
   const pieces = [
     "[global]",
     "[client.blixard]",
