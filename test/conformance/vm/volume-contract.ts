@@ -222,7 +222,7 @@ export function volumeContract(subject: VolumeSubject): void {
     await back.copyFrom(store, large, quietly);
     await back.fit(large);
     expect(await marksOf(back)).toEqual({ 2: "data", 3: "root" });
-    const listed = async (one: VolumeStore) => (await one.listSnapshots()).map(({ usedBytes: _, ...rest }) => rest);
+    const listed = async (one: VolumeStore) => (await one.listSnapshots()).map((it) => ({ ...it, usedBytes: 0 }));
     expect(await listed(back)).toEqual(await listed(source));
     for (const name of await snapshotNames(source))
       expect(await marksIn(back.holdSnapshot(name))).toEqual(await marksIn(source.holdSnapshot(name)));
