@@ -121,6 +121,7 @@ test("the daemon itself checks each call of the web process, and takes no progra
     () => admin.vm.set({ ...newId(), name: "mail", settings: ["health"], values: { health } }),
     () => admin.worker.addPool({ name: "fast", path: run.directory }),
     () => admin.worker.removePool({ name: "fast" }),
+    () => admin.worker.confirmPool({ name: "big" }),
     () => Readable.from(admin.vm.exec({ name: "mail", argv: ["true"] })).toArray(),
     () => admin.cluster.startMaintenance({ ...newId(), run: "true" }),
     () => admin.cluster.setWeb({ ...newId(), files: { certificate: "/a", key: "/b" } }),

@@ -312,6 +312,7 @@ function refusals(cluster: Cluster, directory: string): readonly (readonly [stri
           "volume create nothing data --size 1",
           ...["attach", "detach", "delete"].map((verb) => `volume ${verb} nothing data`),
           "vm vnc nothing",
+          "pool confirm nothing",
           "notify test nothing",
           "vm resize nothing --disk 20",
           ...snapshotChanges,
