@@ -2,6 +2,7 @@
 
 import { closeSync, mkdirSync, openSync, writeSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { beforeAll, describe, expect } from "vitest";
 import { areasMib } from "../chaos/flushed-blocks.ts";
 import { WritingVm } from "../chaos/writing-vm.ts";
@@ -17,6 +18,8 @@ import { QmpClient } from "../../src/vm/qemu/qmp-client.ts";
 
 const run = useRun();
 const waitMs = 180_000;
+/** A guest that ends sooner after a resync has its copies compared (docs/reference/second-copy.md). */
+const untrustedAfterResyncMs = 2_000;
 const problems: string[] = [];
 let cluster: Cluster;
 let writer: WritingVm;
@@ -119,13 +122,14 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
       const { server: failed } = await inSync();
       killIfThere(failed, "SIGKILL");
       const { node, server } = await expectAllInCopy(failed);
+      await delay(untrustedAfterResyncMs);
       const logged = node.log.length;
       const seen = (await events()).length;
       await cluster.any.json(["vm", "restart", "db", "--wait"]);
       await expectAllInCopy(server);
       return [(await events()).slice(seen).includes("falls behind"), node.log.slice(logged).includes("being filled")];
     };
-    // On a busy machine, a link may be cut at any time. An end right after a resync is not trusted either.
+    // On a busy machine, a link may be cut at any time.
     await eventually(async () => !(await restart()).includes(true), waitMs, "a restart without an exclusion");
   });
 
