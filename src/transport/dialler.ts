@@ -2,6 +2,7 @@
 
 import { status } from "@grpc/grpc-js";
 import { backoffMs } from "../base/backoff.ts";
+import { hungDaemonMs } from "../base/time-limits.ts";
 import type { NodeId } from "../raft/message.ts";
 import { parseAddress } from "./address.ts";
 import { peerSilenceMs } from "./channel.ts";
@@ -11,10 +12,18 @@ import { PeerStream, type PeerStreamEvents, type StreamEnd } from "./peer-stream
 import type { Security } from "./security.ts";
 
 export interface DialLimits {
-  /** Time for each step of the handshake. An attempt that exceeds it is repeated, and proves nothing about the peer. */
+  /**
+   * Time for each step of the handshake. An attempt that exceeds it is repeated, and proves nothing about the peer. If
+   * its machine has accepted the connection, the next attempt has twice the time, up to `hungDaemonMs`.
+   */
   readonly connectTimeoutMs: number;
   readonly firstBackoffMs: number;
   readonly maxBackoffMs: number;
+}
+
+export interface DialEvents extends PeerStreamEvents {
+  /** An attempt has had another `connectTimeoutMs` without an answer, and goes on. */
+  overdue(reason: string): void;
 }
 
 /** idle: no attempt is planned. waiting: the last attempt failed, and the next one is scheduled. */
@@ -26,12 +35,14 @@ export class Dialler {
   readonly #peer: NodeId;
   readonly #limits: DialLimits;
   readonly #security: Security;
-  readonly #events: PeerStreamEvents;
+  readonly #events: DialEvents;
   /** Called for each new attempt, to send the Hello. */
   readonly #opened: (stream: PeerStream) => void;
   #address: string | undefined;
   #timer: NodeJS.Timeout | undefined;
   #failures = 0;
+  /** The attempts since the last greeting that the peer's machine has accepted, and that have run out of time. */
+  #lateAttempts = 0;
   #upSinceMs = 0;
   /** When the peer may be asked again after it has refused this node. */
   #refusedUntilMs = -Infinity;
@@ -40,7 +51,7 @@ export class Dialler {
     peer: NodeId,
     limits: DialLimits,
     security: Security,
-    events: PeerStreamEvents,
+    events: DialEvents,
     opened: (stream: PeerStream) => void,
   ) {
     this.#peer = peer;
@@ -72,6 +83,7 @@ export class Dialler {
     this.state = "up";
     this.#upSinceMs = performance.now();
     this.#failures = 0;
+    this.#lateAttempts = 0;
     this.#refusedUntilMs = -Infinity;
   }
 
@@ -96,6 +108,7 @@ export class Dialler {
 
   /** Cancels the scheduled attempt, because the peer has connected to this node. */
   rest(): void {
+    this.#lateAttempts = 0;
     if (this.state !== "waiting") return;
     clearTimeout(this.#timer);
     this.state = "idle";
@@ -134,13 +147,22 @@ export class Dialler {
     this.#opened(stream);
   }
 
-  #awaitGreeting(dialled: DialledStream, stream: PeerStream): void {
+  #awaitGreeting(dialled: DialledStream, stream: PeerStream, earlierMs = 0): void {
     const { connectTimeoutMs } = this.#limits;
+    const waitedMs = earlierMs + connectTimeoutMs;
     const before = dialled.handshakeStep;
     const check = (): void => {
       if (this.stream !== stream || this.state !== "connecting") return;
-      if (dialled.handshakeStep !== before) this.#awaitGreeting(dialled, stream);
-      else stream.abort(status.DEADLINE_EXCEEDED, `no greeting within ${connectTimeoutMs} ms`);
+      if (dialled.handshakeStep !== before) return this.#awaitGreeting(dialled, stream);
+      const reason = `no greeting within ${waitedMs} ms`;
+      const limitMs = backoffMs({ firstMs: connectTimeoutMs, lastMs: hungDaemonMs }, this.#lateAttempts);
+      // A machine that is cut off gets no more time, so that it is reached soon after its return.
+      if (dialled.isAccepted && waitedMs < limitMs) {
+        this.#awaitGreeting(dialled, stream, waitedMs);
+        return this.#events.overdue(reason);
+      }
+      if (dialled.isAccepted) this.#lateAttempts += 1;
+      stream.abort(status.DEADLINE_EXCEEDED, reason);
     };
     // After this process has stalled, timers run before data that has arrived meanwhile. So read first.
     this.#timer = setTimeout(() => setImmediate(check), connectTimeoutMs);

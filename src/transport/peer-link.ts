@@ -14,7 +14,7 @@ import { parseAddress } from "./address.ts";
 import { type EntryPacker, fromFrame, maxEntryBytes, toFrame } from "./codec.ts";
 import { largestBodyBytes } from "./channel.ts";
 import { isProved } from "./credentials.ts";
-import { Dialler } from "./dialler.ts";
+import { type DialEvents, Dialler } from "./dialler.ts";
 import { DuplicateGuard } from "./duplicate-guard.ts";
 import { Forwards } from "./forwards.ts";
 import {
@@ -26,7 +26,7 @@ import {
 } from "./messages.generated.ts";
 import { Outbox, type Outgoing } from "./outbox.ts";
 import type { PeerEvent, PeerLimits, PeerTransportOptions } from "./peer-options.ts";
-import { type PeerStream, type PeerStreamEvents, Refusal, type StreamEnd } from "./peer-stream.ts";
+import { type PeerStream, Refusal, type StreamEnd } from "./peer-stream.ts";
 import { toDetail } from "./status.ts";
 import type { PeerContact, PeerHandlers } from "./transport.ts";
 import { type Init, encode } from "./wire.ts";
@@ -62,7 +62,7 @@ function encodeBatch(frames: readonly Frame[]): Buffer {
   return encode(writePeerFrame, { frame: first?.frame, more });
 }
 
-export class PeerLink implements PeerStreamEvents {
+export class PeerLink implements DialEvents {
   readonly peer: NodeId;
   dropped = 0;
   /** The peer has rejected the last connection of this node. */
@@ -264,6 +264,11 @@ export class PeerLink implements PeerStreamEvents {
     this.#lost(end.reason);
     if (end.nobodyListens) this.#context.handlers.peerGone(this.peer);
     this.#dialIfAlone();
+  }
+
+  /** Requests do not wait for a long attempt, because their callers may have another node to ask. */
+  overdue(reason: string): void {
+    if (this.#sender() === undefined) this.#lost(reason);
   }
 
   #disconnect(): void {

@@ -116,6 +116,11 @@ export class DialledStream implements MessageStream, IncomingEvents {
     this.#writer.write(headerFrames(stream, 0, headerBlock(requestFields(path, this.remote))));
   }
 
+  /** Whether the machine of the other side has accepted the connection. Its daemon need not have noticed that. */
+  get isAccepted(): boolean {
+    return !this.#socket.pending;
+  }
+
   /** The latest step of the handshake that the other side has completed. */
   get handshakeStep(): "none" | "tls" | "http2" {
     if (this.#hasAnswered) return "http2";

@@ -38,6 +38,29 @@ test("a connection attempt without an answer ends, and the next one succeeds", a
   await until(() => expect(a.changes).toEqual(["b up"]));
 });
 
+test("a peer that always answers later than the first attempt waits is connected by a later one", async () => {
+  const b = await startNode("b");
+  const relay = await startRelay(b.address, { firstAnswerMs: 900 });
+  const a = await startNode("a", { limits: { connectTimeoutMs: 300 } });
+  a.peers.setMembers([{ ...b.member, address: relay.address }]);
+  await until(() => expect(a.changes[0]).toBe("b up"));
+});
+
+test("requests to a silent peer do not wait for the end of a long attempt", async () => {
+  const b = await startNode("b");
+  const relay = await startRelay(b.address);
+  relay.freeze();
+  const a = await startNode("a", { limits: { connectTimeoutMs: 100 } });
+  a.peers.setMembers([{ ...b.member, address: relay.address }]);
+  // The attempts end after 100, 200, 400 and 800 ms, and so on.
+  await until(() =>
+    expect(a.peers.forward("b", "meta", new Uint8Array(1), 60_000)).rejects.toMatchObject({
+      code: "UNREACHABLE",
+      message: expect.stringMatching(/no greeting within ([3579]|\d+[13579])00 ms/),
+    }),
+  );
+});
+
 test("the queue of messages to a silent peer is limited", async () => {
   const b = await startNode("b");
   const relay = await startRelay(b.address);

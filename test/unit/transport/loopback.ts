@@ -62,8 +62,8 @@ export interface Relay {
   hold(): () => void;
 }
 
-/** Starts a relay: a port that forwards to another one. */
-export async function startRelay(target: string): Promise<Relay> {
+/** Starts a relay: a port that forwards to another one. Each connection gets no data for `firstAnswerMs`. */
+export async function startRelay(target: string, { firstAnswerMs = 0 } = {}): Promise<Relay> {
   const [host = "", port] = target.split(":");
   const sockets = new Set<Socket>();
   let frozen = false;
@@ -76,6 +76,9 @@ export async function startRelay(target: string): Promise<Relay> {
       if (!frozen) incoming.destroy();
     });
     if (frozen) stop(incoming, outgoing);
+    if (firstAnswerMs === 0) return;
+    incoming.cork();
+    setTimeout(() => incoming.uncork(), firstAnswerMs);
   });
   await new Promise<void>((resolve) => relay.listen(0, "127.0.0.1", resolve));
   const cut = (): void => {
