@@ -11,6 +11,7 @@ import type { Stop } from "./finding.ts";
 import { GroupChecker } from "./group-checker.ts";
 import { Laws } from "./laws.ts";
 import { loadTraceSpecification } from "./load-specification.ts";
+import { sentCondition } from "./refused-steps.ts";
 import type { Examined, Finding } from "./verdict.ts";
 import type { RunCheckOptions } from "./check-options.ts";
 
@@ -145,7 +146,7 @@ export function rollbackAdvice(
   read: () => Iterable<PlacedLine>,
 ): { next?: string } {
   const isUnsent = differences[0]?.values.some(
-    ({ expression, value }) => expression.startsWith("WasSent") && value === "FALSE",
+    ({ expression, value }) => expression.search(sentCondition) === 0 && value === "FALSE",
   );
   if (isUnsent !== true || line === undefined || !("from" in line) || typeof line.from !== "string") return {};
   const sender = line.from;

@@ -137,8 +137,11 @@ interface Reason {
   readonly law?: string;
 }
 
+/** The conditions of `Raft.tla` that require a line in which the received message was sent. */
+export const sentCondition = /\b(?:IsSent|WasSent)\(/;
+
 export const reasons: readonly Reason[] = [
-  { pattern: /WasSent\(/, but: "no line of {from} sends this message" },
+  { pattern: sentCondition, but: "no line of {from} sends this message" },
   { pattern: /'\[i\]\)? = e\./, but: "the term, role or log in its line is not the result of this step" },
   { pattern: /^GrantsAsTold/, but: "its term, its log, its vote or the leader that it hears demand another answer" },
   { pattern: /^AnswersAsTold/, but: "its term and its log demand another answer" },

@@ -79,6 +79,18 @@ test.each([
   expect((await rejectionOf(samplePath("rejected", name))).explanation?.sentence).toMatch(sentence);
 });
 
+test.each(["HandlePreVoteRequest", "HandleRequestVoteRequest"])(
+  "a %s that a restarted node has not sent names a rollback as the likely cause",
+  async (event) => {
+    const directory = changed("every-node-restarted", (files) => {
+      find(files, (line) => line.event === event).line["lastLogIndexAsked"] = 777;
+    });
+    const { explanation, next } = await rejectionOf(directory);
+    expect(explanation?.sentence).toMatch(/but no line of n\d sends this message/);
+    expect(next).toMatch(/rolled back.*keep the data directory of n\d/);
+  },
+);
+
 type Records = Record<string, unknown>[];
 const listed = (line: Line, name: string): Records => (line[name] as Records | undefined) ?? [];
 
