@@ -21,6 +21,7 @@ import { SnapshotSender } from "./host/snapshot-sender.ts";
 import { groupName } from "../machine/model/shard-layout.ts";
 import type { ShardQuestion, Shards } from "./shards/shards.ts";
 import type { ScrubProgress } from "../vm/scrub-progress.ts";
+import { sharedVolumeShapes, writerShapes } from "../machine/model/shared-volume-record.ts";
 import type { DiskFault } from "../machine/model/volume-record.ts";
 
 /** Data about a VM that only its worker has. */
@@ -175,17 +176,7 @@ const ownCommands: ReadonlySet<string> = new Set<Command["kind"] | Question["kin
   "volume-exclude",
   "volume-replace",
   "volume-damage",
-  "shared-draft",
-  "shared-use",
-  "shared-leave",
-  "shared-replace",
-  "shared-replaced",
-  "shared-drop",
-  "shared-deleted",
-  "writer-fence",
-  "writer-admit",
-  "writer-end",
-  "writer-found",
+  ...[...sharedVolumeShapes, ...writerShapes].map(([kind]) => kind),
   "former-disks",
   "former-joined",
   "image-hold",

@@ -37,7 +37,7 @@ export class CephLink {
     scheduler.after(ceph.chance.between(usualMs.least, mostMs), attempt);
   }
 
-  /** Runs a program of Ceph for the daemon. After its timeout, nobody knows whether it has had its effect. */
+  /** Runs a program of Ceph for the daemon. After a timeout, its outcome is unknown. */
   *call<Value>(effect: () => Value): Task<Value> {
     const node = this.#node;
     const { incarnation } = node;
