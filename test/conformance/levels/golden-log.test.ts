@@ -69,6 +69,7 @@ test.each([
   { level: 4, file: fourthLevelLog, logsAt: diskLogsAt, play: playRaised },
   { level: 5, file: levelLogOf(5), logsAt: diskLogsAt, play: playRaised },
   { level: 6, file: levelLogOf(6), logsAt: diskLogsAt, play: playRaised },
+  { level: 7, file: levelLogOf(7), logsAt: diskLogsAt, play: playRaised },
 ])(
   "at level $level the logs give the same digests as in the release that added the level, also if the cluster is raised within a log",
   ({ level, file, logsAt: logsOf, play }) => {
@@ -89,7 +90,7 @@ test.each([
   },
 );
 
-test.each([5, 6])(
+test.each([5, 6, 7])(
   "the own logs of level %i give the same digests as then, and accept each of its commands",
   (level) => {
     const kinds = readLines<OwnLog>(ownLogOf(level)).flatMap(({ steps, digests }, place) => {
@@ -105,7 +106,7 @@ test.each([5, 6])(
   },
 );
 
-test("the data of former versions has less than 200 kB", () => {
+test("the data of former versions has less than 200 kB up to level 6, and less than 20 kB for level 7", () => {
   const directories = [".", "../../upgrade"].map((path) => fileURLToPath(new URL(path, import.meta.url)));
   const files = directories.flatMap((directory) =>
     readdirSync(directory)
@@ -113,7 +114,9 @@ test("the data of former versions has less than 200 kB", () => {
       .map((name) => `${directory}/${name}`),
   );
   const bytes = files.reduce((sum, path) => sum + statSync(path).size, 0);
-  expect(bytes).toBeLessThan(200_000);
+  const seventh = statSync(levelLogOf(7)).size + statSync(ownLogOf(7)).size;
+  expect(bytes - seventh).toBeLessThan(200_000);
+  expect(seventh).toBeLessThan(20_000);
 });
 
 function played(player: GoldenPlayer, line: GoldenLine, title: string): Outcome {
