@@ -160,9 +160,12 @@ describe.each([
     await watchdogOf(guest).renew(farMs());
     const first = await readWatchdog(guest.dir);
     await serveLease(guest, "");
-    await new Watchdog(guest.dir, () => (program === perl ? node : perl)).renew(1);
-    expect(await readWatchdog(guest.dir)).toEqual(first);
+    const ofOtherDaemon = (): Watchdog => new Watchdog(guest.dir, () => (program === perl ? node : perl));
+    await ofOtherDaemon().renew(farMs());
+    // `renew` would replace a watchdog that has acted on this lease at once, and has ended.
+    await ofOtherDaemon().writeLease(1);
     await allEnd(guest);
+    expect(await readWatchdog(guest.dir)).toEqual(first);
   });
 });
 
