@@ -1,7 +1,7 @@
 /** Moves between the pools of one machine, which a crash interrupts at each of their changes (row D7). */
 
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { mkdirSync, readdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
+import { basename, join, relative } from "node:path";
 import { expect, test, vi } from "vitest";
 import type { RunDir } from "../../../../src/vm/driver.ts";
 import { endRelocation, isRelocating, relocateVolume } from "../../../../src/vm/pools/volume-relocation.ts";
@@ -41,7 +41,9 @@ async function contentOf(dir: RunDir) {
 
 function volumesOn({ root }: TestPools): readonly string[] {
   const found = readdirSync(root, { recursive: true, withFileTypes: true });
-  return found.filter(({ name }) => name === "disk.raw").map(({ parentPath }) => parentPath);
+  const places = found.filter(({ name }) => name === "disk.raw").map(({ parentPath }) => parentPath);
+  // Node.js 24 follows links, and so finds a volume twice.
+  return places.filter((place) => relative(realpathSync(root), realpathSync(place)) === relative(root, place));
 }
 
 test.for([
