@@ -29,7 +29,8 @@ async function listenAsOther(): Promise<{ address: string; port: number; receive
   // Some builds of Node.js refuse `process.setuid`. This name of the program also works if it is below /root.
   const child = spawn("/proc/self/exe", ["-e", program], { cwd: "/", uid: other });
   onTestFinished(() => void child.kill("SIGKILL"));
-  const port = Number(String(await once(child.stdout, "data")));
+  await once(child.stdout, "readable");
+  const port = Number(String(child.stdout.read() ?? expect.fail(await text(child.stderr))));
   return { address: `127.0.0.1:${port}`, port, received: () => (child.stdin.end(), text(child.stderr)) };
 }
 
