@@ -23,7 +23,7 @@ test("a VM remembers that its guest was killed, until the guest shuts down in ti
 test("only the owner of this very VM reports its stop", () => {
   const { log, vm } = clusterWithVm();
   const report = stopReportOf(log.state, vm(), 30_000)!;
-  expect(log.refuse({ ...report, name: "web" })).toMatch(/^NOT_FOUND /);
+  expect(log.refuse({ ...report, name: "web" as typeof report.name })).toMatch(/^NOT_FOUND /);
   expect(log.refuse({ ...report, uuid: "former" })).toMatch(/^CONFLICT .*the report is about former/);
   expect(log.refuse({ ...report, node: "n2" })).toMatch(/^CONFLICT .*not to n2/);
   expect(vm().killed).toBeUndefined();
