@@ -41,9 +41,16 @@ export function mayDiffer(events: string, { formerLines, linkedMs }: Readonly<Re
   if (typeof formerLines !== "number" || typeof linkedMs !== "number") return true;
   const lines = events.split("\n");
   const isOfOwnFile = (line: string): boolean => line.includes('"QUORUM_REPORT_BAD"') && !isOfCopy(line);
-  if (lines.some(isOfOwnFile) || lines.slice(formerLines).some((line) => failures.test(line))) return true;
+  const isOfThisLink = (line: string): boolean => failures.test(line) && !wasHeldBack(line, linkedMs);
+  if (lines.some(isOfOwnFile) || lines.slice(formerLines).some(isOfThisLink)) return true;
   const endMs = timeOf(lines.find((line) => line.includes('"SHUTDOWN"')) ?? "") ?? 0;
   return endMs < linkedMs + heldBackMs;
+}
+
+/** An event that is recorded late keeps its time. A much earlier time means that the clock was set back. */
+function wasHeldBack(line: string, untilMs: number): boolean {
+  const timeMs = timeOf(line) ?? Infinity;
+  return timeMs < untilMs && timeMs >= untilMs - heldBackMs;
 }
 
 function isOfCopy(line: string): boolean {
