@@ -58,14 +58,22 @@ function pair(former: number[], next: number[]) {
   const compare = (section: SectionRequest) => readSection(volume, section);
   const server = new CopyServer(dir);
   const fill = () => server.fillByPatch({ bytes, usedBytes: bytes, changedBytes: 0, compare });
-  return { root, dir, volume, copy, bytes, compare, server, fill };
+  /** The chunks of one comparison reach the patch in any order, so each chunk gets a comparison of its own. */
+  const compareInOrder = async (draft: PatchDraft) => {
+    const part = join(root, "part.raw");
+    for (const [place, value] of next.entries()) {
+      writeFileSync(part, contentOf(...former.with(place, value)));
+      await draft.compare((section) => readSection(part, section));
+    }
+  };
+  return { root, dir, volume, copy, bytes, compare, compareInOrder, server, fill };
 }
 
 /** Returns a copy whose resync has failed after the first of two chunks. */
 async function mixture(first = 2) {
   const both = pair([1, 1, 1], [first, 1, 3]);
   const draft = await PatchDraft.begin(both.copy, both.bytes);
-  await draft.compare(both.compare);
+  await both.compareInOrder(draft);
   const handle = await open(both.copy);
   const methods = Object.getPrototypeOf(handle);
   await handle.close();
@@ -90,10 +98,10 @@ test("the copy gets the chunks that differ, holes and a larger size, and stays t
 });
 
 test("a power cut after any step leaves the former copy or the new one", async () => {
-  const { root, dir, copy, bytes, compare } = pair([1, 1], [2, 3]);
+  const { root, dir, copy, bytes, compareInOrder } = pair([1, 1], [2, 3]);
   const all = await remainsDuring(dir.path, async () => {
     const draft = await PatchDraft.begin(copy, bytes);
-    await draft.compare(compare);
+    await compareInOrder(draft);
     await draft.commit(0);
     await draft.close();
   });
