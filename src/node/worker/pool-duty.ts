@@ -160,7 +160,10 @@ export class PoolDuty {
     return vm?.owner === self && vm.disk !== "shared" ? presentPoolOf(vm) : copy && storageOf(copy);
   }
 
+  /** Until the first check of a new daemon has ended, the last report of the former one stands. */
   #described({ name, path, sizeMib, watch }: MachinePool): WorkerPool {
+    const reported = this.#reported(name);
+    if (!watch.isChecked && reported?.path === path) return reported;
     const { problem } = watch;
     const inPool = [...this.#snapshots.usedMib()].filter(([uuid]) => this.#mover.poolOf(uuid) === name);
     const snapshotMib = inPool.reduce((sum, [, usedMib]) => sum + usedMib, 0);
@@ -168,7 +171,7 @@ export class PoolDuty {
     return { name: name as Name, kind: "directory", path, ...sizes, ...(problem !== null && { problem }) };
   }
 
-  /** Until the first check of a new daemon has ended, the last report of the former one stands. */
+  /** Like `#described`. */
   #describedCeph({ name, cephPool, sizeMib }: SharedPoolRecord): WorkerPool | undefined {
     const { problem, space = null } = this.#options.cephPools.watch(name) ?? {};
     if (problem === undefined) return this.#reported(name)?.kind === "ceph" ? this.#reported(name) : undefined;

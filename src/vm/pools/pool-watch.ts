@@ -11,6 +11,7 @@ import { fileThreads } from "../../system/file-threads.ts";
 /** A pool is stalled if a small durable write takes longer. */
 const defaultStallMs = 10_000;
 const mostCalls = Math.ceil(fileThreads() / 8);
+const unchecked = "has not answered yet";
 
 export interface PoolWatchOptions {
   readonly name: string;
@@ -22,7 +23,7 @@ export interface PoolWatchOptions {
 
 export class PoolWatch {
   readonly #options: PoolWatchOptions;
-  #problem: string | null = "has not answered yet";
+  #problem: string | null = unchecked;
   #space: PoolSpace | null = null;
   #isStalled = false;
   #isRecovered = false;
@@ -40,6 +41,11 @@ export class PoolWatch {
   /** Why the pool cannot be used, or null. The text follows its name. */
   get problem(): string | null {
     return this.#problem;
+  }
+
+  /** Whether the first check has ended or stalled. */
+  get isChecked(): boolean {
+    return this.#problem !== unchecked;
   }
 
   /** At the last check that has succeeded. */
