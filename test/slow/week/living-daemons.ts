@@ -10,6 +10,7 @@ import { type Json, type Outcome, parseJson } from "../../system/program.ts";
 const machine = String.raw`\b(?:n|192\.0\.2\.)(\d)\b`;
 const silentSubject = /(?<!agent |QEMU |process )(?:does|do|did|has|have) not answer/g;
 const silentObject = new RegExp(String.raw`(?:no answer from|no daemon can be reached at) (?:${machine}\S* ?)+`, "g");
+const duringElection = /^it has no leader, although \S+ leads the others$/;
 
 const machinesIn = (text: string): readonly string[] =>
   [...text.matchAll(new RegExp(machine, "g"))].map(([, number]) => `n${number}`);
@@ -28,8 +29,10 @@ function silentInJson(value: Json, subject: string): readonly string[] {
   if (typeof value === "string") return silentInText(value, subject);
   if (typeof value !== "object" || value === null) return [];
   const own = String(value.ownerName ?? value.name ?? subject);
-  // `cluster health` shows a member without an answer as failed, whatever the error is.
-  const isSilent = (value.state === "failed" && "lastError" in value) || value.observed === "unreachable";
+  // `cluster health` shows a member without an answer as failed, whatever the error is. During an election, it does so
+  // also with a member that answers, and that the leader hears.
+  const hasFailed = value.state === "failed" && "lastError" in value && !duringElection.test(value.lastError);
+  const isSilent = hasFailed || value.observed === "unreachable";
   return [...(isSilent ? machinesIn(own) : []), ...Object.values(value).flatMap((part) => silentInJson(part, own))];
 }
 

@@ -27,6 +27,14 @@ test("JSON names the silent machine beside the text", () => {
   expect(silentMachinesIn({ stdout: JSON.stringify({ peers, vm }, null, 2), stderr: "" })).toEqual(["n2", "n3"]);
 });
 
+test("a member without a leader is silent only if the leader does not hear it", () => {
+  const peers = [
+    { name: "n1", state: "failed", lastError: "it has no leader, although n2 leads the others" },
+    { name: "n3", state: "failed", lastError: "it has no leader: the link between n3 and the leader n2 fails" },
+  ];
+  expect(silentMachinesIn({ stdout: JSON.stringify({ peers }), stderr: "" })).toEqual(["n3"]);
+});
+
 function oneDaemon(): { readonly living: LivingDaemons; readonly log: (line: object) => void } {
   const directory = mkdtempSync(join(tmpdir(), "blixard-living-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
