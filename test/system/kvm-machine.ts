@@ -1,7 +1,7 @@
 /** An emulated machine with a working KVM (`kvm-machine.sh`), in which daemons, guests and commands run. */
 
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from "node:child_process";
-import { existsSync, readFileSync, realpathSync } from "node:fs";
+import { createWriteStream, existsSync, readFileSync, realpathSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
@@ -53,6 +53,9 @@ export class KvmMachine {
   static async boot(run: Run): Promise<KvmMachine> {
     const machine = new KvmMachine(run);
     await machine.#outputOf("the boot");
+    // /run ends with the machine. After a hang, this log shows whether the machine or only a guest has stood still.
+    const state = "tail -n 15 /run/n?/vms/*/console.log /run/n?/vms/*/driver.log /proc/uptime";
+    await machine.shell(`while sleep 3; do ${state} >machine.log 2>&1; done &`);
     return machine;
   }
 
@@ -65,6 +68,7 @@ export class KvmMachine {
     const args = ["--mount", script, kernel, virtiofsd ?? "", ...directories];
     this.#qemu = spawn("unshare", args, { cwd: run.directory, env: environment });
     this.#qemu.stderr.setEncoding("utf8").on("data", (text: string) => (this.#errors += text));
+    this.#qemu.stdout.pipe(createWriteStream(join(run.directory, "serial.log")));
     this.#qemu.stdin.on("error", () => undefined); // the console ends, too
     this.#console = createInterface({ input: this.#qemu.stdout })[Symbol.asyncIterator]();
   }
