@@ -242,8 +242,12 @@ step("a shard needs its own majority, though `meta` has one", async () => {
 step("the metrics of a shard are gone when the node leaves it, and a member of shards can be removed", async () => {
   const before = await votersOf(cluster, "shard-1");
   await outside.json(["cluster", "shards", "--voters", "2"]);
-  await eventually(async () => (await votersOf(cluster, "shard-1")).length === 2, waitMs, "two nodes vote");
-  await settledShards(cluster, 2);
+  // While a node votes in both shards, the leader may still exchange it for the one that has just left.
+  const areSpread = async (): Promise<boolean> => {
+    const voters = (await settledShards(cluster, 2)).flatMap(({ voterIds }) => voterIds);
+    return voters.length === 4 && new Set(voters).size === 4;
+  };
+  await eventually(areSpread, waitMs, "each shard has two voters of its own");
   const after = await votersOf(cluster, "shard-1");
   const gone = before.find((node) => !after.includes(node))!;
   const hasSeries = async () => /^blixard_(raft|keys).*shard-1/m.test(await metricsOf(gone));
