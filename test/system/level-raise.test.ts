@@ -167,7 +167,7 @@ test.skipIf(former.missing !== undefined)(
 test(`a new cluster starts at the newest level, and the first release refuses its backup${former.missing === undefined ? "" : `: skipped, ${former.missing}`}`, async ({
   skip,
 }) => {
-  const cluster = await run.cluster(2);
+  const cluster = await run.cluster(2, steadyLeader);
   expect(await levels(cluster)).toEqual([newestLevel, newestLevel]);
   await cluster.converged();
   const backup = join(run.directory, "backup");

@@ -1,7 +1,7 @@
 /** Regions, the lag of nodes (row G5) and the limit of the keys, with real daemons. */
 
 import { beforeAll, expect, test } from "vitest";
-import type { Cluster } from "./cluster.ts";
+import { type Cluster, steadyLeader } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { newId } from "./every-call.ts";
 import { expectRefusal, type Json, succeeded } from "./program.ts";
@@ -12,7 +12,7 @@ const waitMs = 120_000;
 let cluster: Cluster;
 
 beforeAll(async () => {
-  cluster = await run.cluster(3);
+  cluster = await run.cluster(3, steadyLeader);
   for (const node of cluster.nodes)
     await node.json(["worker", "register", "--label", `region=${node.name === "n1" ? "us" : "eu"}`]);
 });

@@ -4,7 +4,7 @@
  */
 
 import { expect, test } from "vitest";
-import type { Cluster } from "./cluster.ts";
+import { type Cluster, steadyLeader } from "./cluster.ts";
 import { within } from "./eventually.ts";
 import { type Json, expectRefusal, succeeded } from "./program.ts";
 import { useRunWithClusterPerTest } from "./run.ts";
@@ -32,7 +32,7 @@ async function expectStopsRemoved(node: TestNode): Promise<void> {
 }
 
 test("a removed follower, stopped node or leader stops and cannot return", async () => {
-  const cluster = await run.cluster(4);
+  const cluster = await run.cluster(4, steadyLeader);
   const [n1] = cluster.nodes;
   await n1!.json(["kv", "put", "/kept", "yes"]);
 

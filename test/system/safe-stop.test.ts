@@ -1,13 +1,14 @@
 /** `node stop --safely`: keeps the quorum of the cluster, and explains why a node must not stop. */
 
 import { expect, test } from "vitest";
+import { steadyLeader } from "./cluster.ts";
 import { expectRefusal, succeeded } from "./program.ts";
 import { useRun } from "./run.ts";
 
 const run = useRun();
 
 test("a leader transfers its leadership and stops, and a second node may stop only after the first is back", async () => {
-  const cluster = await run.cluster(3);
+  const cluster = await run.cluster(3, steadyLeader);
   await cluster.work();
   const leader = await cluster.leader();
   const { term } = await leader.groupStatus();
