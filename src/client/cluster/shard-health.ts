@@ -129,10 +129,12 @@ export function shardSentence(
   const { group, state, founderId } = shard;
   if (state !== "open")
     return `group ${group} is being ${state === "founding" ? "founded" : "recovered"} by ${nameIn(nodes, founderId)}`;
-  const verb = health.startsWith("no ") ? "has" : "is";
+  const verb = verbFor(health);
   const leader = leaderId !== "" ? nameIn(nodes, leaderId) : verb === "has" ? "none" : "not known";
   return `group ${group} ${verb} ${health}: ${answering} of ${voterIds.length} voters answer, leader ${leader}`;
 }
+
+export const verbFor = (health: Health): "has" | "is" => (health.startsWith("no ") ? "has" : "is");
 
 /** Returns what to do about a shard that is not well; null if it is, or if it mends itself. */
 export function shardAdvice({ shard, health, voterIds }: ShardHealth, nodes: readonly ReachedNode[]): string | null {

@@ -17,6 +17,7 @@ import {
   shardAdvice,
   shardHealth,
   shardSentence,
+  verbFor,
 } from "../../../client/cluster/shard-health.ts";
 import { busyAdvice } from "../../views/shard-view.ts";
 import { bestReport, contactProblem, reportsOf } from "../../../client/cluster/member-contact.ts";
@@ -146,7 +147,7 @@ function healthAnswer(
       ...warnings.map((warning) => `warning: ${warning}`),
       ...groups.map(
         (one) =>
-          `group ${one.group.group} is ${one.health}: ${one.answering} of ${one.voters} voters answer, leader ${leaderText(one.group)}`,
+          `group ${one.group.group} ${verbFor(one.health)} ${one.health}: ${one.answering} of ${one.voters} voters answer, leader ${leaderText(one.group)}`,
       ),
       ...shards.flatMap((one) => [shardSentence(one, nodes), shardAdvice(one, nodes) ?? []].flat()),
       ...[busyAdvice(nodes) ?? []].flat(),

@@ -215,6 +215,8 @@ describe("the health of a cluster", () => {
     ["no leader", 4, [up("n1", { term: 5, leaderId: "" }), up("n2", { term: 5, leaderId: "n2" }), up("n3")]],
   ])("is %s, exit %i", (wanted, exit, nodes) => {
     expect(health(nodes)).toEqual([wanted, exit]);
+    const { notes } = clusterHealth({ nodes, wantedVoters: 5 }).answer;
+    expect(notes?.[0]).toMatch(/^group meta (is healthy|is degraded|has no leader|has no quorum): /);
   });
 
   test("does not suffer from a learner that is not needed as a voter, unless it fails", () => {
