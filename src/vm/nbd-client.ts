@@ -24,10 +24,17 @@ const blockStatusChunk = 5;
 /** Most bytes that one request for marks covers, and that its answer may have. */
 const statusRangeBytes = 2 ** 31;
 const statusAnswerBytes = 1024 * 1024;
+/** So many requests for marks are sent at once: on a busy machine, each round trip waits for a processor. */
+const mostOpenStatuses = 256;
 const headerBytes = 16;
 /** So many writes may wait for their replies, so that the latency of a remote storage does not limit a copy. */
 const mostOpenWrites = 8;
 const mostZeroBytes = 64 * 1024 * 1024;
+
+interface Range {
+  readonly position: number;
+  readonly length: number;
+}
 
 export interface NbdOptions {
   /** With a metadata context, the client serves only `markedRanges`. */
@@ -82,32 +89,47 @@ export class NbdClient {
     await this.#readBytes(header.readUInt32BE(16));
   }
 
-  /** Returns the ranges of the whole device whose lowest flag is set in the context, in order. */
-  async *markedRanges(): AsyncGenerator<{ readonly position: number; readonly length: number }> {
-    for (let position = 0; position < this.#size;) {
-      this.#socket.write(
-        requestOf(0, position, Math.min(statusRangeBytes, this.#size - position), commands.blockStatus),
-      );
-      const header = await this.#readBytes(20);
-      const bytes = header.readUInt32BE(16);
-      const isStatus = header.readUInt32BE(0) === structuredMagic && header.readUInt16BE(6) === blockStatusChunk;
-      if (
-        !isStatus ||
-        header.readUInt16BE(4) !== lastChunkFlag ||
-        bytes % 8 !== 4 ||
-        bytes < 12 ||
-        bytes > statusAnswerBytes
-      )
-        throw this.#failure("its answer is malformed");
-      // The id of the context, then length and flags of each extent.
-      const extents = await this.#readBytes(bytes);
-      for (let at = 4; at < bytes; at += 8) {
-        const length = extents.readUInt32BE(at);
-        if (length === 0) throw this.#failure("its answer is malformed");
-        if ((extents.readUInt32BE(at + 4) & 1) === 1) yield { position, length };
-        position += length;
+  /** Returns the ranges of the whole device whose lowest flag is set in the context, in any order. */
+  async *markedRanges(): AsyncGenerator<Range> {
+    const rests: Range[] = [];
+    for (let next = 0; next < this.#size || rests.length > 0;) {
+      const asked = rests.splice(0);
+      for (; next < this.#size && asked.length < mostOpenStatuses; next += statusRangeBytes)
+        asked.push({ position: next, length: Math.min(statusRangeBytes, this.#size - next) });
+      const requests = asked.map(({ position, length }, at) => requestOf(at, position, length, commands.blockStatus));
+      this.#socket.write(Buffer.concat(requests));
+      for (const open = new Map(asked.entries()); open.size > 0;) {
+        const rest = yield* this.#readStatus(open);
+        if (rest.length > 0) rests.push(rest);
       }
     }
+  }
+
+  /**
+   * Yields the marks of one reply, and takes its request out of `open`, whose keys are the cookies. A reply may cover
+   * more or less than was asked. Returns the range that it lacks.
+   */
+  async *#readStatus(open: Map<number, Range>): AsyncGenerator<Range, Range> {
+    const header = await this.#readBytes(20);
+    const cookie = Number(header.readBigUInt64BE(8));
+    const bytes = header.readUInt32BE(16);
+    const asked = open.get(cookie);
+    const isStatus = header.readUInt32BE(0) === structuredMagic && header.readUInt16BE(6) === blockStatusChunk;
+    const hasExtents = bytes % 8 === 4 && bytes >= 12 && bytes <= statusAnswerBytes;
+    if (asked === undefined || !isStatus || !hasExtents || header.readUInt16BE(4) !== lastChunkFlag)
+      throw this.#failure("its answer is malformed");
+    open.delete(cookie);
+    // The id of the context, then length and flags of each extent.
+    const extents = await this.#readBytes(bytes);
+    const end = asked.position + asked.length;
+    let { position } = asked;
+    for (let at = 4; at < bytes && position < end; at += 8) {
+      const length = Math.min(extents.readUInt32BE(at), end - position);
+      if (length === 0) throw this.#failure("its answer is malformed");
+      if ((extents.readUInt32BE(at + 4) & 1) === 1) yield { position, length };
+      position += length;
+    }
+    return { position, length: end - position };
   }
 
   /** Size of the device in bytes. */
