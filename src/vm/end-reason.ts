@@ -9,6 +9,9 @@ import { readTail } from "./log-tail.ts";
 /** Exit codes of shells and of `setpriv` for a program that cannot be started. */
 const notStarted: readonly (number | null)[] = [126, 127];
 
+/** The daemon appends this line to driver.log before it kills a QEMU that Ceph has fenced. */
+export const fencedReason = "Ceph has put it on its blocklist, so it must not write its disk again";
+
 /** Returns the reason for `exit` as one short line; null if there is none in the output. */
 export async function endReason(dir: RunDir, exit: Pick<VmExit, "how" | "code">): Promise<string | null> {
   const reason = (await driverError(dir)) ?? (exit.how === "crash" ? await panicLine(dir) : null);
@@ -21,6 +24,8 @@ export async function endReason(dir: RunDir, exit: Pick<VmExit, "how" | "code">)
 /** Returns the last error that the VM's program printed on stderr. */
 export async function driverError(dir: RunDir): Promise<string | null> {
   const { text } = await readTail(dir, "driver.log");
+  // Until it is killed, QEMU goes on to print the requests that fail.
+  if (text.includes(fencedReason)) return fencedReason;
   const line = text
     .split("\n")
     .findLast((one) => one.trim() !== "" && !/: warning: |: info: |terminating on signal/.test(one));

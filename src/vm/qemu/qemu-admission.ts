@@ -10,6 +10,7 @@ import { join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
 import type { RunDir, VmAdmission, VmIdentity } from "../driver.ts";
+import { fencedReason } from "../end-reason.ts";
 import { readTail } from "../log-tail.ts";
 import { readExit, readJson, uuidOf, writeJson } from "../run-directory.ts";
 import { findVmProcess, isRunning, signalKnown } from "../vm-process.ts";
@@ -106,8 +107,8 @@ export class QemuAdmission implements VmAdmission {
   async #end(): Promise<void> {
     if (this.#isFenced === true) return;
     this.#isFenced = true;
-    const reason = "Ceph has put it on its blocklist, so it must not write its disk again\n";
-    await appendFile(join(this.#dir.path, "driver.log"), reason).catch(() => undefined); // the disk may be full
+    // The disk may be full.
+    await appendFile(join(this.#dir.path, "driver.log"), `${fencedReason}\n`).catch(() => undefined);
     signalKnown(this.#process, "SIGKILL");
   }
 }

@@ -14,6 +14,8 @@ const portTaken = [
   "qemu-system-x86_64: warning: TCG doesn't support requested feature",
   `qemu-system-x86_64: -netdev user,id=net0,${"hostfwd=tcp:127.0.0.1:8081-:81,".repeat(9)}hostfwd=tcp:127.0.0.1:8080-:80: Could not set up host forwarding rule 'tcp:127.0.0.1:8080-:80'`,
 ].join("\n");
+const requestFailed = "qemu-system-x86_64: rbd request failed: cmd 1 offset 512 bytes 512 flags 0 task.ret -108";
+const fenced = "Ceph has put it on its blocklist, so it must not write its disk again";
 
 /** Returns the reported reason for a VM that has left these files. */
 async function reported(exit: VmExit, files: Readonly<Record<string, string>>): Promise<string | null> {
@@ -30,6 +32,12 @@ test.each([
     crash,
     { "driver.log": portTaken },
     "it ended by itself (crash): qemu-system-x86_64: Could not set up host forwarding rule 'tcp:127.0.0.1:8080-:80'",
+  ],
+  [
+    "a QEMU that printed further errors after Ceph had fenced it",
+    crash,
+    { "driver.log": `${requestFailed}\n${fenced}\n${requestFailed}\n` },
+    `it ended by itself (crash): ${fenced}`,
   ],
   [
     "a kernel panic",
