@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 
-const realPrograms = "bash cat cut date dirname grep head ls mkdir sed sha256sum tail tar tee tr".split(" ");
+const realPrograms = "bash cat cut date dirname grep head ls mkdir sed sha256sum sleep tail tar tee tr".split(" ");
 const standIns = "apt-get chromium flock git micromamba node npm npx rm sudo".split(" ");
 
 /** Logs its command line, fails if that contains FAILING, and prints what a tier of two tests prints. */
@@ -27,6 +27,14 @@ case $1 in
   -e) grep -q 'nodejs<27' "$CALLS" ;;
   -p) echo 27 ;;
 esac`;
+
+/** A `sudo` whose fresh Debian ends when the proofs have begun, and fails if they do not begin. */
+const waitingForProofs = `#!/usr/bin/env bash
+[[ $* == *.ci/root* ]] || exit 0
+until grep -q test:proofs "$CALLS"; do
+  [ $SECONDS -lt 60 ] || exit 1
+  sleep 0.1
+done`;
 
 let root: string;
 
@@ -89,6 +97,11 @@ test("the fixed set has the three tiers, one fresh Debian and one installation",
   ]);
   expect([status, lastLine]).toEqual([0, "6 passed, 0 failed, 0 skipped"]);
   expect(stdout).toMatch(/== summary\n.*the slowest files\nSkipped: the system tests with the tag long/s);
+});
+
+test("other steps run while the fresh Debian compiles", () => {
+  writeProgram("path/sudo", waitingForProofs);
+  expect(run([]).stdout).toContain("passed  npm start on a fresh Debian");
 });
 
 test.for(["npm test", "installations.sh", "--start"])("a failure of %s fails the run, which goes on", (failing) => {
