@@ -7,6 +7,7 @@ import { join } from "node:path";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
 import { UserError } from "../base/errors.ts";
+import { SilenceTimer } from "../base/silence-timer.ts";
 import { traceCopies } from "../trace/archive/held-file.ts";
 import { storedBytes } from "../trace/removal.ts";
 import { TraceCopy } from "../trace/trace-copy.ts";
@@ -181,13 +182,13 @@ export class ClusterCopies implements TraceSource {
     const { silenceMs = defaultTimes.silenceMs } = this.#options;
     const cancel = new AbortController();
     const abort = (): void => cancel.abort();
-    const silence = setTimeout(abort, silenceMs);
+    const silence = new SilenceTimer(silenceMs, abort);
     const ends = [signal, this.#closed.signal];
     for (const end of ends) end.addEventListener("abort", abort);
     member.notBeforeMs = Infinity;
     try {
       signal.throwIfAborted();
-      const isComplete = await this.#receive(member, cancel.signal, () => silence.refresh());
+      const isComplete = await this.#receive(member, cancel.signal, () => silence.restart());
       Object.assign(member, { failure: undefined, notBeforeMs: 0 });
       return isComplete;
     } catch (thrown) {
@@ -196,7 +197,7 @@ export class ClusterCopies implements TraceSource {
       member.failure = cancel.signal.aborted ? `it has sent nothing for ${silenceMs / 1000} s` : reasonOf(thrown);
       return false;
     } finally {
-      clearTimeout(silence);
+      silence.stop();
       for (const end of ends) end.removeEventListener("abort", abort);
     }
   }

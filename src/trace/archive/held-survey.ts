@@ -1,6 +1,7 @@
 /** Asks members which trace files and checkpoints they hold, and reads these. Daemons and commands do it alike. */
 
 import { UserError } from "../../base/errors.ts";
+import { SilenceTimer } from "../../base/silence-timer.ts";
 import type { TracePiece } from "../trace-pieces.ts";
 import {
   type HeldCheckpoint,
@@ -82,18 +83,18 @@ export class HeldSurvey {
     const signal = AbortSignal.any([this.#signal, silence.signal]);
     const end = (): void =>
       silence.abort(new UserError("TIMEOUT", `it has sent nothing for ${this.#silenceMs / 1000} s`));
-    let timer = setTimeout(end, this.#silenceMs);
+    let timer = new SilenceTimer(this.#silenceMs, end);
     try {
       for await (const item of open(signal)) {
-        clearTimeout(timer);
+        timer.stop();
         signal.throwIfAborted();
         yield item;
-        timer = setTimeout(end, this.#silenceMs);
+        timer = new SilenceTimer(this.#silenceMs, end);
       }
     } catch (error) {
       if (!signal.aborted) throw error;
     } finally {
-      clearTimeout(timer);
+      timer.stop();
     }
     signal.throwIfAborted();
   }

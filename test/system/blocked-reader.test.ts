@@ -1,0 +1,37 @@
+/** A reader of traces that is blocked, or gets no processor time, does not take a living daemon for silent (row R9). */
+
+import { expect, onTestFinished, test } from "vitest";
+import { ClusterCopies } from "../../src/checks/cluster-copies.ts";
+import { surveyThrough } from "../../src/checks/held-calls.ts";
+import { DaemonSession } from "../../src/client/session/daemon-session.ts";
+import { NodeLines } from "../../src/web/server/node-lines.ts";
+import { useRun } from "./run.ts";
+
+const run = useRun();
+/** Longer than any of the readers lets a daemon be silent. */
+const blockedMs = 16_000;
+
+test("the check, a survey and the page read a trace although their own process was blocked", async () => {
+  const { any: node } = await run.cluster(1);
+  const connect = () => new DaemonSession({ address: node.address, timeoutMs: null, notify: () => {} });
+  const { signal } = new AbortController();
+  const session = connect();
+  const copies = await ClusterCopies.open({ connect });
+  onTestFinished(() => [session, copies].forEach((one) => one.close()));
+  await session.read((daemon, call) => daemon.cluster.nodeStatus({}, call));
+
+  let survey, page;
+  // The round calls this just before its request, so all three requests are open when the process blocks.
+  const isWanted = () => {
+    survey = surveyThrough(session, signal).list([node.id], []);
+    page = new NodeLines({ session, signal }, node.id, {}).read(() => true, signal).then(() => "read", String);
+    queueMicrotask(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, blockedMs));
+    return true;
+  };
+  const [copy] = await copies.fetch(isWanted, signal);
+  expect({ check: copy.reason ?? copy.state, survey: [...(await survey).silent.values()], page: await page }).toEqual({
+    check: "complete",
+    survey: [],
+    page: "read",
+  });
+});
