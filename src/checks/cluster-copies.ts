@@ -60,6 +60,8 @@ export class ClusterCopies implements TraceSource {
   readonly #options: CopyOptions;
   readonly #closed = new AbortController();
   #session: DaemonSession;
+  /** Whether the daemon has answered in the present session. */
+  #hasAnswered = true;
   #members: readonly Member[] = [];
   /** An error of this machine, such as a full disk, in a request for which no round has waited. */
   #error: unknown;
@@ -148,13 +150,17 @@ export class ClusterCopies implements TraceSource {
       const known = new Map(this.#members.map((member) => [member.node, member]));
       const present = listed.length === 0 ? [{ id: status.nodeId, name: status.name }] : listed;
       this.#members = present.map(({ id, name }) => known.get(id) ?? this.#newMember(id, name));
+      this.#hasAnswered = true;
       return undefined;
     } catch (thrown) {
       const reason = reasonOf(thrown);
-      if (this.#members.length === 0) throw thrown;
+      // A daemon closes the connection of a client that is blocked for long. Only a new one shows whether it answers.
+      const mayBeClosed = this.#hasAnswered && userErrorOf(thrown)?.code === "UNREACHABLE";
+      if (this.#members.length === 0 && !mayBeClosed) throw thrown;
       this.#session.close();
       this.#session = this.#options.connect();
-      return reason;
+      this.#hasAnswered = false;
+      return mayBeClosed ? this.#findMembers() : reason;
     }
   }
 

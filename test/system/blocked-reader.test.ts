@@ -10,6 +10,10 @@ import { useRun } from "./run.ts";
 const run = useRun();
 /** Longer than any of the readers lets a daemon be silent. */
 const blockedMs = 16_000;
+/** A daemon closes the connection of a client that answers no ping for 20 s. */
+const droppedMs = 26_000;
+
+const block = (ms: number) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 
 test("the check, a survey and the page read a trace although their own process was blocked", async () => {
   const { any: node } = await run.cluster(1);
@@ -25,7 +29,7 @@ test("the check, a survey and the page read a trace although their own process w
   const isWanted = () => {
     survey = surveyThrough(session, signal).list([node.id], []);
     page = new NodeLines({ session, signal }, node.id, {}).read(() => true, signal).then(() => "read", String);
-    queueMicrotask(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, blockedMs));
+    queueMicrotask(() => block(blockedMs));
     return true;
   };
   const [copy] = await copies.fetch(isWanted, signal);
@@ -34,4 +38,17 @@ test("the check, a survey and the page read a trace although their own process w
     survey: [],
     page: "read",
   });
+});
+
+test("the check reads on after a block so long that the daemon has closed its connection", async () => {
+  const { any: node } = await run.cluster(1);
+  const connect = () => new DaemonSession({ address: node.address, timeoutMs: null, notify: () => {} });
+  const { signal } = new AbortController();
+  const copies = await ClusterCopies.open({ connect });
+  onTestFinished(() => copies.close());
+  const round = async () => (await copies.fetch(() => true, signal)).map(({ state, reason }) => reason ?? state);
+
+  expect(await round()).toEqual(["complete"]);
+  block(droppedMs);
+  expect(await round()).toEqual(["complete"]);
 });
