@@ -166,6 +166,11 @@ function statusOf(error: unknown, method: string, report: Report): ReturnType<ty
   return toStatus(new UserError("FAILED", "the request failed inside the daemon: this is a bug of blixard", { next }));
 }
 
+/** Work that obeys the signal of its call ends with such an error. */
+function isAbort(error: unknown): boolean {
+  return error instanceof Error && error.name === "AbortError";
+}
+
 type Handle<Request, Response> = (
   request: Request,
   context: CallContext,
@@ -208,7 +213,8 @@ function serveUnary<Request, Response>(
     try {
       const result = handle(method.requestDeserialize(call.request), new ServedCall(call));
       answer(null, await (isInParts(result) ? joined(method, result) : result));
-    } catch (error) {
+    } catch (thrown) {
+      const error = call.cancelled && isAbort(thrown) ? new UserError("TIMEOUT", "the call was cancelled") : thrown;
       answer(statusOf(error instanceof UserError ? reword(error) : error, method.path, report));
     }
   };

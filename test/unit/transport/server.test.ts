@@ -1,3 +1,5 @@
+import { once } from "node:events";
+import { setImmediate } from "node:timers/promises";
 import { Client, Metadata, type ServiceError, credentials } from "@grpc/grpc-js";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { UserError } from "../../../src/base/errors.ts";
@@ -55,6 +57,23 @@ test("the client gets a UserError of the handler unchanged", async () => {
   });
   const error = await errorOf(client.vm.create({ name: "vm" }));
   expect([error.code, error.message, error.place]).toEqual(["NOT_LEADER", "nicht hier: ü", place]);
+});
+
+test("a handler that gives up because its client has left is no bug", async () => {
+  let signal: AbortSignal | undefined;
+  const list: ServiceHandlers["worker"]["list"] = (_request, context) => {
+    signal = context.signal;
+    return new Promise((_resolve, reject) => signal!.addEventListener("abort", () => reject(signal!.reason)));
+  };
+  const { address, reports } = await startServer(handlersOf({ worker: { list } }));
+  const relay = await startRelay(address);
+  const failed = errorOf(clientOf(relay.address).worker.list({}));
+  await until(() => expect(signal).toBeDefined());
+  const aborted = once(signal!, "abort");
+  relay.cut();
+  await Promise.all([failed, aborted]);
+  await setImmediate();
+  expect(reports).toEqual([]);
 });
 
 test("a bug in a handler is reported in full by the daemon, and the client gets a general error", async () => {
