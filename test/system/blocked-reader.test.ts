@@ -4,6 +4,8 @@ import { expect, onTestFinished, test } from "vitest";
 import { ClusterCopies } from "../../src/checks/cluster-copies.ts";
 import { surveyThrough } from "../../src/checks/held-calls.ts";
 import { DaemonSession } from "../../src/client/session/daemon-session.ts";
+import type { Survey } from "../../src/trace/archive/held-survey.ts";
+import { DaemonLink } from "../../src/web/server/daemon-link.ts";
 import { NodeLines } from "../../src/web/server/node-lines.ts";
 import { useRun } from "./run.ts";
 
@@ -19,21 +21,26 @@ test("the check, a survey and the page read a trace although their own process w
   const { any: node } = await run.cluster(1);
   const connect = () => new DaemonSession({ address: node.address, timeoutMs: null, notify: () => {} });
   const { signal } = new AbortController();
-  const session = connect();
+  const link = await DaemonLink.open(connect);
+  const { session } = link;
   const copies = await ClusterCopies.open({ connect });
   onTestFinished(() => [session, copies].forEach((one) => one.close()));
-  await session.read((daemon, call) => daemon.cluster.nodeStatus({}, call));
 
-  let survey, page;
+  let survey: Promise<Survey> | undefined;
+  let page: Promise<string> | undefined;
   // The round calls this just before its request, so all three requests are open when the process blocks.
   const isWanted = () => {
     survey = surveyThrough(session, signal).list([node.id], []);
-    page = new NodeLines({ session, signal }, node.id, {}).read(() => true, signal).then(() => "read", String);
+    page = new NodeLines(link, node.id, {}).read(() => true, signal).then(() => "read", String);
     queueMicrotask(() => block(blockedMs));
     return true;
   };
   const [copy] = await copies.fetch(isWanted, signal);
-  expect({ check: copy.reason ?? copy.state, survey: [...(await survey).silent.values()], page: await page }).toEqual({
+  expect({
+    check: copy!.reason ?? copy!.state,
+    survey: [...(await survey!).silent.values()],
+    page: await page,
+  }).toEqual({
     check: "complete",
     survey: [],
     page: "read",

@@ -5,7 +5,7 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 test("it reports a silence once, and counts from the last restart", () => {
-  const onSilence = vi.fn();
+  const onSilence = vi.fn<() => void>();
   const timer = new SilenceTimer(1_000, onSilence);
   vi.advanceTimersByTime(950);
   timer.restart();
@@ -17,7 +17,7 @@ test("it reports a silence once, and counts from the last restart", () => {
 });
 
 test("a timer that was stopped reports nothing", () => {
-  const onSilence = vi.fn();
+  const onSilence = vi.fn<() => void>();
   new SilenceTimer(1_000, onSilence).stop();
   vi.advanceTimersByTime(5_000);
   expect(onSilence).not.toHaveBeenCalled();
