@@ -13,6 +13,7 @@ import { outcomeHere } from "./command-here.ts";
 import { freeAddress } from "./free-port.ts";
 import { kernelOf } from "./kernel-file.ts";
 import { type Json, type Outcome, blixard, expectRefusal, succeeded } from "./program.ts";
+import type { TestNode } from "./test-node.ts";
 import { examples } from "../command-rows.ts";
 
 /** Returns the commands in an order in which each can succeed, with the expected properties of their JSON. */
@@ -194,8 +195,17 @@ async function successes(
     [`trace check-export ${evidence}`, expect.anything()],
     [`model ${counter} --workers 1`, expect.anything()],
     ["simulate --seed 2 --nodes 3 --seconds 2", expect.anything()],
+    ...(n2!.launchOptions.program === undefined ? [] : [leadBeforeLeaving(n2!)]),
     [`cluster leave --addr ${n2!.address}`, { nodeId: n2!.id }],
   ];
+}
+
+/**
+ * A follower of a former release may stop without an answer to `cluster leave`, if the leader closes their connection
+ * before it replies. A leader does not need that connection.
+ */
+function leadBeforeLeaving({ name, id }: TestNode): readonly [string, Json] {
+  return [`cluster transfer ${name}`, { leaderId: id }];
 }
 
 function clusterFile(directory: string): string {
