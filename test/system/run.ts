@@ -6,7 +6,7 @@
 import { mkdtempSync, readFileSync, readdirSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, afterEach, inject } from "vitest";
+import { type RunnerTask, afterAll, afterEach, inject } from "vitest";
 import { Cluster } from "./cluster.ts";
 import type { LaunchOptions } from "./test-node.ts";
 import { endProcessesIn, guardProcessesIn } from "./own-processes.ts";
@@ -70,9 +70,19 @@ export function useRun(): Run {
   afterEach(({ task }) => {
     if (task.result?.state === "fail") run.failed = true;
   });
-  // If `end` fails, the guard stays and kills the remaining processes after this one has ended.
-  afterAll(() => run.end().then(lastWill));
+  // Vitest requires a pattern as the first parameter.
+  // eslint-disable-next-line no-empty-pattern
+  afterAll(({}, file) => {
+    // No `afterEach` follows a `beforeAll` that fails.
+    if (hasFailure(file)) run.failed = true;
+    // If `end` fails, the guard stays and kills the remaining processes after this one has ended.
+    return run.end().then(lastWill);
+  });
   return run;
+}
+
+function hasFailure(task: Readonly<RunnerTask>): boolean {
+  return task.result?.state === "fail" || ("tasks" in task && task.tasks.some(hasFailure));
 }
 
 /**
