@@ -32,6 +32,17 @@ describe.skipIf(missingForQemu() !== null)(`each restored disk equals its disk (
     expect(restored - byBitmap).toBeGreaterThan(1);
   });
 
+  test("a deleted disk costs one more whole read when the VM moves to its copy", { timeout: 10 * waitMs }, async () => {
+    // With two workers, each move leads to the copy.
+    const pair = await run.cluster(2, withTestMonitor(run.directory));
+    await pair.work();
+    await importLoader(pair.any, run.directory);
+    const runs = await BackupRuns.create(pair, run.directory, "less", "--replicas", "2");
+    const read = await runs.run(seed, ["change disks", "live move", "live move", "live move"]);
+    expect(read.map((bytes) => bytes >= diskMib * mib)).toEqual([true, true, false, false]);
+    await runs.end();
+  });
+
   test("after a failover, one backup reads the whole disk", { timeout: 10 * waitMs }, async () => {
     const runs = await BackupRuns.create(cluster, run.directory, "safe", "--replicas", "2");
     const read = await runs.run(seed, ["nothing", "failover", "nothing"]);

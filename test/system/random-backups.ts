@@ -5,6 +5,7 @@
 
 import { createHash } from "node:crypto";
 import * as fs from "node:fs";
+import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "vitest";
 import { directoryStore, type FileStore } from "../../src/backup/file-store.ts";
@@ -13,6 +14,7 @@ import { writeArchive } from "../../src/backup/vm-backup.ts";
 import { DaemonSession } from "../../src/client/session/daemon-session.ts";
 import { Progress } from "../../src/cli/terminal/progress.ts";
 import { Chance } from "../../src/sim/world/chance.ts";
+import { Holes, seekHoles } from "../../src/system/holes.ts";
 import type { Cluster } from "./cluster.ts";
 import { hasDirectVolume } from "./direct-files.ts";
 import { eventually } from "./eventually.ts";
@@ -49,7 +51,8 @@ export class BackupRuns {
   readonly #folder: string;
   #chance = new Chance(0);
   #files = 0;
-  #hadOtherDisks = false;
+  /** The offsets of the deleted disks in the volume. */
+  readonly #deletedAtMib: number[] = [];
   #taken: { readonly file: string; readonly hash: string }[] = [];
 
   private constructor(cluster: Cluster, vm: WrittenVm, folder: string) {
@@ -81,12 +84,17 @@ export class BackupRuns {
     const plan = chosen ?? Array.from({ length: 3 }, () => this.#chance.pick(faults));
     for (const fault of plan) {
       await this.#write();
+      const target = await this.#target();
+      const freesRoom = fault === "live move" && (await this.#copyKeepsRoom(target));
       await this.#inject(fault);
+      if (freesRoom) await eventually(() => this.#isRoomFree(target), waitMs, "the new owner frees the room");
       await this.#write();
       read.push(await this.#backUp());
       const what = `seed ${seed}, after ${fault} in ${plan.join(", ")}`;
       await this.#check(what);
-      expect(read.at(-1)! < diskMib * mib, `only the changes are read: ${what}`).toBe(harmless.has(fault));
+      expect(read.at(-1)! < diskMib * mib, `only the changes are read: ${what}`).toBe(
+        harmless.has(fault) && !freesRoom,
+      );
     }
     return read;
   }
@@ -151,7 +159,7 @@ export class BackupRuns {
   async #inject(fault: Fault): Promise<unknown> {
     const { name } = this.#vm;
     const owner = await this.#vm.owner();
-    const other = this.#cluster.nodes.find((node) => node !== owner)?.name ?? "";
+    const other = (await this.#target()).name;
     switch (fault) {
       case "nothing":
         return;
@@ -213,6 +221,30 @@ export class BackupRuns {
     }
   }
 
+  /** Returns the worker to which the VM would move. */
+  async #target(): Promise<TestNode> {
+    const owner = await this.#vm.owner();
+    return this.#cluster.nodes.find((node) => node !== owner) ?? owner;
+  }
+
+  /** A second copy keeps the room of deleted disks until the VM runs there. Freeing it voids the marks. */
+  async #copyKeepsRoom(node: TestNode): Promise<boolean> {
+    await this.#settled();
+    const { secondCopy } = await this.#cluster.vm(this.#vm.name);
+    return secondCopy?.worker === node.name && !(await this.#isRoomFree(node));
+  }
+
+  async #isRoomFree({ dataDir }: TestNode): Promise<boolean> {
+    const file = await open(join(dataDir, "vms", this.#vm.uuid, "disk.raw"));
+    try {
+      const holes = new Holes((from) => seekHoles(file, from));
+      for (const atMib of this.#deletedAtMib) if (!(await holes.cover(atMib * mib, 2 * mib))) return false;
+      return true;
+    } finally {
+      await file.close();
+    }
+  }
+
   async #writeOutside(): Promise<void> {
     const file = fs.openSync(await this.#vm.diskPath(), "r+");
     fs.writeSync(file, `outside ${this.#files}`, (1 + this.#chance.below(diskMib - 1)) * mib);
@@ -232,7 +264,7 @@ export class BackupRuns {
   /** A root disk that has had another one behind it would move to another place, so the VM gets a disk instead. */
   async #enlarge(): Promise<unknown> {
     const { name } = this.#vm;
-    if (this.#hadOtherDisks) return this.#give("volume", "create", name, `more${this.#files}`, "--size", "1");
+    if (this.#deletedAtMib.length > 0) return this.#give("volume", "create", name, `more${this.#files}`, "--size", "1");
     const sizeMib = fs.statSync(await this.#vm.diskPath()).size / mib;
     return this.#give("vm", "resize", name, "--disk", String(sizeMib + 1));
   }
@@ -292,7 +324,6 @@ export class BackupRuns {
     const { name } = this.#vm;
     const offsetMib = fs.statSync(await this.#vm.diskPath()).size / mib;
     const wasDirect = hasDirectVolume((await this.#vm.qemuPid())!);
-    this.#hadOtherDisks = true;
     await this.#give("volume", "create", name, "extra", "--size", "1");
     await this.#backUp();
     await this.#give("vm", "resize", name, "--volume", "extra", "--disk", "2");
@@ -304,6 +335,7 @@ export class BackupRuns {
     await this.#backUp();
     expect(await this.#knowsChanges()).toBe(true);
     await this.#give("volume", "delete", name, "extra", "--yes");
+    this.#deletedAtMib.push(offsetMib);
     const path = await this.#vm.diskPath();
     await eventually(() => fs.readFileSync(path)[offsetMib * mib] === 0, waitMs, "the room of the disk is freed");
     expect(await this.#knowsChanges()).toBe(false);
