@@ -1,9 +1,10 @@
 /**
  * Makes every call of the proto once, as clients and nodes make it. Calls between nodes are caused by those of clients.
- * A few would need a guest of QEMU, another cluster or a third node to succeed. They are made so that they are refused.
+ * A few would need a guest of QEMU, Ceph, another cluster or a third node. They are made so that they are refused.
  */
 
 import { createHash, randomBytes, randomInt, randomUUID } from "node:crypto";
+import { mkdirSync } from "node:fs";
 import { Client, credentials } from "@grpc/grpc-js";
 import { expect } from "vitest";
 import type { UserError } from "../../src/base/errors.ts";
@@ -84,7 +85,7 @@ export async function callEverything(round: Round): Promise<void> {
   const refusal = refused(all(client.vm.carry(move)), "CONFLICT");
   await row("Vm.Carry Vm.MirrorDisk", () => client.vm.get({ name: move.name, read }));
   for (const [name, { sample }] of Object.entries(callTable)) if (sample) await row(name, () => sample(client));
-  for (const calls of [statusCalls, webCalls, userCalls, keyCalls, listCalls, imageCalls, programCalls])
+  for (const calls of [statusCalls, webCalls, userCalls, keyCalls, listCalls, imageCalls, poolCalls, programCalls])
     await calls(round);
   for (const calls of [vmCalls, volumeCalls, diskCalls, archiveCalls, shutdownCalls, memberCalls]) await calls(round);
   await row("Vm.Carry Vm.MirrorDisk", () => refusal.finally(() => mirror.destroy()));
@@ -353,6 +354,16 @@ async function diskCalls({ row, name: round, client: { vm, worker } }: Round): P
   await change("Vm.DetachVolume", () => vm.detachVolume(disk()));
   await change("Vm.DeleteVolume", () => vm.deleteVolume(disk()));
   await change("Vm.Delete", () => settled(vm, name, "gone", vm.delete({ ...newId(), name })));
+}
+
+async function poolCalls({ row, name, node, client: { worker } }: Round): Promise<void> {
+  const path = `${node.dataDir}-pool-${name}`;
+  mkdirSync(path);
+  await row("Worker.AddPool", () => worker.addPool({ name, path }));
+  await row("Worker.ListPools", () => worker.listPools({ read }));
+  await row("Worker.RemovePool", () => worker.removePool({ name }));
+  await row("Worker.ConfirmPool", () => refused(worker.confirmPool({ name }), "NOT_FOUND"));
+  await row("Worker.TryCeph", () => refused(worker.tryCeph({ name, ceph: {} }), "INVALID_ARGUMENT"));
 }
 
 async function archiveCalls({ row, name, client: { vm } }: Round): Promise<void> {
