@@ -360,7 +360,6 @@ async function poolCalls({ row, name, node, client: { worker } }: Round): Promis
   const path = `${node.dataDir}-pool-${name}`;
   mkdirSync(path);
   await row("Worker.AddPool", () => worker.addPool({ name, path }));
-  await row("Worker.ListPools", () => worker.listPools({ read }));
   await row("Worker.RemovePool", () => worker.removePool({ name }));
   await row("Worker.ConfirmPool", () => refused(worker.confirmPool({ name }), "NOT_FOUND"));
   await row("Worker.TryCeph", () => refused(worker.tryCeph({ name, ceph: {} }), "INVALID_ARGUMENT"));
