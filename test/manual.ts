@@ -61,7 +61,8 @@ export function commandsIn(block: string): readonly ShownCommand[] {
 
 /** What the reader of the tutorial does: types a command on a machine, or switches a machine off or on. */
 export type TutorialStep =
-  ({ readonly kind: "command" } & ShownCommand) | { readonly kind: "power-off" | "power-on"; readonly machine: string };
+  | ({ readonly kind: "command" } & ShownCommand)
+  | { readonly kind: "power-off" | "power-on"; readonly machine: string };
 
 /** Returns the steps of all pages of the tutorial, in their order. */
 export function tutorialSteps(): readonly TutorialStep[] {

@@ -7,7 +7,8 @@ import { constants, setPriority } from "node:os";
 import { parentPort, type Worker } from "node:worker_threads";
 
 type StepRequest<Task> =
-  { readonly kind: "next"; readonly id: number; readonly task: Task } | { readonly kind: "close"; readonly id: number };
+  | { readonly kind: "next"; readonly id: number; readonly task: Task }
+  | { readonly kind: "close"; readonly id: number };
 
 /** `item` is null after the last one. */
 type StepAnswer = { readonly id: number; readonly item: unknown } | { readonly id: number; readonly failure: string };

@@ -36,7 +36,7 @@ export type TracedImageStep = {
 } & (
   | /** The worker is about to create the image; to start a process that opens it and waits; to delete it. */
     { readonly event: "MakeImage" | "OpenImage" | "DeleteImage" }
-    /** The worker is about to put the addresses on the blocklist; Ceph has confirmed that. */
+  /** The worker is about to put the addresses on the blocklist; Ceph has confirmed that. */
   | { readonly event: "FenceWriters" | "WritersFenced"; readonly addresses: readonly string[] }
   /** The worker is about to let the process with this address write. */
   | { readonly event: "AdmitWriter"; readonly address: string }

@@ -41,7 +41,8 @@ export interface Rollback extends Replacement, CopyOptions {
 
 /** The complete content of an incoming volume, for `replace` of a store in the same pool. */
 export type ArrivedVolume =
-  { readonly kind: "file"; readonly path: string } | { readonly kind: "held"; readonly volume: HeldVolume };
+  | { readonly kind: "file"; readonly path: string }
+  | { readonly kind: "held"; readonly volume: HeldVolume };
 
 /** A volume that a restore, a clone or an import fills. It must be closed. */
 export interface VolumeDraft {

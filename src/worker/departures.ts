@@ -29,7 +29,8 @@ export interface DepartureView {
 
 /** `over`: nothing is left that the drain must move. `blocked`: nothing moves, and a workload cannot leave. */
 export type DrainProgress =
-  { readonly kind: "over" | "moving" } | { readonly kind: "blocked"; readonly reason: string };
+  | { readonly kind: "over" | "moving" }
+  | { readonly kind: "blocked"; readonly reason: string };
 
 export interface DepartureStep {
   readonly commands: readonly (MoveCommand | ReturnRefusal)[];

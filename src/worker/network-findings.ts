@@ -5,7 +5,16 @@ import { overlayMtu } from "../machine/model/nic.ts";
 
 export interface NetworkFinding {
   readonly kind:
-    "blocked" | "small-mtu" | "reduced-mtu" | "checksums" | "families" | "port" | "worker" | "absent" | "vm" | "key";
+    | "blocked"
+    | "small-mtu"
+    | "reduced-mtu"
+    | "checksums"
+    | "families"
+    | "port"
+    | "worker"
+    | "absent"
+    | "vm"
+    | "key";
   /** Names of the workers. `peer` is empty if the finding concerns only one. */
   readonly node: string;
   readonly peer: string;

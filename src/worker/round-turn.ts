@@ -5,7 +5,8 @@ import type { DrainProgress } from "./departures.ts";
 
 /** What has become of a command that this machine has started. `lost`: it has no process and no exit status. */
 export type CommandState =
-  { readonly kind: "running" | "lost" } | { readonly kind: "ended"; readonly status: number; readonly output: string };
+  | { readonly kind: "running" | "lost" }
+  | { readonly kind: "ended"; readonly status: number; readonly output: string };
 
 export interface TurnView {
   readonly round: RoundRecord;

@@ -40,7 +40,9 @@ const doubtfulFaults = [
 const faultsOfCopy = ["break link", "repair"] as const;
 /** A failover needs three nodes, and a silent change needs frequent scrubs, so they are not drawn. */
 export type Fault =
-  (typeof harmlessFaults | typeof doubtfulFaults | typeof faultsOfCopy)[number] | "failover" | "silent change";
+  | (typeof harmlessFaults | typeof doubtfulFaults | typeof faultsOfCopy)[number]
+  | "failover"
+  | "silent change";
 const harmless: ReadonlySet<Fault> = new Set<Fault>([...harmlessFaults, "break link"]);
 
 export class BackupRuns {

@@ -61,7 +61,8 @@ function lastCopy(views: readonly DiskView[], owner: NodeId): NodeId | undefined
 }
 
 export type ReturnCommand =
-  Extract<LeaseCommand, { kind: "lease-off" }> | Extract<VolumeCommand, { kind: "volume-give-up" }>;
+  | Extract<LeaseCommand, { kind: "lease-off" }>
+  | Extract<VolumeCommand, { kind: "volume-give-up" }>;
 
 /** Returns the commands that the leader must propose for the VMs of former workers. Each may be repeated. */
 export function pendingReturns(state: MachineState): readonly ReturnCommand[] {

@@ -7,7 +7,9 @@
  */
 
 export type Requester =
-  { readonly kind: "user"; readonly number: number } | { readonly kind: "node" } | { readonly kind: "local" };
+  | { readonly kind: "user"; readonly number: number }
+  | { readonly kind: "node" }
+  | { readonly kind: "local" };
 
 const node: Requester = { kind: "node" };
 const local: Requester = { kind: "local" };

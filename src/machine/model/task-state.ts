@@ -13,7 +13,15 @@ import { restartDelayMs } from "./restart-policy.ts";
  * it as running.
  */
 export type TaskState =
-  "pending" | "assigned" | "running" | "completed" | "failed" | "timed-out" | "cancelling" | "cancelled" | "removing";
+  | "pending"
+  | "assigned"
+  | "running"
+  | "completed"
+  | "failed"
+  | "timed-out"
+  | "cancelling"
+  | "cancelled"
+  | "removing";
 
 export function isTask({ spec }: Pick<VmRecord, "spec">): boolean {
   return kindOf(spec.name) === "task";

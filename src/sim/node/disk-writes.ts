@@ -12,7 +12,8 @@ import { pending } from "./virtual-timers.ts";
 
 /** A fault of the disk. The write after `skip` others ends in an error; on a full disk, all writes do. */
 export type DiskTrouble =
-  { readonly kind: "fsync-error"; skip: number; readonly fate: WriteFate } | { readonly kind: "full" };
+  | { readonly kind: "fsync-error"; skip: number; readonly fate: WriteFate }
+  | { readonly kind: "full" };
 
 /** The error with which a write fails. */
 export class DiskError extends Error {

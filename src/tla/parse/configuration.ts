@@ -4,7 +4,8 @@ import { ModelValue, type Value } from "../values/value-kinds.ts";
 
 /** A statement `name <-[module] replacement` or `name = [module]value`. */
 export type ModuleOverride = { readonly module: string; readonly name: string } & (
-  { readonly replacement: string } | { readonly value: Value }
+  | { readonly replacement: string }
+  | { readonly value: Value }
 );
 
 /** The content of a TLC configuration file (`.cfg`). */

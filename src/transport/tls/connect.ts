@@ -9,7 +9,8 @@ import type { TlsKeys, TlsSecurity } from "../security.ts";
 
 /** An address, or a socket that is connected. */
 type Target =
-  { readonly host: string; readonly port: number; readonly onread?: OnReadOpts } | { readonly socket: Socket };
+  | { readonly host: string; readonly port: number; readonly onread?: OnReadOpts }
+  | { readonly socket: Socket };
 
 export interface Expected {
   /** The node that must answer. Default: any node of the cluster. */

@@ -72,8 +72,7 @@ export class DiskErrors {
   /** Stores this in a file, from which a restarted daemon learns it. */
   async setPaused(isPaused: boolean): Promise<void> {
     this.#isPaused = isPaused;
-    if (isPaused)
-      await writeFile(this.#mark, "", { mode: 0o600 }).catch(() => undefined); // the disk may be full
+    if (isPaused) await writeFile(this.#mark, "", { mode: 0o600 }).catch(() => undefined); // the disk may be full
     else await rm(this.#mark, { force: true });
   }
 

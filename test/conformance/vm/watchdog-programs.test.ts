@@ -129,19 +129,16 @@ describe.each([
     expect([isAlive(guest.pid), await readFenced(guest.dir)]).toEqual([true, null]);
   });
 
-  test.concurrent(
-    "finds the VM of a daemon that died before it wrote the identity, and not that of another node",
-    async () => {
-      const neighbour = startGuest(randomUUID(), join(root, "other-node"));
-      const guest = startGuest(neighbour.uuid);
-      const script = openSync(program.script, "r");
-      const order = ["--watches", guest.uuid, "--until", "1", "--for", String(process.pid), "1"];
-      spawn(program.file, [...program.argv, ...order], { cwd: guest.dir.path, stdio: [script, "ignore", "inherit"] });
-      closeSync(script);
-      await allEnd(guest);
-      expect([await readFenced(guest.dir), isAlive(neighbour.pid)]).toEqual([guest.pid, true]);
-    },
-  );
+  test.concurrent("finds the VM of a daemon that died before it wrote the identity, and not that of another node", async () => {
+    const neighbour = startGuest(randomUUID(), join(root, "other-node"));
+    const guest = startGuest(neighbour.uuid);
+    const script = openSync(program.script, "r");
+    const order = ["--watches", guest.uuid, "--until", "1", "--for", String(process.pid), "1"];
+    spawn(program.file, [...program.argv, ...order], { cwd: guest.dir.path, stdio: [script, "ignore", "inherit"] });
+    closeSync(script);
+    await allEnd(guest);
+    expect([await readFenced(guest.dir), isAlive(neighbour.pid)]).toEqual([guest.pid, true]);
+  });
 
   test.concurrent("kills what an ended program has left in other sessions, but not the next run", async () => {
     const guest = await recordedGuest();

@@ -82,7 +82,7 @@ test.for([
   "tsc -p src/web/page",
   "tsc -p src/verify/report/browser",
   "oxlint",
-  "prettier",
+  "oxfmt",
 ])("a failure of %s ends the run before any test", (failing) => {
   expect(run([], failing)).toMatchObject({ status: 1, tests: [], lastLine: "0 passed, 1 failed, 0 skipped" });
 });

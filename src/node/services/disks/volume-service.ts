@@ -33,7 +33,13 @@ import { workerNames } from "../views.ts";
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
 
 type VolumeCalls =
-  "listVolumes" | "createVolume" | "attachVolume" | "detachVolume" | "deleteVolume" | "forgetVolume" | "linkCopy";
+  | "listVolumes"
+  | "createVolume"
+  | "attachVolume"
+  | "detachVolume"
+  | "deleteVolume"
+  | "forgetVolume"
+  | "linkCopy";
 
 export function volumeHandlers(parts: VmServiceParts): Pick<ServiceHandlers["vm"], VolumeCalls> {
   return {

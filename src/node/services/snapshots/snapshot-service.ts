@@ -33,7 +33,11 @@ import { rollBack, rollbackEffects } from "./snapshot-rollback.ts";
 const actions: readonly string[] = ["create", "restore", "delete"];
 
 export type SnapshotCalls =
-  "listSnapshots" | "changeSnapshot" | "listLocalSnapshots" | "readLocalSnapshot" | "deleteLocalSnapshot";
+  | "listSnapshots"
+  | "changeSnapshot"
+  | "listLocalSnapshots"
+  | "readLocalSnapshot"
+  | "deleteLocalSnapshot";
 
 export function snapshotHandlers(parts: VmServiceParts): Pick<ServiceHandlers["vm"], SnapshotCalls> {
   return {
