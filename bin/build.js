@@ -1,7 +1,8 @@
 #!/usr/bin/env node
 // Builds `dist/` if a source is newer. tsc makes the modules, from which threads and child processes start. The program
 // itself becomes several bundles, each with a code cache of V8.
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import {
   copyFileSync,
   cpSync,
@@ -49,33 +50,39 @@ const includedModules = {
   daemon: ["node/daemon.js"],
 };
 
+const progressEveryMs = 15_000;
+
 /**
- * Runs one step of the build and prints its name and duration. It uses stderr, because `npm pack` prints the name of
- * its file on stdout.
+ * Runs one step of the build and prints its name and duration. A long step also prints that it goes on. It uses stderr,
+ * because `npm pack` prints the name of its file on stdout.
  */
 export async function step(what, work) {
   const start = performance.now();
-  process.stderr.write(`${what.padEnd(42, " ")} `);
+  const name = `${what.padEnd(42, " ")} `;
+  const duration = () => `${((performance.now() - start) / 1000).toFixed(1).padStart(6)} s`;
+  process.stderr.write(name);
+  const progress = setInterval(() => process.stderr.write(`${duration()} so far\n${name}`), progressEveryMs);
   try {
     const result = await work();
-    process.stderr.write(`${((performance.now() - start) / 1000).toFixed(1).padStart(6)} s\n`);
+    process.stderr.write(`${duration()}\n`);
     return result;
   } catch (error) {
     process.stderr.write("failed\n");
     throw error;
+  } finally {
+    clearInterval(progress);
   }
 }
 
 /** Runs a program, and returns the end of its output. If it fails, the error contains that. */
-export function runQuietly(program, args, environment = process.env) {
-  const { status, error, stdout, stderr } = spawnSync(program, args, {
-    cwd: root,
-    encoding: "utf8",
-    env: environment,
-    maxBuffer: 64 * 1024 * 1024,
+export async function runQuietly(program, args, { env = process.env, cwd = root } = {}) {
+  const child = spawn(program, args, { cwd, env, stdio: ["ignore", "pipe", "pipe"] });
+  const chunks = [];
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk) => chunks.push(chunk));
+  const [status] = await once(child, "close").catch((error) => {
+    throw new BuildError(`${program} cannot be run: ${error.message}`);
   });
-  if (error !== undefined) throw new BuildError(`${program} cannot be run: ${error.message}`);
-  const output = `${stdout}\n${stderr}`.trim().split("\n").slice(-60).join("\n");
+  const output = Buffer.concat(chunks).toString().trim().split("\n").slice(-60).join("\n");
   if (status !== 0) throw new BuildError(`${[program, ...args].join(" ")} failed:\n${output}`);
   return output;
 }
@@ -126,9 +133,9 @@ async function make() {
 }
 
 /** Writes the code caches of the bundles in `directory`, which will be used in `place`. */
-export function warmCaches(directory, place) {
+export async function warmCaches(directory, place) {
   for (const kind of cachedBundles())
-    runQuietly(process.execPath, [join(root, "bin/code-cache.js"), kind, root, directory, place]);
+    await runQuietly(process.execPath, [join(root, "bin/code-cache.js"), kind, root, directory, place]);
 }
 
 async function readSpecification() {

@@ -13,11 +13,11 @@ const stamp = join(root, "node_modules", ".blixard-lock");
 /** Runs npm for the package in `directory`. The options undo those of an npm that has started this script. */
 export function npm(directory, args, variables = {}) {
   const words = [...args, "--prefix", directory, "--global=false", "--dry-run=false"];
-  const environment = { ...process.env, ...ownHeaders(), ...variables, BLIXARD_SETUP: "1" };
+  const options = { cwd: directory, env: { ...process.env, ...ownHeaders(), ...variables, BLIXARD_SETUP: "1" } };
   // Under `npm start`, uses the npm that runs this script, otherwise the one in the path.
   const own = process.env.npm_execpath;
-  if (own?.endsWith("npm-cli.js")) return runQuietly(process.execPath, [own, ...words], environment);
-  return runQuietly(process.platform === "win32" ? "npm.cmd" : "npm", words, environment);
+  if (own?.endsWith("npm-cli.js")) return runQuietly(process.execPath, [own, ...words], options);
+  return runQuietly(process.platform === "win32" ? "npm.cmd" : "npm", words, options);
 }
 
 /** Names the headers that are installed with this Node. Otherwise node-gyp downloads them, and not from the registry. */
@@ -54,9 +54,9 @@ export function installPackages(...options) {
   return npm(root, [...how, "--include=dev", "--include=optional", "--no-audit", "--no-fund", ...options]);
 }
 
-/** Installs the packages, unless they are those of the lock file already. */
-export async function ensurePackages() {
-  if (!isInstalled()) await step("install packages (a minute or two)", installPackages);
+/** Installs the packages, unless they are those of the lock file already. `options` go to npm. */
+export async function ensurePackages(...options) {
+  if (!isInstalled()) await step("install packages", () => installPackages(...options));
   if (existsSync(stamp) && readFileSync(stamp, "utf8") === lockHash()) return;
   // Replaces the file instead of changing it, because copies of `node_modules` may share it by hard links.
   rmSync(stamp, { force: true });

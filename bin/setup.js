@@ -12,7 +12,8 @@ function checkNode() {
 
 async function setup() {
   checkNode();
-  await ensurePackages();
+  // Only sqlite3 needs its install script. The next step does that work, and says what takes so long.
+  await ensurePackages("--ignore-scripts");
   await ensureSqlite();
   await build();
 }

@@ -21,21 +21,36 @@ function hasBinary() {
   return directory !== undefined && existsSync(join(directory, "build/Release/node_sqlite3.node"));
 }
 
-/** Downloads the binary, or compiles it if that fails. Returns the output, which is the only sign of a failure. */
-function installSqlite() {
-  const directory = findSqlite();
-  return directory === undefined ? installPackages("--foreground-scripts") : npm(directory, ["run", "install"]);
+/** Runs the first half of the install script of sqlite3. It fails without access to the binaries of its makers. */
+async function downloadSqlite() {
+  await npm(findSqlite(), ["exec", "--no", "--call", "prebuild-install -r napi"]).catch((error) => {
+    if (!(error instanceof BuildError)) throw error;
+  });
 }
 
-const compileSqlite = () => npm(findSqlite(), ["run", "install"], { npm_config_build_from_source: "true" });
+/** The lowest level at which `npm run bench -- large` is as fast as at the default, -O3. The user's flags win. */
+const optimisation = "-O1";
+
+function compileSqlite() {
+  process.stderr.write(
+    "Daemons keep their data in SQLite. No binary of the package sqlite3 that works on this machine could be\n" +
+      "downloaded, so its C and C++ sources are compiled, once. On a slow machine, this takes two minutes.\n",
+  );
+  const { CFLAGS = "", CXXFLAGS = "", JOBS = "max" } = process.env;
+  const variables = { CFLAGS: `${optimisation} ${CFLAGS}`, CXXFLAGS: `${optimisation} ${CXXFLAGS}`, JOBS };
+  return step("compile sqlite3", () =>
+    npm(findSqlite(), ["run", "install"], { ...variables, npm_config_build_from_source: "true" }),
+  );
+}
 
 /** Throws a `BuildError` if sqlite3 cannot be made to load. */
 export async function ensureSqlite() {
   if (sqliteLoads()) return;
   let reason = "";
   try {
-    if (!hasBinary()) reason = await step("install sqlite3 (a minute or two)", installSqlite);
-    if (hasBinary() && !sqliteLoads()) reason = await step("compile sqlite3 (a minute or two)", compileSqlite);
+    if (findSqlite() === undefined) reason = await step("install sqlite3", () => installPackages("--ignore-scripts"));
+    if (findSqlite() !== undefined && !hasBinary()) await step("look for a binary of sqlite3", downloadSqlite);
+    if (findSqlite() !== undefined && !sqliteLoads()) reason = await compileSqlite();
   } catch (error) {
     reason = error.message;
   }

@@ -121,7 +121,8 @@ in_fresh_clone() {
   tar -xzf "clone/$(cd clone && npm pack --silent | tail -1)"
   cmp package/dist/commands.cjs clone/dist/commands.cjs
   grep -q 'needs a newer C library' clone/node_modules/sqlite3/build/Release/node_sqlite3.node
-  node clone/bin/setup.js
+  node clone/bin/setup.js 2>&1 | tee setup.log
+  grep -q 'its C and C++ sources are compiled' setup.log
   use "$PWD/clone/bin/blixard.js"
 }
 
