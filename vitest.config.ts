@@ -1,13 +1,12 @@
-import { readdirSync } from "node:fs";
-import { join } from "node:path";
+import { statSync } from "node:fs";
+import { join, relative } from "node:path";
 import { BaseSequencer, type Reporter, type TestSpecification } from "vitest/node";
 import { defineConfig } from "vitest/config";
 import { builtModule, builtModules } from "./test/built-modules.ts";
-import { cacheDirectory } from "./test/cache-directory.ts";
-import { ProofCache } from "./test/proofs/cache/proof-cache.ts";
+import { FileLog } from "./test/ci/file-log.ts";
+import { readParts, tablePath } from "./test/ci/parts.js";
 import { SkipLog } from "./test/skips/skip-log.ts";
 import { clusterTests, slowTests, tiers } from "./test/tiers.ts";
-import { FileTimes } from "./test/times/file-times.ts";
 
 /** These files change settings or modules of Node.js for the whole process, so each one gets its own. */
 const isolated = [
@@ -39,20 +38,6 @@ const withDaemons = {
   hookTimeout: 420_000,
 };
 
-/** Only `npm run test:proofs` without further arguments uses the cache. */
-function openProofCache(): ProofCache | null {
-  const chosen = process.env["BLIXARD_PROOF_CACHE"];
-  if (process.argv.slice(2).join(" ") !== "run --project=proofs" || chosen === "off") return null;
-  const files = readdirSync(join(import.meta.dirname, "test/proofs"), { recursive: true, encoding: "utf8" })
-    .filter((path) => path.endsWith(".test.ts"))
-    .map((path) => `test/proofs/${path}`);
-  return new ProofCache(import.meta.dirname, files, cacheDirectory("proofs"));
-}
-
-// Vitest evaluates this file once for each project.
-const shared = globalThis as { proofCache?: ProofCache | null };
-const proofCache = (shared.proofCache ??= openProofCache());
-
 /**
  * The name of a project begins with that of its tier. Projects run in this order. A process that several files share
  * ends if the next file belongs to another project, and loading the program again takes seconds.
@@ -66,7 +51,6 @@ const projects = [
   {
     name: "proofs",
     include: tiers.proofs.files,
-    exclude: [...(proofCache?.known.keys() ?? [])],
     ...computing,
     globalSetup: ["test/system/build-once.ts"],
     maxWorkers: 2,
@@ -92,17 +76,28 @@ process.env["BLIXARD_ISOLATE_GUESTS"] = "1";
 // A command without --addr must not find the daemon of another test.
 process.env["BLIXARD_FIND_DAEMON"] = "no";
 
-const fileTimes = new FileTimes(import.meta.dirname);
-
-/** `.ci/run --all` collects the skipped tests of all tiers in this file. */
+/** `.ci/run` collects the skipped tests in one file, and the counts and times of the test files in another. */
 const skipLogPath = process.env["BLIXARD_SKIP_LOG"];
-const skipLog = skipLogPath === undefined ? [] : [new SkipLog(skipLogPath)];
+const fileLogPath = process.env["BLIXARD_FILE_LOG"];
+const logs = [
+  ...(skipLogPath === undefined ? [] : [new SkipLog(skipLogPath)]),
+  ...(fileLogPath === undefined ? [] : [new FileLog(fileLogPath)]),
+];
+
+const costs = new Map<string, number>(
+  readParts(join(import.meta.dirname, tablePath)).flatMap(({ tests }) => Object.entries<number>(tests)),
+);
+
+/** Files of `npm test` have no cost of their own, so their size stands for it. */
+function expectedCost({ moduleId }: TestSpecification): number {
+  return costs.get(relative(import.meta.dirname, moduleId)) ?? statSync(moduleId).size / 1_000;
+}
 
 /** In each project the slowest files run first, so that all processors are busy until the end. */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const rank = ({ project }: TestSpecification): number => projects.findIndex(({ name }) => name === project.name);
-    return fileTimes.longestFirst(files).sort((one, other) => rank(one) - rank(other));
+    return files.toSorted((one, other) => rank(one) - rank(other) || expectedCost(other) - expectedCost(one));
   }
 }
 
@@ -140,17 +135,9 @@ export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
     environment: "node",
-    tags: [{ name: "long", description: "system tests that CI runs only with --all, and otherwise counts as skipped" }],
-    setupFiles: ["test/times/processor-time.ts"],
+    setupFiles: fileLogPath === undefined ? [] : ["test/ci/processor-time.ts"],
     // Tests that pass print nothing. Failed tests print where their data is.
-    reporters: [
-      "default",
-      earlyFailures,
-      otherTiers,
-      fileTimes,
-      ...skipLog,
-      ...(proofCache === null ? [] : [proofCache]),
-    ],
+    reporters: ["default", earlyFailures, otherTiers, ...logs],
     teardownTimeout: 600_000,
     projects: projects.map((project) => ({
       extends: true as const,

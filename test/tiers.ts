@@ -13,7 +13,7 @@ const below = (...folders: readonly string[]): readonly string[] =>
 /** Tests of the first tier with real daemons. */
 export const clusterTests = below("clusters");
 
-/** CI runs all of them. */
+/** The core of CI runs the first one. `test/parts.json` divides the other two. */
 export const tiers = {
   quick: {
     command: "npm test",
@@ -32,9 +32,9 @@ export const tiers = {
   },
 } as const satisfies Record<string, Tier>;
 
-/** Tests that are too slow for CI. */
+/** Tests that run alone, in the parts of CI that are started by hand. */
 export const slowTests: Tier = {
   command: "npm run test:slow",
-  content: "a week of VMs, whole systems, moves under KVM, large states, a long partition; not in CI",
+  content: "a week of VMs, whole systems, moves under KVM, large states, a long partition",
   files: below("slow"),
 };

@@ -1,4 +1,4 @@
-/** The tests that `.ci/run --all` may skip. Any other skip fails that run. */
+/** The tests that `.ci/run` may skip. Any other skip fails its part. */
 
 export interface AllowedSkip {
   readonly file: string;

@@ -16,9 +16,6 @@ import { missingForQemu } from "./qemu-here.ts";
 import { useRunWithClusterPerTest } from "./run.ts";
 
 const run = useRunWithClusterPerTest();
-/** They wait for minutes of the daemons' clocks. */
-const long = { tags: ["long"] };
-
 async function watchedCluster() {
   const key = join(run.directory, "key.pem");
   const cert = join(run.directory, "cert.pem");
@@ -52,7 +49,7 @@ test("a crash is reported although the VM restarts at once", async (context) => 
   await told("resolved: db runs again, or is stopped");
 });
 
-test("the last voter reports the lost quorum, and its end also after a restart", long, async (context) => {
+test("the last voter reports the lost quorum, and its end also after a restart", async (context) => {
   skipWithout(context, "openssl");
   const { cluster, count, told } = await watchedCluster();
   await cluster.converged();
@@ -68,7 +65,6 @@ test("the last voter reports the lost quorum, and its end also after a restart",
 
 test.skipIf(missingForQemu() !== null || process.getuid?.() !== 0)(
   "a worker that does not lead reports a guest that its full disk pauses",
-  long,
   async (context) => {
     skipWithout(context, "openssl");
     const { cluster, told } = await watchedCluster();

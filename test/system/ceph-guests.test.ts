@@ -19,7 +19,6 @@ import { useRun } from "./run.ts";
 const run = useRun();
 const waitMs = 180_000;
 const slow = { timeout: 600_000 };
-const long = { ...slow, tags: ["long"] };
 let cluster: Cluster;
 let ceph: TestCeph;
 
@@ -74,7 +73,7 @@ describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("VMs on Ceph", 
     },
   );
 
-  test("a guest grows, and moves live and cold without a byte of its disk", long, async () => {
+  test("a guest grows, and moves live and cold without a byte of its disk", slow, async () => {
     const first = await create("db", "--node n1 --stop-timeout 1s");
     const image = new OpenedImage(ceph, first.pid);
     expect(first.unconfined === undefined).toBe((await machineObstacle()) === null);
@@ -99,7 +98,7 @@ describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("VMs on Ceph", 
       expect(existsSync(join(dataDir, "vms", first.uuid, "disk.raw"))).toBe(false);
   });
 
-  test("while Ceph is down, guests and starts wait, and a stop and the lease still end a VM", long, async () => {
+  test("while Ceph is down, guests and starts wait, and a stop and the lease still end a VM", slow, async () => {
     const health = "--health process --health-interval 500ms --health-timeout 2s --restart always";
     const waiting = await create("waiting", `--offline --node n1 ${health}`);
     const stopped = await create("stopped", "--offline --node n1");
@@ -128,7 +127,7 @@ describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("VMs on Ceph", 
     expect(countsOn(await new OpenedImage(ceph, waiting.pid).content()).differences).toBe(0);
   });
 
-  test("while Ceph is full, a guest waits, and then continues", long, async () => {
+  test("while Ceph is full, a guest waits, and then continues", slow, async () => {
     const vm = await create("db");
     await ceph.fill();
     await vmMatches("db", { waiting: expect.stringMatching(/pool big.* full/) });

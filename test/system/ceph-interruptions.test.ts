@@ -1,5 +1,4 @@
 /** Work on volumes in Ceph whose daemon dies, or that lasts long (row D7). `ceph-disks.ts` explains pictures. */
-// @module-tag long
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";

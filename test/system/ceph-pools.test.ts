@@ -1,5 +1,4 @@
 /** The life of a Ceph pool, with the commands of docs/how-to/ceph.md (row D7). */
-// @module-tag long
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

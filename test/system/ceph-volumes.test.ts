@@ -22,7 +22,6 @@ import { useRun } from "./run.ts";
 import { mib } from "./written-vm.ts";
 
 const run = useRun();
-const long = { tags: ["long"] };
 let disks: CephDisks;
 
 const at = (name: string): string => join(run.directory, name);
@@ -125,7 +124,7 @@ describe.skipIf((missingForQemu("qemu-img") ?? missingForCeph()) !== null)("volu
     await ceph.admin("rbd", "namespace", "remove", namespace);
   });
 
-  test("a running VM moves through a local pool and two pools in Ceph, and stays bound", long, async () => {
+  test("a running VM moves through a local pool and two pools in Ceph, and stays bound", async () => {
     const { ceph, cluster } = disks;
     await ceph.admin("ceph", "osd", "pool", "create", "more", "4");
     await ceph.admin("rbd", "pool", "init", "more");
@@ -157,7 +156,7 @@ describe.skipIf((missingForQemu("qemu-img") ?? missingForCeph()) !== null)("volu
     await until("the images are deleted", async () => expect(await disks.images("", "more")).toEqual([]));
   });
 
-  test("clones and imports go into and out of Ceph, and start", long, async () => {
+  test("clones and imports go into and out of Ceph, and start", async () => {
     await disks.create("first", "La...b");
     await give("vm clone first near --node n1 --start --wait");
     await give("vm clone first local --node n2 --storage default");
@@ -174,7 +173,7 @@ describe.skipIf((missingForQemu("qemu-img") ?? missingForCeph()) !== null)("volu
     await disks.holdsAreGone("first");
   });
 
-  test("several disks keep their content through growth at rest, a rollback and a restore", long, async () => {
+  test("several disks keep their content through growth at rest, a rollback and a restore", async () => {
     const vm = await disks.create("many", "La");
     await give("volume create many data --size 2");
     await draw(vm, "bc", 2);
@@ -198,7 +197,7 @@ describe.skipIf((missingForQemu("qemu-img") ?? missingForCeph()) !== null)("volu
     expect(await disks.inCeph("grown")).toBe("..bcLa.");
   });
 
-  test("a snapshot on another worker stays there, and can be cloned", long, async () => {
+  test("a snapshot on another worker stays there, and can be cloned", async () => {
     const vm = await disks.create("far", "La", "--node n1 --replicas 2");
     expectRefusal(await disks.attempt("vm migrate far --storage big"), 2, "INVALID_ARGUMENT", /--replicas 1/);
     await give("vm set far --replicas 1");
@@ -215,7 +214,7 @@ describe.skipIf((missingForQemu("qemu-img") ?? missingForCeph()) !== null)("volu
     expect(await disks.inFiles("far", "one")).toBe("La");
   });
 
-  test.skipIf(lackingPackages().length > 0)("UEFI variables and the TPM stay with their VM", long, async () => {
+  test.skipIf(lackingPackages().length > 0)("UEFI variables and the TPM stay with their VM", async () => {
     const nvramOf = async (name: string) => {
       const content = await disks.contentOf(await disks.imageOf(name));
       const variables = content.subarray(nvramOffsets.uefi).subarray(0, variablesBytes);

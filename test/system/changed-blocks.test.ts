@@ -1,5 +1,4 @@
 /** A backup reads only what QEMU has marked, and still equals the disk (row D10). `test/slow` has 100 random runs. */
-// @module-tag long
 
 import { beforeAll, describe, expect, test } from "vitest";
 import type { Cluster } from "./cluster.ts";

@@ -1,5 +1,4 @@
 /** The machines of a disk with a second copy die (row D5). `npm run chaos -- --replicas --deaths N` runs longer. */
-// @module-tag long
 
 import { expect, it } from "vitest";
 import type { CopyReport } from "../chaos/copy-run.ts";

@@ -1,5 +1,4 @@
 /** The permanent check of three daemons goes on while a machine is dead, and after an acknowledged violation. */
-// @module-tag long
 
 import { closeSync, openSync, readdirSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,4 @@
 /** Schedules, backups and restores by the page alone, by HTTPS with a login (row D10). */
-// @module-tag long
 
 import { mkdirSync, readdirSync, readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";

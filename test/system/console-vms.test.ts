@@ -1,5 +1,4 @@
 /** An operator's work with images and VMs: in a real browser, by HTTPS with a login, and by keyboard only. */
-// @module-tag long
 
 import { createHash, randomBytes } from "node:crypto";
 import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";

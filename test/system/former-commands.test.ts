@@ -19,7 +19,6 @@ const { directory: former = "", missing } = await formerBuild();
 const reason = missing === undefined ? "" : `: skipped, ${missing}`;
 // One after the other: former commands give each member one second to answer, which an overloaded machine exceeds.
 const isSkipped = missing !== undefined;
-const long = { tags: ["long"] };
 
 const formerCommands =
   // Not a skip: without that release, the tests that use this list are skipped.
@@ -95,7 +94,7 @@ test.skipIf(isSkipped)(`present commands work with daemons of the first release$
   expect(missingAnswers(answers)).toEqual([]);
 });
 
-test.skipIf(isSkipped)(`the recorded answers are those of the first release${reason}`, long, async () => {
+test.skipIf(isSkipped)(`the recorded answers are those of the first release${reason}`, async () => {
   const answers = await answersOf("former-both", { commands: former, daemons: former, without: ["demo"] });
   if (!existsSync(formerAnswersFile)) {
     const lines = Object.entries(answers).map(([id, fields]) => `${JSON.stringify(id)}: ${JSON.stringify(fields)}`);
@@ -107,7 +106,6 @@ test.skipIf(isSkipped)(`the recorded answers are those of the first release${rea
 
 test.skipIf(isSkipped)(
   `answers have all fields of ${level4Commit}, whose commands work with present daemons${reason}`,
-  long,
   async () => {
     const { directory: last = "" } = await formerBuild(level4Commit);
     const known = ((await import(join(last, "dist/program/registry.js"))) as { registry: object }).registry;

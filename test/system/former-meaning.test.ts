@@ -128,7 +128,6 @@ test.skipIf(missing !== undefined)(
 
 test.skipIf(missing !== undefined)(
   `commands of ${level6Commit} keep their effects, with the former command line and with the present one${reason}`,
-  { tags: ["long"] },
   async () => {
     const before = await replayCommands(former, former);
     expect(await replayCommands(former)).toEqual(before);
@@ -138,7 +137,6 @@ test.skipIf(missing !== undefined)(
 
 test.skipIf(missing !== undefined)(
   `the replay finds the zero that ${level5Commit} reads otherwise${reason}`,
-  { tags: ["long"] },
   async () => {
     const effects = await replayRequests((await formerBuild(level5Commit)).directory, "Worker.Register");
     expect(effects[zeroCpus].effect).toMatchObject({ ...largeWorker, memoryMib: 512 });

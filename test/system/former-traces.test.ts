@@ -1,5 +1,4 @@
 /** The traces of a member outlive it, and the traces of a period can be verified from a checkpoint (row T4). */
-// @module-tag long
 
 import { cpSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,4 @@
 /** The graphs of a real guest and of its workers, through a move, a rename, a restart and a failover (row O4). */
-// @module-tag long
 
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

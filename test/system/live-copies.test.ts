@@ -1,5 +1,4 @@
 /** A VM with a second copy migrates live, and its disks grow, while it writes (rows D5, V5). */
-// @module-tag long
 
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";

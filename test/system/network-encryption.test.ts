@@ -3,7 +3,6 @@
  * machines as namespaces. The code of the daemon runs here, and each of its commands runs there. A table on the wire
  * between the machines counts what passes.
  */
-// @module-tag long
 
 import { afterAll, describe, expect } from "vitest";
 import type { NetworkPlan } from "../../src/machine/model/network-plan.ts";

@@ -2,7 +2,6 @@
  * Private networks on three machines with real guests (row W11). All is in namespaces of the test: the machines, the
  * switch between them, and a fourth machine with a client, a server and the name server.
  */
-// @module-tag long
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";

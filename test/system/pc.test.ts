@@ -2,7 +2,6 @@
  * UEFI variables, a TPM and a CD stay with their VM (row X9). The guest is the shell of the firmware, which starts
  * because the disk has no boot loader for UEFI. `test/slow/pc.test.ts` has a real Debian.
  */
-// @module-tag long
 
 import { execFileSync, spawnSync } from "node:child_process";
 import { readFileSync, statSync, writeFileSync } from "node:fs";

@@ -1,5 +1,4 @@
 /** An apply of the real OpenTofu during which the user presses Ctrl-C, or the leader dies; and a failover (row O12). */
-// @module-tag long
 
 import { beforeAll, expect } from "vitest";
 import { type Cluster, shortLeases } from "./cluster.ts";

@@ -1,5 +1,4 @@
 /** The cluster writes backups by a schedule, and a new cluster is restored from them (row D10). */
-// @module-tag long
 
 import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";

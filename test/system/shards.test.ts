@@ -1,5 +1,4 @@
 /** Keys in shards, with six real daemons (rows G1 to G4, O7). */
-// @module-tag long
 
 import { randomUUID } from "node:crypto";
 import { beforeAll, expect } from "vitest";

@@ -1,5 +1,4 @@
 /** Runs the shell steps of docs/how-to/ci.md with the packed package, outside the checkout. */
-// @module-tag long
 
 import { execFileSync, spawnSync } from "node:child_process";
 import {

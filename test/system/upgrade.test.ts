@@ -128,9 +128,8 @@ async function replacePrograms(order: Order, program?: string): Promise<void> {
   expect(await inDatabase("dd if=disk.raw bs=8 count=1 2>/dev/null")).toBe("precious");
 }
 
-for (const [at, order] of orders.entries()) {
-  const options = { skip: missing !== undefined, tags: at === 0 ? [] : ["long"] };
-  test(`${order.join(", ")} are upgraded under writes${reason}`, options, async () => {
+for (const order of orders) {
+  test.skipIf(missing !== undefined)(`${order.join(", ")} are upgraded under writes${reason}`, async () => {
     await replacePrograms(order);
     await replacePrograms(order, former);
   });

@@ -1,5 +1,4 @@
 /** The pages of `blixard web` while a node fails and returns, and the timeline of its VM afterwards. */
-// @module-tag long
 
 import { beforeAll, expect } from "vitest";
 import { patienceMs } from "./browser.ts";

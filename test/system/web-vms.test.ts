@@ -1,5 +1,4 @@
 /** The life of VMs on the pages of `blixard web`, in a real browser and by keyboard only. */
-// @module-tag long
 
 import { beforeAll, expect, test } from "vitest";
 import { succeeded } from "./program.ts";

@@ -219,7 +219,7 @@ test("each law of the table is in the specification and the manual, and counts a
 });
 
 test("the sample traces exercise the laws that CI requires", async () => {
-  const [, laws = ""] = /bin\/blixard\.js verify traces\/ --require (\S+)/.exec(textOf(".ci/run")) ?? [];
+  const [, laws = ""] = /bin\/blixard\.js verify traces\/ --require ([\w,]+)/.exec(textOf("test/parts.json")) ?? [];
   expect(laws).toBe("OneLeaderPerTerm,MembershipAgreedAfterRemove,NoVmChangeWithoutCommit,AtMostOneOwnerRunning");
   expect((await blixard("verify", samplePath("accepted"), "--require", laws)).exit).toBe(0);
 });

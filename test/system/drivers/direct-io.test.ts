@@ -1,5 +1,4 @@
 /** Direct I/O with io_uring, and its fallback (row X9). The file systems are on loop devices, in a tmpfs. */
-// @module-tag long
 
 import { execFileSync, spawnSync } from "node:child_process";
 import { once } from "node:events";

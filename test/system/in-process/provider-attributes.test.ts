@@ -128,38 +128,34 @@ describe.skipIf(reason !== null).each([0, 1, 2])("with %i workers, a change of",
 describe.skipIf(reason !== null)("the plan for a running VM", () => {
   useStage(1);
 
-  test(
-    "says whether each change waits for the next start, or never reaches the guest",
-    { tags: ["long"] },
-    async () => {
-      const { base, samples } = resourceSamples["blixard_vm"]!;
-      const ofFirstBoot = ["hostname", "ssh_key", "password", "user_data", "meta_data", "network_config"];
-      const resource = stage.resource("blixard_vm");
-      let running: Values = { ...base, name: "running", start: true };
-      for (const [name, sample] of Object.entries(samples).filter(([, { needsOwnVm }]) => needsOwnVm !== true)) {
-        const mayWait = sample.waits === true || name.startsWith("health");
-        const once = {
-          ...sample,
-          to: sample.to.slice(0, 1),
-          alike: [],
-          usual: [],
-          unknown: mayWait ? ["pending"] : [],
-        };
-        const had = (resource.state?.["pending"] ?? []) as readonly string[];
-        const { warnings, pending } = await play(resource, running, name, once);
-        expect({
-          name,
-          waits: (pending as readonly string[]).length > had.length,
-          saysWaits: warnings.includes(`gets the new ${name} at its next start`),
-          saysNever: warnings.includes(`the change of ${name} does not reach the guest`),
-        }).toEqual({
-          name,
-          waits: sample.waits === true,
-          saysWaits: sample.waits === true,
-          saysNever: ofFirstBoot.includes(name),
-        });
-        if (sample.isFinal === true) running = { ...running, [name]: sample.to[0] ?? null };
-      }
-    },
-  );
+  test("says whether each change waits for the next start, or never reaches the guest", async () => {
+    const { base, samples } = resourceSamples["blixard_vm"]!;
+    const ofFirstBoot = ["hostname", "ssh_key", "password", "user_data", "meta_data", "network_config"];
+    const resource = stage.resource("blixard_vm");
+    let running: Values = { ...base, name: "running", start: true };
+    for (const [name, sample] of Object.entries(samples).filter(([, { needsOwnVm }]) => needsOwnVm !== true)) {
+      const mayWait = sample.waits === true || name.startsWith("health");
+      const once = {
+        ...sample,
+        to: sample.to.slice(0, 1),
+        alike: [],
+        usual: [],
+        unknown: mayWait ? ["pending"] : [],
+      };
+      const had = (resource.state?.["pending"] ?? []) as readonly string[];
+      const { warnings, pending } = await play(resource, running, name, once);
+      expect({
+        name,
+        waits: (pending as readonly string[]).length > had.length,
+        saysWaits: warnings.includes(`gets the new ${name} at its next start`),
+        saysNever: warnings.includes(`the change of ${name} does not reach the guest`),
+      }).toEqual({
+        name,
+        waits: sample.waits === true,
+        saysWaits: sample.waits === true,
+        saysNever: ofFirstBoot.includes(name),
+      });
+      if (sample.isFinal === true) running = { ...running, [name]: sample.to[0] ?? null };
+    }
+  });
 });

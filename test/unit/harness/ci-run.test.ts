@@ -1,137 +1,173 @@
-/** Runs `.ci/run` in an empty checkout. Every program that would install, change or test something is a stand-in. */
+/** Runs `.ci/run` in a small repository with a table of its own (row X1). Installation and Vitest are stand-ins. */
 
 import { execFileSync, spawnSync } from "node:child_process";
-import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { costsOfFiles } from "../../ci/costs.js";
+import { skipWithout } from "../../optional-programs.ts";
 
-const realPrograms = "bash cat cut date dirname grep head ls mkdir sed sha256sum sleep tail tar tee tr".split(" ");
-const standIns = "apt-get chromium flock git micromamba node npm npx rm sudo".split(" ");
-
-/** Logs its command line, fails if that contains FAILING, and prints what a tier of two tests prints. */
+/** Logs its command line, and fails if that contains FAILING. As Vitest, it reports two passed tests for each file. */
 const standIn = `#!/bin/sh
 line="\${0##*/} $*"
 echo "$line" >>"$CALLS"
-[ -z "$BLIXARD_SKIP_LOG" ] || echo "skips of $line go to $BLIXARD_SKIP_LOG" >>"$CALLS.skips"
 case $line in *"$FAILING"*) exit 1 ;; esac
-case $line in
-  "git "*) exit 1 ;;
-  "npm "*) printf 'Accepted: 1 runs, 1 lines\\n      Tests  2 passed (2)\\n' ;;
-  *file-times*) echo "the slowest files" ;;
-esac`;
+[ "$2" = vitest ] || exit 0
+shift 3
+for file; do
+  [ "$file" = "$OMITTED" ] ||
+    printf '{"file":"%s","passed":2,"failed":0,"skipped":0,"elapsedMs":1,"processorMs":1}\\n' "$file" >>"$BLIXARD_FILE_LOG"
+done
+: >>"$BLIXARD_SKIP_LOG"
+[ "$OMITTED" = traces ] || echo "Accepted: 1 run"`;
 
-/** Version 27 is no LTS release. It is the newest, until micromamba is asked for an older one. */
-const condaNode = `#!/bin/sh
-case $1 in
-  -e) grep -q 'nodejs<27' "$CALLS" ;;
-  -p) echo 27 ;;
-esac`;
-
-/** A `sudo` whose fresh Debian ends when the proofs have begun, and fails if they do not begin. */
-const waitingForProofs = `#!/usr/bin/env bash
-[[ $* == *.ci/root* ]] || exit 0
-until grep -q test:proofs "$CALLS"; do
-  [ $SECONDS -lt 60 ] || exit 1
-  sleep 0.1
-done`;
+const table = {
+  core: { topic: "the core", setUp: { "step types": 10 }, commands: { "step quick": 700 } },
+  disks: { topic: "of disks", tests: { "test/system/disk.test.ts": 900, "test/system/copy.test.ts": 300 } },
+  chaos: { topic: "of chaos", setUp: { "step hosts": 30 }, commands: { "step chaos": 3_000 } },
+  models: { topic: "of models", tests: { "test/proofs/model.test.ts": 500 } },
+};
 
 let root: string;
+const inCheckout = (path: string): string => join(root, "checkout", path);
+const textOf = (path: string): string => readFileSync(inCheckout(path), "utf8");
 
-function writeProgram(path: string, text: string): void {
-  mkdirSync(dirname(join(root, path)), { recursive: true });
-  writeFileSync(join(root, path), `${text}\n`, { mode: 0o755 });
+function write(path: string, text: string): void {
+  mkdirSync(dirname(inCheckout(path)), { recursive: true });
+  writeFileSync(inCheckout(path), text, { mode: 0o755 });
 }
 
-beforeEach(() => {
+function git(...args: readonly string[]): string {
+  const author = ["-c", "user.name=test", "-c", "user.email=test@example.org"];
+  return execFileSync("git", [...author, ...args], { cwd: inCheckout("."), encoding: "utf8" }).trim();
+}
+
+function commit(): string {
+  git("add", "--all");
+  git("commit", "--quiet", "--allow-empty", "--message=A commit");
+  return git("rev-parse", "HEAD");
+}
+
+beforeEach((context) => {
   root = mkdtempSync(join(tmpdir(), "blixard-ci-run-"));
-  for (const name of standIns) writeProgram(`path/${name}`, standIn);
-  for (const path of [".ci/root", "bin/blixard.js", "test/installations.sh"]) writeProgram(`checkout/${path}`, standIn);
-  // For a user other than root, the script changes the machine only through sudo.
-  writeProgram("path/id", "#!/bin/sh\necho 1000");
-  writeProgram("path/mktemp", `#!/bin/sh\necho '${root}/scratch'`);
-  writeProgram("scratch/lts/bin/node", condaNode);
-  const found = execFileSync("bash", ["-c", 'type -P "$@"', "bash", ...realPrograms], { encoding: "utf8" });
-  for (const [at, path] of found.trim().split("\n").entries()) symlinkSync(path, join(root, "path", realPrograms[at]!));
-  copyFileSync(join(import.meta.dirname, "../../../.ci/run"), join(root, "checkout/.ci/run"));
-  writeFileSync(join(root, "calls"), "");
+  skipWithout(context, "git");
+  for (const path of ["../path/step", "../path/npx", ".ci/install"]) write(path, standIn);
+  for (const path of [".ci/run", "test/ci"])
+    cpSync(join(import.meta.dirname, "../../..", path), inCheckout(path), { recursive: true });
+  write("package.json", '{ "type": "module" }');
+  write("bin/setup.js", 'process.exitCode = Number(process.env.FAILING === "setup");');
+  write("test/parts.json", `${JSON.stringify(table, null, 2)}\n`);
+  write(".ci/passed", "");
+  git("init", "--quiet");
+  commit();
 });
 afterEach(() => rmSync(root, { recursive: true }));
 
-/** Returns the result, and the calls that test something, sorted because some run at the same time. */
-function run(args: readonly string[], failing = "no command") {
-  const env = { PATH: join(root, "path"), CALLS: join(root, "calls"), FAILING: failing };
-  const { status, stdout, stderr } = spawnSync("bash", [join(root, "checkout/.ci/run"), ...args], {
-    env,
-    encoding: "utf8",
-  });
+/** Returns the result, and the calls that test something. */
+function run(args: readonly string[], variables: Record<string, string> = {}) {
+  const path = [join(root, "path"), dirname(process.execPath), process.env["PATH"]].join(":");
+  const env = { PATH: path, CALLS: join(root, "calls"), FAILING: "no command", ...variables };
+  writeFileSync(env.CALLS, "");
+  const { status, stdout, stderr } = spawnSync("bash", [inCheckout(".ci/run"), ...args], { env, encoding: "utf8" });
   const calls = readFileSync(env.CALLS, "utf8");
-  const tests = (calls.match(/^(?:npm|installations\.sh|blixard\.js) .*|\.ci\/root .*/gm) ?? []).sort();
-  return { status, stdout, stderr, calls, tests, lastLine: stdout.trimEnd().split("\n").at(-1) };
+  const steps = calls.match(/(?<=^step |vitest run ).*/gm) ?? [];
+  return { status, stdout, stderr, calls, steps, lastLine: stdout.trimEnd().split("\n").at(-1) };
 }
 
-const requiredLaws = "OneLeaderPerTerm,MembershipAgreedAfterRemove,NoVmChangeWithoutCommit,AtMostOneOwnerRunning";
-const verifyTraces = `blixard.js verify traces/ --require ${requiredLaws}`;
-const wholeTiers = ["npm run test:proofs", "npm run test:system", "npm test"];
-const shuffledTier = "npm test -- --sequence.shuffle.tests --sequence.seed=20261120";
-const tiers = wholeTiers.with(1, "npm run test:system -- --tags-filter=!long");
+const disks = Object.keys(table.disks.tests).join(" ");
+const models = "test/proofs/model.test.ts";
+
+test("a run has the core and one part, names the others as skipped, and records nothing", () => {
+  const { status, stdout, steps, lastLine } = run([]);
+  expect(steps).toEqual(["types", "quick", disks]);
+  expect(stdout).toMatch(/== summary\n.*\nNot run: chaos, models\./s);
+  expect([status, lastLine]).toEqual([0, "11 passed, 0 failed, 2 skipped"]);
+  expect(git("status", "--porcelain")).toBe("");
+});
+
+test("CI takes the part that passed longest ago, and never one that is run by hand", () => {
+  const first = commit();
+  const second = commit();
+  const next = (passes: string) => {
+    write(".ci/passed", passes);
+    return /CI takes (\S+) next/.exec(run(["--list"]).stdout)?.[1];
+  };
+  expect(next(`disks ${first}\nmodels ${second}\n`)).toBe("disks");
+  expect(next(`models ${first}\ndisks ${first}\n`)).toBe("disks");
+  expect(next(`disks ${first}\nmodels ${"0".repeat(40)}\n`)).toBe("models");
+  expect(next(`disks ${second}\nmodels ${first}\n`)).toBe("models");
+  expect(run([]).steps.at(-1)).toBe(models);
+});
+
+test("--list has the topic, the cost and the age of each part, and runs nothing", () => {
+  write(".ci/passed", `disks ${commit()}\n`);
+  commit();
+  commit();
+  const { status, stdout, calls } = run(["--list"]);
+  expect([status, calls]).toEqual([0, ""]);
+  expect(stdout).toMatch(/^disks +CI +1200 +10 +2 commits ago +of disks$/m);
+  expect(stdout).toMatch(/^chaos +by hand +3030 +25 +never +of chaos$/m);
+});
+
+test("--part runs only that part, and records its commit", () => {
+  const { status, stdout, steps } = run(["--part", "chaos"]);
+  expect([status, steps]).toEqual([0, ["hosts", "chaos"]]);
+  expect(textOf(".ci/passed")).toBe(`chaos ${git("rev-parse", "HEAD")}\n`);
+  const { chaos, ...others } = JSON.parse(textOf("test/parts.json"));
+  expect(chaos.commands["step chaos"] === 3_000).toBe(stdout.includes("no control group could be made"));
+  expect({ ...others, chaos: { ...chaos, commands: table.chaos.commands } }).toEqual(table);
+});
+
+test("--all runs every part, and records those that pass", () => {
+  const { status, steps, lastLine } = run(["--all"], { FAILING: "hosts" });
+  expect(steps).toEqual(["types", "quick", disks, "hosts", models]);
+  expect([status, lastLine]).toEqual([1, expect.stringMatching(/ passed, 1 failed, 1 skipped$/)]);
+  expect(textOf(".ci/passed").match(/^\w+/gm)).toEqual(["core", "disks", "models"]);
+});
 
 test.for([
-  "bin/setup.js",
-  "tsc -p tsconfig.json",
-  "tsc -p src/web/page",
-  "tsc -p src/verify/report/browser",
-  "oxlint",
-  "oxfmt",
-])("a failure of %s ends the run before any test", (failing) => {
-  expect(run([], failing)).toMatchObject({ status: 1, tests: [], lastLine: "0 passed, 1 failed, 0 skipped" });
+  ["a changed file", "bin/setup.js", ""],
+  ["a new file", "test/system/new.test.ts", ""],
+  ["a test less in the table", "test/parts.json", JSON.stringify({ ...table, chaos: undefined }, null, 2)],
+])("a part that passes with %s is not recorded", ([, path, text]) => {
+  write(path!, text!);
+  expect(run(["--part", "models"])).toMatchObject({ status: 0, stdout: expect.stringContaining("is not recorded") });
+  expect(textOf(".ci/passed")).toBe("");
 });
 
-test("the fixed set has the three tiers, one fresh Debian and one installation", () => {
-  const { status, stdout, tests, lastLine } = run([]);
-  expect(tests).toEqual([
-    expect.stringMatching(/^\.ci\/root --start 1[23]$/),
-    verifyTraces,
-    "installations.sh project",
-    ...tiers,
-  ]);
-  expect([status, lastLine]).toEqual([0, "6 passed, 0 failed, 0 skipped"]);
-  expect(stdout).toMatch(/== summary\n.*the slowest files\nSkipped: the system tests with the tag long/s);
+test.for(["setup", "install", "types"])("a failure of %s ends the run before any test", (failing) => {
+  const { status, steps, lastLine } = run([], { FAILING: failing });
+  expect(steps.filter((step) => step !== "types")).toEqual([]);
+  expect([status, lastLine]).toEqual([1, expect.stringMatching(/^\d passed, 1 failed, 5 skipped$/)]);
 });
 
-test("other steps run while the fresh Debian compiles", () => {
-  writeProgram("path/sudo", waitingForProofs);
-  expect(run([]).stdout).toContain("passed  npm start on a fresh Debian");
+test("a failed test of the core fails the run, which goes on", () => {
+  expect(run([], { FAILING: "quick" })).toMatchObject({ status: 1, steps: ["types", "quick", disks] });
 });
 
-test.for(["npm test", "installations.sh", "--start"])("a failure of %s fails the run, which goes on", (failing) => {
-  const { status, tests, lastLine } = run([], failing);
-  expect(tests).toEqual(expect.arrayContaining(tiers));
-  expect([status, lastLine]).toEqual([1, expect.stringMatching(/^\d passed, [12] failed, 0 skipped$/)]);
+test.for([
+  [{ OMITTED: "test/system/copy.test.ts" }, "FAIL  test/system/copy.test.ts did not run"],
+  [{ OMITTED: "traces" }, "FAIL  the traces of the test clusters were not accepted"],
+  [{ FAILING: "skip-log.ts" }, "FAILED  each skipped test of disks has a reason"],
+] as const)("a part fails with %j, although Vitest succeeds", ([variables, line]) => {
+  expect(run(["--part", "disks"], variables)).toMatchObject({ status: 1, stdout: expect.stringContaining(line) });
+  expect(textOf(".ci/passed")).toBe("");
 });
 
-test("--all adds the long tests, both releases of Debian, all installations, and the newest LTS release of Node.js", () => {
-  const { status, stdout, calls, tests } = run(["--all"]);
-  expect(stdout).not.toContain("Skipped:");
-  const roots = ["--start 12", "--start 13", "--test 12", "--test 13"].map((words) => `.ci/root ${words}`);
-  expect(tests).toEqual([...roots, verifyTraces, "installations.sh ", ...wholeTiers, shuffledTier]);
-  expect(calls.match(/nodejs.*/g)).toEqual(["nodejs", "nodejs<27"]);
-  expect(status).toBe(0);
+test("a part that changes a tracked file fails", () => {
+  write("../path/step", "#!/bin/sh\necho >>package.json");
+  expect(run(["--part", "chaos"]).stdout).toContain("FAILED  chaos has changed no tracked file");
 });
 
-test("--all has the seed of the shuffled tests in its summary", () => {
-  expect(run(["--all"]).stdout.split("== summary")[1]).toContain(`passed  ${shuffledTier}\n`);
+test.for([["--quick"], ["--all", "--list"], ["--part"], ["--part", "disk"], ["disks"]])("%s is refused", (args) => {
+  expect(run(args)).toMatchObject({ status: 2, calls: "", stderr: expect.stringContaining("usage: .ci/run") });
 });
 
-test("--all collects the skips of all tiers, and fails if one has no reason", () => {
-  const log = join(root, "scratch/skips.jsonl");
-  const { status, stdout, lastLine } = run(["--all"], `test/skips/skip-log.ts ${log}`);
-  expect([status, lastLine]).toEqual([1, "6 passed, 1 failed, 0 skipped"]);
-  expect(stdout).toContain("FAILED  each skipped test has a reason");
-  const logged = readFileSync(join(root, "calls.skips"), "utf8");
-  for (const tier of [...wholeTiers, shuffledTier]) expect(logged).toContain(`skips of ${tier} go to ${log}\n`);
-});
-
-test.for([["--quick"], ["--all", "13"], [""]])("the arguments %j are refused", (args) => {
-  expect(run(args)).toMatchObject({ status: 2, calls: "", stderr: expect.stringContaining("usage: .ci/run [--all]") });
+test("files share busy time by their processor times, and idle time by their durations", () => {
+  const files = [
+    { file: "computes", processorMs: 9, elapsedMs: 10 },
+    { file: "waits", processorMs: 1, elapsedMs: 30 },
+  ];
+  expect(Object.fromEntries(costsOfFiles({ busy: 100, idle: 40 }, files))).toEqual({ computes: 100, waits: 40 });
 });

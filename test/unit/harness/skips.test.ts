@@ -1,4 +1,4 @@
-/** A test that did not run says so, and `.ci/run --all` accepts only the skips that have a reason. */
+/** A test that did not run says so, and `.ci/run` accepts only the skips that have a reason. */
 
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";

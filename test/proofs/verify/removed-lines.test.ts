@@ -14,7 +14,7 @@ import { Continuation } from "../../../src/verify/continuation.ts";
 import { type FollowState, followTraces } from "../../../src/verify/follow/follow.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { verdictText } from "../../../src/verify/report/report.ts";
-import { blixard } from "../cli/captured.ts";
+import { blixard } from "../../unit/cli/captured.ts";
 import { samplePath } from "../../samples/sample-path.ts";
 
 let root: string;

@@ -11,7 +11,7 @@ import { parseFingerprint, signedText } from "../../../src/audit/signature.ts";
 import { UserError } from "../../../src/base/errors.ts";
 import { certifyOwnKey, createKeyPair, uriOf } from "../../../src/transport/tls/certificate.ts";
 import { skipWithout } from "../../optional-programs.ts";
-import { checkWithOpenssl } from "./openssl-check.ts";
+import { checkWithOpenssl } from "../../unit/audit/openssl-check.ts";
 import {
   clusterId,
   hashedAgain,
@@ -23,7 +23,7 @@ import {
   signed,
   signedMs,
   signingNode,
-} from "./sample-export.ts";
+} from "../../unit/audit/sample-export.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-signature-"));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));

@@ -7,8 +7,8 @@ import { expect, test } from "vitest";
 import { decodeSegment } from "../../../src/history/segment-format.ts";
 import { eventFloor, eventLimit } from "../../../src/machine/state/events.ts";
 import { applyRecovery } from "../../../src/machine/state/group-events.ts";
-import { MachineLog } from "../machine/machine-log.ts";
-import { keepAll, RecordedLog } from "./recorded-log.ts";
+import { MachineLog } from "../../unit/machine/machine-log.ts";
+import { keepAll, RecordedLog } from "../../unit/history/recorded-log.ts";
 
 async function filled(count = 6_500): Promise<RecordedLog> {
   const one = await RecordedLog.start();

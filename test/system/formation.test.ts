@@ -3,12 +3,12 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import { type Cluster, steadyLeader } from "../system/cluster.ts";
-import { traceLines } from "../system/evidence.ts";
-import { eventually } from "../system/eventually.ts";
-import { freeAddress } from "../system/free-port.ts";
-import { type Json, expectRefusal, succeeded } from "../system/program.ts";
-import { useRun } from "../system/run.ts";
+import { type Cluster, steadyLeader } from "./cluster.ts";
+import { traceLines } from "./evidence.ts";
+import { eventually } from "./eventually.ts";
+import { freeAddress } from "./free-port.ts";
+import { type Json, expectRefusal, succeeded } from "./program.ts";
+import { useRun } from "./run.ts";
 
 const run = useRun();
 let cluster: Cluster;

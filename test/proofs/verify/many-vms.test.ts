@@ -1,8 +1,8 @@
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { fromJson } from "../../../src/tla/values/values.ts";
-import { workOf } from "../tla/evaluation-work.ts";
-import { changesVm, otherVms, type Stretch, stretchOf, withNewVms, withVms } from "./many-vms.ts";
+import { workOf } from "../../unit/tla/evaluation-work.ts";
+import { changesVm, otherVms, type Stretch, stretchOf, withNewVms, withVms } from "../../unit/verify/many-vms.ts";
 
 const sample = (name: string): Promise<Stretch> =>
   stretchOf(fileURLToPath(new URL(`../../../traces/accepted/${name}`, import.meta.url)));

@@ -4,15 +4,22 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import type { ExportContent } from "../../../../src/audit/export-writer.ts";
-import type { ClusterHead } from "../../../../src/audit/records.ts";
-import { formatDuration } from "../../../../src/client/values/duration.ts";
-import { specificationHash } from "../../../../src/verify/continuation.ts";
-import { samplePath } from "../../../samples/sample-path.ts";
-import { blixard, root } from "../../cli/captured.ts";
-import { SampleAuthority, sampleHead, sampleLines, sampleText, signed, signedMs } from "../sample-export.ts";
-import { alice, bob, n1, n2, SampleEvents, startMs, uuidOf } from "./sample-events.ts";
-import { checkpointAfter, linesOf } from "./sample-traces.ts";
+import type { ExportContent } from "../../../src/audit/export-writer.ts";
+import type { ClusterHead } from "../../../src/audit/records.ts";
+import { formatDuration } from "../../../src/client/values/duration.ts";
+import { specificationHash } from "../../../src/verify/continuation.ts";
+import { samplePath } from "../../samples/sample-path.ts";
+import { blixard, root } from "../../unit/cli/captured.ts";
+import {
+  SampleAuthority,
+  sampleHead,
+  sampleLines,
+  sampleText,
+  signed,
+  signedMs,
+} from "../../unit/audit/sample-export.ts";
+import { alice, bob, n1, n2, SampleEvents, startMs, uuidOf } from "../../unit/audit/page/sample-events.ts";
+import { checkpointAfter, linesOf } from "../../unit/audit/page/sample-traces.ts";
 
 const authority = new SampleAuthority();
 const head: ClusterHead = { ...sampleHead, specification: specificationHash(join(root, "spec"), "BlixardTrace") };

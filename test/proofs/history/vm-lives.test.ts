@@ -4,8 +4,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { seededRandom } from "../../../src/raft/random.ts";
-import { create, name, report } from "../machine/machine-log.ts";
-import { keepAll, RecordedLog } from "./recorded-log.ts";
+import { create, name, report } from "../../unit/machine/machine-log.ts";
+import { keepAll, RecordedLog } from "../../unit/history/recorded-log.ts";
 
 function remove(one: RecordedLog, vm: string): void {
   one.run({ kind: "vm-delete", name: name(vm) });

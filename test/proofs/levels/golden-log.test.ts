@@ -107,7 +107,9 @@ test.each([5, 6, 7])(
 );
 
 test("the data of former versions has less than 200 kB up to level 6, and less than 20 kB for level 7", () => {
-  const directories = [".", "../../upgrade"].map((path) => fileURLToPath(new URL(path, import.meta.url)));
+  const directories = ["../../conformance/levels", "../../upgrade"].map((path) =>
+    fileURLToPath(new URL(path, import.meta.url)),
+  );
   const files = directories.flatMap((directory) =>
     readdirSync(directory)
       .filter((name) => /\.(?:json|br)$/.test(name))

@@ -8,9 +8,9 @@ import { parseConfiguration } from "../../../src/tla/parse/configuration.ts";
 import { type State, TlaError } from "../../../src/tla/specification.ts";
 import { fromJson, setOf, type Value } from "../../../src/tla/values/values.ts";
 import { ownSpecDirectory, readModules } from "../../../src/verify/load-specification.ts";
-import { load } from "../tla/specify.ts";
-import { changesOf, type Line } from "./line-change.ts";
-import { linesOf } from "./many-vms.ts";
+import { load } from "../../unit/tla/specify.ts";
+import { changesOf, type Line } from "../../unit/verify/line-change.ts";
+import { linesOf } from "../../unit/verify/many-vms.ts";
 
 const samples = fileURLToPath(new URL("../../../traces/accepted", import.meta.url));
 const runs = readdirSync(samples).map((name) => ({ name, lines: linesOf(join(samples, name)) as unknown as Line[] }));
