@@ -3,7 +3,6 @@
 import { hasRun } from "../../machine/decisions/local-volume.ts";
 import { getVm } from "../../machine/state/query.ts";
 import type { WorkerAction, VmExit, VmRecord } from "../../machine/model/records.ts";
-import type { MachineState } from "../../machine/state/state.ts";
 import type { KillReason } from "../../trace/traced-cause.ts";
 import type { VmEvent } from "./event.ts";
 import { asJob } from "./jobs.ts";
@@ -56,7 +55,7 @@ export function* endVm(
   const { uuid, generation, spec } = vm;
   const running = worker.processes.get(uuid);
   if (running === undefined) return lastExit(worker, vm);
-  if (!running.isSuspended && isUnwanted(worker.machine, vm, running)) {
+  if (!running.isSuspended && isUnwanted(worker, vm, running)) {
     trace(worker, { event: "StopVm", vm: spec.name, uuid, generation });
     running.killReason = "requested";
   } else {
@@ -77,10 +76,10 @@ function lastExit(worker: Worker, vm: VmRecord): VmExit | null {
   return worker.ended.get(vm.uuid)?.exit ?? vm.exit ?? (hasRun(vm) ? unknown : null);
 }
 
-/** Whether the latest request is to stop this process. */
-function isUnwanted(machine: MachineState, { spec, uuid, generation }: VmRecord, running: Process): boolean {
+/** Whether the latest request is to stop this process. Requests go to the owner only. */
+function isUnwanted({ machine, options }: Worker, { spec, uuid, generation }: VmRecord, running: Process): boolean {
   const vm = getVm(machine, spec.name);
-  if (vm?.uuid !== uuid || vm.generation !== generation) return false;
+  if (vm?.uuid !== uuid || vm.generation !== generation || vm.owner !== options.self) return false;
   return vm.desired !== "running" || running.generation < (vm.freshFrom ?? 0);
 }
 

@@ -1,6 +1,7 @@
 /** The reasons of kills that follow a restart of the daemon, or that the executor has not asked for. */
 
 import { expect, test } from "vitest";
+import type { Command } from "../../../../src/machine/model/commands.ts";
 import { causeTraceLevel } from "../../../../src/machine/model/level.ts";
 import { create, name } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";
@@ -22,6 +23,22 @@ test.each([
   run.log.accept(create("web", { node }));
   run.restart("web", process);
   expect(ends(run)).toEqual([`KillVm ${reason}`, `VmEnded ${reason}`]);
+});
+
+test.each([
+  { kind: "vm-stop", force: false },
+  { kind: "vm-delete" },
+  { kind: "vm-pause" },
+  { kind: "vm-restart", force: false },
+])("after $kind, only the owner writes that it stops a VM", (command) => {
+  const run = new Scenario("n1", causeTraceLevel);
+  run.log.accept(create("web", { node: "n2" }));
+  const { uuid, generation } = run.log.state.vms.get(name("web"))!;
+  const report = { kind: "vm-report", name: name("web"), uuid, node: "n2", generation, observed: "running" } as const;
+  run.log.accept({ ...report, exit: null, failure: null });
+  run.log.accept({ ...command, name: name("web") } as Command);
+  run.restart("web", found);
+  expect(ends(run)).toEqual(["KillVm not-owner", "VmEnded not-owner"]);
 });
 
 test("a guest that an earlier daemon has reported as ended is ended with that reason", () => {
