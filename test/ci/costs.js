@@ -5,7 +5,7 @@ import { processorSeconds } from "./control-group.js";
 import { sum } from "./parts.js";
 
 /** The processor time of `yardstickMs` on a 2 GHz Xeon. */
-const referenceMs = 165;
+const referenceMs = 180;
 
 /** Times a fixed computation. Unlike `npm test`, it takes a second, and does not grow with the project. */
 function yardstickMs() {
