@@ -19,10 +19,10 @@ VARIABLES
 
 causeVars == <<causes, refusals, killVars, expiries, terms>>
 
-vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, causeVars, quotas, images, shardSteps, origin, trimmed, heard>>
+vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, causeVars, evidence, quotas, images, shardSteps, origin, trimmed, heard>>
 
 Init == RaftInit /\ ClusterInit /\ TasksInit /\ DisksInit /\ ReadsInit /\ origin = [isShard |-> FALSE, skipped |-> 0]
-        /\ quotas = NoQuotas /\ images = NoImages /\ shardSteps = <<>> /\ EffectsInit /\ KillsInit /\ ExpiriesInit
+        /\ quotas = NoQuotas /\ images = NoImages /\ shardSteps = <<>> /\ evidence = NoMark /\ EffectsInit /\ KillsInit /\ ExpiriesInit
         /\ trimmed = [i \in Server |-> 0] /\ heard = [i \in Server |-> [atMs |-> 0, waitMs |-> 0, promisedMs |-> 0]]
 
 -----------------------------------------------------------------------------
@@ -454,7 +454,7 @@ OriginAfter(line) ==
                       ELSE ((line.configuration.index - 1) \div RecoveryGap) * RecoveryGap]
 
 IndexFields == {"index", "lastLogIndex", "commitIndex", "lastLogIndexAsked", "prevLogIndex", "leaderCommit",
-                "matchIndex", "configurationIndex"}
+                "matchIndex", "configurationIndex", "evidenceSince"}
 
 Renumbered(line, skipped) ==
     LET Less(k)     == IF k > skipped THEN k - skipped ELSE Min(k, 1)
@@ -544,7 +544,8 @@ ExpiryAction(i, e) ==
 ApplyCauses(i, e) ==
     LET raise   == IF "causesSince" \in DOMAIN e THEN e.causesSince ELSE 0
         granted == ToldIn(e, "leaseChanges")
-    IN  /\ IF raise = 0 THEN SkipsNoRaise(i, e.index) /\ UNCHANGED causes ELSE NoteRaise(i, e.index, raise)
+    IN  /\ IF raise = 0 THEN SkipsNoRaise(causes, i, e.index) /\ UNCHANGED causes
+           ELSE MayRaise(causes, i, e.index, raise) /\ causes' = RaisedAt(raise)
         /\ ApplyEffects(i, e.index, [changes |-> e.vmChanges, granted |-> granted, booked |-> ToldIn(e, "roomChanges"),
                                      refused |-> ToldIn(e, "refusals"), since |-> IF raise = 0 THEN causes.since ELSE raise])
         /\ ApplyTerms(i, e.index, raise, granted, ToldIn(e, "leaseTerms"))
@@ -555,9 +556,13 @@ ApplyCauses(i, e) ==
 
 StateEvents == {"Resume", "Recover", "RestoreRows", "ApplySnapshot"}
 
+(* The last entry of the state in such a line.                             *)
+StateIndex(e) == IF "index" \in DOMAIN e THEN e.index ELSE e.commitIndex
+
 StateCauses(i, e) ==
-    LET n == IF "index" \in DOMAIN e THEN e.index ELSE e.commitIndex
-    IN  /\ NoteLevel(n, "leaseTerms" \in DOMAIN e)
+    LET n == StateIndex(e)
+    IN  /\ FitsState(causes, n, "leaseTerms" \in DOMAIN e)
+        /\ causes' = AfterState(causes, n, "leaseTerms" \in DOMAIN e)
         /\ IF "leaseTerms" \in DOMAIN e THEN ReadTerms(LeasesIn(e), n, e.leaseTerms) ELSE UNCHANGED terms
         /\ IF role[i] = Unknown THEN ForgetKills(i) ELSE UNCHANGED killVars
         /\ UNCHANGED <<refusals, expiries>>
@@ -572,6 +577,20 @@ CauseAction(i, e) ==
     ELSE IF e.event = "Apply" THEN ApplyCauses(i, e)
     ELSE IF e.event \in StateEvents THEN StateCauses(i, e)
     ELSE KillAction(i, e) /\ ExpiryAction(i, e) /\ UNCHANGED <<causes, refusals, terms>>
+
+-----------------------------------------------------------------------------
+(* From which entry on the group is at level 8.                            *)
+
+LevelEvents == StateEvents \cup {"Apply"}
+
+LevelAction(i, e) ==
+    IF role'[i] = Unknown THEN UNCHANGED evidence
+    ELSE IF e.event # "Apply"
+    THEN /\ FitsState(evidence, StateIndex(e), "level" \in DOMAIN e)
+         /\ evidence' = AfterState(evidence, StateIndex(e), "level" \in DOMAIN e)
+    ELSE IF "evidenceSince" \in DOMAIN e
+    THEN MayRaise(evidence, i, e.index, e.evidenceSince) /\ evidence' = RaisedAt(e.evidenceSince)
+    ELSE SkipsNoRaise(evidence, i, e.index) /\ UNCHANGED evidence
 
 -----------------------------------------------------------------------------
 (* What a step is to the images in Ceph.                                   *)
@@ -622,6 +641,7 @@ Step(line) ==
             /\ IF e.event = "Restart" THEN Forget(e.node) /\ ForgetReads(e.node) ELSE UNCHANGED <<clusterVars, readVars>>
     /\ IF e.event \in HistoryEvents THEN HistoryAction(e.node, e) ELSE UNCHANGED <<quotas, shardSteps>>
     /\ CauseAction(e.node, e)
+    /\ IF e.event \in LevelEvents THEN LevelAction(e.node, e) ELSE UNCHANGED evidence
     /\ IF e.event \in CephEvents THEN CephAction(e.node, e) ELSE UNCHANGED images
 
 (* Every member has removed its log up to some index: no restart begins    *)
@@ -688,7 +708,8 @@ DropHistory ==
     /\ readGrants' = {grant \in readGrants : MayBeServed(grant)}
     /\ UNCHANGED <<messages, currentTerm, votedFor, role, commitIndex, configurationIndex, votes, matchIndex, leaders,
                    applied, vms, running, ready, doubtful, standing, configurations, leases, holding, lapsed, ownLease, offers, free,
-                   readRound, readAcks, readSaid, readLease, readAsked, lastRead, origin, trimmed, heard, causes, kills, resigned, expiries>>
+                   readRound, readAcks, readSaid, readLease, readAsked, lastRead, origin, trimmed, heard, causes, kills, resigned, expiries,
+                   evidence>>
 
 (* What every step must respect besides.                                   *)
 StepsAreSound ==

@@ -8,32 +8,16 @@
 (* repeats the request of entry `since`, which its session has answered.   *)
 (* Only lines of level 7 and later have refusals.                          *)
 (***************************************************************************)
-EXTENDS Quotas
+EXTENDS Levels
 
 VARIABLES
-    causes,   \* lines have causes after the entry `since`, if that is not 0; `isRaise`: this entry has raised the level
+    causes,   \* the mark of level 7: lines have causes after its entry
     refusals  \* history: the refusal of the entry at an index
 
-EffectsInit == causes = [since |-> 0, isRaise |-> FALSE] /\ refusals = <<>>
+EffectsInit == causes = NoMark /\ refusals = <<>>
 
 (* The state after entry n is at level 7 or later.                         *)
-HasCauses(n) == causes.since \in 1..n
-
-(* A line with the whole state after entry n has causes, or has none.      *)
-NoteLevel(n, hasCauses) ==
-    /\ HasCauses(n) => hasCauses
-    /\ hasCauses => n > 0 /\ (causes.isRaise => HasCauses(n))
-    /\ causes' = IF hasCauses /\ ~HasCauses(n) THEN [since |-> n, isRaise |-> FALSE] ELSE causes
-
-(* i applies the entries up to n, of which that at k raises the level.     *)
-(* Every node that has applied this entry before has said so, too.         *)
-NoteRaise(i, n, k) ==
-    /\ k \in (applied[i] + 1)..n /\ log[i][k].kind \in {"command", "assumed"}
-    /\ IF causes.isRaise THEN k = causes.since ELSE ~HasCauses(k - 1) /\ k \notin (diskSpan.from + 1)..diskSpan.upTo
-    /\ causes' = [since |-> k, isRaise |-> TRUE]
-
-(* No node passes the first entry with causes and says nothing.            *)
-SkipsNoRaise(i, n) == causes.since \notin (applied[i] + 1)..n
+HasCauses(n) == IsReached(causes, n)
 
 -----------------------------------------------------------------------------
 HasEnded(vm) == vm.seen = vm.generation /\ vm.observed \in {"stopped", "failed"}

@@ -14,6 +14,7 @@ import type { TracedImageChange, TracedPoolChange } from "../trace/traced-image.
 import type { TracedQuotaChange } from "../trace/traced-quota.ts";
 import { CauseLines } from "./cause-lines.ts";
 import type { CephChanges } from "./image-lines.ts";
+import { tracesEvidence } from "./level-lines.ts";
 import { tracedRanges } from "./quota-lines.ts";
 import { tracedChange, tracedRoomChanges } from "./traced.ts";
 
@@ -30,10 +31,13 @@ export class AppliedLine {
   readonly #poolChanges: TracedPoolChange[] = [];
   readonly #quotaChanges: TracedQuotaChange[] = [];
   readonly #causes: CauseLines;
+  #hasEvidence: boolean;
+  #evidenceSince: number | undefined;
 
   /** `machine` is the state before the first entry. */
   constructor(machine: MachineState) {
     this.#causes = new CauseLines(machine);
+    this.#hasEvidence = tracesEvidence(machine);
   }
 
   /** Adds the effects of the entry at `index`. Returns true if it changed a VM, a lease, a reservation or an offer. */
@@ -62,6 +66,13 @@ export class AppliedLine {
 
   addCauses(entry: Entry, applied: Applied, machine: MachineState): void {
     this.#causes.add(entry, applied, machine);
+  }
+
+  /** Notes whether the entry at `index` has brought `machine` to level 8. */
+  addLevel(index: number, machine: MachineState): void {
+    if (this.#hasEvidence || !tracesEvidence(machine)) return;
+    this.#hasEvidence = true;
+    this.#evidenceSince = index;
   }
 
   addQuotas(changes: readonly TracedQuotaChange[]): void {
@@ -98,6 +109,7 @@ export class AppliedLine {
       ...(this.#poolChanges.length === 0 ? {} : { poolChanges: this.#poolChanges }),
       ...(this.#quotaChanges.length === 0 ? {} : { quotaChanges: this.#quotaChanges }),
       ...this.#causes.fields,
+      ...(this.#evidenceSince === undefined ? {} : { evidenceSince: this.#evidenceSince }),
       configurations,
     };
   }

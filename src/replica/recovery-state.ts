@@ -15,6 +15,7 @@ import type { Row, StoredGroup, AppliedState, HardState } from "../storage/stora
 import type { TraceEvent } from "../trace/event.ts";
 import { leaderOf, placedMembers } from "./group-entry.ts";
 import { tracedTerms } from "./cause-lines.ts";
+import { tracedLevel } from "./level-lines.ts";
 import { tracedFounding } from "./shard-lines.ts";
 import { recoveredVms, tracedLeases, tracedOffers } from "./traced.ts";
 
@@ -128,6 +129,7 @@ export function foundGroup(
       vms: recoveredVms(machine),
       ...tracedLeases(machine),
       ...tracedTerms(machine),
+      ...tracedLevel(machine),
       ...tracedOffers(machine),
       ...tracedFounding(machine),
       ...state,

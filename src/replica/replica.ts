@@ -26,6 +26,7 @@ import type { AppliedState, StoredGroup } from "../storage/storage.ts";
 import type { TraceWriter } from "../trace/writer-contract.ts";
 import { AppliedLine } from "./applied-line.ts";
 import { tracedTerms } from "./cause-lines.ts";
+import { tracedLevel } from "./level-lines.ts";
 import type { Output } from "./output.ts";
 import type { FetchedSnapshot, ReplicaOptions } from "./options.ts";
 import { PendingWrite } from "./pending-write.ts";
@@ -105,6 +106,7 @@ export class Replica {
       vms: tracedVms(this.#machine),
       ...tracedLeases(this.#machine),
       ...tracedTerms(this.#machine),
+      ...tracedLevel(this.#machine),
     });
     this.#traceState();
   }
@@ -309,6 +311,7 @@ export class Replica {
       vms: tracedVms(this.#machine),
       ...tracedLeases(this.#machine),
       ...tracedTerms(this.#machine),
+      ...tracedLevel(this.#machine),
     });
     this.#lose(0, index, false);
     // The snapshot replaces the log, so entries of this node after `index` will never be committed (Log Matching).
@@ -376,6 +379,7 @@ export class Replica {
     if (applied.writes[0]?.table === "credential") this.#usersChanged = true;
     const changed = entry.kind === "vm" && traced.add(index, applied, this.#machine);
     traced.addCauses(entry, applied, this.#machine);
+    traced.addLevel(index, this.#machine);
     traced.addQuotas(this.#quotaLines.changesOf(this.#machine, index, applied));
     const changesImage = traced.addImages(this.#imageLines.changesOf(entry, applied));
     if (id !== undefined && mine) this.#outputs.push({ kind: "replied", id, reply: applied.reply });

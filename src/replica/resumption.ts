@@ -7,6 +7,7 @@ import { digest, type MachineState } from "../machine/state/state.ts";
 import { committedConfiguration, type RaftState } from "../raft/state.ts";
 import type { TraceEvent } from "../trace/event.ts";
 import { tracedTerms } from "./cause-lines.ts";
+import { tracedLevel } from "./level-lines.ts";
 import { tracedShard } from "./shard-lines.ts";
 import { recoveredVms, tracedConfiguration, tracedEntries, tracedLeases, tracedOffers } from "./traced.ts";
 
@@ -41,6 +42,7 @@ export function resumption(raft: RaftState, machine: MachineState): TraceEvent {
     vms: recoveredVms(machine),
     ...tracedLeases(machine),
     ...tracedTerms(machine),
+    ...tracedLevel(machine),
     ...tracedOffers(machine),
     ...tracedShard(machine),
   };

@@ -161,6 +161,8 @@ export interface TracedRecovery {
   readonly leases?: readonly TracedLease[];
   /** The terms of all leases. From level 7 on, every line with the whole state of `meta` has this list. */
   readonly leaseTerms?: readonly TracedTerms[];
+  /** The level of the group. From level 8 on, every line with the whole state has it. */
+  readonly level?: number;
   readonly offers?: readonly { readonly node: string; readonly cpus: number; readonly memoryMib: number }[];
   /** Only for a shard: its number, and what it has. */
   readonly shard?: number;
@@ -193,6 +195,7 @@ export interface TracedResumption {
   readonly vms: TracedRecovery["vms"];
   readonly leases?: readonly TracedLease[];
   readonly leaseTerms?: readonly TracedTerms[];
+  readonly level?: number;
   readonly offers?: NonNullable<TracedRecovery["offers"]>;
   /** Only for a shard: its number. */
   readonly shard?: number;
@@ -319,6 +322,8 @@ export type TracedClusterStep =
       readonly refusals?: readonly TracedRefusal[];
       /** New terms of leases, and at `causesSince` those of all leases; absent if there are none. */
       readonly leaseTerms?: readonly TracedTerms[];
+      /** Index of the entry that has brought the group to level 8. */
+      readonly evidenceSince?: number;
       /** The configuration entries among the applied ones, as the daemon reports them. */
       readonly configurations: readonly ({ readonly index: number } & TracedConfiguration)[];
     }
@@ -331,6 +336,7 @@ export type TracedClusterStep =
       /** All leases; absent if there are none. */
       readonly leases?: readonly TracedLease[];
       readonly leaseTerms?: readonly TracedTerms[];
+      readonly level?: number;
     }
   /** The rows that were read at a restart, in the same form. */
   | {
@@ -340,6 +346,7 @@ export type TracedClusterStep =
       readonly vms: readonly (TracedVm & { readonly vm: string })[];
       readonly leases?: readonly TracedLease[];
       readonly leaseTerms?: readonly TracedTerms[];
+      readonly level?: number;
     }
   /**
    * The node has removed its log up to `index` from its disk, because the rows on disk contain the effects. Only from

@@ -140,5 +140,6 @@ function rowsAt(files: Files, index: number): NewLine {
     .flatMap((line) => (line["leaseTerms"] ?? []) as { readonly node: string; readonly since: number }[])
     .filter(({ since }) => since <= index)
     .sort((a, b) => a.since - b.since);
-  return { ...rows, leaseTerms: [...new Map(terms.map((one) => [one.node, one])).values()] };
+  const level = applied.some((line) => Number(line["evidenceSince"]) <= index) ? { level: 8 } : {};
+  return { ...rows, ...level, leaseTerms: [...new Map(terms.map((one) => [one.node, one])).values()] };
 }

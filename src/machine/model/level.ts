@@ -317,6 +317,13 @@ export const levels: Readonly<Record<number, Level>> = {
     tables: ["former-worker", "former-disk", "shared-pool", "shared-volume"],
     entryKinds: [],
   },
+  8: {
+    summary: "traces show the members that each node uses",
+    commands: [],
+    fields: [],
+    tables: [],
+    entryKinds: [],
+  },
 };
 
 /** From this level on, the state records which copy of a volume is the primary one (`volume-record.ts`). */
@@ -386,7 +393,7 @@ export const overlayLevel = 5;
 export const lastLevel = Object.keys(levels).length;
 
 /** The newest complete level. New clusters start at this level, and existing ones can be raised to it. */
-export const newestLevel: number = 7;
+export const newestLevel: number = 8;
 
 /** Returns the level of the cluster. */
 export function levelOf(state: { readonly marks: { peek(mark: "level"): number | undefined } }): number {
@@ -500,3 +507,6 @@ export const historyLevel = 7;
 
 /** From this level on, the processes of VMs run without root. A former release could not control them. */
 export const confinementLevel = 7;
+
+/** From this level on, traces have the level, and evidence of what each node really does (`spec/Levels.tla`). */
+export const evidenceTraceLevel = 8;

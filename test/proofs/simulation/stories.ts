@@ -154,10 +154,11 @@ function* task(it: Narrator): Steps {
   yield 200;
 }
 
-/** The cluster is raised to level 7, its leases become three times as long, and the owner is cut off. */
+/** The cluster is raised to level 8, its leases become three times as long, and the owner is cut off. */
 function* longLease(it: Narrator): Steps {
   yield* it.start();
   yield* it.order({ kind: "cluster-level", level: 7 });
+  yield* it.order({ kind: "cluster-level", level: 8 });
   yield* it.order({ kind: "failover-set", afterMs: 13_500 });
   yield* it.until(() => it.machine.leases.get(it.owner.id)?.leaseMs === 9_000);
   yield 500;

@@ -249,6 +249,11 @@ const reasons: Readonly<Record<string, string>> = {
     "all omit Apply.causesSince",
     "omit Recover.leaseTerms",
   ),
+  ...because(
+    "cannot be seen until a line with the whole state shows the level; the rules of level 8 hold from there on",
+    "all omit Apply.evidenceSince",
+    "omit Recover.level",
+  ),
   "hidden drop SuspendVm":
     "the migration has failed, and the guest then counts as running all the time; without the line, no target has its memory",
   "all omit vmChanges[].ranges": "a redacted trace has no ranges, and must be accepted",

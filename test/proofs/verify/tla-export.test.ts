@@ -81,6 +81,7 @@ test("an accepted trace gives one path with one state more than lines", async ()
     "Expiries.tla",
     "Images.tla",
     "Kills.tla",
+    "Levels.tla",
     "Quotas.tla",
     "README.md",
     "Raft.tla",

@@ -263,8 +263,8 @@ test("docs/reference/errors.md lists every error code with its status", () => {
 });
 
 test("the manual names a commit for each format of the database", () => {
-  const named = [...textOf("docs/reference/formats.md").matchAll(/^\| (\d) \| `[0-9a-f]{7}`[ ,]/gm)].map(([, format]) =>
-    Number(format),
+  const named = [...textOf("docs/reference/formats.md").matchAll(/^\| (\d+) \| `[0-9a-f]{7}`[ ,]/gm)].map(
+    ([, format]) => Number(format),
   );
   expect(named).toEqual(Array.from({ length: formatOf(newestLevel) }, (_, at) => at + 1));
 });

@@ -1,0 +1,14 @@
+/** Builds the parts of trace lines that say from which entry on a group is at level 8 (`spec/Levels.tla`). */
+
+import { evidenceTraceLevel, levelOf } from "../machine/model/level.ts";
+import type { MachineState } from "../machine/state/state.ts";
+
+/** Returns whether the lines about this state have the fields of level 8. */
+export function tracesEvidence(machine: MachineState): boolean {
+  return levelOf(machine) >= evidenceTraceLevel;
+}
+
+/** Returns the level, for lines that contain the whole state; below level 8, no field. */
+export function tracedLevel(machine: MachineState): { readonly level?: number } {
+  return tracesEvidence(machine) ? { level: levelOf(machine) } : {};
+}

@@ -1,0 +1,39 @@
+/** From which entry on lines must have the fields of level 8 (`spec/Levels.tla`). */
+
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { type Files, find, type Line } from "../../conformance/sample-files.ts";
+import { filesOf } from "../../unit/verify/run-files.ts";
+import { play, stories } from "../simulation/stories.ts";
+import { lawBrokenBy } from "./changed-run.ts";
+
+/** The stories as `8652f09e` has recorded them. Never record them again. */
+const formerStories = join(import.meta.dirname, "../../samples/stories-of-level-7");
+
+const raised = play(stories["long-lease"]);
+const linesOf = (files: Files): Line[] => [...files.values()].flat();
+
+test.each(readdirSync(formerStories))("the story %s of level 7 is accepted", async (name) => {
+  const lines = filesOf(join(formerStories, name)).flatMap((file) => file.lines) as Line[];
+  const nodes = new Set(lines.map(({ node }) => node));
+  const files = new Map([...nodes].map((id) => [id, lines.filter(({ node }) => node === id)]));
+  expect(await lawBrokenBy(files)).toBe("accepted");
+});
+
+test.each(["kills", "recovery"] as const)("at level 7, the story %s has no field of level 8", async (name) => {
+  const story = stories[name];
+  const files = play({ ...story, options: { ...("options" in story && story.options), level: 7 } });
+  expect(JSON.stringify(linesOf(files))).not.toMatch(/"level"|evidenceSince/);
+  expect(await lawBrokenBy(files)).toBe("accepted");
+});
+
+test.each<[string, string, (line: Line) => void]>([
+  ["passes the raise and says nothing", "evidenceSince", (line) => delete line["evidenceSince"]],
+  ["names another entry for the raise", "evidenceSince", (line) => (line["evidenceSince"] = 1)],
+  ["leaves the level out of its state", "level", (line) => delete line["level"]],
+])("a node that %s is rejected", async (_what, field, change) => {
+  const files = structuredClone(raised);
+  change(find(files, (line) => field in line).line);
+  expect(await lawBrokenBy(files)).not.toBe("accepted");
+});
