@@ -8,7 +8,7 @@
 (* Lines of all nodes come merged by their logical clocks, which is an     *)
 (* order in which every message is sent before it is received.             *)
 (***************************************************************************)
-EXTENDS Images, Reads
+EXTENDS Images, Reads, Deadlines
 
 VARIABLES
     origin,  \* whether the group is a shard, and how many of its first entries the logs here leave out
@@ -19,10 +19,12 @@ VARIABLES
 
 causeVars == <<causes, refusals, killVars, expiries, terms>>
 
-vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, causeVars, evidence, quotas, images, shardSteps, origin, trimmed, heard>>
+vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, causeVars, evidence, quotas, images, shardSteps, origin, trimmed, heard,
+          deadlineVars>>
 
 Init == RaftInit /\ ClusterInit /\ TasksInit /\ DisksInit /\ ReadsInit /\ origin = [isShard |-> FALSE, skipped |-> 0]
         /\ quotas = NoQuotas /\ images = NoImages /\ shardSteps = <<>> /\ evidence = NoMark /\ EffectsInit /\ KillsInit /\ ExpiriesInit
+        /\ DeadlinesInit
         /\ trimmed = [i \in Server |-> 0] /\ heard = [i \in Server |-> [atMs |-> 0, waitMs |-> 0, promisedMs |-> 0]]
 
 -----------------------------------------------------------------------------
@@ -208,6 +210,7 @@ StateAsTold(i, e) ==
 (* The cluster.                                                            *)
 
 ClusterEvents == {"Trim", "Apply", "ApplySnapshot", "RestoreRows", "LaunchVm", "VmReady", "AdoptVm", "PauseVm", "StopVm", "KillVm", "FreeVm", "EndSurvivor",
+                  "FindOverdueVm",
                   "VmEnded", "ReportVm", "TimeOutTask", "AwaitVm", "SuspendVm", "ReceiveVm", "AskHandOver", "ContinueVm", "AskLease", "HoldLease", "LoseLease", "ExpireLease", "LapseReservation"}
 
 DiskEvents == {"MakeDisk", "ReceiveDisk", "SyncCopy", "OpenDisk", "UnlinkCopy", "ReplaceDisk", "DeleteDisk"}
@@ -272,7 +275,10 @@ ClusterAction(i, e) ==
       [] e.event = "LaunchVm"      -> IF "once" \in DOMAIN e THEN LaunchVmOnce(i, e.vm, e.uuid, e.generation)
                                       ELSE LaunchVm(i, e.vm, e.uuid, e.generation)
       [] e.event = "VmReady"       -> NameAsTold(i, e) /\ IsStarted(i, e) /\ VmReady(i, e.vm, e.uuid, e.generation)
-      [] e.event = "AdoptVm"       -> NameAsTold(i, e) /\ AdoptVm(i, e.vm, e.uuid, e.generation)
+      [] e.event = "AdoptVm"       -> /\ NameAsTold(i, e)
+                                      /\ IF Process(i, e.uuid) \in overdue THEN Adopt(i, e.uuid)
+                                         ELSE AdoptVm(i, e.vm, e.uuid, e.generation)
+      [] e.event = "FindOverdueVm" -> NameAsTold(i, e) /\ UNCHANGED clusterVars
       [] e.event = "FreeVm"        -> FreeVm(i, e.vm, e.uuid)
       [] e.event = "EndSurvivor"   -> EndSurvivor(i, e.vm, e.uuid)
       [] e.event = "PauseVm"       -> PauseVm(i, e.vm, e.uuid, e.generation)
@@ -593,6 +599,18 @@ LevelAction(i, e) ==
     ELSE SkipsNoRaise(evidence, i, e.index) /\ UNCHANGED evidence
 
 -----------------------------------------------------------------------------
+(* What a step is to the deadline of a process.                            *)
+
+DeadlineEvents == {"FindOverdueVm", "KillVm", "VmEnded", "Restart", "Resume"}
+
+DeadlineAction(i, e) ==
+    IF role[i] = Unknown \/ e.event = "Restart" THEN ForgetDeadlines(i)
+    ELSE CASE e.event = "FindOverdueVm" -> FindOverdueVm(i, e.vm, e.uuid, e.killBudgetMs, e.runs)
+           [] e.event = "KillVm"        -> NoteKill(i, e.vm, e.uuid)
+           [] e.event = "VmEnded"       -> EndDeadline(i, e.uuid, e.how)
+           [] OTHER                     -> UNCHANGED deadlineVars
+
+-----------------------------------------------------------------------------
 (* What a step is to the images in Ceph.                                   *)
 
 CephEvents == ImageEvents \cup {"Apply", "Resume", "Recover", "LaunchVm", "AwaitVm", "VmReady", "ContinueVm"}
@@ -642,6 +660,7 @@ Step(line) ==
     /\ IF e.event \in HistoryEvents THEN HistoryAction(e.node, e) ELSE UNCHANGED <<quotas, shardSteps>>
     /\ CauseAction(e.node, e)
     /\ IF e.event \in LevelEvents THEN LevelAction(e.node, e) ELSE UNCHANGED evidence
+    /\ IF e.event \in DeadlineEvents THEN DeadlineAction(e.node, e) ELSE UNCHANGED deadlineVars
     /\ IF e.event \in CephEvents THEN CephAction(e.node, e) ELSE UNCHANGED images
 
 (* Every member has removed its log up to some index: no restart begins    *)
@@ -706,6 +725,7 @@ DropHistory ==
        ELSE UNCHANGED <<outcomes, grants, rooms, digests, reports, finished, taskVars, fileVars, quotas, images, shardSteps,
                         killed, refusals, terms, log, durable, pending, committedLog>>
     /\ readGrants' = {grant \in readGrants : MayBeServed(grant)}
+    /\ UNCHANGED deadlineVars
     /\ UNCHANGED <<messages, currentTerm, votedFor, role, commitIndex, configurationIndex, votes, matchIndex, leaders,
                    applied, vms, running, ready, doubtful, standing, configurations, leases, holding, lapsed, ownLease, offers, free,
                    readRound, readAcks, readSaid, readLease, readAsked, lastRead, origin, trimmed, heard, causes, kills, resigned, expiries,

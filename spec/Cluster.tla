@@ -856,14 +856,18 @@ VmReady(i, vm, uuid, generation) ==
     /\ ready' = ready \cup {Guest(i, uuid, generation)}
     /\ UNCHANGED <<standing, applied, vms, running, doubtful, reports, finished, outcomes, digests, configurations, leaseVars>>
 
-(* A restarted daemon finds the process that an earlier one started. It    *)
-(* may not know yet that the VM was given to another node. It does know    *)
-(* what it applied before the restart: see LeaseIsOver.                    *)
-AdoptVm(i, vm, uuid, generation) ==
+(* A restarted daemon finds the process that an earlier one started.       *)
+Adopt(i, uuid) ==
     /\ Process(i, uuid) \in running \/ StandingAt(i, uuid) # {} \/ MayBeFromBefore(i, uuid)
-    /\ ~LeaseIsOver(i) \/ Has(free, Process(i, uuid))
     /\ doubtful' = doubtful \ {Process(i, uuid)}
     /\ UNCHANGED <<standing, applied, vms, running, ready, reports, finished, outcomes, digests, configurations, leaseVars>>
+
+(* It may not know yet that the VM was given to another node.  It does     *)
+(* know what it applied before the restart: see LeaseIsOver.  After that,  *)
+(* it must first say that the process is overdue: see Deadlines.           *)
+AdoptVm(i, vm, uuid, generation) ==
+    /\ ~LeaseIsOver(i) \/ Has(free, Process(i, uuid))
+    /\ Adopt(i, uuid)
 
 (* The owner takes the deadline from a process, or starts it without one.  *)
 (* No entry may have ended the bond, or asked for that.  A daemon that has *)

@@ -315,7 +315,8 @@ class StateNotes {
 
   see(state: FollowState): void {
     const silent = state.silent.map(({ name, reason }) => `${name} cannot be read: ${reason}`);
-    for (const warning of [...silent, ...(this.#once ? [] : state.gaps)].filter((text) => !this.#said.has(text))) {
+    const lasting = this.#once ? [] : [...state.reservations, ...state.gaps];
+    for (const warning of [...silent, ...lasting].filter((text) => !this.#said.has(text))) {
       this.#said.add(warning);
       this.end();
       notify(`warning: ${warning}`);

@@ -391,6 +391,16 @@ export type TracedClusterStep =
   | { readonly event: "StopVm"; readonly vm: string; readonly uuid: string; readonly generation: number }
   /** The executor is about to end a process, and no `StopVm` says why. From level 7 on. */
   | { readonly event: "KillVm"; readonly vm: string; readonly uuid: string; readonly reason: KillReason }
+  /** A process was alive `overdueMs` after its deadline, by the clock of its machine. From level 8 on. */
+  | {
+      readonly event: "FindOverdueVm";
+      readonly vm: string;
+      readonly uuid: string;
+      readonly overdueMs: number;
+      readonly killBudgetMs: number;
+      /** The guest ran after this node had applied its last entry about the VM, and nothing was about to end it. */
+      readonly runs: boolean;
+    }
   /** The process has ended; `how` is what the driver reported. */
   | {
       readonly event: "VmEnded";

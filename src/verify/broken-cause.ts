@@ -1,4 +1,7 @@
-/** Names the law behind a condition of `Effects.tla`, `Kills.tla` or `Expiries.tla`, or behind outdated members. */
+/**
+ * Names the law behind a condition of `Effects.tla`, `Kills.tla`, `Expiries.tla` or `Deadlines.tla`, or behind outdated
+ * members.
+ */
 
 import type { TraceLine } from "../trace/event.ts";
 import { type Facts, field } from "./state-facts.ts";
@@ -11,7 +14,14 @@ const law = (name: string, facts: string): BrokenLaw => ({ law: name, facts });
 /** `conjunct` is the false conjunct before which the most others were true. */
 export function brokenCause(line: TraceLine, facts: Facts, conjunct: string): BrokenLaw | undefined {
   if (line.event === "Apply" && conjunct.includes("CommittedEntriesTakeEffect")) return ignored(line, facts);
-  return ofLease(line, conjunct) ?? ofKill(line, conjunct) ?? ofAgreement(line, conjunct);
+  return ofDeadline(line, conjunct) ?? ofLease(line, conjunct) ?? ofKill(line, conjunct) ?? ofAgreement(line, conjunct);
+}
+
+function ofDeadline(line: TraceLine, conjunct: string): BrokenLaw | undefined {
+  if (!("vm" in line) || !/RunsAlone|HasStoppedAlone/.test(conjunct)) return undefined;
+  const late = line.event === "FindOverdueVm" ? `, ${line.overdueMs} ms after its deadline` : "";
+  const facts = `\`${line.vm}\` still ran on ${line.node} after another worker had started it${late}`;
+  return law("AtMostOneOwnerRunning", facts);
 }
 
 function ofLease(line: TraceLine, conjunct: string): BrokenLaw | undefined {

@@ -19,6 +19,7 @@ import { writeWhole } from "../trace/whole-file.ts";
 import type { ValueRecord, ValueReference } from "../tla/values/value-records.ts";
 import type { TracePosition } from "./line-chain.ts";
 import type { ShardsCheckpoint } from "./shards-checkpoint.ts";
+import type { OverdueGuest } from "./verdict.ts";
 
 export interface CheckpointContent {
   readonly form: "blixard-checkpoint-1";
@@ -40,6 +41,8 @@ export interface CheckpointContent {
   readonly records: readonly ValueRecord[];
   /** Absent in a cluster without shards. */
   readonly shards?: ShardsCheckpoint;
+  /** The guests that have outlived their kill budget, since the first checkpoint began. */
+  readonly overdue?: readonly OverdueGuest[];
 }
 
 export interface CheckpointNode extends TracePosition {

@@ -14,6 +14,7 @@ import { LineChain } from "./line-chain.ts";
 import { readModules } from "./load-specification.ts";
 import { knownSoFar, lostNodes } from "./lost-nodes.ts";
 import { withMoreServers } from "./more-servers.ts";
+import { OverdueGuests } from "./overdue-guests.ts";
 import type { ShardsCheckpoint } from "./shards-checkpoint.ts";
 import type { TraceSpecification } from "./trace-specification.ts";
 
@@ -28,6 +29,7 @@ export class Continuation {
   next: CheckpointContent | undefined;
   readonly #chains = new Map<string, { readonly name: string; readonly chain: LineChain }>();
   #members: readonly string[];
+  readonly #overdue: OverdueGuests;
   #lines = 0;
 
   constructor(from?: Checkpoint) {
@@ -35,6 +37,7 @@ export class Continuation {
     this.#nodes = new Map(from?.nodes.map((node) => [node.node, node]));
     this.#previous = from?.hash ?? "";
     this.#members = from?.members ?? [];
+    this.#overdue = new OverdueGuests(from?.overdue);
     for (const node of this.#nodes.values())
       this.#chains.set(node.node, { name: node.name, chain: new LineChain(node) });
   }
@@ -84,7 +87,9 @@ export class Continuation {
     const wasChecked = this.#chains.get(placed.line.node)?.chain.add(placed) ?? false;
     if (wasChecked) return true;
     this.#lines++;
-    this.#members = membersIn(placed.line) ?? this.#members;
+    const { line } = placed;
+    this.#members = membersIn(line) ?? this.#members;
+    if (line.event === "FindOverdueVm") this.#overdue.add(line, this.#chains.get(line.node)?.name ?? line.node);
     return false;
   }
 
@@ -139,6 +144,7 @@ export class Continuation {
       groups: Object.fromEntries(groups) as CheckpointContent["groups"],
       records: writer.records,
       ...(shards && { shards }),
+      ...this.#overdue.field,
     };
   }
 }

@@ -2,6 +2,7 @@ import type { State } from "../tla/search/state.ts";
 import type { TraceLine } from "../trace/event.ts";
 import type { PlacedLine } from "../trace/reader.ts";
 import { Coverage } from "./coverage.ts";
+import { OverdueGuests } from "./overdue-guests.ts";
 import {
   type AcceptedVerdict,
   type CheckpointReference,
@@ -36,6 +37,7 @@ export class Examination {
   readonly #nodes = new Map<string, { node: string; name: string; lines: number }>();
   readonly #groups = new Map<string, number>();
   readonly #events = new Map<string, number>();
+  readonly #overdue = new OverdueGuests();
   readonly #recent = new Ring<PlacedLine>(contextLines);
   readonly #states: Ring<RememberedState>;
 
@@ -68,6 +70,7 @@ export class Examination {
     this.steps++;
     this.#groups.set(line.group, (this.#groups.get(line.group) ?? 0) + 1);
     this.#events.set(line.event, (this.#events.get(line.event) ?? 0) + 1);
+    if (line.event === "FindOverdueVm") this.#overdue.add(line, this.#nodes.get(line.node)?.name ?? line.node);
   }
 
   /** Remembers a line for `context`, and the state before it, if given, for `states`. */
@@ -111,6 +114,7 @@ export class Examination {
       evaluations,
       widest,
       warnings,
+      ...this.#overdue.field,
       seconds,
       ...(shardSteps === 0 ? {} : { shardSteps }),
       ...(this.from === undefined ? {} : { from: referenceTo(this.from) }),

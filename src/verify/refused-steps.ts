@@ -74,6 +74,7 @@ const stepsByLaw: Readonly<Record<string, Partial<Record<Event, string>>>> = {
     LaunchVm: "starts {vm}",
     VmReady: "sees {vm} ready",
     AdoptVm: "adopts the process of {vm}",
+    FindOverdueVm: "finds {vm} alive {overdueMs} ms after its deadline",
     FreeVm: "lets {vm} run without a deadline",
     AwaitVm: "waits for the memory of {vm}",
     SuspendVm: "suspends {vm} for a migration",

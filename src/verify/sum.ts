@@ -1,5 +1,6 @@
 /** Combines the verdicts of several runs, or of several shares of one run. */
 
+import { OverdueGuests } from "./overdue-guests.ts";
 import type { Examined, Exercised, NodeCount, Verdict } from "./verdict.ts";
 
 /** A verdict with the directory or path of its run. */
@@ -35,6 +36,7 @@ export function summed(runs: readonly RunVerdict[], seconds: number): Verdict {
     evaluations: sum(({ evaluations }) => evaluations),
     widest: Math.max(1, ...verdicts.map(({ widest }) => widest)),
     warnings: verdicts.flatMap(({ warnings }) => warnings),
+    ...new OverdueGuests(verdicts.flatMap(({ overdue = [] }) => overdue)).field,
     seconds,
   };
   if (last !== undefined && last.kind !== "accepted")

@@ -69,9 +69,22 @@ export interface Examined {
   /** The largest number of simultaneous explanations. 1 means that the trace was unambiguous. */
   readonly widest: number;
   readonly warnings: readonly string[];
+  /** Guests that have outlived their kill budget, by falling time; absent if there are none (`overdue-guests.ts`). */
+  readonly overdue?: readonly OverdueGuest[];
   readonly seconds: number;
   /** The checkpoint at which the check began; absent if it began with the first line. */
   readonly from?: CheckpointReference;
+}
+
+export interface OverdueGuest {
+  /** Id and name of the node. */
+  readonly node: string;
+  readonly name: string;
+  readonly vm: string;
+  readonly uuid: string;
+  /** How long after its deadline the process was still alive, at least, by the clock of the node. */
+  readonly overdueMs: number;
+  readonly killBudgetMs: number;
 }
 
 export interface NodeCount {

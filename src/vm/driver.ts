@@ -261,6 +261,16 @@ export interface VmCounts extends Omit<Reading, "cpus"> {
   readonly taps: readonly string[];
 }
 
+/** A process with a deadline was found alive. Times are by `sinceBootMs`. */
+export interface VmSighting {
+  readonly aliveMs: number;
+  /** Whether the guest ran. It does not if it is paused or suspended, was killed, or waits in the kernel. */
+  readonly runs: boolean;
+  /** The deadline that its watchdog had, and a time by which the watchdog had got it. */
+  readonly untilMs: number;
+  readonly renewedMs?: number;
+}
+
 /** A VM that was started or adopted. */
 export interface VmHandle {
   readonly identity: VmIdentity;
@@ -275,6 +285,10 @@ export interface VmHandle {
   readonly ended: Promise<VmExit>;
   /** After the end of the VM: true if it ended only because its guard was killed. */
   readonly lostGuard?: boolean;
+  /** When this handle has last found the process alive. After its end, the watchdog and the guard count, too. */
+  readonly aliveMs: number | undefined;
+  /** Looks at the process before it returns the promise. Null if the process has ended, or has no deadline. */
+  sight(): Promise<VmSighting | null>;
   /**
    * Resolves when the guest has reported on its console that it is ready. Rejects with DRIVER_FAILED after
    * `deadlineMs`.

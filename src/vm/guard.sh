@@ -57,6 +57,12 @@ read_lease() {
   done
 }
 
+# Succeeds if the process exists, and is no zombie.
+lives() {
+  read -r stat 2>/dev/null <"/proc/$1/stat" || return
+  case ${stat##*) } in [ZX]*) return 1 ;; esac
+}
+
 case $role in
 lease)
   guard=$$ group=$1
@@ -78,7 +84,12 @@ lease)
   tries=0
   until read -r vm _ <guard || [ $((tries += 1)) -gt 250 ]; do sleep 0.02; done # the VM may be starting
   # The watchdog may have killed the VM already, and then the daemon reads this file. So it is never empty.
-  echo "{\"pid\":$vm}" >guard.new && mv guard.new fenced.json
+  read_clock
+  if [ -n "$vm" ] && lives "$vm"; then
+    echo "{\"pid\":$vm,\"atMs\":$nowMs}" >guard.new && mv guard.new fenced.json
+  elif [ ! -e fenced.json ]; then
+    echo "{\"pid\":$vm}" >guard.new && mv guard.new fenced.json
+  fi
   finish
   ;;
 parent)

@@ -19,7 +19,7 @@ import type { Adoption, Probe, RunDir, VmDriver, VmHandle, VmIdentity, Waits } f
 import { establishExit } from "./establish-exit.ts";
 import { guardSupport, startGuarded, type StartedVm, vmEnvironment } from "./guard.ts";
 import { type Mechanism, type VmCommand, wrapped } from "./mechanism.ts";
-import { presentBoot } from "./present-boot.ts";
+import { isOfFormerBoot, presentBoot } from "./present-boot.ts";
 import {
   clearRunDirectory,
   deleteRunDirectory,
@@ -250,11 +250,6 @@ class LocalDriver implements VmDriver {
 async function requireGrown(volume: VolumeStore, { diskMib }: VmSpec): Promise<void> {
   if ((await volume.size()) < diskMib * 1024 * 1024)
     throw new UserError("DRIVER_FAILED", "the guest does not have its changed disks yet; `vm status` says why");
-}
-
-/** Whether the machine has restarted since the process of this identity was started. */
-function isOfFormerBoot({ boot }: StoredIdentity): boolean {
-  return boot !== undefined && boot !== presentBoot();
 }
 
 interface Launch {

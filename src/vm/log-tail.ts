@@ -15,7 +15,7 @@ export interface LogTail {
   readonly isWhole: boolean;
 }
 
-export async function readTail(dir: RunDir, file: "events.out" | "driver.log"): Promise<LogTail> {
+export async function readTail(dir: RunDir, file: "events.out" | "driver.log" | "watchdog.log"): Promise<LogTail> {
   const path = join(dir.path, file);
   try {
     const { size } = await stat(path);

@@ -53,6 +53,8 @@ export interface VmControl {
   status(deadlineMs: number): Promise<Exclude<VmStatus, "starting" | "gone">>;
   /** See `VmHandle.mayBePaused`. */
   mayBePaused?(): Promise<boolean>;
+  /** Whether the guest stands still although its process runs. It must not wait for that process. Default: false. */
+  isStill?(): Promise<boolean>;
   /** Why the status is `blocked`, for people; null if it is another one. */
   readonly blocked?: string | null;
   /** See `VmHandle.diskFault`. */

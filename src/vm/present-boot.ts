@@ -12,4 +12,9 @@ export function presentBoot(): string {
   return boot;
 }
 
+/** Whether the machine has restarted since the process of a stored identity was started. */
+export function isOfFormerBoot(stored: { readonly boot?: string }): boolean {
+  return stored.boot !== undefined && stored.boot !== presentBoot();
+}
+
 let boot: string | undefined;

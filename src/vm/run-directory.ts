@@ -13,6 +13,7 @@
  *     booted                the runner from which the VM was started
  *     program.json          the program of a service or a task; up: exists when it runs
  *     lease                 until when the VM may run; watchdog.json: its watchdog; fenced.json: what that killed
+ *     watchdog.log          errors of watchdog and guard, and when the process was last seen (`last-sighting.ts`)
  *     guard                 the processes of the VM and its guard, and the exit status: see guard.sh
  *     disk.raw              the volume, sparse; or pool: a link to the directory that has it (`volume-directory.ts`)
  *     disk.raw.patch/       beside a second copy: changes that its resync has received (`volume-patch.ts`)

@@ -9,6 +9,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
 import type { VmExit } from "../machine/model/records.ts";
+import { sinceBootMs } from "./boot-clock.ts";
 import { ConsoleInput } from "./console-input.ts";
 import { lastConsoleLine, readyLine, readyWatch, trimConsole } from "./console-log.ts";
 import type {
@@ -20,6 +21,7 @@ import type {
   VmHandle,
   VmIdentity,
   VmMemory,
+  VmSighting,
   VmStatus,
 } from "./driver.ts";
 import { driverError } from "./end-reason.ts";
@@ -28,14 +30,15 @@ import { establishExit } from "./establish-exit.ts";
 import type { Freeze } from "./freeze-result.ts";
 import { guestAddresses } from "./guest-addresses.ts";
 import { whileFrozen } from "./guest-freeze.ts";
+import { readAliveMs } from "./last-sighting.ts";
 import type { Mechanism, VmControl } from "./mechanism.ts";
 import { writeJson } from "./run-directory.ts";
 import { VmCounters } from "./vm-counters.ts";
 import { removeArrivingVolume } from "./volume-file.ts";
 import { hasSizeRecord, noteSize, requireIntactVolume } from "./volume-integrity.ts";
 import type { Evidence } from "./vm-exit.ts";
-import { isRunning, signalKnown } from "./vm-process.ts";
-import { readFenced, type Watchdog } from "./watchdog.ts";
+import { isActive, isRunning, signalKnown } from "./vm-process.ts";
+import { readDeadline, readFenced, type Watchdog } from "./watchdog.ts";
 import { kindOf, shortName, titleOf } from "../base/workload-name.ts";
 import { unlessStalled } from "./volume-directory.ts";
 
@@ -74,6 +77,7 @@ export class SupervisedVm implements VmHandle {
   #ready = false;
   #closed = false;
   #lostGuard = false;
+  #aliveMs: number | undefined;
 
   /**
    * `child`: the VM's process, or its guard, which ends after the VM. Null for an adopted VM, whose end is only visible
@@ -105,6 +109,10 @@ export class SupervisedVm implements VmHandle {
 
   get lostGuard(): boolean {
     return this.#lostGuard;
+  }
+
+  get aliveMs(): number | undefined {
+    return this.#aliveMs;
   }
 
   get closed(): boolean {
@@ -160,6 +168,23 @@ export class SupervisedVm implements VmHandle {
     if (await this.#isMarkedReady()) return "running";
     const isUp = await this.#upWatch();
     return isUp !== null && (await isUp()) ? "running" : "starting";
+  }
+
+  async sight(): Promise<VmSighting | null> {
+    const aliveMs = this.#findAlive();
+    if (aliveMs === null) return null;
+    const runs = isActive(this.identity) && (await this.#control.isStill?.()) !== true;
+    const deadline = await readDeadline(this.#dir);
+    return deadline && { aliveMs, runs, ...deadline };
+  }
+
+  /** Returns a time at which the process was alive, or null if it has ended. */
+  #findAlive(): number | null {
+    // The clock is read first, because the daemon may be suspended between the two readings.
+    const nowMs = sinceBootMs();
+    if (!isRunning(this.identity)) return null;
+    this.#aliveMs = nowMs;
+    return nowMs;
   }
 
   /** Returns a function that checks whether the guest is ready; null if nothing reports it. */
@@ -338,8 +363,8 @@ export class SupervisedVm implements VmHandle {
   }
 
   #checkProcess(): void {
-    if (this.#isChild) return; // the `exit` event follows, and has more information
-    if (!isRunning(this.identity)) void this.#reportExit(null);
+    // For a child, the `exit` event follows, and has more information.
+    if (this.#findAlive() === null && !this.#isChild) void this.#reportExit(null);
   }
 
   /**
@@ -368,6 +393,8 @@ export class SupervisedVm implements VmHandle {
       await removeArrivingVolume(this.#dir); // or the next live migration replaces it
     }).catch(() => undefined);
     this.#lostGuard = exit.how === "lease-expired" && (await readFenced(this.#dir)) === null;
+    const watchedMs = await readAliveMs(this.#dir, this.identity.pid);
+    if (watchedMs !== undefined) this.#aliveMs = Math.max(this.#aliveMs ?? 0, watchedMs);
     this.#exit = exit;
     this.close();
     this.#settle(this.#exit);

@@ -3,6 +3,7 @@
  */
 
 import { readFileSync, readdirSync, readlinkSync, realpathSync } from "node:fs";
+import { constants } from "node:os";
 import { resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
@@ -58,6 +59,14 @@ export function isRunning({ pid, startTime }: Pick<VmIdentity, "pid" | "startTim
   const now = processState(pid);
   // With another start time, the pid was used again.
   return now !== null && now.state !== "Z" && now.state !== "X" && now.startTime === startTime;
+}
+
+/** Whether the process can execute its program: it is not stopped, was not killed, and the kernel does not hold it. */
+export function isActive({ pid }: Pick<VmIdentity, "pid">): boolean {
+  const status = readProc(pid, "status") ?? "";
+  const pending = [...status.matchAll(/^(?:Sig|Shd)Pnd:\s*([0-9a-f]+)$/gm)].map(([, mask]) => BigInt(`0x${mask}`));
+  const killBit = 1n << BigInt(constants.signals.SIGKILL - 1);
+  return /^State:\s*[RS]/m.test(status) && pending.every((mask) => (mask & killBit) === 0n);
 }
 
 /**

@@ -6,7 +6,7 @@
 //
 //     node --input-type=module - --watches UUID --until MS --for PID STARTTIME
 
-import { readFileSync, readdirSync, readlinkSync } from "node:fs";
+import { readFileSync, readdirSync, readlinkSync, writeSync } from "node:fs";
 import { readFile, rename, writeFile } from "node:fs/promises";
 import { setPriority } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
@@ -18,6 +18,7 @@ const [daemonPid = "", daemonStart = ""] = process.argv.slice(process.argv.index
 let untilMs = Number(process.argv[process.argv.indexOf("--until") + 1]);
 let pid = 0;
 let startTime = "";
+let aliveMs = 0;
 
 function sinceBootMs() {
   return Number(readFileSync("/proc/uptime", "latin1").split(" ", 1)[0]) * 1000;
@@ -90,11 +91,14 @@ async function within(ms = 0, work = async () => {}) {
 
 /** True when the recorded process of the VM is alive. */
 function lives() {
-  return pid !== 0 && startTimeOf(String(pid)) === startTime;
+  const nowMs = Math.round(sinceBootMs());
+  if (pid === 0 || startTimeOf(String(pid)) !== startTime) return false;
+  aliveMs = nowMs;
+  return true;
 }
 
 async function fence() {
-  const atMs = Math.round(sinceBootMs());
+  const atMs = aliveMs;
   // The guard may have killed the VM already, and then the daemon reads this file. So it is never empty.
   await within(lookMs, async () => {
     await writeFile("fenced.json.new", `${JSON.stringify({ pid, untilMs, atMs })}\n`, { mode: 0o600 });
@@ -143,6 +147,7 @@ for (;;) {
   if (pid === 0) await within(lookMs, readIdentity);
   if (pid !== 0 && !lives()) {
     await sweep();
+    if (aliveMs > 0) writeSync(1, `process ${pid} was last seen alive at ${aliveMs} ms\n`);
     process.exit(0);
   }
   if (pid === 0 && startTimeOf(daemonPid) !== daemonStart) {
@@ -162,6 +167,6 @@ for (;;) {
   else if (pid === 0) await delay(lookMs);
   else {
     await within(lookMs, readLease); // the lease may have been renewed
-    if (sinceBootMs() >= untilMs) await fence();
+    if (sinceBootMs() >= untilMs && lives()) await fence();
   }
 }

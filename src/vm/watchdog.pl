@@ -5,7 +5,7 @@
 #
 # It runs in the run directory. It reads `lease` (the end of the lease by the clock of /proc/uptime, written twice so
 # that an incomplete write is detected) and `identity.json` (the process of the VM). It writes `fenced.json` before it
-# kills the VM, and exits when the VM has ended.
+# kills the VM. When the VM has ended, it prints when it has last seen it alive (`last-sighting.ts`), and exits.
 #
 #     watchdog ── reader       The watchdog opens only files of /proc. Its child, the reader, opens those of the run
 #                              directory, because a disk that hangs must not keep the VM alive.
@@ -27,6 +27,7 @@ my $mostRequests = 8;
 my $directory = readlink("/proc/self/cwd") =~ s/ \(deleted\)$//r;
 open(my $uptime, "<", "/proc/uptime") or die "/proc/uptime is unreadable: $!\n";
 my ($pid, $startTime) = (0, "");
+my $aliveMs;
 my ($requests, $answers, $unanswered, $received);
 
 # Returns the content of a file; "" if it cannot be read.
@@ -158,7 +159,10 @@ sub has_variables {
 }
 
 sub vm_lives {
-  return $pid && start_time_of($pid) eq $startTime;
+  my $nowMs = since_boot_ms();
+  return 0 if !$pid || start_time_of($pid) ne $startTime;
+  $aliveMs = $nowMs;
+  return 1;
 }
 
 # The process of a runner has the uuid in its environment. Its children inherit the environment, so only the leader of
@@ -183,7 +187,7 @@ sub search_vm {
 }
 
 sub fence {
-  ask_reader(sprintf('fenced.json {"pid":%d,"untilMs":%.0f,"atMs":%.0f}', $pid, $untilMs, since_boot_ms()));
+  ask_reader(sprintf('fenced.json {"pid":%d,"untilMs":%.0f,"atMs":%.0f}', $pid, $untilMs, $aliveMs));
   while (vm_lives()) {
     kill("KILL", leads_its_group($pid) ? -$pid : $pid);    # with the processes that it has started
     sleep_ms(20);
@@ -230,6 +234,7 @@ while ($pid || await_vm()) {
     fence() if $nowMs >= $untilMs && vm_lives();
     if ($pid && !vm_lives()) {
       sweep();
+      printf("process %d was last seen alive at %.0f ms\n", $pid, $aliveMs) if defined $aliveMs;
       last;
     }
     $nowMs = since_boot_ms();

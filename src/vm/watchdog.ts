@@ -5,7 +5,7 @@
 
 import { spawn } from "node:child_process";
 import { closeSync, existsSync, openSync } from "node:fs";
-import { open, readFile, writeFile } from "node:fs/promises";
+import { open, readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -13,7 +13,8 @@ import { assert } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
 import { noDeadlineMs } from "../base/no-deadline.ts";
 import { SerialQueue } from "../base/serial-queue.ts";
-import type { RunDir } from "./driver.ts";
+import { sinceBootMs } from "./boot-clock.ts";
+import type { RunDir, VmSighting } from "./driver.ts";
 import { vmEnvironment } from "./guard.ts";
 import { readJson, uuidOf, writeJson } from "./run-directory.ts";
 import { commandLine, optionValue, processState } from "./vm-process.ts";
@@ -114,7 +115,8 @@ export class Watchdog {
 
   /**
    * Writes the lease in place, always with the same length: a reader gets the old lease, the new one, or one that it
-   * recognises as incomplete.
+   * recognises as incomplete. The modification time is set by `sinceBootMs`, which never jumps; the watchdogs of
+   * former releases allow no further field in the file.
    */
   async #write(): Promise<void> {
     const digits = String(this.#untilMs).padStart(15, "0");
@@ -127,6 +129,8 @@ export class Watchdog {
     });
     try {
       await file.write(text, 0);
+      const seconds = Math.ceil(sinceBootMs() / 1000);
+      await file.utimes(seconds, seconds).catch(() => undefined); // a later time only says less
     } finally {
       await file.close();
     }
@@ -168,6 +172,18 @@ export async function hasNoDeadline(dir: RunDir): Promise<boolean> {
     return "";
   });
   return text.startsWith(`${noDeadlineMs} `);
+}
+
+/** Returns the deadline of the latest process, and when it was written. Null if it has none, or that is unknown. */
+export async function readDeadline(dir: RunDir): Promise<Pick<VmSighting, "untilMs" | "renewedMs"> | null> {
+  const path = join(dir.path, "lease");
+  try {
+    // The time is read last, so that it is never that of an earlier deadline.
+    const untilMs = Number(/^(\d+) \1\n/.exec(await readFile(path, "latin1"))?.[1]);
+    return untilMs < noDeadlineMs ? { untilMs, renewedMs: (await stat(path)).mtimeMs } : null;
+  } catch {
+    return null;
+  }
 }
 
 /** Returns the pid of the process that the watchdog killed; null if it killed none. */

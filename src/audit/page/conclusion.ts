@@ -1,8 +1,9 @@
 /** Decides what the page may claim. The first sentence never says more than was checked. */
 
-import { counted } from "../../web/sentence.ts";
+import { asSentence, counted } from "../../web/sentence.ts";
 import { lawTable } from "../../verify/law-table.ts";
 import { lawWords } from "../../verify/law-words.ts";
+import { overdueTexts } from "../../verify/overdue-guests.ts";
 import type { Verdict } from "../../verify/verdict.ts";
 import { clusterForm } from "../records.ts";
 import type { Findings } from "./findings.ts";
@@ -84,6 +85,7 @@ function reservationsOf({ checked, summary, verdict, specification }: Findings):
   const reservations: Reservation[] = [];
   const add = (section: string, text: string): void => void reservations.push({ section, text });
   const addMinor = (text: string): void => void reservations.push({ section: "export", text, isMinor: true });
+  for (const text of overdueTexts(verdict)) add("laws", asSentence(text));
   if (signer === null) add("export", "The export is not signed. Anyone could have written or changed it.");
   else if (!signer.isTrusted)
     add("export", "The signer was not checked, because --signer was not given. Anyone could have signed this export.");

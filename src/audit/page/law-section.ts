@@ -2,8 +2,9 @@
 
 import { lawTable } from "../../verify/law-table.ts";
 import { lawWords, stepWords } from "../../verify/law-words.ts";
-import type { Exercised } from "../../verify/verdict.ts";
-import { counted, digits } from "../../web/sentence.ts";
+import { overdueTexts, unconfirmedLaws } from "../../verify/overdue-guests.ts";
+import type { Exercised, Verdict } from "../../verify/verdict.ts";
+import { asSentence, counted, digits } from "../../web/sentence.ts";
 import type { Findings } from "./findings.ts";
 import { code, type Content, type Markup, markup, paragraph, row, section, table } from "./markup.ts";
 import { quiet } from "./wording.ts";
@@ -51,22 +52,27 @@ export function lawSection({ verdict }: Findings): Markup {
       "A step exercises a law if it could have broken it. About a law that was not exercised, this export shows ",
       "nothing. Each node counts separately, so a change that three nodes apply counts three times.",
     ),
-    table("laws", ["Law", "Result", "Name in the specification"], topicRows(exercised)),
+    table("laws", ["Law", "Result", "Name in the specification"], topicRows(exercised, verdict)),
   );
 }
 
-function topicRows(exercised: Exercised): Content {
+function topicRows(exercised: Exercised, verdict: Verdict): Content {
   return Object.entries(topics).map(([topic, [title, terms]]) => {
     const laws = Object.entries(exercised).filter(([law]) => topicOf(law) === topic);
-    const rows = [...laws.filter(([, count]) => count > 0), ...laws.filter(([, count]) => count === 0)].map(lawRow);
+    const sorted = [...laws.filter(([, count]) => count > 0), ...laws.filter(([, count]) => count === 0)];
+    const rows = sorted.map((entry) => lawRow(entry, verdict));
     const heading = markup`<tr><th colspan="3" scope="rowgroup"><h3>${title}</h3>${paragraph(terms)}</th></tr>`;
     return laws.length > 0 && markup`<tbody>${heading}${rows}</tbody>`;
   });
 }
 
-function lawRow([law, count]: readonly [string, number]): Markup {
+function lawRow([law, count]: readonly [string, number], verdict: Verdict): Markup {
   const words = lawWords(law).replace(/^./, (first) => first.toUpperCase());
   const [one, several] = stepWords(law);
+  if (unconfirmedLaws(verdict).includes(law)) {
+    const reasons = overdueTexts(verdict).map((text) => asSentence(text));
+    return row(words, markup`<b>not confirmed.</b> ${reasons.join(" ")}`, quiet(code(law)));
+  }
   if (count === 0) return row(quiet(words), quiet("not exercised"), quiet(code(law)));
   return row(
     words,

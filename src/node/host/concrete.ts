@@ -494,6 +494,7 @@ export const volumeFiles = {
   removeEqualMark,
 };
 
+export { markReported, readUnreported } from "../../vm/last-sighting.ts";
 export { noteScrubProgress, readScrubProgress } from "../../vm/scrub-progress.ts";
 export { parseDescription, requireWholeSnapshot } from "../../vm/snapshot-description.ts";
 export { local } from "../../transport/caller.ts";

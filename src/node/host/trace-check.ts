@@ -31,6 +31,8 @@ interface Report {
   readonly waitingFor?: readonly string[];
   readonly gaps?: readonly string[];
   readonly formerGaps?: readonly { readonly node: string; readonly text: string }[];
+  readonly reservations?: readonly string[];
+  readonly overdue?: readonly unknown[];
   readonly checked?: TraceCheckStatus["nodes"];
   readonly without?: readonly string[];
   readonly isFull?: boolean;
@@ -56,6 +58,7 @@ const starting: TraceCheckStatus = {
   evidence: "",
   skipped: [],
   resuming: [],
+  hasOverdueGuests: false,
 };
 
 export class TraceCheck {
@@ -161,8 +164,9 @@ export class TraceCheck {
         without,
         skipped,
         resuming,
-        detail: obstaclesOf(report),
+        detail: [...(report.reservations ?? []), obstaclesOf(report)].filter((text) => text !== "").join("; "),
         hasGaps: gaps.length > 0,
+        hasOverdueGuests: report.overdue !== undefined,
       };
     } else if (report?.kind === "rejected" && violations.includes(report.code ?? "")) {
       const detail = violationOf(report);

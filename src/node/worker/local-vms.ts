@@ -17,9 +17,11 @@ import type { FoundVm, Request, Result, SharedRequest } from "../../worker/vms/e
 import {
   endOfConsole,
   endReason,
+  markReported,
   poolFiles,
   probeOf,
   readScrubProgress,
+  readUnreported,
   snapshotFiles,
   startedMs,
   volumeOf,
@@ -89,6 +91,9 @@ export class LocalVms {
   readonly #launches = new Map<string, { readonly driver: VmDriver; untilMs: number | undefined }>();
   /** Processes that the worker does not know yet. */
   #new: VmHandle[] = [];
+  /** The ended processes whose last sighting the worker is about to get. */
+  #sighted: { readonly uuid: string; readonly pid: number }[] = [];
+  #isStopped = false;
   readonly #probes = new WeakMap<VmHandle, { readonly text: string; readonly probeOnce: ProbeOnce }>();
 
   constructor(options: LocalVmsOptions, worker: () => VmWorker, onSnapshot = (_uuid: string): void => {}) {
@@ -104,6 +109,7 @@ export class LocalVms {
 
   /** Detaches from the VMs. They continue to run. */
   stop(): void {
+    this.#isStopped = true;
     for (const handle of this.#handles.values()) handle.close();
   }
 
@@ -203,6 +209,8 @@ export class LocalVms {
       return void (await volumeOf(this.#directoryFor(request)).fit(request.spec));
     // A launch must be known at once, because a renewal may follow it.
     if (request.kind === "launch") return this.#launch(request);
+    // The request that ends the process may follow at once.
+    if (request.kind === "sight") return this.#handles.get(request.uuid)?.sight() ?? null;
     // The other requests that use the volume belong to a job that keeps the link from changing.
     // A guest on a shared volume has no link, and is first resumed within such a job.
     if (request.kind === "resume") {
@@ -351,13 +359,19 @@ export class LocalVms {
     for (const driver of drivers.values()) {
       const found = await driver.adopt(dir);
       if (found.kind === "foreign") reasons.push(found.reason);
-      if (found.kind === "ended") return { ...found, wasUp: runs.isUp(dir) };
+      if (found.kind === "ended") {
+        const last = await readUnreported(dir);
+        if (last !== null) this.#sighted.push({ uuid, pid: last.pid });
+        return { ...found, wasUp: runs.isUp(dir), sighting: last?.sighting };
+      }
       if (found.kind !== "running") continue;
       const { name, generation, pid } = found.handle.identity;
       const isFree = await runs.isFree(dir);
       const hasLink = found.handle.link?.exists === true;
       const isHeld = found.handle.admission?.isAdmitted === false;
-      return { kind: "running", name, generation, pid, launchedMs: this.#add(found.handle), isFree, hasLink, isHeld };
+      const sighting = (await found.handle.sight()) ?? undefined;
+      const launchedMs = this.#add(found.handle);
+      return { kind: "running", name, generation, pid, launchedMs, isFree, hasLink, isHeld, sighting };
     }
     return reasons.length === 0 ? { kind: "absent" } : { kind: "foreign", reasons: reasons.join("; ") };
   }
@@ -365,10 +379,16 @@ export class LocalVms {
   /** Starts to report the ends of the added processes. Called when the worker knows these processes. */
   watchNew(): void {
     for (const handle of this.#new.splice(0)) this.#watch(handle);
+    for (const { uuid, pid } of this.#sighted.splice(0)) this.#markReported(uuid, pid);
+  }
+
+  /** A worker that has stopped has written no line, so the next daemon must. */
+  #markReported(uuid: string, pid: number): void {
+    if (!this.#isStopped) void markReported(this.#options.runs.of(uuid), pid);
   }
 
   #watch(handle: VmHandle): void {
-    const { name, uuid } = handle.identity;
+    const { name, uuid, pid } = handle.identity;
     const { runs, log, machine } = this.#options;
     const spec = getVmByUuid(machine(), uuid)?.spec;
     // This begins the check, so that the first status has its result.
@@ -378,7 +398,9 @@ export class LocalVms {
         if (this.#handles.get(uuid) !== handle) return;
         this.#handles.delete(uuid);
         const lostGuard = handle.lostGuard === true;
-        this.#worker().handle({ kind: "ended", uuid, exit, wasUp: runs.isUp(runs.of(uuid)), lostGuard });
+        const wasUp = runs.isUp(runs.of(uuid));
+        this.#worker().handle({ kind: "ended", uuid, exit, wasUp, lostGuard, aliveMs: handle.aliveMs });
+        this.#markReported(uuid, pid);
       },
       (error: unknown) => log.warn("the state of a VM is unknown", { vm: name, error: String(error) }),
     );

@@ -10,7 +10,7 @@ import type { VmExit, VmSpec } from "../../machine/model/records.ts";
 import { copyKey } from "../../machine/model/volume-record.ts";
 import { attachedDisks } from "../../machine/model/volume-layout.ts";
 import { kindOf } from "../../base/workload-name.ts";
-import type { FoundVm, Request } from "../../worker/vms/event.ts";
+import type { FoundVm, Request, Sighting } from "../../worker/vms/event.ts";
 import type { Waiting } from "./virtual-vms.ts";
 import { GuestImages } from "./guest-images.ts";
 import { GuestVolumes } from "./guest-volumes.ts";
@@ -39,7 +39,10 @@ export interface Process {
   isSending: boolean;
   /** Time at which the watchdog ends the process even if the daemon is dead, from the clock of this machine. */
   untilMs: number | null;
-  /** Whether that time has passed while the machine was frozen. */
+  /** When it got that deadline, and when it was ended, from the same clock. */
+  renewedMs: number;
+  endedMs: number | null;
+  /** Whether the deadline has passed while the machine was frozen, or the kernel held the process. */
   isOverdue: boolean;
   /** Whether it has not booted, because it may not write its volume in Ceph yet. */
   awaitsBoot: boolean;
@@ -96,6 +99,8 @@ export class Host {
   readonly images: GuestImages;
   /** While the whole machine stands still, no watchdog ends a process, and nothing reaches Ceph. */
   isFrozen = false;
+  /** While the processes hang in the kernel, they do nothing, and neither the driver nor a watchdog can end them. */
+  hangsInKernel = false;
   /** The VMs, by uuid, whose images are on this host. Each VM counts as having an image of its own. */
   readonly #images = new Set<string>();
   readonly trouble: HostTrouble = {};
@@ -127,14 +132,27 @@ export class Host {
       const hasLink = this.links.hasLink(uuid);
       const isHeld = this.images.isHeld(uuid);
       const launchedMs = this.#launchedMs(process);
-      return { kind: "running", name, generation, pid: 1, launchedMs, isFree, hasLink, isHeld };
+      const sighting = this.#sightingOf(process);
+      return { kind: "running", name, generation, pid: 1, launchedMs, isFree, hasLink, isHeld, sighting };
     }
     this.processes.delete(uuid);
     const ended = process ?? this.#ended.get(uuid);
     if (ended?.exit == null) return { kind: "absent" };
     const generation = planted?.forgetsAttempts ? 0 : ended.generation;
     const endedWithMachine = ended.afterPowerCut !== null && !planted?.forgetsPowerCuts;
-    return { kind: "ended", generation, exit: ended.exit, wasUp: ended.ready, endedWithMachine };
+    const sighting = process?.endedMs == null ? undefined : this.#sightingOf(process);
+    return { kind: "ended", generation, exit: ended.exit, wasUp: ended.ready, endedWithMachine, sighting };
+  }
+
+  /** Returns undefined for a process without a deadline. */
+  #sightingOf({ untilMs, renewedMs, endedMs, isPaused, isSuspended }: Process): Sighting | undefined {
+    if (untilMs === null || untilMs >= noDeadlineMs) return undefined;
+    const runs = endedMs === null && !isPaused && !isSuspended && !this.#holdsProcesses;
+    return { aliveMs: endedMs ?? this.#node.clock.localMs(), runs, untilMs, renewedMs };
+  }
+
+  get #holdsProcesses(): boolean {
+    return this.isFrozen || this.hangsInKernel;
   }
 
   /** Records a problem if the worker reports that a VM has ended that it must start again after a power failure. */
@@ -199,6 +217,10 @@ export class Host {
         return this.resume(request.uuid) ? done() : failed("it is gone");
       case "stop":
         return this.#stopGuest(request) ? done() : failed("the driver cannot stop it now");
+      case "sight": {
+        const process = this.processes.get(request.uuid);
+        return done((process?.exit === null ? this.#sightingOf(process) : undefined) ?? null);
+      }
       case "renew":
         this.renew(request.uuid, request.untilMs);
         return done();
@@ -291,6 +313,8 @@ export class Host {
       isPaused: false,
       isSending: false,
       untilMs: null,
+      renewedMs: 0,
+      endedMs: null,
       isOverdue: false,
       awaitsBoot: false,
       exit: null,
@@ -381,13 +405,14 @@ export class Host {
     if (process?.exit !== null) return;
     const isWatched = process.untilMs !== null;
     process.untilMs = Math.max(process.untilMs ?? 0, untilMs);
+    process.renewedMs = this.#node.clock.localMs();
     if (!isWatched) this.#watch(process);
   }
 
   #watch(process: Process): void {
     const leftMs = (process.untilMs ?? 0) - this.#node.clock.localMs();
     if (process.exit !== null || process.untilMs === noDeadlineMs || this.#world.planted?.outlivesLease) return;
-    if (leftMs <= 0 && this.isFrozen) {
+    if (leftMs <= 0 && this.#holdsProcesses) {
       process.isOverdue = true;
       return void this.#world.scheduler.after(thawMs, () => this.#watch(process));
     }
@@ -407,13 +432,15 @@ export class Host {
   /** Stops the process after a short time. Returns false if the driver fails. */
   stop(uuid: string, force = false): boolean {
     const { chance } = this.#node;
-    if (!force && this.trouble.stop === "fails") return false;
+    if (this.hangsInKernel || (!force && this.trouble.stop === "fails")) return false;
     if (!force && this.trouble.stop === "hangs") return true;
     const process = this.processes.get(uuid);
+    // In a trace, `host-stop` says that the guest has run until then.
+    const how = force && process?.isOverdue === true ? "host-kill" : "host-stop";
     // A new process of the same VM must not be stopped.
     this.#world.scheduler.after(
       chance.between(stopMs.least, stopMs.most),
-      () => void (this.processes.get(uuid) === process && this.end(uuid, "host-stop")),
+      () => void (this.processes.get(uuid) === process && this.end(uuid, how)),
     );
     return true;
   }
@@ -446,6 +473,7 @@ export class Host {
   end(uuid: string, how: string, code: number | null = null): void {
     const process = this.processes.get(uuid);
     if (process?.exit !== null) return;
+    process.endedMs = this.#node.clock.localMs();
     this.#end(process, { how: how as VmExit["how"], code, signal: null });
     this.#node.enter(() => this.#node.parts?.vms.ended(uuid));
   }

@@ -21,7 +21,7 @@ import { pending } from "./virtual-timers.ts";
 const times = { bootDeadlineMs: 5_000, stopGraceMs: 2_000, moves: { advanceWithinMs: 4_000, handOverWithinMs: 1_500 } };
 const drivers: ReadonlySet<DriverName> = new Set<DriverName>(["process", "qemu"]);
 /** Leases count on the time that these requests take. */
-const urgent: ReadonlySet<MachineRequest["kind"]> = new Set(["launch", "renew", "stop"]);
+const urgent: ReadonlySet<MachineRequest["kind"]> = new Set(["launch", "renew", "sight", "stop"]);
 
 /** Callbacks for the outcome of a request. */
 export interface Waiting {
@@ -68,7 +68,8 @@ export class VirtualVms implements MachineVms {
     if (process === undefined || process.exit === null) return;
     const { exit, ready: wasUp } = process;
     host.processes.delete(uuid);
-    this.#node.soon(() => this.executor.handle({ kind: "ended", uuid, exit, wasUp }));
+    const aliveMs = process.endedMs ?? undefined;
+    this.#node.soon(() => this.executor.handle({ kind: "ended", uuid, exit, wasUp, aliveMs }));
   }
 
   perform(request: MachineRequest, signal: AbortSignal): Pending<Result> {

@@ -101,6 +101,7 @@ export const plantedLeases: readonly (() => PlantedBug)[] = [
     name: "vm-adopted-after-its-lease",
     caughtBy: ["AdoptVm"],
     outlivesLease: true,
+    vmEffects: (_node, effects) => effects.filter((one) => one.kind !== "trace" || one.step.event !== "FindOverdueVm"),
     ...afterStart(restartWithVms),
   }),
   () => ({ name: "lease-called-expired-too-early", caughtBy: ["ExpireLease"], ...afterStart(expireTooEarly) }),

@@ -2,7 +2,7 @@
 
 import type { RunCheckOptions } from "../check-options.ts";
 import type { Continuation } from "../continuation.ts";
-import type { NodeCount, RejectedVerdict, Verdict } from "../verdict.ts";
+import type { NodeCount, OverdueGuest, RejectedVerdict, Verdict } from "../verdict.ts";
 import type { SkippedRange } from "./skipped-lines.ts";
 import type { TraceSource } from "./trace-source.ts";
 
@@ -64,6 +64,9 @@ export interface FollowState {
   /** The lines that follow acknowledged violations, and the names of the members whose lines are still skipped. */
   readonly skipped: readonly SkippedRange[];
   readonly resuming: readonly string[];
+  /** The guests that have outlived their kill budget, also before the checkpoint, and the same in words. */
+  readonly overdue?: readonly OverdueGuest[];
+  readonly reservations: readonly string[];
   /** The members that do not answer. */
   readonly silent: readonly { readonly name: string; readonly reason: string }[];
   /** Lines that are lost for good, in words. */

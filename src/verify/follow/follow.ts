@@ -11,6 +11,7 @@ import { verdictOf } from "../finding.ts";
 import { namedIn } from "../../trace/named-nodes.ts";
 import { missingTraces } from "../missing-nodes.ts";
 import { MissingEnd, neededNodes, Overview, severalClusters } from "../other-causes.ts";
+import { OverdueGuests, overdueTexts } from "../overdue-guests.ts";
 import { faultVerdict, undecidedVerdict } from "../run-check.ts";
 import type { Verdict } from "../verdict.ts";
 import type { Followed, FollowOptions, FollowState } from "./follow-options.ts";
@@ -132,7 +133,8 @@ class Follower {
   }
 
   state(): FollowState {
-    const { lines, steps, nodes, warnings } = this.#examination.summary();
+    const { lines, steps, nodes, warnings, overdue = [] } = this.#examination.summary();
+    const guests = new OverdueGuests([...(this.#options.continuation?.from?.overdue ?? []), ...overdue]).field;
     const now = performance.now();
     const step = this.#checker.shards.oldest?.line;
     const stepMs = step === undefined ? now : (this.#readTimes.get(step) ?? this.#shardWait?.sinceMs ?? now);
@@ -153,6 +155,8 @@ class Follower {
       isFull: this.#options.source?.isFull === true,
       skipped: this.#checker.skipped.ranges.filter(({ count }) => count > 0),
       resuming: this.#checker.resuming.flatMap((node) => this.#members.get(node)?.name ?? []),
+      ...guests,
+      reservations: overdueTexts(guests),
       silent: silent.map(({ name, reason = "" }) => ({ name, reason })),
       gaps: warnings,
       formerGaps: this.#checker.gaps.filter(({ node }) => this.#members.size > 0 && !this.#members.has(node)),

@@ -3,6 +3,7 @@
 import { counted } from "../../base/counted.ts";
 import { lawTable } from "../law-table.ts";
 import { lawWords, stepWords } from "../law-words.ts";
+import { unconfirmedLaws } from "../overdue-guests.ts";
 import { unexercisedBy } from "../unexercised.ts";
 import type { AcceptedVerdict } from "../verdict.ts";
 
@@ -17,7 +18,7 @@ export function mainLawsText(verdict: AcceptedVerdict): string[] {
   const { laws, actions } = unexercisedBy(verdict);
   const held = others.length === 0 ? "" : `${counted(others.length, "other law")} held; `;
   const absent = `${counted(laws.length, "law")} and ${counted(actions.length, "action")} never came up`;
-  return [...main.map(([law, count]) => `  ${lawText(law, count)}`), `  ${held}${absent} (see --details)`];
+  return [...main.map(([law, count]) => `  ${lawText(law, count, verdict)}`), `  ${held}${absent} (see --details)`];
 }
 
 /** Returns a line for each law, and the actions that never came up. */
@@ -25,17 +26,21 @@ export function allLawsText(verdict: AcceptedVerdict): string[] {
   const all = Object.entries(verdict.exercised);
   const column = Math.max(0, ...all.map(([law]) => law.length));
   const row = (law: string, text: string): string => `    ${law.padEnd(column)}  ${text}`;
-  const held = all.filter(([, count]) => count > 0).map(([law, count]) => row(law, lawText(law, count)));
+  const lawRow = ([law, count]: readonly [string, number]): string => row(law, lawText(law, count, verdict));
+  const unconfirmed = all.filter(([law]) => unconfirmedLaws(verdict).includes(law));
+  const held = all.filter((entry) => entry[1] > 0 && !unconfirmed.includes(entry)).map(lawRow);
   const { laws, actions } = unexercisedBy(verdict);
   const absent = laws.map((law) => row(law, `${lawWords(law)}: ${stepsText(law, 0)}`));
   return [
+    ...section("laws that are not confirmed", unconfirmed.map(lawRow)),
     ...section(`laws that held (${counted(verdict.evaluations, "evaluation")})`, held),
     ...section("laws that never came up", absent),
     ...section("actions that never came up", wrapped("    ", actions)),
   ];
 }
 
-function lawText(law: string, count: number): string {
+function lawText(law: string, count: number, verdict: AcceptedVerdict): string {
+  if (unconfirmedLaws(verdict).includes(law)) return `${lawWords(law)}: not confirmed (see the warning)`;
   const steps = stepsText(law, count);
   return `${lawWords(law)}: ${count === 0 ? `not exercised (${steps})` : `held in ${steps}`}`;
 }

@@ -5,7 +5,7 @@ import { namesById, shortName } from "../../trace/render.ts";
 import type { VerifyResult } from "../check.ts";
 import { unmetError, unmetLaws } from "../unexercised.ts";
 import { withNames } from "../node-names.ts";
-import { summaryText } from "./report.ts";
+import { summaryText, warningsOf } from "./report.ts";
 import type { Verdict } from "../verdict.ts";
 
 /**
@@ -21,7 +21,7 @@ export function githubAnnotations(
   const found = runs.filter((run) => run.verdict.kind !== "accepted").map((run) => run.verdict);
   for (const one of found.length === 0 && verdict.kind !== "accepted" ? [verdict] : found)
     lines.push(errorLine(one, directory));
-  for (const warning of verdict.warnings) lines.push(`::warning title=blixard verify::${escaped(warning)}`);
+  for (const warning of warningsOf(verdict)) lines.push(`::warning title=blixard verify::${escaped(warning)}`);
   if (verdict.kind === "accepted") lines.push(`::notice title=blixard verify::${escaped(summaryText(verdict))}`);
   const unmet = unmetError(unmetLaws(verdict, required));
   if (unmet !== undefined) lines.push(`::error title=${unmet.code}::${escaped(unmet.message)}`);

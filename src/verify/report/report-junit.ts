@@ -2,7 +2,7 @@
 
 import type { VerifyResult } from "../check.ts";
 import { unmetError, unmetLaws } from "../unexercised.ts";
-import { findingSummary, verdictText } from "./report.ts";
+import { findingSummary, verdictText, warningsOf } from "./report.ts";
 import type { RunVerdict } from "../sum.ts";
 import type { Verdict } from "../verdict.ts";
 
@@ -58,7 +58,7 @@ function suiteOf({ run, verdict }: RunVerdict): Suite {
       name: run,
       seconds: verdict.seconds,
       cases: cases.length > 0 ? cases : [none],
-      warnings: verdict.warnings,
+      warnings: warningsOf(verdict),
     };
   }
   const failing = verdict.event?.group;
@@ -67,7 +67,7 @@ function suiteOf({ run, verdict }: RunVerdict): Suite {
   const others = groups
     .filter((group) => group !== failing)
     .map((group): TestCase => ({ name: `group ${group}`, outcome: halted, kind: "skipped" }));
-  return { name: run, seconds: verdict.seconds, cases: [found, ...others], warnings: verdict.warnings };
+  return { name: run, seconds: verdict.seconds, cases: [found, ...others], warnings: warningsOf(verdict) };
 }
 
 function requirementOf(law: string, verdict: Verdict): TestCase {

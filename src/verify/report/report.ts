@@ -3,6 +3,7 @@
 import { namesById, renderLine, shortName } from "../../trace/render.ts";
 import { unexercisedBy } from "../unexercised.ts";
 import { type Names, withNames } from "../node-names.ts";
+import { overdueTexts, unconfirmedLaws } from "../overdue-guests.ts";
 import { allLawsText, mainLawsText, wrapped } from "./coverage-text.ts";
 import { spaceTimeText } from "./space-time.ts";
 import type { RunVerdict } from "../sum.ts";
@@ -44,8 +45,15 @@ export function verdictText(verdict: Verdict, hasDetails = false): string {
 export function verdictJson(verdict: Verdict, runs?: readonly RunVerdict[]): string {
   const each = runs?.map(({ run, verdict: { kind, steps, lines } }) => ({ run, kind, steps, lines }));
   const absent = verdict.kind === "accepted" ? { unexercised: unexercisedBy(verdict) } : {};
+  const unconfirmed = verdict.overdue === undefined ? {} : { unconfirmed: unconfirmedLaws(verdict) };
   return JSON.stringify(
-    { ok: verdict.kind === "accepted", ...verdict, ...absent, ...(each === undefined ? {} : { eachRun: each }) },
+    {
+      ok: verdict.kind === "accepted",
+      ...verdict,
+      ...absent,
+      ...unconfirmed,
+      ...(each === undefined ? {} : { eachRun: each }),
+    },
     null,
     2,
   );
@@ -173,7 +181,12 @@ function checkedText(examined: Examined): string[] {
 }
 
 function warningText(examined: Examined): string[] {
-  return examined.warnings.map((warning) => `  warning: ${inOneLine(warning)}`);
+  return warningsOf(examined).map((warning) => `  warning: ${inOneLine(warning)}`);
+}
+
+/** Returns the warnings and the reservations. */
+export function warningsOf(examined: Examined): readonly string[] {
+  return [...overdueTexts(examined), ...examined.warnings];
 }
 
 function counts(table: Readonly<Record<string, number>>): string[] {

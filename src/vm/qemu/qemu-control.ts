@@ -17,6 +17,7 @@ import { BackupBitmaps } from "./backup-bitmaps.ts";
 import { changeCd } from "./cd-drive.ts";
 import { DiskErrors } from "./disk-errors.ts";
 import { connectIn } from "../run-directory.ts";
+import { commandLine } from "../vm-process.ts";
 import { volumeOf } from "../volume-choice.ts";
 import { QemuAdmission, usesSharedVolume } from "./qemu-admission.ts";
 import { screenSocket } from "./qemu-arguments.ts";
@@ -27,7 +28,7 @@ import { QemuMemory } from "./qemu-memory.ts";
 import { QmpClient, type QmpEvent } from "./qmp-client.ts";
 import { type AskQemu, Qmp, type QmpArguments, QmpError } from "./qmp-commands.ts";
 import { QmpConnection } from "./qmp-connection.ts";
-import { recordedState } from "./recorded-state.ts";
+import { isExiting, recordedState } from "./recorded-state.ts";
 import { QemuLink } from "./qemu-link.ts";
 import { TpmWriter } from "./tpm.ts";
 import { UserPorts } from "./user-port.ts";
@@ -57,6 +58,7 @@ export type CdPaths = (name: string | undefined) => Promise<string | null>;
 
 export class QemuControl implements VmControl {
   readonly #dir: RunDir;
+  readonly #pid: number;
   readonly #connection: QmpConnection;
   readonly #ask: AskQemu;
   readonly #qmp: Qmp;
@@ -86,6 +88,7 @@ export class QemuControl implements VmControl {
     const { pid } = identity;
     this.#cds = cds;
     this.#dir = dir;
+    this.#pid = pid;
     this.#connection = new QmpConnection(dir, identity, {
       onConnect: () => {
         void this.admission?.readEvents();
@@ -174,6 +177,12 @@ export class QemuControl implements VmControl {
 
   async mayBePaused(): Promise<boolean> {
     return (await recordedState(this.#dir)) !== "running";
+  }
+
+  async isStill(): Promise<boolean> {
+    const wasLaunchedStill = commandLine(this.#pid).includes("-S");
+    const [state, hasEnded] = await Promise.all([recordedState(this.#dir), isExiting(this.#dir)]);
+    return hasEnded || (state === "initial" ? wasLaunchedStill : state !== "running");
   }
 
   get diskFault(): DiskFault | null {

@@ -35,6 +35,8 @@ export function workloadSentence(line: TraceLine, nameOf: NameOf): Sentence | nu
       ? say`${vm} had ended on ${node} with its lease`
       : say`${vm} has ended on ${node}: ${endingText(line.how)}`;
   if (line.event === "KillVm") return say`${node} ends the process of ${vm}: ${killReasons[line.reason]}`;
+  if (line.event === "FindOverdueVm")
+    return say`${node} finds ${vm} alive ${seconds(line.overdueMs)} after its deadline`;
   if (line.event === "ReportVm") return say`${node} submits that ${vm} is ${line.observed}`;
   if (line.event === "SyncCopy") return say`${nameOf(line.to)} has a copy of the disk of ${vm} that is in sync`;
   const sentences: Readonly<Record<typeof line.event, Sentence>> = {

@@ -17,7 +17,7 @@ export interface Story {
   readonly timeline: Timeline;
   /** The check has accepted the lines of all rows. */
   readonly isChecked: boolean;
-  /** Two bars lie side by side, or a worker has found the workload still running after it had left. */
+  /** Two bars lie side by side, or a worker has found the workload alive after it had left or had to end. */
   readonly mayHaveRunTwice: boolean;
   /** What operators have asserted about machines that had it. */
   readonly assertions: readonly string[];
@@ -104,6 +104,7 @@ class Teller {
     const { node, event } = line;
     // A daemon that starts also writes this line for a second copy, on which the VM has never run.
     const isOfCopy = line.event === "VmEnded" && line.how === "unknown" && !this.#started.has(node) && !this.#has(node);
+    if (line.event === "FindOverdueVm" && line.overdueMs <= line.killBudgetMs && !line.runs) return;
     const isShown = "vm" in line ? !unshown.includes(event) && !isOfCopy : this.#has(node);
     const text = workloadSentence(line, this.#context.nameOf);
     if (text === null || !(isShown || isViolation(line, this.#context))) return;
@@ -111,7 +112,8 @@ class Teller {
     const row = this.#add(line, { ...lineStep(line, this.#context), text, timeMs });
     if (event === "Restart") this.#silences.end(node, row);
     if (event === "FreeVm") this.#free.add(node);
-    if (event === "EndSurvivor") this.#hasSurvived = true;
+    const isOverdue = line.event === "FindOverdueVm" && line.overdueMs > line.killBudgetMs;
+    if (event === "EndSurvivor" || isOverdue) this.#hasSurvived = true;
     if (starts.includes(event) && "generation" in line) {
       this.#reported.delete(node);
       this.#started.set(node, line.generation);

@@ -9,7 +9,7 @@ import { type ClusterState, namesIn } from "./cluster-state.ts";
 
 export interface CheckState extends StepContext {
   readonly verdict: Frame["verdict"];
-  /** The check has accepted all lines up to its present place, without a gap and without a failed member. */
+  /** The check has accepted all lines up to its present place, without a gap, a failed member or an overdue guest. */
   readonly isWhole: boolean;
 }
 
@@ -39,13 +39,18 @@ export function checkState(state: ClusterState): CheckState {
     return { ...common, verdict: { tone: "none", word: "Not checked", text: noCheck(state, checks) } };
   const steps = `${counted(check.lines, "step")} of ${counted(check.nodes.length, "node")} are checked`;
   const isCurrent = state.lost === null && check.behindMs < mostBehindMs && isUnderWay(check);
-  const isWhole = !check.hasGaps && check.without.length + check.resuming.length === 0;
+  const isComplete = !check.hasGaps && check.without.length + check.resuming.length === 0;
+  const isWhole = isComplete && !check.hasOverdueGuests;
   const skipped = skippedText(check);
   const textWith = (detail: string): string => `${[steps, detail, skipped].filter((part) => part !== "").join("; ")}.`;
   const verdict: Frame["verdict"] =
     isCurrent && isWhole
       ? { tone: "good", word: skipped === "" ? "Verified" : "Verified again", text: textWith(check.detail) }
-      : { tone: "none", word: "Partly checked", text: textWith(check.detail || "the check is behind") };
+      : {
+          tone: "none",
+          word: isCurrent && isComplete ? "Not confirmed" : "Partly checked",
+          text: textWith(check.detail || "the check is behind"),
+        };
   return { ...common, verdict, isWhole };
 }
 

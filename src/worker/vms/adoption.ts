@@ -5,10 +5,15 @@ import { getVmByUuid, listVms } from "../../machine/state/query.ts";
 import type { VmExit, VmRecord } from "../../machine/model/records.ts";
 import { traceEnd } from "./kill-lines.ts";
 import { removeLeftDirectories } from "./left-directory.ts";
+import { settleAdopted, traceAdopted, traceOrphan } from "./overdue.ts";
 import { endVm } from "./vm-end.ts";
 import { addProcess, renewProcess } from "./vm-launch.ts";
-import { log, request, RequestFailed, trace, workBeside } from "./work.ts";
+import { log, request, RequestFailed, sleep, trace, workBeside } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
+
+const killAgainMs = 500;
+/** What lines call a VM whose name is in no record. */
+const unknownName = "unknown";
 
 /**
  * Adopts the running VMs. Then it waits until this node has applied everything that was committed before, because an
@@ -24,6 +29,7 @@ export function* adoptAll(worker: Worker, directories: readonly string[]): Steps
   yield* request(worker, { kind: "catch-up" });
   const others = recordsOf(worker, unadopted);
   yield* adoptEach(worker, others, unadopted);
+  settleAdopted(worker);
   for (const uuid of unadopted) {
     yield* reportOrphan(worker, uuid);
     unadopted.delete(uuid);
@@ -32,12 +38,25 @@ export function* adoptAll(worker: Worker, directories: readonly string[]): Steps
     const vm = getVmByUuid(worker.machine, read.uuid) ?? read;
     // Keep VMs that wait for their owner here. Stop those that belong to another worker; `checkBonds` stops free ones.
     const isExpected = vm.owner === self || (isMigratingLive(vm) && vm.migration.to === self);
-    if (!isExpected && worker.processes.get(vm.uuid)?.isFree !== true) yield* endVm(worker, vm, "not-owner", true);
+    if (!isExpected && worker.processes.get(vm.uuid)?.isFree !== true) yield* endForeign(worker, vm);
   }
   noteMissing(worker, directories);
   worker.isReady = true;
   worker.isDue = true;
   workBeside(worker, removeLeftDirectories(worker));
+}
+
+/** Tries until the process has ended. The kernel may hold it for long, and the adoption must go on afterwards. */
+function* endForeign(worker: Worker, vm: VmRecord): Steps {
+  for (;;) {
+    try {
+      return void (yield* endVm(worker, vm, "not-owner", true));
+    } catch (error) {
+      if (!(error instanceof RequestFailed)) throw error;
+      log(worker, "error", "a VM could not be ended", { vm: vm.spec.name, error: error.message });
+      yield* sleep(worker, killAgainMs);
+    }
+  }
 }
 
 /**
@@ -97,12 +116,15 @@ function* adopt(worker: Worker, vm: VmRecord): Steps {
       const { exit, wasUp, generation, endedWithMachine } = found;
       const interruption = endedWithMachine === true ? "its machine restarted" : null;
       worker.ended.set(uuid, { exit, wasUp, generation, interruption });
+      traceAdopted(worker, { name: spec.name, uuid }, found.sighting);
       return traceEnd(worker, { name: spec.name, uuid }, exit);
     }
     case "running": {
       const { generation, launchedMs, pid, isFree = false } = found;
+      traceAdopted(worker, { name: spec.name, uuid }, found.sighting);
       trace(worker, { event: "AdoptVm", vm: spec.name, uuid, generation });
       const running = addProcess(worker, { uuid, name: spec.name, generation, launchedMs, isFree });
+      running.adopted = found.sighting;
       running.mayBeLinked = found.hasLink === true;
       running.held = found.isHeld === true ? {} : null;
       yield* renewProcess(worker, running);
@@ -141,6 +163,7 @@ function* reportOrphan(worker: Worker, uuid: string): Steps {
   if (found.kind === "running") {
     const { name, generation, pid, launchedMs, isFree } = found;
     if (isFree === true) return void addProcess(worker, { uuid, name, generation, launchedMs, isFree });
+    traceOrphan(worker, { name: name || unknownName, uuid }, found.sighting);
     worker.effects.push({ kind: "release", uuid });
     return log(worker, "warn", "orphan: a VM without a record runs here; it is not changed", {
       name,
@@ -149,6 +172,9 @@ function* reportOrphan(worker: Worker, uuid: string): Steps {
       generation,
     });
   }
-  if (found.kind === "ended") traceEnd(worker, { name: "unknown", uuid }, found.exit);
+  if (found.kind === "ended") {
+    traceOrphan(worker, { name: unknownName, uuid }, found.sighting);
+    traceEnd(worker, { name: unknownName, uuid }, found.exit);
+  }
   log(worker, "warn", "a directory belongs to a VM without a record; it is not changed", { uuid });
 }

@@ -21,6 +21,8 @@ export type FoundVm =
       readonly generation: number;
       /** Whether the machine has restarted since the VM was started, so that it did not end by itself. */
       readonly endedWithMachine?: boolean;
+      /** Absent if the process had no deadline, or an earlier daemon has reported its end. */
+      readonly sighting?: Sighting | undefined;
     } & ProcessEnd)
   | {
       readonly kind: "running";
@@ -34,7 +36,19 @@ export type FoundVm =
       readonly hasLink?: boolean;
       /** Whether the process has a volume in Ceph, and `let-write` has not succeeded for it. */
       readonly isHeld?: boolean;
+      /** Absent if the process has no deadline. */
+      readonly sighting?: Sighting | undefined;
     };
+
+/** A process with a deadline was found alive. Times are from the clock of the watchdogs. */
+export interface Sighting {
+  readonly aliveMs: number;
+  /** Whether the guest ran. It does not if it is paused or suspended, was killed, or waits in the kernel. */
+  readonly runs: boolean;
+  /** The deadline that its watchdog had, and a time by which the watchdog had got it. */
+  readonly untilMs: number;
+  readonly renewedMs?: number;
+}
 
 export interface ProcessEnd {
   readonly exit: VmExit;
@@ -98,7 +112,13 @@ export type VmEvent =
   /** The time for which `wake` asked has come. */
   | { readonly kind: "time" }
   /** The process of a VM has ended, for whatever reason. */
-  | ({ readonly kind: "ended"; readonly uuid: string; readonly lostGuard?: boolean } & ProcessEnd)
+  | ({
+      readonly kind: "ended";
+      readonly uuid: string;
+      readonly lostGuard?: boolean;
+      /** The last time at which the process is known to have been alive. */
+      readonly aliveMs?: number | undefined;
+    } & ProcessEnd)
   /** During `watch-link`: the guest cannot continue with its own volume, or can again (null). */
   | { readonly kind: "disk-fault"; readonly uuid: string; readonly fault: DiskFault | null }
   /** The lease was renewed: watchdogs may let VMs run until `untilMs`. */
@@ -234,6 +254,8 @@ export type Request =
   | { readonly kind: "pause" | "resume"; readonly uuid: string }
   /** Stop the process. The guest is asked first and ended by force after `graceMs`; with `force`, at once. */
   | { readonly kind: "stop"; readonly uuid: string; readonly graceMs: number; readonly force: boolean }
+  /** Look whether the process is alive, before any later request reaches it. Returns null if it is not. */
+  | { readonly kind: "sight"; readonly uuid: string }
   /** Extend the deadline of the watchdog. */
   | { readonly kind: "renew"; readonly uuid: string; readonly untilMs: number }
   | { readonly kind: "remove-directory"; readonly uuid: string; readonly spec: VmSpec }
@@ -295,6 +317,7 @@ export type VolumeReceived =
 interface Results {
   readonly adopt: FoundVm;
   readonly launch: { readonly launchedMs: number };
+  readonly sight: Sighting | null;
   readonly "ask-guest": boolean;
   readonly "check-volume": Damage | undefined;
   readonly "find-volume": boolean;

@@ -10,6 +10,7 @@ import { adoptAll } from "./adoption.ts";
 import type { VmEffect, VmEvent } from "./event.ts";
 import { askForJob, noteJob, reviewJobs } from "./jobs.ts";
 import { noteAdvance, sendMemory } from "./memory-source.ts";
+import { watchOverdue } from "./overdue.ts";
 import { noteDiskFault } from "./rescue.ts";
 import { checkVms } from "./vm-check.ts";
 import { endAll, noteEnd } from "./vm-end.ts";
@@ -23,6 +24,7 @@ export function step(worker: Worker, event: VmEvent, { machine, nowMs, mayRun }:
   worker.machine = machine;
   worker.nowMs = nowMs;
   worker.mayRun = mayRun && !worker.shutdown.has("ending");
+  watchOverdue(worker);
   receive(worker, event);
   do {
     advanceWorks(worker);

@@ -8,6 +8,7 @@ import type { KillReason } from "../../trace/traced-cause.ts";
 import type { VmEvent } from "./event.ts";
 import { asJob } from "./jobs.ts";
 import { traceEnd, traceKill } from "./kill-lines.ts";
+import { traceLateEnd } from "./overdue.ts";
 import { reportVm } from "./vm-report.ts";
 import { log, request, RequestFailed, trace, workBeside } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
@@ -149,12 +150,14 @@ export function* stopAtOnce(
 }
 
 /** Records that the process of a VM has ended, for whatever reason. */
-export function noteEnd(worker: Worker, { uuid, exit, wasUp, lostGuard }: Extract<VmEvent, { kind: "ended" }>): void {
+export function noteEnd(worker: Worker, event: Extract<VmEvent, { kind: "ended" }>): void {
+  const { uuid, exit, wasUp, lostGuard, aliveMs } = event;
   const running = worker.processes.get(uuid);
   if (running === undefined) return;
   const { name: vm, generation, isFenced } = running;
   worker.processes.delete(uuid);
   worker.ended.set(uuid, { exit, wasUp, generation, interruption: isFenced ? "its worker lost its lease" : null });
+  traceLateEnd(worker, running, aliveMs);
   traceEnd(worker, running, exit);
   log(worker, "info", "VM ended", { vm, uuid, ...exit });
   if (lostGuard === true) log(worker, "warn", "the guard of a VM was killed, and the VM with it", { vm, uuid });

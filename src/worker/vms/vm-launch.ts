@@ -15,6 +15,7 @@ import type { LeasedProcess, Process, Steps, Worker } from "./worker.ts";
 import type { Waits } from "./event.ts";
 import { asJob } from "./jobs.ts";
 import { isOpen } from "./live-migration.ts";
+import { noteRenewal } from "./overdue.ts";
 import { prepareCopy } from "./second-copy.ts";
 import { defaultPool, storageOf } from "../../machine/model/pool-record.ts";
 import type { SharedVolumeRecord } from "../../machine/model/shared-volume-record.ts";
@@ -156,6 +157,7 @@ export function addProcess(
     diskFault: null,
     killAtMs: null,
     isFenced: false,
+    isWatchedOverdue: false,
     isForced: false,
     mayBeLinked: false,
     isBeingRescued: false,
@@ -173,6 +175,7 @@ export function addProcess(
  */
 export function renewLease(worker: Worker, untilMs: number): void {
   worker.leaseUntilMs = Math.max(worker.leaseUntilMs ?? 0, untilMs);
+  noteRenewal(worker, untilMs);
   for (const leased of [...worker.processes.values(), ...worker.launching])
     workBeside(worker, renewProcess(worker, leased));
   worker.isDue = true;

@@ -8,7 +8,7 @@ import type { DriverName, NodeId } from "../../machine/model/records.ts";
 import type { DiskFault } from "../../machine/model/volume-record.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { KillReason } from "../../trace/traced-cause.ts";
-import type { AskedJob, ProcessEnd, Result, ShutdownPhase, TurnAsk, VmEffect } from "./event.ts";
+import type { AskedJob, ProcessEnd, Result, ShutdownPhase, Sighting, TurnAsk, VmEffect } from "./event.ts";
 import type { JobTable, Refusal } from "./job-table.ts";
 import type { ErrorCode } from "../../base/errors.ts";
 
@@ -58,6 +58,10 @@ export interface Process {
   isFree: boolean;
   /** Whether the process is being stopped because the lease has expired, or its VM has left. */
   isFenced: boolean;
+  /** How this daemon has found the process, if an earlier one has given it a deadline (`overdue.ts`). */
+  adopted?: Sighting | undefined;
+  /** Whether a work watches it, because its deadline has passed. */
+  isWatchedOverdue: boolean;
   /** Whether a graceful stop was turned into a forced one. */
   isForced: boolean;
   /** When the guest is killed, if it was asked to shut down. */
@@ -141,6 +145,10 @@ export interface Worker extends StepContext {
   /** VMs that have run since this daemon started. */
   readonly seen: Set<string>;
   leaseUntilMs: number | undefined;
+  /** The same, but no later than the terms of the lease allow (`overdue.ts`). */
+  deadlineMs: number | undefined;
+  /** What the adoption has found, until this node has caught up and knows the terms of its lease (`overdue.ts`). */
+  readonly untracedSightings: (Pick<Process, "uuid" | "name"> & { readonly sighting: Sighting })[];
   readonly works: Map<WorkSubject, Work>;
   /** The pauses after refused commands: by the name of the VM, or by the text of a report. */
   readonly refusals: GrowingPauses;
@@ -234,6 +242,8 @@ export function newWorker(options: WorkerOptions, context: StepContext): Worker 
     launched: new Map(),
     seen: new Set(),
     leaseUntilMs: undefined,
+    deadlineMs: undefined,
+    untracedSightings: [],
     works: new Map(),
     refusals: new GrowingPauses(500, 30_000, 5_000),
     isDue: false,

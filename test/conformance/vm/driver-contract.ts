@@ -12,6 +12,7 @@ import { forcedEnd } from "../../../src/vm/supervised-vm.ts";
 import { processState } from "../../../src/vm/vm-process.ts";
 import { adopt, bootMs, Fixture, forced, graceful, start, type TestVm, until } from "./fixture.ts";
 import { describeExec, describeNoPause, describePause } from "./guest-contract.ts";
+import { describeSightings } from "./sighting-contract.ts";
 import { describeWatchdog } from "./watchdog-contract.ts";
 
 /** Maximum duration of a forced stop, with a margin for a busy machine. */
@@ -49,6 +50,7 @@ export function describeDriverContract(
     if (name !== "qemu") describeTasks(fixture); // QEMU runs only VMs
     describeBadInput(fixture);
     describeWatchdog(fixture);
+    describeSightings(fixture, abilities);
   });
 }
 

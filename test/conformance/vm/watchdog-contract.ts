@@ -129,14 +129,14 @@ export function describeWatchdog(fixture: Fixture): void {
 /**
  * Returns all processes whose arguments contain the uuid of the VM, except the VM itself: its watchdog and its guard.
  */
-function keepersOf(vm: TestVm): readonly number[] {
+export function keepersOf(vm: TestVm): readonly number[] {
   const pids = readdirSync("/proc")
     .map(Number)
     .filter((pid) => pid > 1 && commandLine(pid).includes(vm.uuid));
   return pids.filter((pid) => pid !== findVmProcess(vm.uuid)?.pid);
 }
 
-function guardOf(vm: TestVm): number {
+export function guardOf(vm: TestVm): number {
   return Number(readFileSync(join(vm.dir.path, "guard"), "latin1").split(/\s/)[1]);
 }
 

@@ -12,6 +12,7 @@ import { afterAll, describe, expect, test } from "vitest";
 import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
 import type { RunDir } from "../../../src/vm/driver.ts";
 import { writeJson } from "../../../src/vm/run-directory.ts";
+import { readAliveMs } from "../../../src/vm/last-sighting.ts";
 import { processState } from "../../../src/vm/vm-process.ts";
 import { readFenced, readWatchdog, Watchdog, watchdogProgram } from "../../../src/vm/watchdog.ts";
 import { missingProgram } from "../../optional-programs.ts";
@@ -86,6 +87,20 @@ describe.each([
     const record = JSON.parse(readFileSync(join(guest.dir.path, "fenced.json"), "utf8")) as { atMs: number };
     expect(record).toMatchObject({ pid: guest.pid, untilMs: Math.floor(untilMs) });
     expect(record.atMs).toBeGreaterThanOrEqual(Math.floor(untilMs));
+  });
+
+  test.concurrent("says when it has last seen a VM that ends by itself", async () => {
+    const guest = await recordedGuest();
+    await watchdogOf(guest).renew(farMs());
+    const beforeMs = sinceBootMs();
+    // It looks at the VM after each reading of the lease.
+    for (let readings = 0; readings < 3; readings++) await serveLease(guest, "");
+    process.kill(-guest.pid, "SIGKILL");
+    await until(() => !isAlive(guest.pid), patienceMs, "the VM has ended");
+    const endMs = sinceBootMs();
+    await allEnd(guest);
+    expect(await readAliveMs(guest.dir, guest.pid)).toSatisfy((ms: number) => ms >= beforeMs - 1 && ms <= endMs + 1);
+    expect(await readAliveMs(guest.dir, guest.pid + 1)).toBeUndefined();
   });
 
   test.concurrent("never empties the record of the guard, which the daemon may be reading", async () => {

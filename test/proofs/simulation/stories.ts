@@ -222,6 +222,17 @@ function* assertion(it: Narrator): Steps {
   yield* it.restart(it.other);
 }
 
+/** The machine of the owner is suspended until its VM runs elsewhere. */
+function* suspendedMachine(it: Narrator): Steps {
+  yield* it.start();
+  it.owner.pause();
+  it.owner.host.isFrozen = true;
+  yield* it.untilVm((vm) => vm.owner !== it.owner.id && is("running")(vm));
+  it.owner.host.isFrozen = false;
+  it.owner.resume();
+  yield* it.until(() => it.machine.leases.get(it.owner.id)?.held === true);
+}
+
 function* leaseReads(it: Narrator): Steps {
   yield 1_500;
   it.leader.crash("kept");
@@ -241,6 +252,7 @@ export const stories = {
   "ceph-writers": { steps: cephWriters },
   "ceph-recovery": { steps: cephRecovery },
   assertion: { steps: assertion },
+  overdue: { steps: suspendedMachine },
   "lease-reads": {
     steps: leaseReads,
     options: { raft: { clockDriftPpm: 100_001, electionTimeoutMs: 300 }, clients: 1, vmShare: 0, thinkMs: 150 },

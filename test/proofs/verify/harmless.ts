@@ -180,6 +180,11 @@ const reasons: Readonly<Record<string, string>> = {
   "hidden drop FreeVm":
     "the process then counts as one under the lease, which asks more of it: to lose the lease while it runs is refused",
   "field FreeVm.generation": "which wish a process serves is said by VmReady and ReportVm, and checked there",
+  ...because(
+    "cannot be seen: only the worker's clock knows that a process was overdue, and no later line rests on it; the check can only refuse such a line, or make a reservation",
+    ...["hidden drop", "hidden repeat", "all drop"].map((edit) => `${edit} FindOverdueVm`),
+    ...each("field FindOverdueVm", "uuid", "overdueMs", "runs"),
+  ),
   "field VmEnded.how":
     "cannot be seen: only the driver knows it. From level 7 on, an end that it was asked for needs a reason, and no failure may be reported as a stop",
 

@@ -76,6 +76,7 @@ test("an accepted trace gives one path with one state more than lines", async ()
     "BlixardTraceFile.tla",
     "BlixardTraceLines.tla",
     "Cluster.tla",
+    "Deadlines.tla",
     "Disks.tla",
     "Effects.tla",
     "Expiries.tla",

@@ -168,6 +168,17 @@ test("a wrong assertion is no violation, but the timeline says that the VM may h
   expect(decisions(checked, [launch, survivor]).headline).toBe("a may have run on two nodes at once");
 });
 
+test("after a guest has outlived its kill budget, nothing says that it never ran twice", () => {
+  const found = { ...stamp, seq: 6, clock: 6, event: "FindOverdueVm", killBudgetMs: 5_000, runs: false } as const;
+  const headline = (overdueMs: number) => decisions(checked, [launch, { ...found, overdueMs } as TraceLine]).headline;
+  expect(headline(5_000)).toBe("a never ran on two nodes at once");
+  expect(headline(5_001)).toBe("a may have run on two nodes at once");
+  expect(decisions({ ...checked, hasOverdueGuests: true }, [launch])).toMatchObject({
+    headline: noClaim,
+    verdict: { tone: "none", word: "Not confirmed" },
+  });
+});
+
 test("among all messages, a VM has a bar as far as the lines of its node show its process", () => {
   const other = (node: string, seq: number) =>
     ({ ...stamp, node, vm: "b", seq, clock: seq, event: "VmReady" }) as const;

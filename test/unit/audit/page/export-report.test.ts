@@ -127,6 +127,15 @@ describe("an export that the specification accepts", () => {
     expect(text).toContain(`${formatDuration(silentMs)} 2 s ${formatDuration(silentMs + 2_000)}`);
   });
 
+  test("does not say that the law held after a guest has outlived its kill budget", async () => {
+    const lines = linesOf("stories/overdue").map((line) => ({ line }));
+    const { exit, title, text, stdout } = await checkText(exportOf({ lines }));
+    expect({ exit, title }).toEqual({ exit: 0, title: "No violation found, with reservations" });
+    const reservation = /VM web was still alive on n\d [\d.]+ s after its deadline/;
+    expect(stdout).toMatch(reservation);
+    expect(text).toMatch(new RegExp(`No VM runs on two nodes not confirmed. ${reservation.source}`));
+  });
+
   test("says that it is redacted, and has no name", async () => {
     const { exit, text } = await checkText(exportOf({ head: { ...head, redacted: true } }));
     expect(exit).toBe(0);

@@ -10,6 +10,7 @@ const following: TraceCheck = {
   detail: "",
   nodes: [],
   hasGaps: false,
+  hasOverdueGuests: false,
   without: [],
   violation: null,
   evidence: "",

@@ -22,6 +22,12 @@ const following = { kind: "following", steps: 7, behindMs: 90 };
 test.each([
   ["following", [following], 0, { state: "following", lines: 7, behindMs: 90 }],
   [
+    "a guest beyond its kill budget",
+    [{ ...following, overdue: [{ vm: "web" }], reservations: ["VM web was still alive"], gaps: ["a gap"] }],
+    0,
+    { state: "following", hasOverdueGuests: true, detail: "VM web was still alive; a gap" },
+  ],
+  [
     "how far each node is checked",
     [{ ...following, checked: [{ node: "a", seq: 5 }], gaps: ["a gap"] }],
     0,

@@ -152,6 +152,7 @@ export class Scenario {
       case "fit-disks":
       case "read-end-reason":
       case "probe":
+      case "sight":
         return null;
       case "ask-guest":
       case "check-data":

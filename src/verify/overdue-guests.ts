@@ -1,0 +1,58 @@
+/**
+ * Guests that were alive after their deadline and the kill budget (`spec/Deadlines.tla`). The lines do not show whether
+ * another worker ran their VM meanwhile, so the verdict has a reservation.
+ */
+
+import { counted } from "../base/counted.ts";
+import { titleOf } from "../base/workload-name.ts";
+import type { TraceLine } from "../trace/event.ts";
+import type { Examined, OverdueGuest } from "./verdict.ts";
+
+/** The law that rests on the kill budget. */
+const law = "AtMostOneOwnerRunning";
+/** A suspended machine may have had thousands of guests. */
+const mostNamed = 5;
+
+type OverdueLine = Extract<TraceLine, { readonly event: "FindOverdueVm" }>;
+
+/** Keeps the longest time of each VM on each node. */
+export class OverdueGuests {
+  readonly #guests = new Map<string, OverdueGuest>();
+
+  constructor(guests: readonly OverdueGuest[] = []) {
+    for (const guest of guests) this.#keep(guest);
+  }
+
+  /** `name` is that of the line's node. */
+  add({ node, vm, uuid, overdueMs, killBudgetMs }: OverdueLine, name: string): void {
+    if (overdueMs > killBudgetMs) this.#keep({ node, name, vm, uuid, overdueMs, killBudgetMs });
+  }
+
+  #keep(guest: OverdueGuest): void {
+    const key = `${guest.node} ${guest.uuid}`;
+    if (guest.overdueMs > (this.#guests.get(key)?.overdueMs ?? 0)) this.#guests.set(key, guest);
+  }
+
+  /** The field of a verdict or a checkpoint. */
+  get field(): Pick<Examined, "overdue"> {
+    if (this.#guests.size === 0) return {};
+    return { overdue: [...this.#guests.values()].sort((a, b) => b.overdueMs - a.overdueMs) };
+  }
+}
+
+/** Returns the laws that no report may call held, although no step has violated them. */
+export function unconfirmedLaws({ overdue }: Pick<Examined, "overdue">): readonly string[] {
+  return overdue === undefined ? [] : [law];
+}
+
+/** Returns a sentence without a full stop for each of the first guests, and one for the others. */
+export function overdueTexts({ overdue = [] }: Pick<Examined, "overdue">): readonly string[] {
+  const named = overdue.slice(0, mostNamed).map(overdueText);
+  const others = overdue.length - named.length;
+  return others === 0 ? named : [...named, `the same applies to ${counted(others, "other guest")}`];
+}
+
+function overdueText({ name, vm, overdueMs, killBudgetMs }: OverdueGuest): string {
+  const late = `${overdueMs / 1000} s after its deadline, beyond the kill budget of ${killBudgetMs / 1000} s`;
+  return `${titleOf(vm)} was still alive on ${name} ${late}, so it may have run on two nodes`;
+}

@@ -1,0 +1,69 @@
+/**
+ * When the process of a VM was last known to be alive, by the files of its watchdog and its guard. They write these
+ * also while no daemon runs.
+ */
+
+import { constants } from "node:fs";
+import { appendFile } from "node:fs/promises";
+import { join } from "node:path";
+
+import type { RunDir, VmSighting } from "./driver.ts";
+import { readTail } from "./log-tail.ts";
+import { isOfFormerBoot } from "./present-boot.ts";
+import { readIdentity, readJson } from "./run-directory.ts";
+import { readDeadline } from "./watchdog.ts";
+
+const reportedLine = (pid: number): string => `the end of process ${pid} is in the trace\n`;
+
+/** Returns the latest time at which the watchdog or the guard found the process alive; undefined if none is known. */
+export async function readAliveMs(dir: RunDir, pid: number): Promise<number | undefined> {
+  return latestOf(pid, (await readTail(dir, "watchdog.log")).text, await readFence(dir, pid));
+}
+
+export interface EndedSighting {
+  readonly pid: number;
+  readonly sighting: VmSighting;
+}
+
+/** Returns the last sighting of a process that has ended; null if it had no deadline, or `markReported` was called. */
+export async function readUnreported(dir: RunDir): Promise<EndedSighting | null> {
+  const stored = await readIdentity(dir);
+  if (stored?.pid == null) return null;
+  const { pid } = stored;
+  const { text: log } = await readTail(dir, "watchdog.log");
+  if (log.includes(reportedLine(pid))) return null;
+  const fence = await readFence(dir, pid);
+  if (isOfFormerBoot(stored)) {
+    // After a power failure, the lease on the disk may be older than the other files.
+    const { atMs: aliveMs, untilMs } = fence;
+    return aliveMs === undefined || untilMs === undefined ? null : { pid, sighting: { aliveMs, runs: false, untilMs } };
+  }
+  const aliveMs = latestOf(pid, log, fence);
+  const deadline = await readDeadline(dir);
+  return aliveMs === undefined || deadline === null ? null : { pid, sighting: { aliveMs, runs: false, ...deadline } };
+}
+
+/** Keeps later daemons from reporting the same process again. It creates no file: the VM may be being deleted. */
+export async function markReported(dir: RunDir, pid: number): Promise<void> {
+  const flag = constants.O_WRONLY | constants.O_APPEND;
+  // Without the mark, a line is repeated.
+  await appendFile(join(dir.path, "watchdog.log"), reportedLine(pid), { flag }).catch(() => undefined);
+}
+
+/** When the process was found alive just before it was killed, and the deadline that its watchdog had. */
+interface Fence {
+  readonly atMs?: number;
+  readonly untilMs?: number;
+}
+
+async function readFence(dir: RunDir, pid: number): Promise<Fence> {
+  const { pid: killed, atMs, untilMs } = (await readJson(dir, "fenced.json")) ?? {};
+  if (killed !== pid || typeof atMs !== "number") return {};
+  return typeof untilMs === "number" ? { atMs, untilMs } : { atMs };
+}
+
+function latestOf(pid: number, log: string, { atMs }: Fence): number | undefined {
+  const logged = log.matchAll(new RegExp(`^process ${pid} was last seen alive at (\\d+) ms$`, "gm"));
+  const times = [...[...logged].map(([, ms]) => Number(ms)), ...(atMs === undefined ? [] : [atMs])];
+  return times.length === 0 ? undefined : Math.max(...times);
+}

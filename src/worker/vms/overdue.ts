@@ -1,0 +1,131 @@
+/**
+ * Writes how long a process has outlived its deadline (`spec/Deadlines.tla`). A bug may have given the watchdog a
+ * wrong deadline, so none counts that is later than a renewal and the terms of the lease allow.
+ */
+
+import { evidenceTraceLevel, levelOf } from "../../machine/model/level.ts";
+import type { LeaseRecord } from "../../machine/model/records.ts";
+import { getVmByUuid } from "../../machine/state/query.ts";
+import type { Sighting } from "./event.ts";
+import { log, request, sleep, trace, workBeside } from "./work.ts";
+import type { Process, Steps, Worker } from "./worker.ts";
+
+type Guest = Pick<Process, "uuid" | "name">;
+type Renewal = Pick<Sighting, "untilMs" | "renewedMs">;
+
+/** A process that does not end gets lines at growing intervals, so that each period of a check has some. */
+const pauseMs = { least: 100, most: 60_000 };
+
+export function noteRenewal(worker: Worker, untilMs: number): void {
+  const deadlineMs = deadlineByTerms(worker, { untilMs, renewedMs: worker.nowMs });
+  worker.deadlineMs = Math.max(worker.deadlineMs ?? 0, deadlineMs);
+}
+
+/** Begins to watch each process whose deadline has passed. Call it before a step can ask for the end of one. */
+export function watchOverdue(worker: Worker): void {
+  if (worker.nowMs <= (worker.deadlineMs ?? -Infinity)) return;
+  const lease = tracedLease(worker);
+  if (lease === undefined) return;
+  for (const running of worker.processes.values()) {
+    if (running.isWatchedOverdue || !isOverdue(worker, running)) continue;
+    running.isWatchedOverdue = true;
+    workBeside(worker, watch(worker, running, worker.nowMs + lease.killBudgetMs));
+  }
+}
+
+/** `graceEndMs`: by then the watchdog has had the kill budget, even if the machine was suspended until now. */
+function* watch(worker: Worker, running: Process, graceEndMs: number): Steps {
+  const { uuid } = running;
+  const version = (): number | undefined => getVmByUuid(worker.machine, uuid)?.changedIndex;
+  while (isOverdue(worker, running)) {
+    const deadlineMs = deadlineOf(worker, running);
+    const asked = version();
+    const sighting = yield* request(worker, { kind: "sight", uuid });
+    const isReplaced = (worker.processes.get(uuid) ?? running) !== running;
+    if (sighting === null || running.isFree || isReplaced) return;
+    const overdueMs = sighting.aliveMs - deadlineMs;
+    const runs = sighting.runs && version() === asked && isLeftRunning(running, sighting, graceEndMs);
+    traceOverdue(worker, running, overdueMs, runs);
+    const leftMs = worker.nowMs < graceEndMs ? graceEndMs - worker.nowMs : pauseMs.most;
+    const waitMs = Math.max(pauseMs.least, Math.min(overdueMs, leftMs));
+    yield* sleep(worker, waitMs, () => version() !== asked || !isOverdue(worker, running));
+  }
+  running.isWatchedOverdue = false;
+}
+
+/**
+ * Returns whether the watchdog will not end the process, or has had the time for it. After a suspension of the machine,
+ * daemon, watchdog and guest all continue at once.
+ */
+function isLeftRunning({ adopted }: Process, sighting: Sighting, graceEndMs: number): boolean {
+  const hasLaterDeadline = sighting.untilMs > sighting.aliveMs;
+  const wasOverdueAtStart = adopted !== undefined && adopted.aliveMs > adopted.untilMs;
+  return hasLaterDeadline || wasOverdueAtStart || sighting.aliveMs >= graceEndMs;
+}
+
+/** `aliveMs` is the last time at which the process, which has ended, is known to have been alive. */
+export function traceLateEnd(worker: Worker, running: Process, aliveMs: number | undefined): void {
+  if (aliveMs !== undefined) traceOverdue(worker, running, aliveMs - deadlineOf(worker, running), false);
+}
+
+/** Handles a process of an earlier daemon, which may have ended. Only newer rows may show that it was overdue. */
+export function traceAdopted(worker: Worker, guest: Guest, sighting: Sighting | undefined): void {
+  if (sighting === undefined) return;
+  const isTraced = traceOverdue(worker, guest, sighting.aliveMs - formerDeadline(worker, sighting), false);
+  if (!isTraced) worker.untracedSightings.push({ ...guest, sighting });
+}
+
+/** Call it when this node has caught up, and before the lease can get other terms. */
+export function settleAdopted(worker: Worker): void {
+  for (const { sighting, ...guest } of worker.untracedSightings.splice(0))
+    traceOverdue(worker, guest, sighting.aliveMs - deadlineByTerms(worker, sighting), false);
+  for (const running of worker.processes.values()) {
+    if (running.adopted === undefined) continue;
+    const { aliveMs, runs } = running.adopted;
+    running.adopted = { aliveMs, runs, untilMs: deadlineByTerms(worker, running.adopted) };
+  }
+}
+
+/** Handles a process without a record. This node has caught up before it has looked for the process. */
+export function traceOrphan(worker: Worker, guest: Guest, sighting: Sighting | undefined): void {
+  if (sighting !== undefined)
+    traceOverdue(worker, guest, sighting.aliveMs - deadlineByTerms(worker, sighting), sighting.runs);
+}
+
+function isOverdue(worker: Worker, running: Process): boolean {
+  return worker.processes.get(running.uuid) === running && worker.nowMs > deadlineOf(worker, running);
+}
+
+/** Returns Infinity for a process without a deadline. */
+function deadlineOf(worker: Worker, { isFree, adopted }: Process): number {
+  if (isFree) return Infinity;
+  if (adopted === undefined) return worker.deadlineMs ?? Infinity;
+  return Math.max(formerDeadline(worker, adopted), worker.deadlineMs ?? -Infinity);
+}
+
+/** The rows of a restart may lack a longer lease. The terms of an expired lease are final. */
+function formerDeadline(worker: Worker, sighting: Sighting): number {
+  return tracedLease(worker)?.held === false ? deadlineByTerms(worker, sighting) : sighting.untilMs;
+}
+
+/** No renewal lasts longer than the terms of the lease allow. */
+function deadlineByTerms({ machine, options }: Worker, { untilMs, renewedMs = Infinity }: Renewal): number {
+  return Math.min(untilMs, renewedMs + (machine.leases.get(options.self)?.leaseMs ?? Infinity));
+}
+
+/** Returns the lease of this worker, if the level of the cluster has the line. */
+function tracedLease({ machine, options }: Worker): LeaseRecord | undefined {
+  return levelOf(machine) >= evidenceTraceLevel ? machine.leases.get(options.self) : undefined;
+}
+
+/** Returns whether it has written a line. */
+function traceOverdue(worker: Worker, { name: vm, uuid }: Guest, exactMs: number, runs: boolean): boolean {
+  const overdueMs = Math.floor(exactMs);
+  const lease = tracedLease(worker);
+  if (lease === undefined || overdueMs <= 0) return false;
+  const { killBudgetMs } = lease;
+  trace(worker, { event: "FindOverdueVm", vm, uuid, overdueMs, killBudgetMs, runs });
+  if (overdueMs > killBudgetMs)
+    log(worker, "error", "a VM was alive after its deadline and its kill budget", { vm, uuid, overdueMs });
+  return true;
+}

@@ -1,0 +1,83 @@
+/** What each form of a verdict says after a guest has outlived its kill budget. */
+
+import { expect, test } from "vitest";
+import type { TraceLine } from "../../../src/trace/event.ts";
+import { verifyLines } from "../../../src/verify/check.ts";
+import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
+import { overdueTexts } from "../../../src/verify/overdue-guests.ts";
+import { samplePath } from "../../samples/sample-path.ts";
+import { linesOf } from "../../unit/audit/page/sample-traces.ts";
+import { blixard } from "../../unit/cli/captured.ts";
+import { follow, type Run, withCheckpoints } from "./simulated-source.ts";
+
+const law = "AtMostOneOwnerRunning";
+const sample = samplePath("stories/overdue");
+const lines = linesOf("stories/overdue");
+const found = lines.filter((line) => line.event === "FindOverdueVm");
+const overdueMs = Math.max(...found.map((line) => line.overdueMs));
+const { node, killBudgetMs } = found[0]!;
+const sentence = new RegExp(`VM web was still alive on n\\d ${overdueMs / 1000} s after its deadline`);
+
+const byNode = (all: readonly TraceLine[]): readonly (readonly TraceLine[])[] =>
+  [...new Set(all.map((line) => line.node))].map((id) => all.filter((line) => line.node === id));
+
+/** Returns the verdict for the sample, with these fields in each line about the deadline. */
+function verdictWith(fields: Partial<(typeof found)[number]>) {
+  const edited = lines.map((line) => (line.event === "FindOverdueVm" ? { ...line, ...fields } : line));
+  return verifyLines(byNode(edited), { specDirectory: ownSpecDirectory() });
+}
+
+test.each([[[]], [["--details"]]])("the text %j names the VM and the time, and not the law as held", async (flags) => {
+  const { exit, stdout } = await blixard("verify", sample, ...flags);
+  expect(exit).toBe(0);
+  expect(stdout).toMatch(sentence);
+  expect(stdout.match(/no VM runs on two nodes: .*/g)).toEqual([expect.stringContaining("not confirmed")]);
+});
+
+test("JSON has the guest and the law, also beside a run without one", async () => {
+  const { stdout } = await blixard("verify", sample, samplePath("accepted/vm-priority"), "--json");
+  expect(JSON.parse(stdout)).toMatchObject({
+    kind: "accepted",
+    runs: 2,
+    unconfirmed: [law],
+    overdue: [{ node, vm: "web", overdueMs, killBudgetMs }],
+  });
+});
+
+test.each(["junit", "github"])("the format %s has the reservation", async (format) => {
+  expect((await blixard("verify", sample, "--format", format)).stdout).toMatch(sentence);
+});
+
+test("the reservation begins just beyond the kill budget", async () => {
+  expect(await verdictWith({ overdueMs: killBudgetMs })).not.toHaveProperty("overdue");
+  expect((await verdictWith({ overdueMs: killBudgetMs + 1 })).overdue).toHaveLength(1);
+});
+
+test("a line cannot name a larger kill budget than the lease has", async () => {
+  expect(await verdictWith({ killBudgetMs: overdueMs })).toMatchObject({
+    kind: "rejected",
+    event: { event: "FindOverdueVm" },
+  });
+});
+
+test("the check of a running cluster has the reservation, and keeps it after a checkpoint", async () => {
+  const run: Run = new Map(byNode(lines).map((own) => [own[0]!.node, own.map((line) => ({ line, round: 0 }))]));
+  const { options, written } = withCheckpoints();
+  const first = await follow(run, () => "answers", options);
+  const later = await follow(run, () => "answers", withCheckpoints(written.at(-1)).options);
+  expect(later.state.steps).toBe(0);
+  for (const { state } of [first, later]) {
+    expect(state).toMatchObject({ overdue: [{ vm: "web", overdueMs }], gaps: [] });
+    expect(state.reservations).toEqual([expect.stringContaining("VM web was still alive")]);
+  }
+});
+
+test("a text names five guests, and counts the others", () => {
+  const guest = { node, name: "n1", vm: "task/job", uuid: "", overdueMs: 6_000, killBudgetMs: 5_000 };
+  const texts = overdueTexts({ overdue: Array.from({ length: 7 }, () => guest) });
+  expect([texts.length, texts[0], texts[5]]).toEqual([
+    6,
+    expect.stringMatching(/^task job was still alive on n1 6 s after its deadline, beyond the kill budget of 5 s/),
+    "the same applies to 2 other guests",
+  ]);
+});

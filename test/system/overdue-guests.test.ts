@@ -1,0 +1,90 @@
+/** Guests of real daemons that outlive their deadline (row W6), and what `verify` says about them. */
+
+import { readdirSync } from "node:fs";
+import { setTimeout as delay } from "node:timers/promises";
+import { expect, onTestFinished, test } from "vitest";
+import { commandLine } from "../../src/vm/vm-process.ts";
+import { count, create, threeWorkers, waitMs } from "./bound-vms.ts";
+import type { Cluster } from "./cluster.ts";
+import { eventually } from "./eventually.ts";
+import { traceLines } from "./evidence.ts";
+import { isAlive } from "./own-processes.ts";
+import { succeeded } from "./program.ts";
+import { useRunWithClusterPerTest } from "./run.ts";
+import type { TestNode } from "./test-node.ts";
+
+const run = useRunWithClusterPerTest();
+
+/** Stops the watchdogs and guards of all guests of a node. The returned function lets them continue. */
+function stopKeepers(node: TestNode): () => void {
+  const uuids = readdirSync(`${node.dataDir}/vms`);
+  const isKeeper = (argv: readonly string[]): boolean =>
+    uuids.some((uuid) => argv.includes(uuid)) && argv.some((word) => /^--watches$|guard\.sh$/.test(word));
+  const pids = readdirSync("/proc")
+    .map(Number)
+    .filter((pid) => pid > 1 && isKeeper(commandLine(pid)));
+  for (const pid of pids) process.kill(pid, "SIGSTOP");
+  const release = (): void => {
+    for (const pid of pids.splice(0)) if (isAlive(pid)) process.kill(pid, "SIGCONT");
+  };
+  onTestFinished(release);
+  return release;
+}
+
+/** Waits until the VM `web` runs on another worker, and then until its first process is far beyond the kill budget. */
+async function failover(cluster: Cluster, former: TestNode, witness: TestNode): Promise<void> {
+  const hasMoved = async (): Promise<boolean> => {
+    const { ownerId, observed } = await cluster.vm("web", witness);
+    return ownerId !== former.id && observed === "running";
+  };
+  await eventually(hasMoved, waitMs, "web runs on another worker");
+  await delay(1_000);
+}
+
+test("a VM, a service and a task of a suspended machine are reservations, and a bound VM is none", async () => {
+  const { cluster, owner, others } = await threeWorkers(run);
+  const { pid } = await create(cluster, "web", owner, "--driver", "process");
+  await create(cluster, "db", owner, "--driver", "process", "--failover", "never");
+  const program = ["--node", owner.name, "--", "sleep", "600"];
+  succeeded(await owner.cli(["service", "create", "api", ...program]));
+  succeeded(await owner.cli(["task", "submit", "--name", "job", ...program]));
+  await eventually(() => count(owner, "VmReady") === 4, waitMs, "all four run");
+
+  const release = stopKeepers(owner);
+  owner.pause();
+  await failover(cluster, owner, others[0]!);
+  expect(isAlive(pid)).toBe(true);
+  release();
+  owner.resume();
+  await eventually(() => count(owner, "HoldLease") === 2, waitMs, "the worker has a lease again");
+  const lines = count(owner, "FindOverdueVm");
+  await owner.kill9();
+  await owner.start();
+  await eventually(() => count(owner, "HoldLease") === 3, waitMs, "the next daemon has adopted all directories");
+  expect(count(owner, "FindOverdueVm")).toBe(lines);
+
+  const { stdout } = await cluster.verifyTraces();
+  expect(stdout).toContain("no VM runs on two nodes: not confirmed");
+  for (const title of ["VM web", "service api", "task job"])
+    expect(stdout).toMatch(
+      new RegExp(`warning: ${title} was still alive on ${owner.name} [\\d.]+ s after its deadline`),
+    );
+  expect(stdout).not.toContain("VM db");
+});
+
+test("a watchdog that has killed late while no daemon ran is reported by the next daemon, once", async () => {
+  const { cluster, owner, others } = await threeWorkers(run);
+  const { pid } = await create(cluster, "web", owner, "--driver", "process");
+  const release = stopKeepers(owner);
+  await owner.kill9();
+  await failover(cluster, owner, others[0]!);
+  release();
+  await eventually(() => !isAlive(pid), waitMs, "the watchdog has killed the guest");
+  for (const leases of [2, 3]) {
+    if (leases === 3) await owner.kill9();
+    await owner.start();
+    await eventually(() => count(owner, "HoldLease") === leases, waitMs, "the worker has a lease again");
+  }
+  expect(traceLines(owner.traces).filter(({ event }) => event === "FindOverdueVm")).toMatchObject([{ runs: false }]);
+  expect((await cluster.verifyTraces()).stdout).toContain(`warning: VM web was still alive on ${owner.name}`);
+});
