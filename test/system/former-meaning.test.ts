@@ -1,6 +1,7 @@
 /**
- * Former programs keep their meaning. Recorded requests and commands go to a daemon of `7f81afda` and to the present
- * one, and must have the same effects there. `former-calls.test.ts` compares only the form of answers.
+ * Former programs keep their meaning. Recorded requests and commands go to daemons of `7f81afda`, `8652f09e` and the
+ * present release, and must have the same effects there.
+ * `former-calls.test.ts` compares only the form of answers.
  */
 
 import { randomUUID } from "node:crypto";
@@ -11,7 +12,7 @@ import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { runProgram } from "../../src/program/program.ts";
 import { effectOf, type Topic } from "../upgrade/cluster-effects.ts";
-import { formerBuild, level5Commit, level6Commit } from "../upgrade/former-build.ts";
+import { formerBuild, level5Commit, level6Commit, level7Commit } from "../upgrade/former-build.ts";
 import { recordedCommands } from "../upgrade/recorded-commands.ts";
 import { type Call, largeWorker, notReplayed, recordedRequests } from "../upgrade/recorded-requests.ts";
 import { variantsOf } from "../upgrade/request-variants.ts";
@@ -23,6 +24,7 @@ import { useRun } from "./run.ts";
 const run = useRun();
 const { directory: former = "", missing } = await formerBuild(level6Commit);
 const reason = missing === undefined ? "" : `: skipped, ${missing}`;
+const seventh = await formerBuild(level7Commit);
 const protoFile = join(former, "src/transport/blixard.proto");
 
 const mailServer = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
@@ -78,7 +80,8 @@ async function replayRequests(program?: string, onlyMethod?: string): Promise<Ef
 /** Runs the commands of the program in the directory `commands` within this process, because there are many. */
 async function replayCommands(commands: string, daemon?: string): Promise<Effects> {
   const { address, effect } = await startWorker(daemon);
-  const program = commands === former ? await import(join(former, "dist/program/program.js")) : { runProgram };
+  const program =
+    commands === programUnderTest ? { runProgram } : await import(join(commands, "dist/program/program.js"));
   const effects: Effects = {};
   for (const [topic, lines] of Object.entries(recordedCommands))
     for (const [at, line] of lines.entries()) {
@@ -116,8 +119,13 @@ test.skipIf(missing !== undefined)(`each change of ${level6Commit} is replayed, 
 test.skipIf(missing !== undefined)(
   `requests of ${level6Commit} keep their effects, also with zeros and missing fields${reason}`,
   async () => {
-    const [before, present] = await Promise.all([replayRequests(former), replayRequests()]);
+    const [before, between, present] = await Promise.all([
+      replayRequests(former),
+      replayRequests(seventh.directory!),
+      replayRequests(),
+    ]);
     expect(present).toEqual(before);
+    expect(present).toEqual(between);
     expect(present[zeroCpus].effect).toMatchObject({ memoryMib: 512, diskMib: "of the machine" });
     // A request that is refused in all variants would compare nothing.
     const methodOf = (title: string): string => title.split(",")[0]!;
@@ -132,6 +140,7 @@ test.skipIf(missing !== undefined)(
   async () => {
     const before = await replayCommands(former, former);
     expect(await replayCommands(former)).toEqual(before);
+    expect(await replayCommands(seventh.directory!)).toEqual(before);
     expect(await replayCommands(programUnderTest)).toEqual(before);
   },
 );
