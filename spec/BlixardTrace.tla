@@ -8,7 +8,7 @@
 (* Lines of all nodes come merged by their logical clocks, which is an     *)
 (* order in which every message is sent before it is received.             *)
 (***************************************************************************)
-EXTENDS Images, Reads, Deadlines
+EXTENDS Epochs, Reads, Deadlines
 
 VARIABLES
     origin,  \* whether the group is a shard, and how many of its first entries the logs here leave out
@@ -20,11 +20,11 @@ VARIABLES
 causeVars == <<causes, refusals, killVars, expiries, terms>>
 
 vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, causeVars, evidence, quotas, images, shardSteps, origin, trimmed, heard,
-          deadlineVars>>
+          deadlineVars, removed, guestWriters>>
 
 Init == RaftInit /\ ClusterInit /\ TasksInit /\ DisksInit /\ ReadsInit /\ origin = [isShard |-> FALSE, skipped |-> 0]
         /\ quotas = NoQuotas /\ images = NoImages /\ shardSteps = <<>> /\ evidence = NoMark /\ EffectsInit /\ KillsInit /\ ExpiriesInit
-        /\ DeadlinesInit
+        /\ DeadlinesInit /\ removed = {} /\ guestWriters = <<>>
         /\ trimmed = [i \in Server |-> 0] /\ heard = [i \in Server |-> [atMs |-> 0, waitMs |-> 0, promisedMs |-> 0]]
 
 -----------------------------------------------------------------------------
@@ -87,8 +87,10 @@ LeasesIn(e) ==
 -----------------------------------------------------------------------------
 (* Consensus.                                                              *)
 
+(* The log is trimmed only as far as the rows on the disk reach.           *)
 RestartAs(i, e) ==
     \E found \in OnDisk(i) :
+        /\ e.commitIndex >= trimmed[i]
         /\ found.term = e.term /\ found.votedFor = e.votedFor
         /\ Len(found.log) = e.lastLogIndex /\ LastTerm(found.log) = e.lastLogTerm
         /\ Restart(i, found, e.commitIndex)
@@ -373,10 +375,26 @@ RecoveredOffers(told, table) ==
 
 RecoverAs(i, e) ==
     /\ e.epoch > 1 \/ "share" \in DOMAIN e
+    /\ "former" \in DOMAIN e <=> "level" \in DOMAIN e /\ "share" \notin DOMAIN e
+    /\ "former" \in DOMAIN e => e.former.index < e.lastLogIndex
     /\ Recover(i, e.lastLogIndex, e.term, e.formerTerm, IF "share" \in DOMAIN e THEN {i} ELSE Server)
     /\ LET table == RecoveredTable(e.vms)
        IN  RecoverRows(i, e.lastLogIndex, e.digest, table, LeasesIn(e), RecoveredOffers(ToldIn(e, "offers"), table))
     /\ UNCHANGED <<readVars, taskVars, fileVars>>
+
+-----------------------------------------------------------------------------
+(* The line Recover of the next epoch, which the verifier also gives to    *)
+(* this one.  With shards, the recovered log continues above all of them,  *)
+(* and only `former` has the last entry of this group.                     *)
+LeaveEpoch(i, e) ==
+    LET table == RecoveredTable(e.vms)
+        new   == [last  |-> IF "former" \in DOMAIN e THEN e.former.index ELSE e.lastLogIndex - 1, term |-> e.formerTerm,
+                  table |-> table, held |-> LeasesIn(e), offers |-> RecoveredOffers(ToldIn(e, "offers"), table),
+                  isWhole |-> "leaseTerms" \in DOMAIN e]
+    IN  /\ KeepsDurableEntries(i, new)
+        /\ KeepsAppliedRows(i, new)
+        /\ "former" \in DOMAIN e => KeepsAppliedDigest(new, e.former.digest)
+        /\ UNCHANGED <<raftVars, clusterVars, taskVars, fileVars, readVars>>
 
 -----------------------------------------------------------------------------
 (* Now and then a node tells all that a check needs in order to begin      *)
@@ -468,7 +486,7 @@ Renumbered(line, skipped) ==
     IN  [field \in DOMAIN line |->
             CASE field \in IndexFields                   -> Less(line[field])
               [] field \in {"digests", "configurations"} -> [k \in 1..Len(line[field]) |-> Moved(line[field][k])]
-              [] field = "configuration"                 -> Moved(line[field])
+              [] field \in {"configuration", "members"}  -> Moved(line[field])
               [] OTHER                                   -> line[field]]
 
 (* A cluster that is recovered or restored continues above all its shards, *)
@@ -477,7 +495,7 @@ Renumbered(line, skipped) ==
 RECURSIVE WithoutGaps(_, _, _)
 WithoutGaps(told, skipped, isVm) ==
     [field \in DOMAIN told |->
-        CASE field \in {"configuration", "command", "before", "after"} \/ (field = "move" /\ isVm) ->
+        CASE field \in {"configuration", "members", "former", "command", "before", "after"} \/ (field = "move" /\ isVm) ->
                  WithoutGaps(told[field], skipped, FALSE)
           [] field \in {"digests", "configurations", "entries", "vms", "vmChanges", "leases", "leaseChanges",
                         "roomChanges", "diskChanges", "quotaChanges", "imageChanges", "poolChanges",
@@ -611,15 +629,52 @@ DeadlineAction(i, e) ==
            [] OTHER                     -> UNCHANGED deadlineVars
 
 -----------------------------------------------------------------------------
+(* The members that a node uses, and the steps that only a member takes.   *)
+
+(* From level 8 on, these lines have the configuration in force.  A node   *)
+(* that receives entries states it only if they change it.                 *)
+MemberEvents == {"Restart", "BecomeLeader", "LeaveJoint", "InstallSnapshot", "HandleAppendEntriesRequest"}
+
+MustStateMembers(i, e) ==
+    IF e.event = "HandleAppendEntriesRequest" THEN e.entries # <<>> /\ ~KeepsConfiguration(i) /\ HasEvidence(applied[i])
+    ELSE HasEvidence(IF e.event = "Restart" THEN e.commitIndex ELSE applied[i])
+
+StatesItsMembers(i, e) ==
+    IF "members" \in DOMAIN e THEN UsesLatestConfiguration(i, Configurations(<<e.members>>)[1]) ELSE ~MustStateMembers(i, e)
+
+(* A leader that leaves still tells the others what it has committed.      *)
+LeaderEvents == {"ClientRequest", "AdvanceCommitIndex", "ChangeConfiguration", "EnterJoint", "LeaveJoint", "TransferLeadership",
+                 "ReadIndex", "ServeRead", "ServeLeaseRead", "ExpireLease", "LapseReservation", "Removed"}
+
+StartEvents == {"LaunchVm", "AwaitVm", "ContinueVm", "FreeVm"}
+
+MembershipEvents == MemberEvents \cup LeaderEvents \cup StartEvents
+
+MembershipAction(i, e) ==
+    /\ removed' = IF e.event = "Removed" THEN removed \cup {i} ELSE IF e.event = "Restart" THEN removed \ {i} ELSE removed
+    /\ e.event \in LeaderEvents /\ role[i] = Leader => MayLead(i)
+    /\ e.event \in MemberEvents /\ role'[i] # Unknown => StatesItsMembers(i, e)
+    /\ e.event \in StartEvents /\ role[i] # Unknown => IsNotRemoved(i)
+    /\ e.event \in StartEvents /\ role[i] # Unknown => HasHadLease(i)
+
+-----------------------------------------------------------------------------
 (* What a step is to the images in Ceph.                                   *)
 
-CephEvents == ImageEvents \cup {"Apply", "Resume", "Recover", "LaunchVm", "AwaitVm", "VmReady", "ContinueVm"}
+CephEvents == ImageEvents \cup {"Apply", "Resume", "Recover", "LaunchVm", "AwaitVm", "VmReady", "ContinueVm", "VmEnded"}
+
+(* Only the end of a lease is always a SIGKILL.                            *)
+WriterAction(i, e) ==
+    /\ role[i] # Unknown /\ e.event = "WriterEnded" /\ e.orderly => HasClosedImage(<<e.image, e.address>>)
+    /\ IF e.event = "AdmitWriter" /\ role[i] # Unknown THEN NoteAdmission(i, e)
+       ELSE IF guestWriters = <<>> \/ e.event \notin {"LaunchVm", "AwaitVm", "VmEnded"} THEN UNCHANGED guestWriters
+       ELSE IF e.event = "VmEnded" /\ e.how = "lease-expired" /\ role[i] # Unknown THEN KillWriters(Process(i, e.uuid))
+       ELSE ForgetGuest(Process(i, e.uuid))
 
 CephAction(i, e) ==
     CASE e.event = "Recover" -> images' = [NoImages EXCEPT !.past = "recovered"]
       [] e.event = "Resume"  -> IF role[i] = Unknown THEN ResumeImages(i, e.commitIndex) ELSE UNCHANGED images
       [] OTHER ->
-            IF role[i] = Unknown THEN UNCHANGED images
+            IF role[i] = Unknown \/ e.event = "VmEnded" THEN UNCHANGED images
             ELSE IF e.event = "Apply"
             THEN ApplyToImages(i, e.index, ToldIn(e, "poolChanges") \o ToldIn(e, "imageChanges"), e.vmChanges)
             ELSE IF e.event \in {"LaunchVm", "AwaitVm"} THEN StartOnImage(i, e.uuid)
@@ -653,6 +708,8 @@ Step(line) ==
        THEN NameAsTold(e.node, e) /\ UNCHANGED <<raftVars, clusterVars, taskVars, fileVars, readVars>>
        ELSE IF e.event \in ShardEvents
        THEN e.index \in (applied[e.node] + 1)..commitIndex[e.node] /\ UNCHANGED <<raftVars, clusterVars, taskVars, fileVars, readVars>>
+       ELSE IF e.event = "LeaveEpoch"
+       THEN LeaveEpoch(e.node, e)
        ELSE /\ RaftAction(e.node, e)
             /\ StateAsTold(e.node, e)
             /\ UNCHANGED <<taskVars, fileVars>>
@@ -661,7 +718,8 @@ Step(line) ==
     /\ CauseAction(e.node, e)
     /\ IF e.event \in LevelEvents THEN LevelAction(e.node, e) ELSE UNCHANGED evidence
     /\ IF e.event \in DeadlineEvents THEN DeadlineAction(e.node, e) ELSE UNCHANGED deadlineVars
-    /\ IF e.event \in CephEvents THEN CephAction(e.node, e) ELSE UNCHANGED images
+    /\ IF e.event \in CephEvents THEN CephAction(e.node, e) /\ WriterAction(e.node, e) ELSE UNCHANGED <<images, guestWriters>>
+    /\ IF e.event \in MembershipEvents THEN MembershipAction(e.node, e) ELSE UNCHANGED removed
 
 (* Every member has removed its log up to some index: no restart begins    *)
 (* earlier, no leader sends such entries, and nobody can refer to that     *)
@@ -729,7 +787,7 @@ DropHistory ==
     /\ UNCHANGED <<messages, currentTerm, votedFor, role, commitIndex, configurationIndex, votes, matchIndex, leaders,
                    applied, vms, running, ready, doubtful, standing, configurations, leases, holding, lapsed, ownLease, offers, free,
                    readRound, readAcks, readSaid, readLease, readAsked, lastRead, origin, trimmed, heard, causes, kills, resigned, expiries,
-                   evidence>>
+                   removed, guestWriters, evidence>>
 
 (* What every step must respect besides.                                   *)
 StepsAreSound ==

@@ -12,7 +12,10 @@
 (***************************************************************************)
 EXTENDS Expiries
 
-VARIABLE images
+VARIABLES
+    images,
+    guestWriters  \* guestWriters[<<image, address>>]: the `process` of a guest that has not closed the image, and
+                  \* whether it `wasKilled`
 
 NoImages ==
     [past     |-> "whole",  \* or "recovered", "unknown": rows may exist that no line has listed
@@ -227,6 +230,30 @@ StartOnImage(i, uuid) ==
                  ELSE IF images.waiting = {} THEN images ELSE [images EXCEPT !.waiting = @ \ {<<uuid, i>>}]
 
 GuestIsAdmitted(i, uuid) == <<uuid, i>> \notin images.waiting
+
+-----------------------------------------------------------------------------
+(* A writer that has closed its image needs no fence.  A guest that was    *)
+(* killed, or still runs, may have writes in flight.                       *)
+
+WritersWhere(Holds(_)) == [w \in {x \in DOMAIN guestWriters : Holds(x)} |-> guestWriters[w]]
+
+IsInRow(w) == Has(images.rows, w[1]) /\ w[2] \in AddressesOf(WritersOf(LastOf(images.rows[w[1]])))
+
+(* While a worker has a process for a guest, it admits no other process to *)
+(* the image of that VM.                                                   *)
+NoteAdmission(i, e) ==
+    guestWriters' = IF IsFollowed(Process(i, e.uuid)) /\ UsesImage(i, e.uuid) /\ images.used[e.uuid] = e.image
+                    THEN Put(WritersWhere(IsInRow), <<e.image, e.address>>, [process |-> Process(i, e.uuid), wasKilled |-> FALSE])
+                    ELSE guestWriters
+
+(* Process p has ended, and may have closed its image.                     *)
+ForgetGuest(p) == guestWriters' = WritersWhere(LAMBDA w : guestWriters[w].process # p \/ guestWriters[w].wasKilled)
+
+KillWriters(p) ==
+    guestWriters' = [w \in DOMAIN guestWriters |-> [guestWriters[w] EXCEPT !.wasKilled = @ \/ guestWriters[w].process = p]]
+
+(* A guest may end without a line while its daemon is down.                *)
+HasClosedImage(w) == Has(guestWriters, w) => ~guestWriters[w].wasKilled /\ ~IsFollowed(guestWriters[w].process)
 
 -----------------------------------------------------------------------------
 (* Node i, of which lines are missing, resumes at index k.                 *)

@@ -5,7 +5,7 @@
  * violated, or if an entry raises the cluster to a level that this program does not support.
  */
 
-import { assert, present } from "../base/assert.ts";
+import { assert } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
 import { commandProblem } from "./check-command.ts";
 import { advance, momentOf } from "./state/clock.ts";
@@ -225,23 +225,48 @@ function writeAll(
   const volumeChanges = watchVolumes(store, envelope.command, writes);
   for (const decided of writes) {
     const write = decided.table === "vm" ? storedVm(store, decided) : decided;
-    const step =
-      write.table === "vm" ? vmChange(store.vms.get(write.formerKey ?? write.key), write.record, command) : undefined;
-    if (step !== undefined) changed.vmChanges.push(step);
-    // Traces do not have the durations of leases.
-    if (write.table === "lease" && write.record.changed?.index !== moment.index)
-      changed.leaseChanges.push(leaseChange(write.record));
-    const offer =
-      write.table === "worker" ? offerChange(store.workers.get(write.key), write.record, write.key) : undefined;
-    if (offer !== undefined) changed.offerChanges.push(offer);
+    const noteChange = watchRow(store, write, command, moment.index, changed);
     happened.push(...eventsOf(store, write));
     carryOut(store, write, changes);
+    noteChange?.();
     if (write.table === "vm") changed.reservationChanges.push(...writeReservation(store, write, moment, changes));
   }
   if (happened.length === 0 && author !== null)
     happened.push(...eventsOfRequest(envelope.command, decision, author).map((event) => withVmUuid(store, event)));
   if (happened.length > 0) keepEvents(store, happened, moment, changes, author ?? envelope.origin);
   return { ...changed, volumeChanges: volumeChanges() };
+}
+
+/**
+ * Call it before the write is carried out, and the result after that. The result reads the row from the state, so that
+ * the trace has what this node acts on.
+ */
+function watchRow(store: Store, write: Write, command: string, index: number, changed: ChangeLists) {
+  const { key } = write;
+  switch (write.table) {
+    case "vm": {
+      const before = store.vms.get(write.formerKey ?? key);
+      return (): void => {
+        const step = vmChange(before, store.vms.get(key) ?? null, command);
+        if (step !== undefined) changed.vmChanges.push(step);
+      };
+    }
+    case "lease":
+      return (): void => {
+        const lease = store.leases.get(key);
+        // A change of the durations is not a change of the lease.
+        if (lease !== undefined && lease.changed?.index !== index) changed.leaseChanges.push(leaseChange(lease));
+      };
+    case "worker": {
+      const before = store.workers.get(key);
+      return (): void => {
+        const offer = offerChange(before, store.workers.get(key) ?? null, key);
+        if (offer !== undefined) changed.offerChanges.push(offer);
+      };
+    }
+    default:
+      return undefined;
+  }
 }
 
 /** Converts the texts of the record for a cluster at level 1; see `wording.ts`. */
@@ -260,11 +285,12 @@ function writeReservation(
   const record = reservationOf(before, vm, moment);
   if (record === (before ?? null)) return [];
   carryOut(store, { table: "reservation", key, record }, changes);
-  if (record === null) {
-    const { vm: name, node, generation } = present(before, "only a reservation that is there is released");
-    return [{ vm: name, node, generation, state: "released" }];
-  }
-  const { vm: name, node, generation, state } = record;
+  const stored = store.reservations.get(key);
+  if (stored === undefined)
+    return before === undefined
+      ? []
+      : [{ vm: before.vm, node: before.node, generation: before.generation, state: "released" }];
+  const { vm: name, node, generation, state } = stored;
   return [{ vm: name, node, generation, state }];
 }
 

@@ -197,7 +197,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     requests,
     ...executorSettings(config, confines),
     pacer: pacerOf(node, inForce, () => network.transport),
-    mayRun: () => leases.worker.mayRun(),
+    mayRun: () => leases.worker.mayRun() && !node.replica.isRemoved,
     slowestWriteMs: () => node.replica.raft.writePeak.ms,
     log: log.for("executor", group),
     vmCount: monitoring.vmCount,

@@ -58,19 +58,23 @@ function isRepeatedHeartbeat(state: RaftState, message: AppendEntriesRequest): b
 
 function accept(state: RaftState, message: AppendEntriesRequest, hardState: boolean): void {
   const { fresh, truncateFrom } = freshEntries(state, message.entries);
+  const former = configurationInForce(state);
   if (truncateFrom !== undefined) truncate(state, truncateFrom);
   state.log.append(fresh);
-  const before = configurationInForce(state).index;
   for (const entry of fresh) {
     if (entry.kind === "configuration")
       state.configurations.push({ index: entry.index, configuration: configurationOf(entry) });
   }
   const matchIndex = message.prevLogIndex + message.entries.length;
-  commitTo(state, Math.min(message.leaderCommit, matchIndex), () => traceRequest(state, message, true, matchIndex));
+  commitTo(state, Math.min(message.leaderCommit, matchIndex), () => {
+    const step = requestStep(message, entriesInLog(state, message.entries, fresh), true, matchIndex);
+    const members = configurationInForce(state);
+    trace(state, members === former ? step : { ...step, members });
+  });
   if (hardState || fresh.length > 0) {
     persist(state, { hardState, entries: fresh, ...(truncateFrom === undefined ? {} : { truncateFrom }) });
   }
-  announceConfiguration(state, before, truncateFrom !== undefined);
+  announceConfiguration(state, former.index, truncateFrom !== undefined);
   const { from, term, prevLogIndex, prevLogTerm, leaderCommit, entries } = message;
   state.latestHeartbeat = entries.length === 0 ? { from, term, prevLogIndex, prevLogTerm, leaderCommit } : null;
   reply(state, message, true, matchIndex);
@@ -124,7 +128,7 @@ function mismatchHint(state: RaftState, prevLogIndex: number): number {
 }
 
 function refuse(state: RaftState, message: AppendEntriesRequest, hint: number, hardState = false): void {
-  traceRequest(state, message, false, hint);
+  trace(state, requestStep(message, message.entries, false, hint));
   if (hardState) persist(state, { hardState });
   reply(state, message, false, hint);
 }
@@ -149,10 +153,15 @@ function reply(state: RaftState, message: AppendEntriesRequest, success: boolean
   });
 }
 
-function traceRequest(state: RaftState, message: AppendEntriesRequest, success: boolean, matchIndex: number): void {
-  const { from, term: messageTerm, prevLogIndex, prevLogTerm, entries, leaderCommit } = message;
-  const event = "HandleAppendEntriesRequest";
-  trace(state, { event, from, messageTerm, prevLogIndex, prevLogTerm, entries, leaderCommit, success, matchIndex });
+function requestStep(message: AppendEntriesRequest, entries: readonly Entry[], success: boolean, matchIndex: number) {
+  const { from, term: messageTerm, prevLogIndex, prevLogTerm, leaderCommit } = message;
+  const event = "HandleAppendEntriesRequest" as const;
+  return { event, from, messageTerm, prevLogIndex, prevLogTerm, entries, leaderCommit, success, matchIndex };
+}
+
+/** Returns the entries that this node acknowledges: the `fresh` ones, and its own in place of the others. */
+function entriesInLog({ log }: RaftState, received: readonly Entry[], fresh: readonly Entry[]): readonly Entry[] {
+  return fresh === received ? received : received.map((entry) => log.entryAt(entry.index) ?? entry);
 }
 
 /**

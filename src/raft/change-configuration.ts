@@ -16,7 +16,6 @@ import { appendAsLeader, broadcastAppend } from "./replicate.ts";
 import { syncProgress } from "./role.ts";
 import { configurationInForce, persist, trace } from "./state.ts";
 import type { RaftState } from "./state.ts";
-import type { RaftStep } from "./trace-event.ts";
 
 /**
  * Writes the first entry of a new group: a configuration with one voter (row P2). Does nothing on a node that already
@@ -27,7 +26,7 @@ export function bootstrap(state: RaftState, member: Member, timeMs: number): voi
   state.currentTerm = 1;
   const configuration: Configuration = { voters: [member], learners: [] };
   appendConfiguration(state, configuration, timeMs);
-  trace(state, { event: "Bootstrap", voters: [member.id] });
+  trace(state, { event: "Bootstrap", voters: configurationInForce(state).configuration.voters.map(({ id }) => id) });
   persist(state, { hardState: true, entries: state.log.slice(1, 1) });
   state.effects.push({ kind: "configuration", configuration, index: 1 });
   state.electionDeadlineMs = state.nowMs;
@@ -55,8 +54,7 @@ export function changeConfiguration(state: RaftState, id: number, change: Config
     state.options.maxPromoteLag,
   );
   if ("code" in next) return refuse(state, id, next.code, next.message);
-  const step = { event: isJoint(next) ? "EnterJoint" : "ChangeConfiguration", configuration: next } as const;
-  appendAndSend(state, next, step, timeMs, () => {
+  appendAndSend(state, next, isJoint(next) ? "EnterJoint" : "ChangeConfiguration", timeMs, () => {
     state.effects.push({ kind: "accepted", proposals: [{ id }], index: state.log.lastIndex, term: state.currentTerm });
   });
 }
@@ -88,18 +86,19 @@ export function leaveJoint(state: RaftState): void {
   if (!isJoint(configuration) || index > state.commitIndex) return;
   if (state.log.termAt(state.commitIndex) !== state.currentTerm) return;
   const { voters, learners } = configuration;
-  appendAndSend(state, { voters, learners }, { event: "LeaveJoint" }, state.ownEntryTimeMs());
+  appendAndSend(state, { voters, learners }, "LeaveJoint", state.ownEntryTimeMs());
 }
 
 function appendAndSend(
   state: RaftState,
   next: Configuration,
-  step: RaftStep,
+  event: "ChangeConfiguration" | "EnterJoint" | "LeaveJoint",
   timeMs: number,
   accept = (): void => {},
 ): void {
   const entries = appendConfiguration(state, next, timeMs);
-  trace(state, step);
+  const members = configurationInForce(state);
+  trace(state, event === "LeaveJoint" ? { event, members } : { event, configuration: members.configuration });
   persist(state, { hardState: false, entries });
   accept();
   state.effects.push({ kind: "configuration", configuration: next, index: state.log.lastIndex });

@@ -45,7 +45,8 @@ export function commitTo(state: RaftState, index: number, traceStep: () => void)
   const entries = state.log.slice(from, state.commitIndex);
   if (entries.at(-1)?.term === state.currentTerm) state.elections.count = 0;
   if (state.role === "Leader") for (const entry of entries) state.uncommittedBytes -= entry.size;
-  state.effects.push({ kind: "apply", entries });
+  const configurations = state.configurations.filter((placed) => placed.index >= from && placed.index <= index);
+  state.effects.push({ kind: "apply", entries, configurations });
   const committed = committedConfiguration(state);
   if (committed.index === before) return;
   state.configurations = state.configurations.filter((placed) => placed.index >= committed.index);

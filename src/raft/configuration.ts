@@ -36,6 +36,12 @@ export interface Configuration {
   readonly outgoing?: readonly Member[];
 }
 
+/** A configuration and the index of its entry. The latest one in the log is in force (dissertation, 4.1). */
+export interface PlacedConfiguration {
+  readonly index: number;
+  readonly configuration: Configuration;
+}
+
 export const noConfiguration: Configuration = { voters: [], learners: [] };
 
 const has = (list: readonly Member[], id: NodeId): boolean => list.some((member) => member.id === id);

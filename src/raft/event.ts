@@ -2,7 +2,7 @@
 
 import type { ErrorCode } from "../base/errors.ts";
 import type { Entry } from "../base/entry.ts";
-import type { AddressChange, Configuration, Member } from "./configuration.ts";
+import type { AddressChange, Configuration, Member, PlacedConfiguration } from "./configuration.ts";
 import type { GroupId, NodeId, RaftMessage, Role } from "./message.ts";
 import type { RaftTrace } from "./trace-event.ts";
 
@@ -85,7 +85,11 @@ export type Effect =
   | PersistEffect
   | { readonly kind: "send"; readonly message: RaftMessage }
   /** These entries are committed; apply them in order. */
-  | { readonly kind: "apply"; readonly entries: readonly Entry[] }
+  | {
+      readonly kind: "apply";
+      readonly entries: readonly Entry[];
+      readonly configurations: readonly PlacedConfiguration[];
+    }
   /**
    * The proposals are in the log: the first at (index, term), the others directly after it. The result of each comes
    * with the `apply` of its index.

@@ -3,6 +3,7 @@
  * applied rows; the leader does not push them.
  */
 
+import { present } from "../base/assert.ts";
 import { commitTo, noteRemoval } from "./commit.ts";
 import { isMember } from "./configuration.ts";
 import type { Snapshot } from "./event.ts";
@@ -10,7 +11,14 @@ import { keepAlive } from "./keep-alive.ts";
 import type { InstallSnapshotRequest, NodeId } from "./message.ts";
 import { follow } from "./follower.ts";
 import { acknowledgeRound, promiseMs, serveAsked } from "./read.ts";
-import { committedConfiguration, persist, recordLeaderContact, sendWhenDurable, trace } from "./state.ts";
+import {
+  committedConfiguration,
+  configurationInForce,
+  persist,
+  recordLeaderContact,
+  sendWhenDurable,
+  trace,
+} from "./state.ts";
 import type { RaftState } from "./state.ts";
 
 export function handleInstallSnapshotRequest(state: RaftState, message: InstallSnapshotRequest): void {
@@ -75,7 +83,7 @@ export function installSnapshot(state: RaftState, snapshot: Snapshot): void {
   if (index <= state.commitIndex) return;
   const { leader } = state;
   if (state.log.termAt(index) === snapshotTerm) {
-    commitTo(state, index, () => trace(state, { event: "InstallSnapshot", index, snapshotTerm, leader }));
+    commitTo(state, index, () => traceInstallation(state, leader));
     acknowledge(state, leader, index, 0);
     return serveAsked(state);
   }
@@ -85,7 +93,7 @@ export function installSnapshot(state: RaftState, snapshot: Snapshot): void {
   state.rowsDurable = index;
   state.trimmedTo = index;
   state.configurations = [{ index: snapshot.configurationIndex, configuration: snapshot.configuration }];
-  trace(state, { event: "InstallSnapshot", index, snapshotTerm, leader });
+  traceInstallation(state, leader);
   persist(state, { hardState: false, snapshot });
   state.effects.push({
     kind: "configuration",
@@ -95,4 +103,10 @@ export function installSnapshot(state: RaftState, snapshot: Snapshot): void {
   acknowledge(state, leader, index, 0);
   serveAsked(state);
   if (wasMember && !isMember(snapshot.configuration, state.self)) noteRemoval(state, snapshot.configurationIndex);
+}
+
+function traceInstallation(state: RaftState, leader: NodeId): void {
+  const { commitIndex: index, log } = state;
+  const snapshotTerm = present(log.termAt(index), "the log has the term of the last committed entry");
+  trace(state, { event: "InstallSnapshot", index, snapshotTerm, leader, members: configurationInForce(state) });
 }

@@ -35,7 +35,7 @@ export function handleRequestVoteRequest(state: RaftState, message: RequestVoteR
     lastLogTermAsked: lastLogTerm,
     transfer,
     ...silence(state),
-    granted,
+    granted: granted && state.votedFor === from,
   });
   if (hardState) persist(state, { hardState: true });
   const { group, self, currentTerm } = state;

@@ -118,7 +118,7 @@ function becomeLeader(state: RaftState): void {
   for (const entry of state.log.slice(state.commitIndex + 1, state.log.lastIndex)) state.uncommittedBytes += entry.size;
   const payload = new TextEncoder().encode(state.self);
   const entries = appendAsLeader(state, [{ kind: "noop", payload }], state.ownEntryTimeMs());
-  trace(state, { event: "BecomeLeader" });
+  trace(state, { event: "BecomeLeader", members: configurationInForce(state) });
   persist(state, { hardState: false, entries });
   announceRole(state);
   // Also learners that take turns should know their leader at once.

@@ -2,7 +2,7 @@
 
 import type { Entry } from "../base/entry.ts";
 import { present } from "../base/assert.ts";
-import type { Configuration, Member } from "./configuration.ts";
+import type { Member, PlacedConfiguration } from "./configuration.ts";
 import { allVoters, configurationOf, isVoter, members } from "./configuration.ts";
 import type { Effect, Snapshot } from "./event.ts";
 import { type LatencyPeak, noLatency } from "./latency-peak.ts";
@@ -69,12 +69,6 @@ export interface PendingWrite {
   readonly lastIndex: number;
   readonly sinceMs: number;
   readonly messages: RaftMessage[];
-}
-
-/** A configuration and the index of its entry. The latest one in the log is in force (dissertation, 4.1). */
-export interface PlacedConfiguration {
-  readonly index: number;
-  readonly configuration: Configuration;
 }
 
 export interface RaftState {
@@ -236,8 +230,10 @@ export function restoreRaft(
 function announceRestart(state: RaftState): void {
   const { votedFor, log, options, nowMs } = state;
   const { electionTimeoutMs } = options;
-  trace(state, { event: "Restart", votedFor, lastLogTerm: log.lastTerm, electionTimeoutMs, localMs: Math.ceil(nowMs) });
-  const { configuration, index } = configurationInForce(state);
+  const placed = configurationInForce(state);
+  const localMs = Math.ceil(nowMs);
+  trace(state, { event: "Restart", votedFor, lastLogTerm: log.lastTerm, electionTimeoutMs, localMs, members: placed });
+  const { configuration, index } = placed;
   state.effects.push({ kind: "configuration", configuration, index });
 }
 

@@ -4,7 +4,7 @@
  */
 
 import type { Entry } from "../base/entry.ts";
-import type { Configuration } from "./configuration.ts";
+import type { Configuration, PlacedConfiguration } from "./configuration.ts";
 import type { NodeId, Role } from "./message.ts";
 
 /** State after the step, which each line contains. */
@@ -15,6 +15,11 @@ export interface TracedState {
   readonly commitIndex: number;
 }
 
+/** The configuration in force after the step. */
+interface WithMembers {
+  readonly members: PlacedConfiguration;
+}
+
 interface FromMessage {
   readonly from: NodeId;
   readonly messageTerm: number;
@@ -22,16 +27,16 @@ interface FromMessage {
 
 export type RaftStep =
   | { readonly event: "Bootstrap"; readonly voters: readonly NodeId[] }
-  | {
+  | ({
       readonly event: "Restart";
       readonly votedFor: NodeId | null;
       readonly lastLogTerm: number;
       readonly electionTimeoutMs: number;
       readonly localMs: number;
-    }
+    } & WithMembers)
   | { readonly event: "BecomePreCandidate" }
   | { readonly event: "Timeout" }
-  | { readonly event: "BecomeLeader" }
+  | ({ readonly event: "BecomeLeader" } & WithMembers)
   | { readonly event: "StepDown"; readonly reason: string }
   /** `localMs`: current time by this node's clock. `heardMs`: time of its last contact with a leader. */
   | ({
@@ -59,7 +64,7 @@ export type RaftStep =
   | ({ readonly event: "HandleRequestVoteResponse"; readonly granted: boolean } & FromMessage)
   | { readonly event: "ClientRequest"; readonly entries: readonly Entry[] }
   | { readonly event: "ChangeConfiguration" | "EnterJoint"; readonly configuration: Configuration }
-  | { readonly event: "LeaveJoint" }
+  | ({ readonly event: "LeaveJoint" } & WithMembers)
   | {
       readonly event: "AppendEntries";
       readonly to: NodeId;
@@ -76,6 +81,8 @@ export type RaftStep =
       readonly leaderCommit: number;
       readonly success: boolean;
       readonly matchIndex: number;
+      /** The configuration in force, if the step has changed it. */
+      readonly members?: PlacedConfiguration;
     } & FromMessage)
   | ({
       readonly event: "HandleAppendEntriesResponse";
@@ -100,12 +107,12 @@ export type RaftStep =
   | { readonly event: "TransferLeadership"; readonly to: NodeId }
   | ({ readonly event: "HandleTimeoutNowRequest" } & FromMessage)
   | { readonly event: "OfferSnapshot"; readonly to: NodeId }
-  | {
+  | ({
       readonly event: "InstallSnapshot";
       readonly index: number;
       readonly snapshotTerm: number;
       readonly leader: NodeId;
-    }
+    } & WithMembers)
   | ({ readonly event: "HandleInstallSnapshotRequest" } & FromMessage)
   | { readonly event: "Removed"; readonly configurationIndex: number };
 

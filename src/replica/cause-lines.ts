@@ -36,8 +36,10 @@ export class CauseLines {
     if (!this.#isTraced) return this.#begin(entry.index, machine);
     const refusal = entry.kind === "vm" ? refusalOf(entry, applied) : undefined;
     if (refusal !== undefined) this.#refusals.push(refusal);
-    for (const write of applied.writes)
-      if (write.table === "lease" && versionOf(write.record) === entry.index) this.#terms.push(termsOf(write.record));
+    for (const { table, key } of applied.writes) {
+      const lease = table === "lease" ? machine.leases.get(key) : undefined;
+      if (lease !== undefined && versionOf(lease) === entry.index) this.#terms.push(termsOf(lease));
+    }
   }
 
   /** The entry that raises the level lists the terms of all leases, because no earlier line has them. */

@@ -7,7 +7,7 @@ import { decodeEnvelope } from "../machine/envelope.ts";
 import type { Command } from "../machine/model/commands.ts";
 import type { Write } from "../machine/model/decision.ts";
 import { isSharedVolumeCommand, isWriterCommand } from "../machine/model/shared-volume-record.ts";
-import { listSharedVolumes } from "../machine/state/shared-volumes.ts";
+import { isConfirmed, listSharedVolumes } from "../machine/state/shared-volumes.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import type { TracedImageChange, TracedPoolChange } from "../trace/traced-image.ts";
 
@@ -17,12 +17,11 @@ export interface CephChanges {
 }
 
 type Cause = Pick<TracedImageChange, "index" | "op" | "node" | "guest">;
-type WriteTo<Table> = Extract<Write, { table: Table }>;
 
 const none: CephChanges = { images: [], pools: [] };
 
-const isOfImage = (write: Write): write is WriteTo<"shared-volume"> => write.table === "shared-volume";
-const isOfPool = (write: Write): write is WriteTo<"shared-pool"> => write.table === "shared-pool";
+const isOfImage = (write: Write): boolean => write.table === "shared-volume";
+const isOfPool = (write: Write): boolean => write.table === "shared-pool";
 
 /** Follows the entries that one replica applies. */
 export class ImageLines {
@@ -37,21 +36,22 @@ export class ImageLines {
     this.#pools = new Set(machine.sharedPools.keys());
   }
 
-  /** Returns what an entry that was just applied has changed. */
-  changesOf(entry: Entry, { writes }: Applied): CephChanges {
+  /** Returns what an entry that was just applied to `machine` has changed. */
+  changesOf(machine: MachineState, entry: Entry, { writes }: Applied): CephChanges {
     if (writes[0]?.table === "kv" || !(writes.some(isOfImage) || writes.some(isOfPool))) return none;
     const envelope = decodeEnvelope(payloadOf(entry));
     assert(!("refused" in envelope), "an entry that has written rows has a command");
     const cause = causeOf(entry.index, envelope.command);
     return {
-      images: writes.filter(isOfImage).map((write) => this.#imageChange(cause, write)),
-      pools: writes.filter(isOfPool).flatMap((write) => this.#poolChange(cause, write)),
+      images: writes.filter(isOfImage).map(({ key }) => this.#imageChange(machine, cause, key)),
+      pools: writes.filter(isOfPool).flatMap(({ key }) => this.#poolChange(machine, cause, key)),
     };
   }
 
-  #imageChange(cause: Cause, { key: image, record }: WriteTo<"shared-volume">): TracedImageChange {
+  #imageChange({ sharedVolumes }: MachineState, cause: Cause, image: string): TracedImageChange {
+    const record = sharedVolumes.get(image);
     const { uuid, pool } = record ?? present(this.#images.get(image), "a row that is deleted has existed");
-    if (record === null) this.#images.delete(image);
+    if (record === undefined) this.#images.delete(image);
     else this.#images.set(image, { uuid, pool });
     return {
       ...cause,
@@ -69,12 +69,12 @@ export class ImageLines {
     };
   }
 
-  /** The command decides, not the row, so that the check finds a pool that a recovery has failed to mark. */
-  #poolChange({ index, op }: Cause, { key: pool, record }: WriteTo<"shared-pool">): readonly TracedPoolChange[] {
+  /** The row alone is not enough: the check must find a pool that a recovery has failed to mark. */
+  #poolChange(machine: MachineState, { index, op }: Cause, pool: string): readonly TracedPoolChange[] {
     const isNew = !this.#pools.has(pool);
-    if (record === null) this.#pools.delete(pool);
-    else this.#pools.add(pool);
-    return isNew || op === "pool-confirm" ? [{ index, pool }] : [];
+    if (machine.sharedPools.has(pool)) this.#pools.add(pool);
+    else this.#pools.delete(pool);
+    return (isNew || op === "pool-confirm") && isConfirmed(machine, pool) ? [{ index, pool }] : [];
   }
 }
 

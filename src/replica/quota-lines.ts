@@ -41,15 +41,16 @@ export class QuotaLines {
     if (writes[0]?.table === "kv") return none;
     const changes = writes.flatMap((write): readonly Change[] => {
       if (write.table === "project") return [{ project: write.key }];
-      return write.table === "vm" ? this.#vmChange(write) : none;
+      return write.table === "vm" ? this.#vmChange(machine, write) : none;
     });
     if (levelOf(machine) < quotaTraceLevel) return none;
     return changes.map((change) => ({ index, ...change, limits: limitsOf(machine, change.project) }));
   }
 
-  #vmChange({ key: vm, formerKey = vm, record }: Extract<Write, { table: "vm" }>): readonly Change[] {
+  #vmChange({ vms }: MachineState, { key: vm, formerKey = vm }: Extract<Write, { table: "vm" }>): readonly Change[] {
     const before = this.#members.get(formerKey);
-    const after = record === null ? undefined : memberOf(record);
+    const record = vms.get(vm);
+    const after = record === undefined ? undefined : memberOf(record);
     this.#members.delete(formerKey);
     if (after === undefined)
       return before === undefined ? none : [{ project: "", vm, uuid: before.uuid, share: noUsage }];

@@ -12,10 +12,10 @@ import { digest, rowsOf, stateFromRows, type MachineState } from "../machine/sta
 import type { Configuration, Member } from "../raft/configuration.ts";
 import { configurationOf } from "../raft/configuration.ts";
 import type { Row, StoredGroup, AppliedState, HardState } from "../storage/storage.ts";
-import type { TraceEvent } from "../trace/event.ts";
+import type { TracedConsensus, TracedRecovery } from "../trace/event.ts";
 import { leaderOf, placedMembers } from "./group-entry.ts";
 import { tracedTerms } from "./cause-lines.ts";
-import { tracedLevel } from "./level-lines.ts";
+import { tracedLevel, tracesEvidence } from "./level-lines.ts";
 import { tracedFounding } from "./shard-lines.ts";
 import { recoveredVms, tracedLeases, tracedOffers } from "./traced.ts";
 
@@ -34,6 +34,8 @@ export interface RecoveryState {
   /** The replicated state after the last entry. */
   readonly machine: MachineState;
   readonly members: readonly PlacedMember[];
+  /** The last index and the digest of this group alone. They stay if the keys of shards are merged into `machine`. */
+  readonly own: { readonly index: number; readonly digest: string };
 }
 
 /** Computes the state of a stored group, with all entries of its log applied. `machine`: the state of its rows. */
@@ -64,6 +66,7 @@ export function recoveryStateOf(stored: StoredGroup, machine = stateFromRows(sto
     configurationIndex,
     machine,
     members: placedMembers(configuration),
+    own: { index: lastIndex, digest: digest(machine) },
   };
 }
 
@@ -76,7 +79,7 @@ function applyEntry(machine: MachineState, entry: Entry, before: Configuration):
 
 /** The new group: the first line of its trace, and the data that must become durable atomically. */
 export interface Foundation {
-  readonly event: TraceEvent;
+  readonly event: TracedRecovery & TracedConsensus;
   readonly hardState: HardState;
   readonly applied: AppliedState;
   readonly rows: Iterable<Row>;
@@ -97,7 +100,8 @@ export function foundCluster(
   const { id, name, address } = self;
   const lost = { epoch: lostEpoch, appliedIndex };
   applyRecovery(machine, { index: lastIndex + 1, timeMs }, epoch, members, { id, name, address, role: "voter" }, lost);
-  return foundGroup(stored, self, epoch);
+  const foundation = foundGroup(stored, self, epoch);
+  return tracesEvidence(machine) ? { ...foundation, event: { ...foundation.event, former: stored.own } } : foundation;
 }
 
 /**

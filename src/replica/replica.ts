@@ -36,7 +36,7 @@ import { refusedId } from "./used-ids.ts";
 import { levelIn } from "./entry-level.ts";
 import { leaderOf, placedMembers } from "./group-entry.ts";
 import { isCalm, resumption } from "./resumption.ts";
-import { configurationsIn, tracedLeases, tracedStep, tracedVms } from "./traced.ts";
+import { tracedLeases, tracedMembers, tracedStep, tracedVms } from "./traced.ts";
 import { ImageLines } from "./image-lines.ts";
 import { QuotaLines } from "./quota-lines.ts";
 import { ShardLines } from "./shard-lines.ts";
@@ -76,6 +76,7 @@ export class Replica {
   #fetched: FetchedSnapshot | null = null;
   #outputs: Output[] = [];
   #usersChanged = false;
+  #isRemoved = false;
   /** Workers that should get the latest entries without waiting for their turn. */
   #concerned: ReadonlySet<string> = new Set();
   /** Number of trace files when the state was traced last. */
@@ -149,6 +150,11 @@ export class Replica {
    */
   onEvents(listener: () => void): void {
     this.#eventListener = listener;
+  }
+
+  /** Whether this node knows that it was removed. That is true before the caller gets any output of the same step. */
+  get isRemoved(): boolean {
+    return this.#isRemoved || this.#machine.former.has(this.raft.self);
   }
 
   get appliedIndex(): number {
@@ -262,13 +268,13 @@ export class Replica {
   #carryOutOne(effect: Effect, nowMs: number): void {
     switch (effect.kind) {
       case "trace":
-        return this.#append(tracedStep(effect.event));
+        return this.#append(tracedStep(effect.event, this.#machine));
       case "persist":
         return this.#persist(effect);
       case "send":
         return void this.#outputs.push({ kind: "send", message: effect.message, clock: this.#trace.clock });
       case "apply":
-        return this.#apply(effect.entries, nowMs);
+        return this.#apply(effect, nowMs);
       case "accepted":
         return this.#waiters.add(effect);
       case "read-ready":
@@ -276,12 +282,14 @@ export class Replica {
         return this.#answerReads();
       case "trim":
         return this.#write.addTrim(effect.index);
+      case "removed":
+        this.#isRemoved = true;
+        return void this.#outputs.push(effect);
       case "refused":
       case "transferred":
       case "role":
       case "configuration":
       case "fetch-snapshot":
-      case "removed":
         return void this.#outputs.push(effect);
       default:
         return unreachable(effect);
@@ -324,7 +332,7 @@ export class Replica {
     for (const id of this.#waiters.drop(from, to)) this.#outputs.push({ kind: "lost", id, replaced });
   }
 
-  #apply(entries: readonly Entry[], nowMs: number): void {
+  #apply({ entries, configurations }: Extract<Effect, { kind: "apply" }>, nowMs: number): void {
     const traced = new AppliedLine(this.#machine);
     const rows: RowChange[] = [];
     for (const entry of entries) {
@@ -343,7 +351,7 @@ export class Replica {
     const { index } = this.#applied;
     this.#unread.add(rows, index);
     this.#unread.leave(this.raft.log.startIndex);
-    this.#append(traced.line(index, configurationsIn(entries)));
+    this.#append(traced.line(index, configurations.map(tracedMembers)));
     // The line lacks changes of settings and disks, but a running guest may have to get them.
     const vmsChanged = traced.vmsChanged || rows.some(({ table }) => table === "vm" || table.startsWith("shared-"));
     this.#outputs.push({ kind: "applied", index, vmsChanged, usersChanged: this.#usersChanged });
@@ -381,7 +389,7 @@ export class Replica {
     traced.addCauses(entry, applied, this.#machine);
     traced.addLevel(index, this.#machine);
     traced.addQuotas(this.#quotaLines.changesOf(this.#machine, index, applied));
-    const changesImage = traced.addImages(this.#imageLines.changesOf(entry, applied));
+    const changesImage = traced.addImages(this.#imageLines.changesOf(this.#machine, entry, applied));
     if (id !== undefined && mine) this.#outputs.push({ kind: "replied", id, reply: applied.reply });
     return traced.addDisks(index, applied) || changesImage || changed;
   }

@@ -9,7 +9,7 @@ import type { TraceEvent } from "../trace/event.ts";
 import { tracedTerms } from "./cause-lines.ts";
 import { tracedLevel } from "./level-lines.ts";
 import { tracedShard } from "./shard-lines.ts";
-import { recoveredVms, tracedConfiguration, tracedEntries, tracedLeases, tracedOffers } from "./traced.ts";
+import { recoveredVms, tracedEntries, tracedLeases, tracedMembers, tracedOffers } from "./traced.ts";
 
 /** Returns whether no write, read, election or transfer is in progress, and everything committed is applied. */
 export function isCalm(raft: RaftState, appliedIndex: number): boolean {
@@ -22,7 +22,6 @@ export function isCalm(raft: RaftState, appliedIndex: number): boolean {
 /** Returns the line. Everything that is committed must be applied to `machine`. */
 export function resumption(raft: RaftState, machine: MachineState): TraceEvent {
   const { log, commitIndex, role } = raft;
-  const { index, configuration } = committedConfiguration(raft);
   return {
     event: "Resume",
     term: raft.currentTerm,
@@ -33,7 +32,7 @@ export function resumption(raft: RaftState, machine: MachineState): TraceEvent {
     leader: raft.leader ?? "",
     commitTerm: log.termAt(commitIndex) ?? 0,
     entries: log.lastIndex === commitIndex ? [] : tracedEntries(log.slice(commitIndex + 1, log.lastIndex)),
-    configuration: { index, ...tracedConfiguration(configuration) },
+    configuration: tracedMembers(committedConfiguration(raft)),
     electionTimeoutMs: raft.options.electionTimeoutMs,
     heardMs: Math.ceil(raft.heardLeaderMs),
     promisedMs: Math.ceil(raft.promisedUntilMs),

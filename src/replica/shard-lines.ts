@@ -64,18 +64,24 @@ function stepOf(machine: MachineState, command: Command, index: number): TracedS
   switch (command.kind) {
     case "shard-found":
       return { event: "ClaimShard", index, shard: command.shard, child: getShard(machine, command.shard)?.group ?? "" };
-    case "shard-open":
-      return { event: "OpenShard", index, child: command.group, opened: command.opened };
+    case "shard-open": {
+      const { group, indexes } = getShard(machine, command.shard) ?? {};
+      return { event: "OpenShard", index, child: group ?? "", opened: indexes?.opened ?? 0 };
+    }
     case "shard-recover":
       return { event: "RecoverShard", index, shard: command.shard };
     case "shard-part":
-      return { event: "PartKeys", index, shard: command.count, sessions: sessionsOf(machine) };
-    case "shard-drop":
-      return { event: "DropKeys", index, shard: command.count };
+      return { event: "PartKeys", index, shard: shareOf(machine)?.count ?? 0, sessions: sessionsOf(machine) };
+    case "shard-drop": {
+      const { dropping, dropped = 0 } = shareOf(machine) ?? {};
+      return { event: "DropKeys", index, shard: dropping?.count ?? dropped };
+    }
     case "batch-begin":
-      return { event: "BeginBatch", index, slots: slotsOf(machine, command.operations) };
-    case "batch-lock":
-      return { event: "LockKeys", index, batch: command.id, slots: slotsOf(machine, command.operations) };
+      return { event: "BeginBatch", index, slots: slotsOf(machine, getBatch(machine, index)?.operations ?? []) };
+    case "batch-lock": {
+      const locked = command.operations.filter(({ key }) => machine.locks.get(key) === command.id);
+      return { event: "LockKeys", index, batch: command.id, slots: slotsOf(machine, locked) };
+    }
     case "batch-decide": {
       const isCommitted = getBatch(machine, command.id)?.outcome?.is === "committed";
       return { event: isCommitted ? "CommitBatch" : "AbortBatch", index, batch: command.id };

@@ -13,7 +13,7 @@ import { listLeases, listVms, listWorkers } from "../machine/state/query.ts";
 import { neededSize } from "../machine/model/vm-size.ts";
 import { startWithinMs } from "../machine/model/reservation.ts";
 import type { Command } from "../machine/model/commands.ts";
-import type { Configuration, Member } from "../raft/configuration.ts";
+import type { Configuration, Member, PlacedConfiguration } from "../raft/configuration.ts";
 import { configurationOf } from "../raft/configuration.ts";
 import type { RaftTrace } from "../raft/trace-event.ts";
 import type {
@@ -21,6 +21,7 @@ import type {
   TracedEntries,
   TraceEvent,
   TracedLease,
+  TracedMembers,
   TracedMove,
   TracedRoomChange,
   TracedSize,
@@ -29,16 +30,17 @@ import type {
   TracedVmCommand,
 } from "../trace/event.ts";
 import { type Claims, claimsOf } from "../machine/model/vm-claims.ts";
+import { tracesEvidence } from "./level-lines.ts";
 
 const noCommand = { vm: "", uuid: "", node: "", start: false, generation: 0, observed: "" };
 
 /** Returns the ids of members, sorted. */
-export function idsOf(list: readonly Member[]): readonly string[] {
+function idsOf(list: readonly Member[]): readonly string[] {
   return list.map((member) => member.id).sort();
 }
 
 /** Returns the ids of a configuration's members. The outgoing voters are included only for a joint configuration. */
-export function tracedConfiguration({ voters, learners, outgoing }: Configuration): TracedConfiguration {
+function tracedConfiguration({ voters, learners, outgoing }: Configuration): TracedConfiguration {
   return {
     voters: idsOf(voters),
     learners: idsOf(learners),
@@ -46,23 +48,31 @@ export function tracedConfiguration({ voters, learners, outgoing }: Configuratio
   };
 }
 
-export function configurationsIn(entries: readonly Entry[]) {
-  return entries
-    .filter((entry) => entry.kind === "configuration")
-    .map((entry) => {
-      return { index: entry.index, ...tracedConfiguration(configurationOf(entry)) };
-    });
+/** Returns a configuration that this node uses, with the index of its entry. */
+export function tracedMembers({ index, configuration }: PlacedConfiguration): TracedMembers {
+  return { index, ...tracedConfiguration(configuration) };
 }
 
-/** Returns the trace line for a step of consensus. */
-export function tracedStep(step: RaftTrace): TraceEvent {
+/** Returns the trace line for a step of consensus. `machine` has the level, which decides about the field `members`. */
+export function tracedStep(step: RaftTrace, machine: MachineState): TraceEvent {
   switch (step.event) {
-    case "Restart":
-      return { ...step, votedFor: step.votedFor ?? "" };
+    case "Restart": {
+      const { members, ...rest } = step;
+      return { ...rest, votedFor: step.votedFor ?? "", ...membersInUse(members, machine) };
+    }
+    case "BecomeLeader":
+    case "LeaveJoint":
+    case "InstallSnapshot": {
+      const { members, ...rest } = step;
+      return { ...rest, ...membersInUse(members, machine) };
+    }
     case "ClientRequest":
     case "AppendEntries":
-    case "HandleAppendEntriesRequest":
       return { ...step, entries: tracedEntries(step.entries) };
+    case "HandleAppendEntriesRequest": {
+      const { members, ...rest } = step;
+      return { ...rest, entries: tracedEntries(step.entries), ...membersInUse(members, machine) };
+    }
     case "ChangeConfiguration":
     case "EnterJoint": {
       const { configuration, ...rest } = step;
@@ -71,6 +81,10 @@ export function tracedStep(step: RaftTrace): TraceEvent {
     default:
       return step;
   }
+}
+
+function membersInUse(members: PlacedConfiguration | undefined, machine: MachineState): { members?: TracedMembers } {
+  return members !== undefined && tracesEvidence(machine) ? { members: tracedMembers(members) } : {};
 }
 
 /**

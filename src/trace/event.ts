@@ -35,6 +35,14 @@ export interface TracedConfiguration {
   readonly outgoing?: readonly string[];
 }
 
+/** A configuration as a node uses it, with the index of its entry. */
+export type TracedMembers = { readonly index: number } & TracedConfiguration;
+
+/** From level 8 on: the configuration in force after the step. */
+interface MembersInUse {
+  readonly members?: TracedMembers;
+}
+
 /** Log entries. Consecutive ordinary commands are combined. `count` is 1 for all other kinds. */
 export type TracedEntries =
   | { readonly kind: "command"; readonly term: number; readonly count: number }
@@ -164,6 +172,8 @@ export interface TracedRecovery {
   /** The level of the group. From level 8 on, every line with the whole state has it. */
   readonly level?: number;
   readonly offers?: readonly { readonly node: string; readonly cpus: number; readonly memoryMib: number }[];
+  /** From level 8 on, except in a shard: the last entry that the node had, and the digest of the state after it. */
+  readonly former?: { readonly index: number; readonly digest: string };
   /** Only for a shard: its number, and what it has. */
   readonly shard?: number;
   readonly share?: TracedShare;
@@ -183,7 +193,7 @@ export interface TracedResumption {
   /** The entries after `commitIndex`. */
   readonly entries: readonly TracedEntries[];
   /** The committed configuration. */
-  readonly configuration: { readonly index: number } & TracedConfiguration;
+  readonly configuration: TracedMembers;
   /** By this node's clock; see `HandlePreVoteRequest`. */
   readonly electionTimeoutMs: number;
   readonly heardMs: number;
@@ -209,14 +219,15 @@ export type TracedRaftStep =
   | { readonly event: "Bootstrap"; readonly voters: readonly string[] }
   | TracedRecovery
   | TracedResumption
-  | {
+  | ({
       readonly event: "Restart";
       readonly votedFor: string;
       readonly lastLogTerm: number;
       readonly electionTimeoutMs: number;
       readonly localMs: number;
-    }
-  | { readonly event: "BecomePreCandidate" | "Timeout" | "BecomeLeader" | "AdvanceCommitIndex" | "LeaveJoint" }
+    } & MembersInUse)
+  | { readonly event: "BecomePreCandidate" | "Timeout" | "AdvanceCommitIndex" }
+  | ({ readonly event: "BecomeLeader" | "LeaveJoint" } & MembersInUse)
   | { readonly event: "StepDown"; readonly reason: string }
   | ({
       readonly event: "HandlePreVoteRequest";
@@ -266,6 +277,8 @@ export type TracedRaftStep =
       readonly leaderCommit: number;
       readonly success: boolean;
       readonly matchIndex: number;
+      /** From level 8 on: the configuration in force, if the entries have changed it. */
+      readonly members?: TracedMembers;
     } & Received)
   | ({
       readonly event: "HandleAppendEntriesResponse";
@@ -286,12 +299,12 @@ export type TracedRaftStep =
   | { readonly event: "ServeLeaseRead"; readonly round: number; readonly localMs: number; readonly driftPpm: number }
   | ({ readonly event: "ServeForwardedRead"; readonly round: number; readonly index: number } & Received)
   | ({ readonly event: "HandleTimeoutNowRequest" | "HandleInstallSnapshotRequest" } & Received)
-  | {
+  | ({
       readonly event: "InstallSnapshot";
       readonly index: number;
       readonly snapshotTerm: number;
       readonly leader: string;
-    }
+    } & MembersInUse)
   | { readonly event: "Removed"; readonly configurationIndex: number };
 
 /** The steps of `spec/Cluster.tla`: what a node applies, and what its executor does with VMs. */
@@ -324,8 +337,8 @@ export type TracedClusterStep =
       readonly leaseTerms?: readonly TracedTerms[];
       /** Index of the entry that has brought the group to level 8. */
       readonly evidenceSince?: number;
-      /** The configuration entries among the applied ones, as the daemon reports them. */
-      readonly configurations: readonly ({ readonly index: number } & TracedConfiguration)[];
+      /** The configurations that the applied entries have set, as consensus has them. */
+      readonly configurations: readonly TracedMembers[];
     }
   /** A snapshot has replaced the replicated state. `vms` contains all VM records in it. */
   | {

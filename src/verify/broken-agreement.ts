@@ -2,6 +2,7 @@
 
 import { FunctionValue, type Value } from "../tla/values/value-kinds.ts";
 import type { TracedConfiguration, TraceLine } from "../trace/event.ts";
+import { membership } from "./broken-membership.ts";
 import { elements, type Facts, field } from "./state-facts.ts";
 import type { BrokenLaw } from "./verdict.ts";
 
@@ -30,8 +31,6 @@ export function brokenAgreement(line: TraceLine, facts: Facts, conjunct: string)
       return undefined;
   }
 }
-
-const membership = (facts: string): BrokenLaw => ({ law: "MembershipAgreedAfterRemove", facts });
 
 const parts = ["voters", "learners", "outgoing"] as const;
 const isConfiguration = (entry: Value | undefined): boolean => field(entry, "kind") === "configuration";

@@ -35,6 +35,8 @@ export function brokenImageLaw(line: TraceLine, conjunct: string): BrokenLaw | u
     return { law: "OneWriter", facts: `${node} opens ${image} before the log has the writers in its metadata` };
   if (conjunct.includes("AddressIsCommitted"))
     return { law: "OneWriter", facts: `${node} lets a process write ${image} without a committed address` };
+  if (conjunct.includes("HasClosedImage"))
+    return { law: "OneWriter", facts: `${node} says that a guest has closed ${image}, although it runs or was killed` };
   if (conjunct.includes("MayFence"))
     return { law: "OwnerIsNotFenced", facts: `${node} blocks a writer of ${image}, and no entry gives it that right` };
   if (/EntryAllows|HasRow/.test(conjunct))

@@ -7,6 +7,7 @@ import { brokenAgreement } from "./broken-agreement.ts";
 import { brokenDiskLaw } from "./broken-disk-law.ts";
 import { brokenGuard } from "./broken-guard.ts";
 import { brokenImageLaw } from "./broken-image-law.ts";
+import { brokenMembership } from "./broken-membership.ts";
 import { Facts, field } from "./state-facts.ts";
 
 /**
@@ -17,7 +18,10 @@ import { Facts, field } from "./state-facts.ts";
  */
 export function brokenLaw(line: TraceLine, state: State, conjunct = ""): BrokenLaw | undefined {
   const ofGuard =
-    brokenImageLaw(line, conjunct) ?? brokenDiskLaw(line, conjunct) ?? brokenGuard(line, new Facts(state), conjunct);
+    brokenMembership(line, conjunct) ??
+    brokenImageLaw(line, conjunct) ??
+    brokenDiskLaw(line, conjunct) ??
+    brokenGuard(line, new Facts(state), conjunct);
   // The state of a shard counts indexes from its founding, so its facts do not fit those of the line.
   if (ofGuard !== undefined || isShard(line.group)) return ofGuard;
   const noQuorum = conjunct.includes("IsQuorum(");

@@ -87,6 +87,13 @@ const ofConsensus: Readonly<Record<string, LawEntry>> = {
     events: [],
     needs: "origin",
   },
+  // `former-epoch.ts` counts its comparisons.
+  RecoveryKeepsCommitted: {
+    words: "a recovery keeps what its node had committed",
+    steps: ["recovery", "recoveries"],
+    events: [],
+    needs: "removed",
+  },
 };
 
 const ofVms: Readonly<Record<string, LawEntry>> = {

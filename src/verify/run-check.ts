@@ -13,6 +13,7 @@ import { EpochOverlap, type Overlap, overlapAdvice } from "./epoch-overlap.ts";
 import { contextLine, Examination } from "./examination.ts";
 import { explanationOf } from "./explanation.ts";
 import { type Stop, verdictOf } from "./finding.ts";
+import { compareWithFormerEpoch } from "./former-epoch.ts";
 import { GroupChecker } from "./group-checker.ts";
 import { KnownGaps } from "./known-gaps.ts";
 import { LateLines } from "./late-lines.ts";
@@ -276,6 +277,8 @@ function checkLine(
     examination.remember(placed, undefined);
     return undefined;
   }
+  const former = compareWithFormerEpoch(line, groupCheckers.all, examination.coverage);
+  if (former !== undefined) return { ...former, placed };
   const checker = groupCheckers.checkerOf(line.group);
   if (checker !== undefined) {
     const before = checker.frontier[0];
@@ -317,6 +320,10 @@ class GroupCheckers {
     return new Map(
       [...this.#checkers].flatMap(([group, checker]) => (checker === undefined ? [] : [[group, checker.frontier]])),
     );
+  }
+
+  get all(): ReadonlyMap<string, GroupChecker | undefined> {
+    return this.#checkers;
   }
 
   change(next: (state: State) => State): void {

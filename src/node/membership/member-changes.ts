@@ -12,7 +12,7 @@ import type { ConfigurationChange } from "../../raft/event.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { nextConfiguration } from "../../raft/next-configuration.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
-import type { PlacedConfiguration } from "../../raft/state.ts";
+import type { PlacedConfiguration } from "../../raft/configuration.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type { Clock } from "../../shell/ports.ts";
 import { refuseOccupied, requireFailed } from "./occupied-worker.ts";

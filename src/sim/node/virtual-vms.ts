@@ -49,7 +49,7 @@ export class VirtualVms implements MachineVms {
       trace: (line) => node.record(line),
       noteRequest: (request) => void (request.kind === "submit" && node.host.checkReport(request.command)),
       clock: () => planted?.workerClockMs?.(node) ?? node.clock.localMs(),
-      mayRun: () => node.parts?.leases?.mayRun() ?? true,
+      mayRun: () => (node.parts?.leases?.mayRun() ?? true) && !replica.isRemoved,
       fail: (error) => {
         throw error;
       },

@@ -9,6 +9,7 @@ import type { Frontiers } from "../continuation.ts";
 import type { StepCounter } from "../coverage.ts";
 import type { Examination } from "../examination.ts";
 import type { Stop } from "../finding.ts";
+import { compareWithFormerEpoch } from "../former-epoch.ts";
 import { GroupChecker } from "../group-checker.ts";
 import { LateLines } from "../late-lines.ts";
 import { Laws } from "../laws.ts";
@@ -201,6 +202,8 @@ export class StreamChecker {
       examination.remember(placed, undefined);
       return undefined;
     }
+    const former = compareWithFormerEpoch(line, this.#groups, examination.coverage);
+    if (former !== undefined) return { ...former, placed };
     const checker = this.#checkerOf(line.group);
     const [before] = checker.frontier;
     const value = fromJson(line);

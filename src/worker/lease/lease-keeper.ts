@@ -46,6 +46,11 @@ export class LeaseKeeper {
     this.#wanted = true;
   }
 
+  /** The epoch of the lease that this worker holds; 0: none. */
+  get heldEpoch(): number {
+    return this.#holding;
+  }
+
   /** When the lease ends. */
   get untilMs(): number {
     return this.#untilMs;

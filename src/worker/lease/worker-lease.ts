@@ -258,7 +258,8 @@ export class WorkerLease {
     const isNew = this.#keeper.granted(epoch, sentMs, view.nowMs, question.leaseMs);
     if (isNew) {
       this.#isEndLogged = false;
-      effects.push({ kind: "trace", step: { event: "HoldLease", epoch } }, log("info", "the lease is held", { epoch }));
+      const step = { event: "HoldLease", epoch: this.#keeper.heldEpoch } as const;
+      effects.push({ kind: "trace", step }, log("info", "the lease is held", { epoch }));
     }
     if (!this.mayRun(view)) return effects;
     effects.push({ kind: "set-deadline", untilMs: this.untilMs });

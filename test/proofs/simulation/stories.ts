@@ -239,6 +239,19 @@ function* leaseReads(it: Narrator): Steps {
   yield 1_500;
 }
 
+/** A joint change replaces the leader and a follower. Then the owner of a VM is removed while it is cut off. */
+function* members(it: Narrator): Steps {
+  const { operator, newNode } = it.parts;
+  yield* it.start();
+  operator.enqueueReplacement([it.leader.id, it.other.id], [newNode(), newNode()]);
+  yield* it.until(() => operator.idle);
+  const repair = it.isolate(it.owner);
+  operator.enqueueRemoval(it.owner.id);
+  yield* it.until(() => operator.idle);
+  repair();
+  yield* it.until(() => it.owner.state === "removed");
+}
+
 export const stories = {
   requests: { steps: requests },
   refusals: { steps: refusals },
@@ -251,6 +264,7 @@ export const stories = {
   recovery: { steps: recovery, options: { networkShare: 1 } },
   "ceph-writers": { steps: cephWriters },
   "ceph-recovery": { steps: cephRecovery },
+  members: { steps: members },
   assertion: { steps: assertion },
   overdue: { steps: suspendedMachine },
   "lease-reads": {

@@ -5,6 +5,8 @@
  *
  * `field` changes a field and `omit` leaves it out. `hidden` drops, repeats or swaps lines, and numbers them anew. `all`
  * makes the edit in all lines that say the same; for an item of a list, the name then has no event.
+ *
+ * A reason that says what the check refuses needs a lie in `harmless-limits.ts`.
  */
 
 import type { AcceptedDamage } from "../../unit/verify/damage.ts";
@@ -37,7 +39,7 @@ const askedFor =
 const ownChoice =
   "cannot be seen: the state chooses the value, no command has it, and all nodes agree; a value that breaks a law is refused";
 const foundingState =
-  "cannot be seen: a recovery begins a run, and no line says what came before; later lines are held to this state";
+  "cannot be seen in a shard, which no line precedes, or in a value that the former epoch does not compare; later lines are held to this state";
 const ofProjects =
   "cannot be seen: no line has the commands about projects, so the limits and shares on which all nodes agree are believed; a share beyond the limit that it names is refused";
 const onlyForbids =
@@ -60,7 +62,7 @@ function each(edit: string, ...fields: readonly string[]): readonly string[] {
 const amounts = ["cpus", "memoryMib", "diskMib", "vms"];
 
 /** Reasons by kind, event and field. Damages with `same` lead to exactly the same state as the original trace. */
-const reasons: Readonly<Record<string, string>> = {
+export const reasons: Readonly<Record<string, string>> = {
   "hidden drop AppendEntries": sentAndLost,
   "field AppendEntries.to": sentAndLost,
   "field AppendEntries.prevLogIndex": `${sentAndLost}; the entries are still those of the leader's log`,
@@ -89,7 +91,7 @@ const reasons: Readonly<Record<string, string>> = {
   "field HandleRequestVoteResponse.from": otherMessage,
 
   "field HandleAppendEntriesRequest.matchIndex":
-    "of a refusal it is a hint where to try next; the leader probes from there, and any smaller index than the one refused will do",
+    "of a refusal it is a hint where to try next; the leader probes from there, and any index below `prevLogIndex` will do",
   "field HandlePreVoteRequest.granted":
     "a pre-vote may be refused at any time, for a leader may be heard; it promises nothing. To grant one that must be refused is refused",
 
@@ -110,7 +112,7 @@ const reasons: Readonly<Record<string, string>> = {
   "hidden drop Persist":
     "what it made durable becomes so with the next one, or is found by the next Restart; an answer that rested on it meanwhile would be refused where it is received",
   "hidden drop Removed":
-    "a node may learn that it was removed, or not; it changes no state, and what a removed node must not do is refused at those lines",
+    "a node may learn that it was removed, or not; a leader that goes on, and a VM that starts on a removed node, are refused at their own lines",
   "drop Removed": lastLine,
   "drop HandleRequestVoteRequest": `${lastLine}; ${receivedLater}`,
   "field Removed.configurationIndex":
@@ -154,7 +156,7 @@ const reasons: Readonly<Record<string, string>> = {
     "a leader is held to the longer time before it takes a start back; a shorter one than the create has told is refused",
   "field Resume.round": `${repeated}; only a leader has a round`,
   "field Trim.index":
-    "it says which entries the node no longer needs: when all nodes say so, the check forgets them, and refuses lines that refer to them",
+    "it says which entries the node no longer needs: when all nodes say so, the check forgets them; a restart with older rows is refused",
 
   "drop AcknowledgeRound": lastLine,
   "drop StepDown": lastLine,
@@ -162,7 +164,7 @@ const reasons: Readonly<Record<string, string>> = {
   "hidden drop HoldLease":
     "no line follows for which the worker must hold its lease, or which says that it does: to launch or resume a VM, to report of one, or to lose the lease is refused without the line",
   "hidden drop LoseLease":
-    "no process was left under the lease, and none is launched before the worker holds it again: one that still runs when the lease expires is refused",
+    "no process was left under the lease, and none is launched before the worker holds it again: a worker that asks for another lease while one runs is refused",
   "field ExpireLease.silentMs": waitedEnough,
   "field ExpireLease.failoverAfterMs": waitedEnough,
   "field ExpireLease.leaseMs": waitedEnough,

@@ -4,82 +4,10 @@ import { encodeEnvelope } from "../../../src/machine/envelope.ts";
 import { newestLevel } from "../../../src/machine/model/level.ts";
 import { kvGet } from "../../../src/machine/state/query.ts";
 import { digest } from "../../../src/machine/state/state.ts";
-import { seededRandom } from "../../../src/raft/random.ts";
-import { type RaftOptions, defaultRaftOptions } from "../../../src/raft/state.ts";
-import type { StartedWrite } from "../../../src/replica/pending-write.ts";
-import { Replica } from "../../../src/replica/replica.ts";
-import type { Output } from "../../../src/replica/replica.ts";
-import { Disk } from "../../../src/sim/disk/disk.ts";
-import { MemoryTrace } from "../../../src/sim/node/memory-trace.ts";
+import { defaultRaftOptions } from "../../../src/raft/state.ts";
 import { create, worker } from "../machine/machine-log.ts";
 import { entry, group, member } from "../raft/member.ts";
-
-/** A single node with a disk that writes at once. */
-class OneNode {
-  readonly disk = new Disk();
-  readonly trace = new MemoryTrace({ node: "a", name: "a", cluster: "c" });
-  nowMs = 1_000;
-  incarnation = 0;
-  replica: Replica;
-  outputs: Output[] = [];
-  flushTrace = (): void => {};
-  readonly #options: Partial<RaftOptions>;
-
-  constructor(options: Partial<RaftOptions> = {}) {
-    this.#options = options;
-    this.replica = this.restart();
-  }
-
-  restart(): Replica {
-    this.incarnation += 1;
-    const trace = this.trace.open(this.incarnation, 0, (event) => event);
-    this.flushTrace = () => trace.flush();
-    const rows = { maxRows: 100, maxDelayMs: 50 };
-    const stored = this.disk.load();
-    this.replica = new Replica({
-      group,
-      self: "a",
-      raft: { ...defaultRaftOptions, ...this.#options },
-      rows,
-      random: seededRandom(1),
-      trace,
-      stored,
-      nowMs: this.nowMs,
-    });
-    return this.replica;
-  }
-
-  handle(event: Parameters<Replica["handle"]>[0]): void {
-    this.outputs.push(...this.replica.handle(event, this.nowMs));
-    this.write();
-  }
-
-  write(): void {
-    for (let taken = this.startNext(); taken !== undefined; taken = this.startNext()) {
-      this.disk.commit(taken.write);
-      this.outputs.push(...this.replica.written(taken, this.nowMs));
-    }
-  }
-
-  startNext(): StartedWrite | undefined {
-    return this.replica.startWrite(this.nowMs) ?? this.replica.startRows(this.nowMs);
-  }
-
-  becomeLeader(): void {
-    this.handle({ kind: "bootstrap", member: member("a"), timeMs: 1 });
-    for (let times = 0; times < 3; times += 1) this.wait(700);
-  }
-
-  wait(ms: number): void {
-    this.nowMs += ms;
-    this.handle({ kind: "tick" });
-  }
-
-  propose(id: number, command: object, kind: "command" | "vm" = "command"): void {
-    const payload = encodeEnvelope({ client: "t", sequence: id, acknowledged: 1, command } as never);
-    this.handle({ kind: "propose", proposals: [{ id, kind, payload }], timeMs: 5 });
-  }
-}
+import { OneNode } from "./one-node.ts";
 
 describe("a replica", () => {
   test("answers a proposal with the result of its entry after the commit", () => {

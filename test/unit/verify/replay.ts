@@ -11,6 +11,7 @@ import type { LineSource, PlacedLine } from "../../../src/trace/reader.ts";
 import { lineProblem } from "../../../src/trace/schema.ts";
 import type { State } from "../../../src/tla/search/state.ts";
 import { fromJson, setOf, type Value } from "../../../src/tla/values/values.ts";
+import { compareWithFormerEpoch } from "../../../src/verify/former-epoch.ts";
 import { GroupChecker } from "../../../src/verify/group-checker.ts";
 import { Laws } from "../../../src/verify/laws.ts";
 import { loadTraceSpecification } from "../../../src/verify/load-specification.ts";
@@ -111,12 +112,20 @@ export class Replay {
   #step(before: Frontiers, line: Line): Frontiers | "rejected" | "undecided" {
     if (line.event === "Header") return before;
     const group = line["group"] as string;
+    if (line.event === "Recover" && this.#losesState(before, line)) return "rejected";
     const checker = new GroupChecker(this.#specification, this.#laws, bound, before.get(group));
     let value = this.#values.get(line);
     if (value === undefined) this.#values.set(line, (value = fromJson(line)));
     const objection = checker.check(value);
     if (objection !== undefined) return objection.kind === "undecided" ? "undecided" : "rejected";
     return new Map(before).set(group, checker.frontier);
+  }
+
+  #losesState(before: Frontiers, recovery: Line): boolean {
+    const checkers = new Map(
+      [...before].map(([group, states]) => [group, new GroupChecker(this.#specification, this.#laws, bound, states)]),
+    );
+    return compareWithFormerEpoch(recovery as unknown as TraceLine, checkers) !== undefined;
   }
 }
 

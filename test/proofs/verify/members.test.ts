@@ -1,0 +1,124 @@
+/** The members that a node uses, and what only members and workers may do (`spec/Members.tla`). */
+
+import { describe, expect, test } from "vitest";
+import type { Line, NewLine } from "../../conformance/sample-files.ts";
+import { again, consensusOf, RecordedRun } from "./recorded-run.ts";
+
+const law = "MembershipAgreedAfterRemove";
+const web = { vm: "web", uuid: "uuid-of-web" };
+
+interface Members {
+  index: number;
+  voters: string[];
+  learners: string[];
+}
+
+describe.each([
+  ["recovery", "Restart"],
+  ["members", "BecomeLeader"],
+  ["members", "LeaveJoint"],
+  ["members", "HandleAppendEntriesRequest"],
+  ["long-lease", "InstallSnapshot"],
+])("in the story %s, %s is rejected", (story, event) => {
+  test.each<[string, (line: Line, members: Members) => unknown]>([
+    ["without the members", (line) => delete line["members"]],
+    ["with an older configuration", (_, members) => (members.index -= 1)],
+    ["with a former voter", (_, members) => members.voters.push("removed")],
+    ["with a former learner", (_, members) => members.learners.push("removed")],
+    ["with a joint configuration", (line, members) => (line["members"] = { ...members, outgoing: ["removed"] })],
+  ])("%s", async (_what, change) => {
+    const run = new RecordedRun(story);
+    const line = run.last((one) => one.event === event && "members" in one);
+    change(line, line["members"] as Members);
+    expect(await run.outcome()).toEqual({ kind: "rejected", event, law });
+  });
+});
+
+describe("a leader that has committed its own removal", () => {
+  /** The leader writes the lines that `steps` makes of its state, in place of `StepDown`. */
+  function outcomeOf(steps: (state: ReturnType<typeof consensusOf>, run: RecordedRun) => NewLine) {
+    const run = new RecordedRun("members");
+    const left = run.first("StepDown");
+    const step = steps({ ...consensusOf(left), role: "Leader" }, run);
+    run.drop(left);
+    run.endWith(left, step);
+    return run.outcome();
+  }
+
+  const membersOf = (run: RecordedRun): Members => run.first("LeaveJoint")["members"] as Members;
+
+  test.each<[string, Parameters<typeof outcomeOf>[0]]>([
+    [
+      "ClientRequest",
+      (state) => {
+        const entries = [{ kind: "command", term: state.term, count: 1 }];
+        return { event: "ClientRequest", entries, ...state, lastLogIndex: state.lastLogIndex + 1 };
+      },
+    ],
+    [
+      "ChangeConfiguration",
+      (state, run) => {
+        const { voters, learners } = membersOf(run);
+        return { event: "ChangeConfiguration", voters, learners, ...state, lastLogIndex: state.lastLogIndex + 1 };
+      },
+    ],
+    ["TransferLeadership", (state, run) => ({ event: "TransferLeadership", to: membersOf(run).voters[0], ...state })],
+    ["Removed", (state, run) => ({ event: "Removed", configurationIndex: membersOf(run).index, ...state })],
+    [
+      "ExpireLease",
+      (_, run) => {
+        const { node: worker, epoch } = run.first("HoldLease", run.first("LaunchVm").node);
+        return { ...again(new RecordedRun("assertion").first("ExpireLease")), worker, epoch };
+      },
+    ],
+  ])("may not write %s", async (event, steps) => {
+    expect(await outcomeOf(steps)).toEqual({ kind: "rejected", event, law });
+  });
+});
+
+describe("a removed node", () => {
+  /** The owner of a running VM learns of its removal, and writes these lines. */
+  function outcomeOf(...steps: readonly NewLine[]) {
+    const run = new RecordedRun("members");
+    const { node } = run.first("LaunchVm");
+    run.endWith(run.first("Removed", node), ...steps);
+    return run.outcome();
+  }
+
+  test("may not let a guest continue", async () => {
+    const step = { event: "ContinueVm", ...web, generation: 1 };
+    expect(await outcomeOf(step)).toEqual({ kind: "rejected", event: "ContinueVm", law });
+  });
+
+  test("may see its guest end", async () => {
+    expect(await outcomeOf({ event: "VmEnded", ...web, how: "lease-expired" })).toEqual({ kind: "accepted" });
+  });
+});
+
+describe("the writer of a guest in Ceph has not closed its image", () => {
+  const orderlyEnd = (run: RecordedRun, admission: Line): NewLine => {
+    const { address } = admission;
+    return { ...again(run.first("WriterEnded")), address, orderly: true };
+  };
+  const rejected = { kind: "rejected", event: "WriterEnded", law: "OneWriter" };
+
+  test("if the end of its lease has killed it", async () => {
+    const run = new RecordedRun("ceph-writers");
+    const killed = run.first((line) => line["how"] === "lease-expired");
+    run.endWith(killed, orderlyEnd(run, run.first("AdmitWriter", killed.node)));
+    expect(await run.outcome()).toEqual(rejected);
+  });
+
+  test("while it runs", async () => {
+    const run = new RecordedRun("ceph-writers");
+    const ready = run.first("VmReady");
+    run.endWith(
+      ready,
+      orderlyEnd(
+        run,
+        run.last((line) => line.event === "AdmitWriter" && line.clock < ready.clock),
+      ),
+    );
+    expect(await run.outcome()).toEqual(rejected);
+  });
+});
