@@ -1,6 +1,7 @@
 /** Asks the cluster about the pool of a VM that is cloned or restored. */
 
 import { listedPools } from "../client/disks/pool-warnings.ts";
+import { isUserOfProjects } from "../client/logins/project-user.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { Copying } from "./copy-settings.ts";
@@ -10,7 +11,8 @@ export async function poolOfCopy(
   daemon: DaemonSession,
   { storage }: Pick<VmSpec, "storage">,
 ): Promise<Pick<Copying, "lacksPool" | "isPoolShared">> {
-  const pools = storage === undefined ? null : await daemon.read(listedPools);
+  if (storage === undefined || (await isUserOfProjects(daemon))) return {};
+  const pools = await daemon.read(listedPools);
   if (pools === null) return {};
   const pool = pools.find(({ name }) => name === storage);
   return { lacksPool: pool === undefined, isPoolShared: pool !== undefined && pool.kind !== "directory" };

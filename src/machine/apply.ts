@@ -11,7 +11,7 @@ import { commandProblem } from "./check-command.ts";
 import { advance, momentOf } from "./state/clock.ts";
 import { decideCluster, decideVoters } from "./decisions/cluster.ts";
 import type { AccessCommand, AddressReport, Command, Envelope, Refusal, Reply } from "./model/commands.ts";
-import type { TraceCommand, VolumeCommand } from "./model/commands.ts";
+import type { RefusedAccess, TraceCommand, VolumeCommand } from "./model/commands.ts";
 import type { ViolationCommand } from "./model/violation-record.ts";
 import type { UserCommand } from "./model/credential-record.ts";
 import { accept, refuse, type Decision, type Write } from "./model/decision.ts";
@@ -72,6 +72,7 @@ import type { NetworkCommand } from "./model/network-record.ts";
 import { decideMaintenance } from "./decisions/maintenance.ts";
 import { withOrigins } from "./decisions/origin.ts";
 import { isMaintenanceCommand } from "./model/round-record.ts";
+import { decideRefusedAccess } from "./decisions/refused-access.ts";
 import { decideRegion } from "./decisions/region.ts";
 import { decideTreeLimit } from "./decisions/tree-limit.ts";
 import type { SettingCommand } from "./model/cluster-settings.ts";
@@ -382,6 +383,7 @@ function decideByKind(state: MachineState, command: Command, moment: Moment, new
 
 type OtherCommand =
   | AccessCommand
+  | RefusedAccess
   | AddressReport
   | StopReport
   | ProjectCommand
@@ -435,6 +437,8 @@ function decideOther(state: MachineState, command: OtherCommand, moment: Moment)
       return decideRegion(state, command);
     case "access":
       return accept({}, recordEvent({ ...command, kind: "access", text: "" }));
+    case "access-refused":
+      return decideRefusedAccess(state, command);
     case "project-create":
     case "project-set":
     case "project-delete":

@@ -53,6 +53,8 @@ import { nodeStatus, type StatusParts } from "./services/cluster/node-status.ts"
 import { paceTransfers } from "./services/disks/paced-transfers.ts";
 import { serviceHandlers, type DaemonParts } from "./services/services.ts";
 import { limitWeb, webCallerOf } from "./services/logins/web-limits.ts";
+import { RefusalLog } from "./services/refusals/refusal-log.ts";
+import { refusalOfCall } from "./services/refusals/refused-call.ts";
 import { AuditExports } from "./services/traces/audit-exports.ts";
 import type { TraceReading } from "./services/traces/trace-reading.ts";
 import type { BroughtDisks } from "./worker/brought-disks.ts";
@@ -118,6 +120,7 @@ export interface Network {
   /** They find nodes from the past. */
   readonly checks: { readonly epoch: EpochCheck; readonly duplicate: DuplicateCheck; readonly rollback: RollbackCheck };
   readonly membership: Membership;
+  readonly refusals: RefusalLog;
   /** Address at which other nodes reach this one. */
   readonly address: string;
   /** Address at which the server listens, and by which commands on this machine find its socket. */
@@ -147,6 +150,7 @@ async function openServerAndPeers(parts: NetworkParts): Promise<Network> {
     if (opened === null) throw new Error("a call came before the node listened");
     return opened;
   };
+  const refusals = new RefusalLog({ replica, requests: parts.requests, clock: monotonicClock, log });
   const server = await openServer(config, {
     node: identity.stored.name,
     security,
@@ -156,6 +160,7 @@ async function openServerAndPeers(parts: NetworkParts): Promise<Network> {
     identifySecret: (secret) => webCallerOf(replica.machine, secret),
     readerTimeoutMs: config.readerTimeoutMs,
     report: (method, error) => log.error("a call failed", { method, error: stackOf(error) }),
+    onFailure: (call) => refusals.add(refusalOfCall(call)),
     reword: (error) => withNodeNames(error, () => members(configurationInForce(replica.raft).configuration)),
   });
   const port = new DaemonPort(parts.listen, server);
@@ -172,7 +177,7 @@ async function openServerAndPeers(parts: NetworkParts): Promise<Network> {
   if (port.isWaiting) log.info("the port opens when this node founds or joins a cluster", { listen: config.listen });
   const address = config.advertise ?? bound;
   const { transport, checks } = openPeers(parts, address);
-  opened = { server, transport, checks, membership: makeMembership(parts, address, port), address, bound };
+  opened = { server, transport, checks, membership: makeMembership(parts, address, port), refusals, address, bound };
   server.servePeers(transport.service);
   transport.setMembers(parts.addresses.members());
   server.setServing(true);
@@ -228,6 +233,7 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
     prepareRestart: () => leases.prepareRestart(),
     health: leases.duties.health,
     membership: () => network().membership,
+    recordRefusal: (refusal) => network().refusals.add(refusal),
     duplicateCheck: () => network().checks.duplicate,
     ownAddress: () => network().address,
     isConnected: (node) => network().transport.connected(node),

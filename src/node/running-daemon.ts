@@ -148,6 +148,7 @@ export class RunningDaemon implements Daemon {
       shards.groups.expire();
       shards.maintain();
       network.membership.maintain();
+      network.refusals.maintain();
       for (const check of Object.values(network.checks)) check.maintain();
       this.#parts.brought.maintain();
       levels.maintain();
@@ -272,6 +273,7 @@ export class RunningDaemon implements Daemon {
     const checkEnded = checkDuty.stop();
     const webEnded = this.#parts.webDuty.stop();
     network.server.setServing(false);
+    await this.#close("the record of refused requests", network.refusals.stop());
     await this.#close("its leadership", shards.handOver());
     leases.stop();
     this.#endHousekeeping();

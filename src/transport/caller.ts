@@ -33,6 +33,8 @@ export type Caller =
       readonly credential?: string;
       /** The IP address of the user. */
       readonly source?: string;
+      /** Another node makes this call for the user, who has called that node. */
+      readonly isForwarded?: true;
     }
   /** The process of the web console, at its socket. In its own name, it can only ask the daemon to verify logins. */
   | { readonly kind: "web" }
@@ -85,7 +87,8 @@ export function readClient(caller: Caller, text: string): Caller | null {
   if (!isNode) return null;
   try {
     const client = readCaller(text);
-    return client.kind === "user" || client.kind === "local" ? client : null;
+    if (client.kind === "user") return { ...client, isForwarded: true };
+    return client.kind === "local" ? client : null;
   } catch {
     return null;
   }

@@ -18,6 +18,7 @@ import { type Caller, callerField, readCaller, stranger } from "./caller.ts";
 import { peerGoneS, serverOptions } from "./channel.ts";
 import { type SectionParts, serveSection } from "./volume-sections.ts";
 import { acceptVolumeStream } from "./volume-stream.ts";
+import type { OnFailure } from "./failed-call.ts";
 import { Health, healthMethods } from "./health.ts";
 import { type Limits, defaultLimits } from "./limits.ts";
 import { dropCancelledCalls } from "./http2/cancelled-calls.ts";
@@ -65,6 +66,8 @@ export interface ServerOptions {
   readonly report?: (method: string, error: unknown) => void;
   /** Improves the error of a unary call before the client gets it. */
   readonly reword?: (error: UserError) => UserError;
+  /** Called with each call that lacks the rights, or whose handler has thrown a `UserError`. */
+  readonly onFailure?: OnFailure;
   readonly sessionLimits?: SessionLimits;
   /** A client that reads nothing from a stream for this time is disconnected. Default: 10 s. */
   readonly readerTimeoutMs?: number;
@@ -179,6 +182,7 @@ type Handle<Request, Response> = (
 interface Context {
   readonly report: Report;
   readonly reword: (error: UserError) => UserError;
+  readonly onFailure: OnFailure;
   /** Unary calls may finish while the daemon stops; streams are ended at once. */
   readonly calls: OpenCalls;
   readonly streams: OpenCalls;
@@ -195,7 +199,7 @@ interface Context {
 function serveUnary<Request, Response>(
   method: Method<Request, Response, false, false>,
   handle: Handle<Request, Response>,
-  { report, reword, calls, observer }: Context,
+  { report, reword, onFailure, calls, observer }: Context,
 ): UnaryMethod["handle"] {
   const begin = measured(method.path, observer);
   return async (call, callback) => {
@@ -215,6 +219,8 @@ function serveUnary<Request, Response>(
       answer(null, await (isInParts(result) ? joined(method, result) : result));
     } catch (thrown) {
       const error = call.cancelled && isAbort(thrown) ? new UserError("TIMEOUT", "the call was cancelled") : thrown;
+      if (error instanceof UserError)
+        onFailure({ path: method.path, caller: callerOf(call), request: call.request, error });
       answer(statusOf(error instanceof UserError ? reword(error) : error, method.path, report));
     }
   };
@@ -277,7 +283,7 @@ const resumableStreams: ReadonlySet<AnyMethod> = new Set<AnyMethod>([clusterMeth
 function streamImplementations(
   methods: Readonly<Record<string, AnyMethod>>,
   handlers: object,
-  { report, streams, readerTimeoutMs }: Context,
+  { report, onFailure, streams, readerTimeoutMs }: Context,
 ): UntypedServiceImplementation {
   const implementations: UntypedServiceImplementation = {};
   for (const [name, method] of Object.entries(methods)) {
@@ -295,7 +301,10 @@ function streamImplementations(
       const open = async function* (): AsyncGenerator<Init<unknown>> {
         yield* handle.call(handlers, requestDeserialize(call.request), new ServedCall(call, streamRequestMs));
       };
-      const fail = (error: unknown): void => void call.emit("error", statusOf(error, path, report));
+      const fail = (error: unknown): void => {
+        if (error instanceof UserError) onFailure({ path, caller: callerOf(call), request: call.request, error });
+        call.emit("error", statusOf(error, path, report));
+      };
       void serveStream(call, { messages: open(), ...slowReader, register: (end) => streams.add(end, path), fail });
     };
   }
@@ -379,6 +388,7 @@ export async function createServer(options: ServerOptions): Promise<RunningServe
   const context: Context = {
     report,
     reword: options.reword ?? ((error) => error),
+    onFailure: options.onFailure ?? (() => {}),
     calls: new OpenCalls(),
     streams: new OpenCalls(),
     readerTimeoutMs,
@@ -404,6 +414,7 @@ export async function createServer(options: ServerOptions): Promise<RunningServe
     isRelayed: (path) => context.relayed.has(path),
     inject: (connection) => injector.injectConnection(connection),
     report: (error) => report("connection", error),
+    onFailure: context.onFailure,
     limits: { ...defaultLimits, ...options.limits },
     unfinished: { bytes: 0 },
   });

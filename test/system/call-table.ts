@@ -60,6 +60,7 @@ export const calls: Readonly<Record<string, CallRow>> = {
   "Cluster.ListUsers": { may: users },
   "Cluster.Login": { may: everybody },
   "Cluster.Logout": { may: "web" },
+  "Cluster.ReportRefusal": { may: "web" },
   "Cluster.MoveLogin": { may: "web" },
   "Cluster.NetworkStatus": { may: `node ${users}` },
   "Cluster.NodeSettings": { may: users, sample: ({ cluster }) => cluster.nodeSettings({}) },

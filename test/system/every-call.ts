@@ -148,6 +148,7 @@ async function webCalls({ row, name: round, node, client: { cluster } }: Round):
   await row("Cluster.CheckLogin", () => web.checkLogin({ secret }));
   const ticket = await row("Cluster.CreateLoginTicket", () => web.createLoginTicket({ secret }));
   await row("Cluster.MoveLogin", () => refused(web.moveLogin(ticket), "UNAUTHENTICATED"));
+  await row("Cluster.ReportRefusal", () => web.reportRefusal({ secret, call: "Vm.Stop", message: "no role" }));
   await row("Cluster.Logout", () => web.logout({ secret }));
   await row("Cluster.BeginOidcLogin", () => refused(web.beginOidcLogin({}), "WRONG_STATE"));
   await row("Cluster.FinishOidcLogin", () => refused(web.finishOidcLogin({}), "WRONG_STATE"));

@@ -3,6 +3,7 @@
 import type { FormerCommand } from "../../src/machine/model/former-record.ts";
 import type {
   AccessCommand,
+  RefusedAccess,
   AddressReport,
   Command,
   Envelope,
@@ -29,6 +30,7 @@ type LaterCommand =
   | Extract<Command, { kind: `backup-${string}` | `shard${string}` | `batch-${string}` | `notify-${string}` }>
   | Extract<Command, { kind: `web-${string}` }>
   | AccessCommand
+  | RefusedAccess
   | Extract<
       Command,
       { kind: "worker-report" | "lease-off" | "survivor-report" | `project-${string}` | `network-${string}` }

@@ -2,8 +2,8 @@
 
 import { UserError } from "../../base/errors.ts";
 import type { VmResponse } from "../../transport/messages.generated.ts";
+import { isUserOfProjects } from "../logins/project-user.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
-import { userErrorOf } from "../session/user-error.ts";
 import { awaitVm, watchVm } from "./vm-wait.ts";
 
 interface StorageDetails {
@@ -13,11 +13,9 @@ interface StorageDetails {
 
 /** An older daemon would ignore the pool of a move, and choose another worker. It does not have this call. */
 export async function requirePools(daemon: DaemonSession): Promise<void> {
-  try {
-    await daemon.read((asked, options) => asked.worker.listPools({}, options));
-  } catch (error) {
-    if (userErrorOf(error)?.code !== "FORBIDDEN") throw error;
-  }
+  // A daemon that has users of projects has pools, too.
+  if (await isUserOfProjects(daemon)) return;
+  await daemon.read((asked, options) => asked.worker.listPools({}, options));
 }
 
 /** Also waits until a VM runs that should. Throws if its disks stay where they are. */

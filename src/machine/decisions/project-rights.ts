@@ -65,6 +65,8 @@ export function rightsRefusal(state: MachineState, command: Command, projects: P
       return unlessOwn(command.subject);
     case "backup-run":
       return command.vm === undefined ? closed : unlessOwn(command.vm);
+    // Only daemons write this command, about what they have refused to the user.
+    case "access-refused":
     case "web-logout":
       return null;
     default:

@@ -377,6 +377,17 @@ export interface AccessCommand {
   readonly node: NodeId;
 }
 
+/** Records requests of one user that a daemon has refused for lack of rights, so that they never reached the log. */
+export interface RefusedAccess extends Omit<AccessCommand, "kind"> {
+  readonly kind: "access-refused";
+  /** True if `subject` is the full name of a workload, which need not exist. */
+  readonly isWorkload: boolean;
+  readonly code: string;
+  readonly message: string;
+  /** The number of requests. With 0 there is no event: see `refused-call.ts`. */
+  readonly count: number;
+}
+
 export type Command =
   | KvOperation
   | BatchCommand
@@ -397,6 +408,7 @@ export type Command =
   | ViolationCommand
   | NotifyCommand
   | AccessCommand
+  | RefusedAccess
   | WorkerCommand
   | LeaseCommand
   | SurvivorReport

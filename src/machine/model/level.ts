@@ -318,8 +318,8 @@ export const levels: Readonly<Record<number, Level>> = {
     entryKinds: [],
   },
   8: {
-    summary: "traces show the members that each node uses",
-    commands: [],
+    summary: "traces show the members that each node uses, and refused attempts of users are events",
+    commands: ["access-refused"],
     fields: [],
     tables: [],
     entryKinds: [],
@@ -504,6 +504,12 @@ export const causeTraceLevel = 7;
 
 /** From this level on, events have the origin of their request and the uuid of their VM, and elections have a time. */
 export const historyLevel = 7;
+
+/** From this level on, requests that a daemon refuses for lack of rights are events (`refused-access.ts`). */
+export const refusalLevel = 8;
+
+/** From this level on, events name the former role of a user, and why a workload is to stop or to start. */
+export const eventCauseLevel = 8;
 
 /** From this level on, the processes of VMs run without root. A former release could not control them. */
 export const confinementLevel = 7;

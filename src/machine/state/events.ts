@@ -5,11 +5,12 @@
  */
 
 import { present } from "../../base/assert.ts";
+import type { Cause } from "../../base/event-texts.ts";
 import { rightsInWords } from "../../base/rights-text.ts";
 import { kindOf, shortName } from "../../base/workload-name.ts";
 import { hashRow } from "../tables/hash.ts";
 import type { Write } from "../model/decision.ts";
-import { historyLevel, levelOf } from "../model/level.ts";
+import { eventCauseLevel, historyLevel, levelOf } from "../model/level.ts";
 import { type CredentialRecord, userSubject } from "../model/credential-record.ts";
 import type { ImageRecord } from "../model/image-record.ts";
 import type { EventRecord, Happening, TokenRecord, VmRecord, WorkerRecord } from "../model/records.ts";
@@ -68,7 +69,7 @@ export function eventsOf(state: MachineState, write: Write): readonly Happening[
     case "token":
       return tokenEvents(state.tokens.get(write.key), write.record);
     case "credential":
-      return userEvents(write.key, state.credentials.get(write.key), write.record);
+      return userEvents(levelOf(state), write.key, state.credentials.get(write.key), write.record);
     case "cluster":
       return state.cluster.has(write.key)
         ? []
@@ -245,12 +246,7 @@ function vmEvents(state: MachineState, before: VmRecord | undefined, after: VmRe
         : eventOf("moved", phrase("vm-moved", before.owner, state.workers.get(before.owner)?.name ?? null)),
     );
   if (before.desired !== after.desired)
-    happened.push(
-      eventOf(
-        `${requestWord(after.desired)}-asked`,
-        after.desired === "stopped" && after.forceStop ? phrase("by-force") : "",
-      ),
-    );
+    happened.push(eventOf(`${requestWord(after.desired)}-asked`, requestText(levelOf(state), before, after)));
   else if (before.generation !== after.generation && before.owner === after.owner)
     happened.push(eventOf(`${requestWord(after.desired)}-asked`, phrase("again")));
   if (before.observed !== after.observed || !isSameText(before.failure, after.failure))
@@ -259,6 +255,20 @@ function vmEvents(state: MachineState, before: VmRecord | undefined, after: VmRe
   const isNews = health?.state !== before.health?.state || health?.generation !== before.health?.generation;
   if (health !== undefined && isNews) happened.push(eventOf(health.state, health.detail));
   return happened;
+}
+
+function requestText(level: number, before: VmRecord, after: VmRecord): Text {
+  if (after.desired === "stopped" && after.forceStop) return phrase("by-force");
+  const cause = level < eventCauseLevel ? undefined : causeOf(before, after);
+  return cause === undefined ? "" : phrase("asked-for", cause);
+}
+
+function causeOf(before: VmRecord, after: VmRecord): Cause | undefined {
+  if (after.desired === "stopped" && after.migration?.restart === true)
+    return after.migration.preemptedBy === undefined ? "migration" : "preemption";
+  if (after.desired !== "running") return undefined;
+  if (before.desired === "paused" && before.freshFrom === after.freshFrom) return "resumption";
+  return before.migration !== undefined && before.owner !== after.owner && after.owner !== "" ? "arrival" : undefined;
 }
 
 function requestWord(desired: string): string {
@@ -331,6 +341,7 @@ function tokenEvents(before: TokenRecord | undefined, after: TokenRecord | null)
 }
 
 function userEvents(
+  level: number,
   subject: string,
   before: CredentialRecord | undefined,
   after: CredentialRecord | null,
@@ -345,12 +356,16 @@ function userEvents(
     subject: subject.slice(userSubject("").length),
   });
   if (before === undefined) return [eventOf("added")];
-  if (after === null) return [eventOf("removed", "")];
+  // The event that has granted the former role may leave the history long before this one.
+  const former = level < eventCauseLevel || before.user === undefined ? undefined : rightsInWords(before.user);
+  const changeTo = (rights: string): Text | undefined =>
+    former === undefined ? undefined : phrase("user-role-changed", rights, former);
+  if (after === null) return [eventOf("removed", changeTo("") ?? "")];
   return [
     ...(after.keys.length > before.keys.length ? [eventOf("logged-in")] : []),
     ...(before.user !== undefined && rightsInWords(before.user) === rightsInWords(user)
       ? []
-      : [eventOf("role-changed")]),
+      : [eventOf("role-changed", changeTo(rightsInWords(user)))]),
   ];
 }
 

@@ -1,5 +1,6 @@
 /** Texts about keys of nodes and certificate authorities, from level 4 on; see `wording.ts`. */
 
+import { refusalText, roleChangeText } from "../../base/event-texts.ts";
 import type { Wording } from "./phrase.ts";
 
 export const credentialWordings = {
@@ -26,5 +27,7 @@ export const credentialWordings = {
   "api-token-missing": (user: string, id: string) => `user ${user} has no API token ${id}`,
   "too-many-api-tokens": (user: string, limit: number) => `user ${user} has ${limit} API tokens; revoke one first`,
   "user-role": (role: string) => role,
-  "request-refused": (code: string, message: string) => `refused: ${message} (${code})`,
+  "user-role-changed": roleChangeText,
+  "request-refused": (code: string, message: string) => refusalText(1, `${message} (${code})`),
+  "requests-refused": (count: number, code: string, message: string) => refusalText(count, `${message} (${code})`),
 } as const satisfies Readonly<Record<string, Wording>>;

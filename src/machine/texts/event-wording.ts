@@ -1,6 +1,7 @@
 /** Texts that describe the details of events; see `wording.ts`. */
 
 import { counted } from "../../base/counted.ts";
+import { type Cause, causeTexts } from "../../base/event-texts.ts";
 import type { Wording } from "./phrase.ts";
 import { killText } from "../../base/stop-timeout.ts";
 
@@ -9,6 +10,7 @@ export const eventWordings = {
   /** `worker` is null if the node is not a worker at this time. */
   "vm-moved": (node: string, worker: string | null) =>
     worker === null ? `from ${node}` : `from worker ${worker} (${node})`,
+  "asked-for": (cause: Cause) => causeTexts[cause],
   "by-force": () => "by force",
   "guest-killed": killText,
   again: () => "again",

@@ -13,9 +13,10 @@ import { status } from "@grpc/grpc-js";
 import { UserError } from "../../base/errors.ts";
 import { type Caller, readClient, withSource } from "../caller.ts";
 import { maxMessageBytes } from "../channel.ts";
+import type { OnFailure } from "../failed-call.ts";
 import { type Limits, isStranger } from "../limits.ts";
 import { type Page, PageRequest, answerPage, beginsPage } from "../pages.ts";
-import { type Permissions, rightsOf } from "../permissions.ts";
+import { type PageAnswer, type Permissions, rightsOf } from "../permissions.ts";
 import { toStatus } from "../status.ts";
 import { type IdentifySecret, WebSecrets } from "../web-secrets.ts";
 import { encodingRefusal, unpackerOf } from "./compression.ts";
@@ -72,6 +73,7 @@ export interface ConnectionParts {
   readonly inject: (connection: Duplex) => void;
   /** Called with an internal error that ended a connection. */
   readonly report: (error: unknown) => void;
+  readonly onFailure?: OnFailure;
   readonly limits: Limits;
   /** Memory for the unfinished requests of all connections. */
   readonly unfinished: { bytes: number };
@@ -226,12 +228,10 @@ export class Connection implements CallConnection, IncomingEvents {
     const may = this.#parts.permissions.of(request.path);
     if (may === undefined) return this.#refuse(stream, refusalOf(request), last);
     const sender = request.secret === undefined ? this.caller : this.#holderOf(request.secret, request.source);
-    if ((may & (sender === this.caller ? this.#rights : rightsOf(sender))) === 0) {
-      const refusal = toStatus(this.#parts.permissions.refusal(request.path, sender));
-      return this.#refuse(stream, statusBlock(refusal, false), last);
-    }
+    if ((may & (sender === this.caller ? this.#rights : rightsOf(sender))) === 0)
+      return this.#forbid(stream, request, sender, this.#parts.permissions.refusal(request.path, sender), last);
     const caller = request.client === undefined ? sender : readClient(sender, request.client);
-    if (caller === null) return this.#refuse(stream, statusBlock(toStatus(forwardRefusal), false), last);
+    if (caller === null) return this.#forbid(stream, request, sender, forwardRefusal, last);
     const unsupported = encodingRefusal(request.encoding);
     if (unsupported !== undefined) return this.#refuse(stream, statusBlock(unsupported, false), last);
     const call = this.#callOf(stream, request, caller);
@@ -375,6 +375,35 @@ export class Connection implements CallConnection, IncomingEvents {
     return call;
   }
 
+  /**
+   * Refuses a caller who lacks the rights. No handler gets the call. The request of a user is read first, because the
+   * audit log names the object that it was about.
+   */
+  #forbid(stream: number, fields: RequestFields, caller: Caller, error: UserError, last: boolean): void {
+    const { path, isGrpc, isWellFormed, encoding, deadline } = fields;
+    const { streams, onFailure } = this.#parts;
+    const hasOneMessage = !last && isGrpc && isWellFormed && encoding === "identity" && !streams.has(path);
+    if (caller.kind !== "user" || !hasOneMessage) {
+      onFailure?.({ path, caller, error });
+      return this.#refuse(stream, statusBlock(toStatus(error), false), last);
+    }
+    const refusing: UnaryMethod = {
+      handle({ request }, answer) {
+        onFailure?.({ path, caller, request, error });
+        answer(toStatus(error));
+      },
+      responseSerialize: () => Buffer.alloc(0),
+    };
+    this.#calls.set(stream, new UnaryCall(stream, refusing, deadline, this, caller));
+  }
+
+  #refusalOfPage(path: string): PageAnswer | null {
+    const { permissions, onFailure } = this.#parts;
+    const answer = permissions.refusalOfPage(path, this.caller, this.#rights);
+    if (answer !== null) onFailure?.({ path, caller: this.caller, error: permissions.refusal(path, this.caller) });
+    return answer;
+  }
+
   #refuse(stream: number, answer: Buffer, last: boolean): void {
     this.writer.writeHeaders(headerFrames(stream, flag.endStream, answer));
     // Tell the client not to send the rest of its request (RFC 9113, 8.1).
@@ -405,12 +434,12 @@ export class Connection implements CallConnection, IncomingEvents {
   async #readPage(chunk: Buffer): Promise<void> {
     const line = (this.#page ??= new PageRequest()).read(chunk);
     if (line === null) return;
-    const { pages, permissions, report } = this.#parts;
+    const { pages, report } = this.#parts;
     this.writer.write(
       await answerPage(
         line,
         pages,
-        ({ path }) => permissions.refusalOfPage(path, this.caller, this.#rights),
+        ({ path }) => this.#refusalOfPage(path),
         (_path, error) => report(error),
       ),
     );

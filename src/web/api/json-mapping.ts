@@ -8,6 +8,7 @@ import { UserError } from "../../base/errors.ts";
 import { nearest } from "../../client/values/nearest.ts";
 import type { Field, Schema } from "../../transport/generate-schema.ts";
 import { dependentFields, isGiven } from "./dependent-fields.ts";
+import { WebRefusal } from "./web-refusal.ts";
 import { whyWithheld, withheldAdvice } from "./withheld.ts";
 
 export type JsonObject = Readonly<Record<string, unknown>>;
@@ -146,7 +147,7 @@ function refuseIgnored(message: string, values: JsonObject, prefix: string): voi
 function refuseWithheld(field: string, value: unknown, path: string): void {
   const why = whyWithheld(field, value);
   if (why === null) return;
-  throw new UserError("FORBIDDEN", `the HTTP API refuses this value of ${path}, because it ${why}`, {
+  throw new WebRefusal(`the HTTP API refuses this value of ${path}, because it ${why}`, {
     next: withheldAdvice,
   });
 }

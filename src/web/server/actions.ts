@@ -1,6 +1,7 @@
 /** Carries out the calls of the page. Neither a second click nor a repeated request acts twice. */
 
 import { parseUuid } from "../../client/values/name.ts";
+import { WebRefusal } from "../api/web-refusal.ts";
 import type { CallError, Outcome } from "../page-data.ts";
 import type { ClusterState } from "../views/cluster-state.ts";
 import { refusalOfPage } from "../views/refusal-text.ts";
@@ -9,8 +10,11 @@ import type { DaemonLink } from "./daemon-link.ts";
 import type { Fields } from "./fields.ts";
 import { Jobs } from "./jobs.ts";
 import { inputErrorOf } from "../../forms/usage-error.ts";
+import { type RefusedRequest, subjectIn } from "./refused-request.ts";
 import { reportBug } from "./repeater.ts";
 import { UserError } from "../../base/errors.ts";
+
+export type OnRefusal = (request: RefusedRequest) => Promise<void>;
 
 const unknownOutcomes = ["OUTCOME_UNKNOWN", "NO_QUORUM", "TIMEOUT"];
 const keptOutcomes = 1_000;
@@ -19,11 +23,13 @@ export class Actions {
   readonly jobs = new Jobs((thrown) => errorOf(thrown, false));
   readonly #link: DaemonLink;
   readonly #workloads: ClusterState["workloads"];
+  readonly #onRefusal: OnRefusal | undefined;
   /** By call and id. */
   readonly #outcomes = new Map<string, Promise<Outcome<unknown>>>();
 
-  constructor(link: DaemonLink, workloads: ClusterState["workloads"]) {
+  constructor(link: DaemonLink, workloads: ClusterState["workloads"], onRefusal?: OnRefusal) {
     this.#link = link;
+    this.#onRefusal = onRefusal;
     this.#workloads = workloads;
   }
 
@@ -47,10 +53,23 @@ export class Actions {
         write: (ask, options) => session.write(ask, { ...options, client }),
       };
       if ("stream" in call) for await (const value of call.stream(parts)) yield { value };
-      else if (client === "") yield { value: await call.run(parts) };
-      else yield await this.#once(`${name} ${client}`, call.is === "write", async () => call.run(parts));
+      else if (client === "") yield { value: await this.#reporting(name, fields, () => call.run(parts)) };
+      else
+        yield await this.#once(`${name} ${client}`, call.is === "write", () =>
+          this.#reporting(name, fields, () => call.run(parts)),
+        );
     } catch (thrown) {
       if (!gone.aborted) yield { error: errorOf(thrown, false) };
+    }
+  }
+
+  async #reporting(call: string, fields: Fields, work: () => unknown): Promise<unknown> {
+    try {
+      return await work();
+    } catch (thrown) {
+      if (thrown instanceof WebRefusal)
+        await this.#onRefusal?.({ call, subject: subjectIn(fields), message: thrown.message });
+      throw thrown;
     }
   }
 

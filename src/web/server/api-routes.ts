@@ -14,6 +14,7 @@ import { openApiOf } from "../api/openapi.ts";
 import { type Api, type Operation, apiOf, apiPrefix } from "../api/operations.ts";
 import { readComments } from "../api/proto-comments.ts";
 import { readRequest, requestIdOf } from "../api/request-reading.ts";
+import { WebRefusal } from "../api/web-refusal.ts";
 import { withheldAdvice } from "../api/withheld.ts";
 import { type Exchange, type Refuse, type Route, linesHeaders, sendJson } from "./route.ts";
 import type { Visitor } from "./visitor.ts";
@@ -94,7 +95,7 @@ function refuseOther({ operations, withheld }: Api, { address, response }: Excha
   const path = address.pathname.slice(0, 100);
   const why = withheld.get(path);
   if (why !== undefined)
-    throw new UserError("FORBIDDEN", `the HTTP API does not offer ${path}, because it ${why}`, {
+    throw new WebRefusal(`the HTTP API does not offer ${path}, because it ${why}`, {
       next: withheldAdvice,
     });
   const verb = operations.find((operation) => operation.path === path)?.verb;

@@ -3,16 +3,35 @@
 import { type Server, createServer } from "node:https";
 import type { Socket } from "node:net";
 import type { WebOrders, WebPlace } from "../../node/host/web-process.ts";
+import { apiPrefix } from "../api/operations.ts";
 import { bearerOf, cookieOf, foreignRequest, isAmong, plainAddress, sourceOf } from "./console-guard.ts";
 import { consoleRoutes } from "./console-routes.ts";
 import { dispatcher } from "./dispatch.ts";
+import { Fields } from "./fields.ts";
 import { PageFiles } from "./page-files.ts";
+import { type RefusedRequest, subjectIn } from "./refused-request.ts";
 import { withRequestSource } from "./request-source.ts";
+import { type Exchange, fieldsOf, type UserRoute } from "./route.ts";
 import { Visitors } from "./visitors.ts";
 
 /** `request-body.ts` limits the time of bodies, because an upload may take hours. */
 const timeouts = { handshakeTimeout: 10_000, headersTimeout: 10_000, requestTimeout: 0, keepAliveTimeout: 5_000 };
 const mostConnections = { all: 4_096, ofAddress: 256 };
+const loginAdvice = {
+  bearer: "Send a valid token as `Authorization: Bearer`.",
+  cookie: "Load the page again, and log in.",
+};
+
+function secretOf({ request }: Exchange, { secret }: UserRoute): string {
+  return secret === "bearer" ? bearerOf(request) : cookieOf(request, "login");
+}
+
+/** Reads the body. If that is no JSON, or was read before, only the address can name the subject. */
+async function refusedRequestOf(exchange: Exchange, message: string): Promise<RefusedRequest> {
+  const { pathname, searchParams } = exchange.address;
+  const fields = await fieldsOf(exchange).catch(() => new Fields(Object.fromEntries(searchParams)));
+  return { call: pathname.replace(apiPrefix, "").replace("/call/", ""), subject: subjectIn(fields), message };
+}
 
 export class ConsoleServer {
   readonly server: Server;
@@ -26,10 +45,10 @@ export class ConsoleServer {
     const answer = dispatcher({
       routes: consoleRoutes({ visitors, files: new PageFiles(), orders: () => this.#orders }),
       foreignSite: ({ headers }, route) => foreignRequest(headers, route, this.#orders.urls),
-      admit: (exchange, { may, secret }) =>
-        secret === "bearer"
-          ? visitors.admit(exchange, bearerOf(exchange.request), may, "Send a valid token as `Authorization: Bearer`.")
-          : visitors.admit(exchange, cookieOf(exchange.request, "login"), may, "Load the page again, and log in."),
+      admit: (exchange, route) =>
+        visitors.admit(exchange, secretOf(exchange, route), route.may, loginAdvice[route.secret ?? "cookie"]),
+      onRefusal: async (exchange, route, { message }) =>
+        visitors.reportRefusal(secretOf(exchange, route), await refusedRequestOf(exchange, message)),
     });
     const { key, cert } = orders;
     this.server = createServer({ ...timeouts, key, cert, connectionsCheckingInterval: 1_000 }, (request, response) => {

@@ -3,6 +3,7 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
 import { type ErrorCode, UserError } from "../../base/errors.ts";
 import { userErrorOf } from "../../client/session/user-error.ts";
+import { WebRefusal } from "../api/web-refusal.ts";
 import { errorOf } from "./actions.ts";
 import { reportBug } from "./repeater.ts";
 import { bodyOf } from "./request-body.ts";
@@ -16,6 +17,8 @@ export interface Site {
   readonly foreignSite: (request: IncomingMessage, route: Route | undefined) => string | null;
   /** Returns who asks. Throws unless that is somebody who may use the route. */
   readonly admit: (exchange: Exchange, route: UserRoute) => Promise<Visitor> | Visitor;
+  /** Called before a request gets a refusal that no daemon has seen. */
+  readonly onRefusal?: (exchange: Exchange, route: UserRoute, refusal: WebRefusal) => Promise<void>;
   readonly statuses?: Statuses;
 }
 
@@ -81,12 +84,21 @@ async function answer(site: Site, request: IncomingMessage, response: ServerResp
     const body = bodyOf(request, route.mostBodyBytes ?? (route.method === "GET" ? 0 : defaultBodyBytes));
     const exchange = { request, response, address, body, signal: gone.signal };
     if (route.may === "anyone") return await route.handle(exchange);
-    const visitor = await site.admit(exchange, route);
-    if (!gone.signal.aborted) await route.handle(exchange, visitor);
+    await answerUser(site, exchange, route);
   } catch (thrown) {
     const error = userErrorOf(thrown);
     if (error === null || response.headersSent) throw thrown;
     refuse(response, site.statuses?.[error.code] ?? statuses[error.code] ?? 500, error);
+  }
+}
+
+async function answerUser(site: Site, exchange: Exchange, route: UserRoute): Promise<void> {
+  try {
+    const visitor = await site.admit(exchange, route);
+    if (!exchange.signal.aborted) await route.handle(exchange, visitor);
+  } catch (thrown) {
+    if (thrown instanceof WebRefusal) await site.onRefusal?.(exchange, route, thrown);
+    throw thrown;
   }
 }
 

@@ -21,6 +21,12 @@ export class Fields {
     return value;
   }
 
+  /** Returns the first of these fields that is a text and not empty, or `""`. */
+  firstText(names: readonly string[]): string {
+    const values = names.filter((name) => this.has(name)).map((name) => this.#values[name]);
+    return values.find((value): value is string => typeof value === "string" && value !== "") ?? "";
+  }
+
   flag(name: string): boolean {
     const value = this.has(name) ? this.#values[name] : false;
     if (typeof value !== "boolean") throw wrong(name, "true or false");

@@ -1,8 +1,8 @@
 /** For work that this process does before the daemon gets a call that it could refuse, such as a download. */
 
-import { UserError } from "../../base/errors.ts";
 import { rightsInWords } from "../../base/rights-text.ts";
 import type { DaemonSession } from "../../client/session/daemon-session.ts";
+import { WebRefusal } from "../api/web-refusal.ts";
 
 /**
  * Asks the daemon for the role of the user. A cluster without users takes everybody as an admin. Users of projects are
@@ -16,12 +16,12 @@ export async function requireRole(
 ): Promise<void> {
   const { caller } = await session.read((daemon, options) => daemon.cluster.nodeStatus({}, options));
   if (about === "cluster" && caller !== null && caller.projects.length > 0)
-    throw new UserError("FORBIDDEN", `you are ${rightsInWords(caller)}; users of projects cannot ${what}`, {
+    throw new WebRefusal(`you are ${rightsInWords(caller)}; users of projects cannot ${what}`, {
       next: "Ask a user who is not limited to projects.",
     });
   const role = caller?.role ?? "admin";
   if (role === "admin" || role === needed) return;
-  throw new UserError("FORBIDDEN", `you are ${role} in this cluster; to ${what}, you need the role ${needed}`, {
+  throw new WebRefusal(`you are ${role} in this cluster; to ${what}, you need the role ${needed}`, {
     next: "Ask an admin.",
   });
 }

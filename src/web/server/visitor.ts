@@ -2,7 +2,7 @@
 
 import { setMaxListeners } from "node:events";
 import type { WebSettings } from "../views/cluster-state.ts";
-import { Actions } from "./actions.ts";
+import { Actions, type OnRefusal } from "./actions.ts";
 import { ClusterMirror } from "./cluster-mirror.ts";
 import type { DaemonLink } from "./daemon-link.ts";
 import { HistoryReadings } from "./history-readings.ts";
@@ -15,15 +15,22 @@ export class Visitor {
   /** Asks the daemon whether the login is still valid, and closes this visitor if it is not. */
   readonly verify: () => Promise<void>;
   readonly #settings: WebSettings;
+  readonly #onRefusal: OnRefusal | undefined;
   readonly #closed = new AbortController();
   #mirror: ClusterMirror | undefined;
   #pages: Pages | undefined;
   #actions: Actions | undefined;
 
-  constructor(link: DaemonLink, settings: WebSettings, verify = (): Promise<void> => Promise.resolve()) {
+  constructor(
+    link: DaemonLink,
+    settings: WebSettings,
+    verify = (): Promise<void> => Promise.resolve(),
+    onRefusal?: OnRefusal,
+  ) {
     this.link = link;
     this.verify = verify;
     this.#settings = settings;
+    this.#onRefusal = onRefusal;
     setMaxListeners(0, this.#closed.signal);
   }
 
@@ -47,7 +54,7 @@ export class Visitor {
   }
 
   get actions(): Actions {
-    return (this.#actions ??= new Actions(this.link, this.mirror.workloads));
+    return (this.#actions ??= new Actions(this.link, this.mirror.workloads, this.#onRefusal));
   }
 
   /** Whether a job needs the link, although no request may be open. */

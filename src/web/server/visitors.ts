@@ -6,7 +6,9 @@ import { type DaemonEndpoint, connectForLogins, sessionOfLogin } from "../../cli
 import type { Role } from "../../machine/model/role.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { CallerStatus } from "../../transport/messages.generated.ts";
+import { WebRefusal } from "../api/web-refusal.ts";
 import { DaemonLink } from "./daemon-link.ts";
+import type { RefusedRequest } from "./refused-request.ts";
 import { Repeater, inParallel, reportBug } from "./repeater.ts";
 import { requestSource } from "./request-source.ts";
 import type { Exchange } from "./route.ts";
@@ -61,13 +63,19 @@ export class Visitors {
       throw new UserError("UNAUTHENTICATED", message, { next: advice });
     }
     if (ranks.indexOf(user.role) < ranks.indexOf(role))
-      throw new UserError("FORBIDDEN", `${user.name} is ${user.role}; this needs ${role}`, { next: "Ask an admin." });
+      throw new WebRefusal(`${user.name} is ${user.role}; this needs ${role}`, { next: "Ask an admin." });
     const visit = this.#visitOf(secret, rightsInWords(user));
     if (visit.open.size >= mostOpen)
       throw new UserError("OVERLOADED", `a login may have ${mostOpen} requests at a time`, { next: "Try again." });
     if (!exchange.signal.aborted) visit.open.add(exchange);
     exchange.signal.addEventListener("abort", () => (visit.open.delete(exchange), (visit.usedMs = performance.now())));
     return visit.visitor;
+  }
+
+  /** The user gets the refusal also if the daemon does not answer. */
+  async reportRefusal(secret: string, { call, subject, message }: RefusedRequest): Promise<void> {
+    const report = { secret, source: requestSource() ?? "", call, subject: subject.slice(0, 100), message };
+    await this.daemon.cluster.reportRefusal(report).catch(reportBug);
   }
 
   #visitOf(secret: string, rights: string): Visit {
@@ -78,7 +86,8 @@ export class Visitors {
       member === null ? sessionOfLogin(this.#endpoint, secret, requestSource) : null;
     // If the daemon does not answer, nothing is known about the login.
     const verify = (): Promise<void> => this.#check(secret, visit).catch(reportBug);
-    const visitor = DaemonLink.open(connect).then((link) => new Visitor(link, settings, verify));
+    const onRefusal = (request: RefusedRequest): Promise<void> => this.reportRefusal(secret, request);
+    const visitor = DaemonLink.open(connect).then((link) => new Visitor(link, settings, verify, onRefusal));
     const visit: Visit = { rights, visitor, open: new Set<Exchange>(), usedMs: performance.now() };
     visitor.catch(() => this.#visits.get(secret) === visit && this.#visits.delete(secret));
     this.#visits.set(secret, visit);

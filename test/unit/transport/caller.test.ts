@@ -98,7 +98,7 @@ test("a client cannot choose its identity by this header", async () => {
 test("a node names only users and local programs as its clients", () => {
   const node: Caller = { kind: "node", id: "n2" };
   const user: Caller = { kind: "user", name: "anna", role: "viewer", number: 7 };
-  expect(readClient(node, writeCaller(user))).toEqual(user);
+  expect(readClient(node, writeCaller(user))).toEqual({ ...user, isForwarded: true });
   for (const text of [writeCaller(stranger), writeCaller({ kind: "node", id: "n3" }), "%", "anna"])
     expect(readClient(node, text)).toBeNull();
   for (const caller of [user, stranger, administrator]) expect(readClient(caller, writeCaller(user))).toBeNull();
@@ -128,7 +128,8 @@ test("a node names the client for whom it calls, and a user may not do so", asyn
   const node = connectAs(keysOf("n2", authority));
   await node.vm.inspect({ name: "web" });
   for await (const chunk of node.vm.logs({ name: "web" })) expect(chunk).toBeUndefined();
-  expect(callers).toEqual([anna, anna]);
+  const forwarded = { ...anna, isForwarded: true };
+  expect(callers).toEqual([forwarded, forwarded]);
 
   const keys = createUserKeys("eve");
   const hash = hashOfKey(new X509Certificate(keys.cert).publicKey);

@@ -29,6 +29,8 @@ import { loginOfTicket, notMoved, ticketOf } from "./login-ticket.ts";
 import { noRoleRefusal } from "./oidc-groups.ts";
 import { OidcProvider } from "./oidc-provider.ts";
 import { deviceMark, hashPassword, isDeviceMark, isPassword, requireGoodPassword } from "./passwords.ts";
+import type { Refusal } from "../refusals/refusal-counts.ts";
+import { forbiddenCall } from "../refusals/refused-call.ts";
 import { memberTimeOf, type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { webCallerOf } from "./web-limits.ts";
 import { projectsField } from "../../../machine/model/project-rights.ts";
@@ -37,6 +39,7 @@ export interface LoginParts extends ServiceParts {
   readonly log: Log;
   readonly keys: NodeKeys;
   readonly dialNode: DialNode;
+  readonly recordRefusal: (refusal: Refusal) => void;
 }
 
 export type LoginHandlers = Pick<
@@ -49,6 +52,7 @@ export type LoginHandlers = Pick<
   | "createLoginTicket"
   | "moveLogin"
   | "logout"
+  | "reportRefusal"
 >;
 
 export function loginHandlers(parts: LoginParts): LoginHandlers {
@@ -83,6 +87,11 @@ export function loginHandlers(parts: LoginParts): LoginHandlers {
       const envelope = oneTimeEnvelope({ kind: "web-logout", login }, clientOfUser(user.number, randomUUID()));
       await requests.execute(withOrigin(replica.machine, envelope, { ...user, source }), timeoutOf(context));
       await requests.linearize(timeoutOf(context));
+      return {};
+    },
+    async reportRefusal({ secret, source, call, subject, message }) {
+      const user = holder(secret);
+      if (user !== undefined) parts.recordRefusal(forbiddenCall({ ...user, source }, call, subject, message));
       return {};
     },
   };

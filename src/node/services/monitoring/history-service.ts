@@ -24,6 +24,7 @@ import { memberTimeOf, requireCluster, type ServiceParts, timeoutOf } from "../s
 import { eventOf, maySeeSources } from "./event-message.ts";
 import type { HistoryKeeper } from "./history-keeper.ts";
 import type { ShownEvent } from "../../../machine/state/events.ts";
+import { MissingVm } from "../projects/missing-vm.ts";
 import { leftProjects, ProjectScope } from "../projects/project-scope.ts";
 
 export interface HistoryParts extends ServiceParts {
@@ -108,10 +109,13 @@ async function findLives(
   });
   const lives = scope === null ? all : all.filter((life) => hasLife(scope, life));
   if (lives.length > 0) return lives;
-  throw new UserError("NOT_FOUND", `the history has no ${titleOf(id.slice(0, 80))}`, {
+  const message = `the history has no ${titleOf(id.slice(0, 80))}`;
+  const place = {
     node: parts.replica.raft.self,
     next: "Check the name. `blixard events --from 400d --kind vm` shows all VMs, and the gaps of the history.",
-  });
+  };
+  if (scope === null) throw new UserError("NOT_FOUND", message, place);
+  throw new MissingVm(message, place, { name: id, isForeign: all.length > 0 });
 }
 
 /** A deleted VM belongs to the project that it had last. */

@@ -67,8 +67,9 @@ export const clusterRules: Rules<"cluster"> = {
       });
     for await (const message of pass({ ...request, kinds: request.kinds.length > 0 ? request.kinds : eventKinds })) {
       const { events = [] } = message;
-      // Without its events, a message is a marker of progress.
-      yield { ...message, events: events.filter((event) => scope.hasEvent(event)) };
+      const visible = events.filter((event) => scope.hasEvent(event));
+      // An emptied message would show that a request about a foreign VM has caused an event. Markers have no events.
+      if (visible.length > 0 || events.length === 0) yield { ...message, events: visible };
     }
   },
   history: byHandler,

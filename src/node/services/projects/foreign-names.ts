@@ -5,6 +5,7 @@
 
 import { UserError } from "../../../base/errors.ts";
 import { fullName, type WorkloadKind } from "../../../base/workload-name.ts";
+import { MissingVm } from "./missing-vm.ts";
 import type { ProjectScope } from "./project-scope.ts";
 
 type Scope = Pick<ProjectScope, "hasName" | "isForeign">;
@@ -70,7 +71,8 @@ export class ForeignNames {
   }
 
   fromError(error: unknown): unknown {
-    if (!(error instanceof UserError)) return error;
+    // A `MissingVm` repeats what the user has sent. A removed name would show that the VM exists.
+    if (!(error instanceof UserError) || error instanceof MissingVm) return error;
     const { next } = error.place;
     const place = next === undefined ? error.place : { ...error.place, next: this.fromText(next) };
     return new UserError(error.code, this.fromText(error.message), place);

@@ -7,6 +7,7 @@ import type { VmRecord } from "../../../machine/model/records.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import type { Caller } from "../../../transport/caller.ts";
+import { MissingVm } from "./missing-vm.ts";
 
 type User = Extract<Caller, { kind: "user" }>;
 
@@ -74,14 +75,13 @@ export class ProjectScope {
 
   /** The VM of another project gets the same refusal as one that does not exist. */
   requireName(name: string): void {
-    if (!this.hasName(name)) throw missingVm(name);
+    if (!this.hasName(name)) throw this.missingVm(name);
   }
-}
 
-export function missingVm(name: string): UserError {
-  return new UserError("NOT_FOUND", `there is no VM ${name.slice(0, 80)} in your projects`, {
-    next: "See `blixard vm list`.",
-  });
+  missingVm(name: string): MissingVm {
+    const message = `there is no VM ${name.slice(0, 80)} in your projects`;
+    return new MissingVm(message, { next: "See `blixard vm list`." }, { name, isForeign: this.isForeign(name) });
+  }
 }
 
 export function leftProjects(name: string): UserError {

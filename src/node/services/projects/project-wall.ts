@@ -6,13 +6,17 @@
  *                                                  answer  ←  foreign names are removed  ←
  */
 
+import { UserError } from "../../../base/errors.ts";
+import type { Name } from "../../../machine/model/records.ts";
+import { findReply } from "../../../machine/state/session.ts";
+import type { RequestId } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { AnyMethod } from "../../../transport/wire.ts";
 import { methodsByService } from "../../host/concrete.ts";
-import { memberTimeOf, type ServiceParts } from "../service-parts.ts";
+import { envelopeOf, memberTimeOf, type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { clusterRules, imageRules, workerRules } from "./cluster-rules.ts";
 import { ForeignNames } from "./foreign-names.ts";
-import { leftProjects, missingVm, ProjectScope } from "./project-scope.ts";
+import { leftProjects, ProjectScope } from "./project-scope.ts";
 import type { RuleParts, Rules } from "./rule.ts";
 import { programRules, vmRules } from "./vm-rules.ts";
 
@@ -40,6 +44,7 @@ interface Call {
   readonly context: CallContext;
   /** The name of the VM that the call is about. */
   readonly vm: string | undefined;
+  readonly requestId: RequestId | null;
   readonly names: ForeignNames;
   readonly run: (context: CallContext) => Answer;
 }
@@ -81,6 +86,7 @@ class ProjectWall {
         scope,
         context,
         vm: field === undefined ? undefined : String(request[field]),
+        requestId: (request["request"] ?? null) as RequestId | null,
         names: new ForeignNames(scope, namesIn(request)),
         run: (own) => rule(request, { parts, scope, context: own, pass: (checked) => handle(checked, own) }),
       };
@@ -100,18 +106,31 @@ class ProjectWall {
 
   async #aboutVm(call: Call, vm: string): Promise<unknown> {
     const { method, scope, context } = call;
+    if (freesName.test(method.path) && !scope.hasName(vm)) return this.#aboutFreedName(call, vm);
     await this.#requireVm(call, vm);
     const answer = await call.run(context);
     // The VM may have left while its worker was asked. A change that the log has accepted keeps its answer.
-    if (method.may.includes("viewer") && scope.isForeign(vm)) throw missingVm(vm);
+    if (method.may.includes("viewer") && scope.isForeign(vm)) throw scope.missingVm(vm);
     return answer;
   }
 
-  async #requireVm({ method, scope, context }: Call, vm: string): Promise<void> {
+  /** Only a repeated request goes on to the log, whose own refusals differ for a missing and a foreign VM. */
+  async #aboutFreedName({ scope, context, requestId, run }: Call, vm: string): Promise<unknown> {
+    await this.#parts.requests.linearize(timeoutOf(context));
+    if (scope.hasName(vm)) return run(context);
+    const envelope = requestId && envelopeOf(requestId, { kind: "vm-delete", name: vm as Name }, context.caller);
+    if (envelope === null || findReply(scope.machine, envelope, 0) === undefined) throw scope.missingVm(vm);
+    return (run(context) as Promise<unknown>).catch((error: unknown) => {
+      const isAboutName = error instanceof UserError && (error.code === "NOT_FOUND" || error.code === "FORBIDDEN");
+      throw isAboutName ? scope.missingVm(vm) : error;
+    });
+  }
+
+  async #requireVm({ scope, context }: Call, vm: string): Promise<void> {
     if (scope.hasName(vm)) return;
     // This node may not have applied the entry that has created the VM, or brought it into the project.
     await this.#parts.requests.linearize(memberTimeOf(context)).catch(() => undefined);
-    if (scope.isForeign(vm) || !freesName.test(method.path)) scope.requireName(vm);
+    scope.requireName(vm);
   }
 
   #stream(call: Call): AsyncIterable<unknown> {

@@ -10,7 +10,7 @@ import { specOf } from "../backups/archive-service.ts";
 import { readAs } from "../service-parts.ts";
 import { vmSpecOf } from "../vms/requested-spec.ts";
 import { requireQuota, requireSettings } from "./new-vm-rights.ts";
-import { missingVm, type ProjectScope } from "./project-scope.ts";
+import type { ProjectScope } from "./project-scope.ts";
 import { byHandler, firstVisiblePage, type RuleParts, type Rules } from "./rule.ts";
 
 /** A user who has one project need not name it. A VM that exists keeps its project. */
@@ -73,7 +73,7 @@ export const vmRules: Rules<"vm"> = {
     return { ...answer, history: JSON.stringify(events.filter((event) => scope.hasEvent(event))) };
   },
   async usage(request, { pass, scope }) {
-    if (request.localId !== "" && !scope.hasUuid(request.localId)) throw missingVm(request.name);
+    if (request.localId !== "" && !scope.hasUuid(request.localId)) throw scope.missingVm(request.name);
     return pass(request);
   },
   exec: inOwnSession,
