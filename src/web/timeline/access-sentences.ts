@@ -1,5 +1,6 @@
 /** The sentences of the audit log: requests that cause no other event, and refused ones. */
 
+import { refusalsIn } from "../../base/event-texts.ts";
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
 import type { Sentence } from "../page-data.ts";
 import { bold, say } from "../sentence.ts";
@@ -12,6 +13,9 @@ const sentences: Readonly<Record<string, string>> = {
   "vm-vnc": "The screen of @ is opened",
   "vm-exec": "A command runs in @",
   "vm-ssh": "An SSH connection to @ is opened",
+  "vm-migrate": "@ is to migrate",
+  "vm-carry": "@ is to migrate live",
+  "user-token": "@ gets a new token for a login",
   "snapshot-create": "A snapshot of @ is taken",
   "snapshot-restore": "A snapshot of @ is restored",
   "snapshot-delete": "A snapshot of @ is deleted",
@@ -33,9 +37,15 @@ const sentences: Readonly<Record<string, string>> = {
   "node-stop": "The daemon of @ is asked to stop",
 };
 
-export function accessSentence({ what, subject, text }: ClusterEvent, nameOf: (node: string) => string): Sentence {
+export function accessSentence(event: ClusterEvent, nameOf: (node: string) => string): Sentence {
+  const { what, subject, text } = event;
   const name = bold(nameOf(subject));
-  if (text !== "") return say`A request about ${name} is ${text.replace(/ \([A-Z_]+\)$/, "")}`;
+  if (refusalsIn(event) > 0) {
+    const outcome = text.replace(/ \([A-Z_]+\)$/, "");
+    if (what === "several") return say`Requests are ${outcome}`;
+    const about = subject === "" ? "" : say` about ${name}`;
+    return say`The request “${what.replaceAll("-", " ")}”${about} is ${outcome}`;
+  }
   const known = Object.hasOwn(sentences, what) ? sentences[what] : undefined;
   if (known === undefined) return say`A request about ${name} is carried out (${what.replaceAll("-", " ")})`;
   const [before = "", after] = known.split("@");

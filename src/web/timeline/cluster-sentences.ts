@@ -1,10 +1,10 @@
-/** The sentences of events about users, backups, notifications, maintenance and settings of the cluster. */
+/** The sentences of events that are about no workload. */
 
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
 import type { Sentence } from "../page-data.ts";
 import { bold, say } from "../sentence.ts";
 
-/** By the kind and the word of the event. `@` stands for its subject. */
+/** By the kind and the word of the event. `@` stands for its subject, and `#` for its node. */
 const sentences: Readonly<Record<string, string>> = {
   "user added": "The user @ is added",
   "user removed": "The user @ is removed",
@@ -23,8 +23,52 @@ const sentences: Readonly<Record<string, string>> = {
   "backup written": "The backup of @ is written",
   "backup failed": "The backup of @ has failed",
   "backup missing": "A backup of @ is missing",
+  "worker registered": "@ becomes a worker",
+  "worker changed": "@ changes what it offers",
+  "worker removed": "@ ceases to be a worker",
+  "worker failed": "@ has failed",
+  "worker returned": "@ is back",
+  "worker active": "@ takes VMs again",
+  "worker draining": "@ is being drained",
+  "worker drained": "@ is drained",
+  "worker asserted-off": "@ is said to be off",
+  "worker declared-dead": "@ is declared dead",
+  "worker pool-added": "@ offers a pool",
+  "worker pool-removed": "@ gives up a pool",
+  "worker pool-unavailable": "@ cannot use a pool",
+  "worker pool-available": "@ can use a pool again",
+  "member joined": "@ joins the cluster",
+  "member promoted": "@ votes",
+  "member demoted": "@ loses its vote",
+  "member moved": "@ gets another address",
+  "member removed": "@ leaves the cluster",
+  "member brought-disks": "@ brings the disks of a former member",
   "member traces-filling": "@ has little room for traces",
   "member traces-removed": "@ has no room for traces",
+  "token created": "A join token for @ is created",
+  "token used": "The join token for @ is used",
+  "image imported": "The image @ is imported",
+  "image removed": "The image @ is removed",
+  "image held": "# gets a copy of the image @",
+  "image lost": "# loses its copy of the image @",
+  "project created": "The project @ is created",
+  "project changed": "The project @ is changed",
+  "project deleted": "The project @ is deleted",
+  "network created": "The network @ is created",
+  "network deleted": "The network @ is deleted",
+  "trace violation": "@ is violated",
+  "trace acknowledged": "@ was violated, which is acknowledged",
+  "cluster switched-on": "The @ is switched on",
+  "cluster switched-off": "The @ is switched off",
+  "cluster planned": "@ is to be founded by #",
+  "cluster opened": "@ is open",
+  "cluster recovered": "@ is recovered",
+  "cluster pool-added": "The Ceph pool @ is added",
+  "cluster pool-changed": "The Ceph pool @ is changed",
+  "cluster pool-removed": "The Ceph pool @ is removed",
+  "cluster pool-unconfirmed": "The Ceph pool @ must be confirmed after the recovery",
+  "cluster pool-confirmed": "The Ceph pool @ is confirmed",
+  "cluster pool-image-left": "An image is left in the Ceph pool @",
   "cluster initialized": "The cluster is created",
   "cluster wanted": "The cluster is set to @",
   "cluster held": "The cluster is held at @",
@@ -47,11 +91,17 @@ const sentences: Readonly<Record<string, string>> = {
   "cluster maintenance-cancelled": "The round of maintenance is cancelled",
 };
 
-/** Returns the sentence without the details of the event, or null for an event of another topic. */
-export function clusterSentence({ kind, what, subject }: ClusterEvent): Sentence | null {
+/** Returns the sentence without the details of the event, or null for an unknown event. */
+export function clusterSentence({ kind, what, subject }: ClusterEvent, node: string): Sentence | null {
   if (kind === "cluster" && what === "wanted" && /^\d+ shards?$/.test(subject))
     return say`The keys are to be in ${bold(subject)}`;
-  const [before, after] = sentences[`${kind} ${what}`]?.split("@") ?? [];
+  if (kind === "cluster" && what === "wanted" && subject.startsWith("leader in "))
+    return say`The cluster prefers a ${bold(subject)}`;
+  if (kind === "cluster" && what === "wanted" && /^\d+ MiB of keys$/.test(subject))
+    return say`The cluster is limited to ${bold(subject)}`;
+  if (kind === "cluster" && what === "recovered" && /^epoch \d+$/.test(subject))
+    return say`The cluster is recovered, and begins ${bold(subject)}`;
+  const [before, after] = sentences[`${kind} ${what}`]?.split("@").map((part) => part.replace("#", () => node)) ?? [];
   if (before === undefined) return null;
   return after === undefined ? say`${before}` : say`${before}${bold(subject)}${after}`;
 }

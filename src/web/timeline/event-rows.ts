@@ -1,6 +1,7 @@
 /** The level "Events", which needs no traces. */
 
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
+import { type Cause, causeIn } from "../../base/event-texts.ts";
 import { fullName } from "../../base/workload-name.ts";
 import { eventWords } from "../../client/vms/vm-words.ts";
 import type { Kind, Link, Sentence, Timeline } from "../page-data.ts";
@@ -40,25 +41,41 @@ const ofWorkloads: Readonly<Record<string, string>> = {
   "disk-detached": "has a disk detached",
   "disk-deleted": "has a disk deleted",
   "disk-failed": "cannot use its disk on @",
+  "disk-damaged": "has a damaged disk",
+  "damage-acknowledged": "has the damage of its disk acknowledged",
+  "disk-replacing": "gets its disk replaced",
+  "disk-brought": "gets its disk back",
   killed: "is killed",
+  interrupted: "is interrupted",
+  preempted: "is preempted",
+  "rolled-back": "has its start rolled back",
+  "not-returned": "does not return to its former worker",
+  changed: "is changed",
+  renamed: "is renamed",
+  healthy: "is healthy",
+  unhealthy: "is unhealthy",
 };
-const ofOthers: Readonly<Record<string, string>> = {
-  failed: "has failed",
-  returned: "is back",
-  draining: "is being drained",
-  active: "takes VMs again",
-  registered: "becomes a worker",
-  joined: "joins the cluster",
-  promoted: "votes",
-  violation: "is violated",
-  acknowledged: "was violated, which is acknowledged",
-  "asserted-off": "is said to be off",
-  planned: "is to be founded by @",
-  opened: "is open",
+/** In place of the words for a stop or a start. */
+const ofCauses: Readonly<Record<Cause, string>> = {
+  migration: "is to migrate, and stops on @ for that",
+  preemption: "is to make room for another workload, and stops on @ for that",
+  arrival: "is to start on @ after its migration",
+  resumption: "is to resume",
 };
 const bad = ["failed", "violation", "ended-twice", "unhealthy", "maintenance-failed"];
 /** Their texts repeat what the sentence says. */
-const complete = ["created", "moved", "registered", "joined", "promoted", "copy-in-sync", "used"];
+const complete = [
+  "vm created",
+  "vm moved",
+  "vm copy-in-sync",
+  "worker registered",
+  "member joined",
+  "member promoted",
+  "token used",
+  "cluster pool-removed",
+  "cluster pool-confirmed",
+  "cluster pool-unconfirmed",
+];
 
 export function workloadKindOf({ kind }: ClusterEvent): Kind | null {
   return kind === "vm" || kind === "service" || kind === "task" ? kind : null;
@@ -71,17 +88,24 @@ export function eventSentence(event: ClusterEvent, nameOf: NameOf): Sentence {
   const { kind, what, subject, nodeId, text } = event;
   if (kind === "leader") return say`${bold(nameOf(nodeId))} leads, elected for ${subject}`;
   if (kind === "access") return accessSentence(event, nameOf);
-  const whole = clusterSentence(event);
-  if (whole !== null) return text === "" ? whole : say`${whole}: ${text}`;
-  const words = workloadKindOf(event) === null ? ofOthers : ofWorkloads;
-  const predicate = (words[what] ?? `is ${what.replaceAll("-", " ")}`).replace(
-    "@",
-    () => nameOf(nodeId) || "no worker",
-  );
-  const said = detailsOf(event);
-  const detail = text === "" || complete.includes(what) ? "" : `${what.endsWith("-asked") ? "" : ":"} ${said}`;
-  const noun = ["vm", "worker", "member", "trace", "cluster"].includes(kind) ? "" : `${kind} `;
-  return say`${noun}${bold(subject)} ${predicate}${detail}`;
+  const node = nameOf(nodeId) || "no worker";
+  const sentence = workloadKindOf(event) === null ? clusterSentence(event, node) : workloadSentence(event, node);
+  // A newer release may have further events. Their word need not be a participle, so it gets no verb.
+  if (sentence === null) return say`${kind} ${bold(subject)}: ${what.replaceAll("-", " ")}${text && ` (${text})`}`;
+  if (
+    text === "" ||
+    causeIn(text) !== undefined ||
+    complete.includes(`${workloadKindOf(event) === null ? kind : "vm"} ${what}`)
+  )
+    return sentence;
+  return say`${sentence}${what.endsWith("-asked") ? "" : ":"} ${detailsOf(event)}`;
+}
+
+function workloadSentence({ kind, what, subject, text }: ClusterEvent, node: string): Sentence | null {
+  const cause = causeIn(text);
+  if (cause === undefined && !Object.hasOwn(ofWorkloads, what)) return null;
+  const predicate = (cause === undefined ? ofWorkloads[what] : ofCauses[cause]) ?? "";
+  return say`${kind === "vm" ? "" : `${kind} `}${bold(subject)} ${predicate.replace("@", () => node)}`;
 }
 
 /**

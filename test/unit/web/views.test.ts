@@ -353,7 +353,20 @@ test.each([
   ["vm-read-disk", "git", "", "The disk of git is read for a backup or a clone"],
   ["vm-console", "git", "", "The console of git gets input"],
   ["snapshot-restore", "git", "", "A snapshot of git is restored"],
-  ["vm-stop", "git", "refused: there is no VM git (NOT_FOUND)", "A request about git is refused: there is no VM git"],
+  [
+    "vm-stop",
+    "git",
+    "refused: there is no VM git (NOT_FOUND)",
+    "The request “vm stop” about git is refused: there is no VM git",
+  ],
+  [
+    "cluster-backup",
+    "",
+    "refused 9 times: no admin (FORBIDDEN)",
+    "The request “cluster backup” is refused 9 times: no admin",
+  ],
+  ["several", "", "refused 70 times: too many (FORBIDDEN)", "Requests are refused 70 times: too many"],
+  ["vm-carry", "git", "", "git is to migrate live"],
   ["worker-admin", "id-2", "", "A request about n2 is carried out (worker admin)"],
 ])("the access %s is a sentence", (what, subject, text, words) => {
   const nameOf = (node: string): string => (node === "id-2" ? "n2" : node);
