@@ -2,6 +2,7 @@
 
 import type { ErrorCode } from "../base/errors.ts";
 import type { ClusterHead, ExportAcknowledgement, ExportMember } from "./records.ts";
+import type { PresentUser } from "./role-history.ts";
 
 /** The first line on the stdin of the process. */
 export interface ExportJob extends Pick<ClusterHead, "cluster" | "created" | "group" | "signed"> {
@@ -12,6 +13,7 @@ export interface ExportJob extends Pick<ClusterHead, "cluster" | "created" | "gr
   readonly maySeeSources: boolean;
   /** The present members. */
   readonly members: readonly ExportMember[];
+  readonly users: readonly PresentUser[];
   readonly acknowledgements: readonly ExportAcknowledgement[];
   /** An empty directory for temporary files. */
   readonly directory: string;

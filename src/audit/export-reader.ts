@@ -36,13 +36,32 @@ export function readExport(path: string, { signers = [], onRecord = () => {} }: 
     const isSigned = head.form === clusterForm && head.signed;
     if (!isSigned && signers.length > 0) throw unsignedError(file.path);
     onRecord({ kind: "head", body: head });
-    const counts = head.form === clusterForm ? readRecords(chain, head, onRecord) : readLines(chain, head, onRecord);
-    const signer = isSigned ? readSignature(chain, head, signers) : null;
+    let isFormerMember = isSigned && !namesAsMember(head, head.created.node);
+    let founding: Pick<CheckedExport, "foundingMs"> = {};
+    const follow = (record: ExportRecord): void => {
+      isFormerMember ||= isSigned && isRemovalOf(record, head.created.node);
+      if (record.kind === "event" && record.body.kind === "cluster" && record.body.what === "initialized")
+        founding = { foundingMs: record.body.timeMs };
+      onRecord(record);
+    };
+    const counts = head.form === clusterForm ? readRecords(chain, head, follow) : readLines(chain, head, follow);
+    const signer = isSigned
+      ? { ...readSignature(chain, head, signers), ...(isFormerMember && { isFormerMember }) }
+      : null;
     chain.requireEnd();
-    return { head, ...counts, hash: chain.hash, signer };
+    return { head, ...counts, ...founding, hash: chain.hash, signer };
   } finally {
     file.close();
   }
+}
+
+function namesAsMember({ members }: ClusterHead, id: string): boolean {
+  return members.some(({ node, role }) => node === id && role !== "former");
+}
+
+/** A removed node never joins again with its id. */
+function isRemovalOf({ kind, body }: ExportRecord, id: string): boolean {
+  return kind === "event" && body.kind === "member" && body.what === "removed" && body.node === id;
 }
 
 function readHead(chain: ChainReader): ClusterHead | TracesHead {
@@ -63,15 +82,15 @@ function readLines(chain: ChainReader, head: TracesHead, onRecord: (record: Expo
 }
 
 function readRecords(chain: ChainReader, head: ClusterHead, onRecord: (record: ExportRecord) => void): ExportCounts {
-  const counts = { lines: 0, events: 0, gaps: 0, acknowledgements: 0 };
+  const counts = { lines: 0, events: 0, gaps: 0, acknowledgements: 0, roles: 0 };
   const orders = new LineOrders(chain.file, head);
   let allowed = recordKinds.slice(1);
   for (;;) {
     const { kind, body } = chain.next(allowed);
     requireSchema(chain, kind, body);
     if (kind === "end") {
-      requireCounts(chain, body as ExportCounts, counts);
-      return counts;
+      requireCounts(chain, { roles: 0, ...(body as ExportCounts) }, counts);
+      return body as ExportCounts;
     }
     if (kind !== allowed[0]) allowed = allowed.slice(allowed.indexOf(kind));
     const record = { kind, body } as ExportRecord;

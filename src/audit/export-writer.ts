@@ -5,7 +5,14 @@ import type { TraceLine } from "../trace/event.ts";
 import { isSelected } from "../trace/group-names.ts";
 import { ChainWriter } from "../trace/record-chain.ts";
 import { RecordRedaction } from "./record-redaction.ts";
-import type { ClusterHead, ExportAcknowledgement, ExportCounts, ExportEvent, ExportGap } from "./records.ts";
+import type {
+  ClusterHead,
+  ExportAcknowledgement,
+  ExportCounts,
+  ExportEvent,
+  ExportGap,
+  ExportRole,
+} from "./records.ts";
 
 /** Readers limit the length of a line, and the checkpoint of a large cluster is longer. */
 const checkpointPartLength = 1 << 20;
@@ -18,6 +25,7 @@ export interface ExportContent {
   readonly checkpoint: string;
   readonly gaps: readonly ExportGap[];
   readonly acknowledgements: readonly ExportAcknowledgement[];
+  readonly roles: readonly ExportRole[];
   readonly events: Iterable<ExportEvent>;
   readonly lines: Iterable<{ readonly line: TraceLine }>;
 }
@@ -35,7 +43,7 @@ export function* exportText(content: ExportContent): Generator<string> {
 }
 
 function* recordsOf(content: ExportContent): Generator<readonly [kind: string, body: unknown]> {
-  const { head, checkpoint, gaps, acknowledgements } = content;
+  const { head, checkpoint, gaps, acknowledgements, roles } = content;
   const redaction = head.redacted ? new RecordRedaction() : undefined;
   assert(redaction === undefined || checkpoint === "", "a redacted export has no checkpoint");
   yield ["head", redaction?.head(head) ?? head];
@@ -43,6 +51,7 @@ function* recordsOf(content: ExportContent): Generator<readonly [kind: string, b
     yield ["checkpoint", { text: checkpoint.slice(at, at + checkpointPartLength) }];
   for (const gap of gaps) yield ["gap", gap];
   for (const one of acknowledgements) yield ["acknowledgement", redaction?.acknowledgement(one) ?? one];
+  for (const role of roles) yield ["role", redaction?.role(role) ?? role];
   let events = 0;
   for (const found of content.events) {
     const event = head.sourceAddresses === "omitted" ? { ...found, source: "" } : found;
@@ -55,5 +64,6 @@ function* recordsOf(content: ExportContent): Generator<readonly [kind: string, b
     yield ["line", redaction?.line(line) ?? line];
     lines++;
   }
-  yield ["end", { lines, events, gaps: gaps.length, acknowledgements: acknowledgements.length } satisfies ExportCounts];
+  const counts: ExportCounts = { lines, events, gaps: gaps.length, acknowledgements: acknowledgements.length };
+  yield ["end", roles.length === 0 ? counts : { ...counts, roles: roles.length }];
 }

@@ -1,9 +1,12 @@
 /** Replaces what people have entered, and what identifies them, in an export. Ids stay. Gaps have no names. */
 
+import { causeIn, refusalsIn, refusalText } from "../base/event-texts.ts";
 import { fullName, shortName } from "../base/workload-name.ts";
 import type { TraceLine } from "../trace/event.ts";
 import { LineRedactor, Pseudonyms } from "../trace/redaction.ts";
-import type { ClusterHead, ExportAcknowledgement, ExportEvent } from "./records.ts";
+import type { ClusterHead, ExportAcknowledgement, ExportEvent, ExportRole } from "./records.ts";
+
+export const redactedText = "redacted";
 
 const uuid = "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}";
 const isUuid = new RegExp(`^${uuid}$`);
@@ -29,7 +32,17 @@ export class RecordRedaction {
 
   acknowledgement(acknowledgement: ExportAcknowledgement): ExportAcknowledgement {
     const { by, text } = acknowledgement;
-    return { ...acknowledgement, by: this.#user(by), text: text && "redacted" };
+    return { ...acknowledgement, by: this.#user(by), text: text && redactedText };
+  }
+
+  role(role: ExportRole): ExportRole {
+    const { user, projects, grantedBy } = role;
+    return {
+      ...role,
+      user: this.#user(user),
+      projects: projects.map((project) => this.#others.of(project)),
+      grantedBy: grantedBy && this.#user(grantedBy),
+    };
   }
 
   /** A request id is left out, because a user can choose it. */
@@ -91,7 +104,8 @@ export class RecordRedaction {
     const name = what === "renamed" ? /^former name (\S+)$/.exec(text)?.[1] : undefined;
     if (name !== undefined && (kind === "vm" || kind === "service" || kind === "task"))
       return `former name ${this.#lines.vms.of(fullName(kind, shortName(name)))}`;
-    if (kind === "access" && text.startsWith("refused: ")) return "refused: redacted";
-    return text && "redacted";
+    const refusals = refusalsIn({ kind, text });
+    if (refusals > 0) return refusalText(refusals, redactedText);
+    return text === "" || causeIn(text) !== undefined ? text : redactedText;
   }
 }

@@ -9,13 +9,14 @@ import type { TracesHead } from "../trace/evidence.ts";
 export const clusterForm = "blixard-evidence-2";
 
 /** An export has one `head`, one `end`, at most one `signature`, and any number of the others. */
-export const recordKinds = ["head", "checkpoint", "gap", "acknowledgement", "event", "line", "end"] as const;
+export const recordKinds = ["head", "checkpoint", "gap", "acknowledgement", "role", "event", "line", "end"] as const;
 
 export type ExportRecord =
   | { readonly kind: "head"; readonly body: ClusterHead | TracesHead }
   | { readonly kind: "checkpoint"; readonly body: CheckpointPart }
   | { readonly kind: "gap"; readonly body: ExportGap }
   | { readonly kind: "acknowledgement"; readonly body: ExportAcknowledgement }
+  | { readonly kind: "role"; readonly body: ExportRole }
   | { readonly kind: "event"; readonly body: ExportEvent }
   | { readonly kind: "line"; readonly body: TraceLine };
 
@@ -27,6 +28,10 @@ export interface ClusterHead {
   readonly cluster: { readonly id: string; readonly epoch: number };
   /** From `fromMs` up to, but without, `toMs`. `fromMs` is null if the export begins with the oldest data. */
   readonly period: { readonly fromMs: number | null; readonly toMs: number };
+  /** When the cluster was founded; null if its history does not reach back so far. Former releases do not say. */
+  readonly foundedMs?: number | null;
+  /** False if a gap of the history may hide users. Absent in exports of former releases, which have no roles. */
+  readonly hasAllRoles?: boolean;
   /** `by` is the user who asked for the export, and `node` the id of the node that made it. */
   readonly created: { readonly timeMs: number; readonly by: string; readonly node: string };
   readonly members: readonly ExportMember[];
@@ -78,6 +83,20 @@ export interface ExportAcknowledgement {
   readonly lines: readonly { readonly node: string; readonly seq: number; readonly law: string }[];
 }
 
+/** A time in which a user had one role. It touches the period, and may begin before it. */
+export interface ExportRole {
+  readonly user: string;
+  /** `unknown`: the history shows only that the user existed. */
+  readonly role: string;
+  /** Empty: the role holds for the whole cluster. */
+  readonly projects: readonly string[];
+  readonly fromMs: number;
+  /** Who granted the role at `fromMs`; empty for a login by OpenID Connect. Null: it is older than the history. */
+  readonly grantedBy: string | null;
+  /** Null if the user had the role until the end of the period. After a `gap`, the history does not show the role. */
+  readonly end: { readonly timeMs: number; readonly reason: "changed" | "removed" | "gap" } | null;
+}
+
 /** An event as `blixard events` shows it. A text that is not known, or does not apply, is empty. */
 export interface ExportEvent {
   readonly epoch: number;
@@ -107,6 +126,8 @@ export interface ExportCounts {
   readonly events: number;
   readonly gaps: number;
   readonly acknowledgements: number;
+  /** Absent if there are none. */
+  readonly roles?: number;
 }
 
 /** The body of the last line of a signed export. */
@@ -127,12 +148,16 @@ export interface Signer {
   readonly fingerprint: string;
   /** True if the reader has given this fingerprint. Otherwise it is only a claim of the file. */
   readonly isTrusted: boolean;
+  /** The file itself says that the cluster has removed this node. Its key stays valid for an offline check. */
+  readonly isFormerMember?: true;
 }
 
 /** The result of reading an export whose hashes, schema and signature are right. */
 export interface CheckedExport extends ExportCounts {
   /** An export of trace files has only a `TracesHead` and lines. */
   readonly head: ClusterHead | TracesHead;
+  /** The time of the event with which the cluster was founded, if the export has it. */
+  readonly foundingMs?: number;
   /** The last hash of the chain. */
   readonly hash: string;
   /** Null if the export is unsigned. */

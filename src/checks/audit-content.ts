@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { ExportJob } from "../audit/export-job.ts";
 import type { ExportContent } from "../audit/export-writer.ts";
 import { type ClusterHead, clusterForm, type ExportGap, type ExportMember } from "../audit/records.ts";
+import { UserError } from "../base/errors.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { buildText, readBuildInfo } from "../system/build-info.ts";
 import { runToExport } from "../trace/cluster-runs.ts";
@@ -12,6 +13,7 @@ import { findRuns } from "../trace/trace-files.ts";
 import { specificationHash } from "../verify/continuation.ts";
 import { ownSpecDirectory } from "../verify/load-specification.ts";
 import { type FetchedEvents, fetchEvents } from "./audit-events.ts";
+import { type FetchedRoles, fetchRoles } from "./audit-roles.ts";
 import { type PeriodTraces, withPeriodTraces } from "./period-traces.ts";
 
 export interface ContentPorts {
@@ -27,17 +29,32 @@ export async function withExportContent(
 ): Promise<void> {
   // The events come first, so that the traces have the steps of each.
   const session = connect();
-  const events = await fetchEvents(session, job, join(job.directory, "events.gz")).finally(() => session.close());
+  const { events, roles, hasAllRoles, foundedMs } = await fetchHistory(session, job).finally(() => session.close());
   // A checkpoint has names, and hashes of the lines of all groups.
   const withoutCheckpoint = job.redact || job.group !== null;
   const period = { fromMs: job.fromMs ?? 0, toMs: job.toMs ?? 0 };
   await withPeriodTraces({ connect, timeoutMs: undefined, ...period, withoutCheckpoint }, (traces) => {
-    const head = headOf(job, traces, events);
+    const head = { ...headOf(job, traces, events), foundedMs, hasAllRoles };
     const gaps = [...lineGaps(traces, withoutCheckpoint), ...events.gaps];
     for (const warning of [...traces.warnings, ...gaps.map((gap) => gapText(gap, head.members))]) warn(warning);
     const lines = linesOf(traces, warn);
     const checkpoint = traces.checkpoint?.text ?? "";
-    return use({ head, checkpoint, gaps, acknowledgements: job.acknowledgements, events: events.events, lines });
+    return use({ head, checkpoint, gaps, acknowledgements: job.acknowledgements, roles, events: events.events, lines });
+  });
+}
+
+async function fetchHistory(
+  session: DaemonSession,
+  job: ExportJob,
+): Promise<FetchedRoles & { readonly events: FetchedEvents }> {
+  const events = await fetchEvents(session, job, join(job.directory, "events.gz"));
+  const roles = await fetchRoles(session, job);
+  const { foundedMs } = roles;
+  // If the clock of the founder was ahead, an earlier period can have events.
+  if (foundedMs === null || (job.toMs ?? Infinity) > foundedMs || events.lastMs > 0) return { events, ...roles };
+  const founding = new Date(foundedMs).toISOString();
+  throw new UserError("INVALID_ARGUMENT", `the period ends before the cluster existed: it was founded at ${founding}`, {
+    next: "Give a later period, or ask the cluster that ran at that time.",
   });
 }
 

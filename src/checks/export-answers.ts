@@ -1,5 +1,6 @@
 /** The answers of `trace export --audit` and `trace check-export`. */
 
+import { exportWarnings } from "../audit/export-warnings.ts";
 import { type CheckedExport, type ClusterHead, clusterForm } from "../audit/records.ts";
 import { counted } from "../base/counted.ts";
 import type { Answer } from "../cli/terminal/answer.ts";
@@ -35,13 +36,24 @@ function answerOf(found: CheckedExport, what: string, signature: string): Answer
   const { redacted } = head;
   const ofCluster = head.form === clusterForm ? clusterJson(found, head) : {};
   const trust = signer?.isTrusted === true ? { signer: signer.fingerprint } : {};
+  const warnings = exportWarnings(found);
   return {
-    json: { ok: true, lines, hash, redacted, signed: signer !== null, ...ofCluster, ...trust },
+    json: {
+      ok: true,
+      lines,
+      hash,
+      redacted,
+      signed: signer !== null,
+      ...ofCluster,
+      ...trust,
+      ...(warnings.length > 0 && { warnings }),
+    },
     text: () =>
       [
         `${lines} lines${redacted ? ", names redacted" : ""}: ${what}.`,
         ...(head.form === clusterForm ? clusterLines(found, head) : []),
         signature,
+        ...warnings.map((warning) => `Warning: ${warning}`),
         `sha256 ${hash}`,
       ]
         .map(printable)

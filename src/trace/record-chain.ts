@@ -12,6 +12,7 @@ import { createHash } from "node:crypto";
 import { changedExport, copyAgain, otherThanExport, otherThanRecord } from "./export-changes.ts";
 import { TraceFault } from "./fault.ts";
 import type { LineFile } from "./line-file.ts";
+import { repeatedKeyIn } from "./repeated-key.ts";
 
 const noHash = "0".repeat(64);
 
@@ -80,6 +81,13 @@ export class ChainReader {
   }
 
   parse(text: string): unknown {
+    const value = this.#parseJson(text);
+    const key = repeatedKeyIn(text);
+    if (key === undefined) return value;
+    throw this.fault(`it has the key ${JSON.stringify(key.slice(0, 80))} twice, so programs may read different values`);
+  }
+
+  #parseJson(text: string): unknown {
     try {
       return JSON.parse(text);
     } catch (error) {

@@ -194,6 +194,27 @@ test("a later period begins at a checkpoint, from which `verify` continues", asy
   expect(await json("verify later")).toMatchObject({ kind: "accepted", from: { hash: checkpoint.hash } });
 });
 
+test("a later period says who had which role, although it was granted earlier", async () => {
+  await cluster.any.json(["user", "add", "temp", "--role", "admin"]);
+  const from = new Date().toISOString();
+  await json("user set temp --role viewer --context alice");
+  await json("user remove temp --yes --context alice");
+  await json(`trace export --audit roles.jsonl --from ${from} --context olga`);
+  expect(bodiesIn(textOf("roles.jsonl"), "role")).toMatchObject([
+    { user: "alice", role: "admin", grantedBy: "@local", end: null },
+    { user: "olga", role: "operator", grantedBy: "@local", end: null },
+    { user: "temp", role: "admin", grantedBy: "@local", end: { reason: "changed" } },
+    { user: "temp", role: "viewer", grantedBy: "alice", end: { reason: "removed" } },
+  ]);
+  expect(linesOutsideSchema(textOf("roles.jsonl"))).toEqual([]);
+});
+
+test("a period that begins before the cluster says so", async () => {
+  const { warnings } = await json("trace export --audit early.jsonl --from 2020-07-01 --context olga");
+  expect(warnings).toEqual([expect.stringContaining("The cluster did not exist before")]);
+  expect(await json(`trace check-export early.jsonl --signer ${signer}`)).toMatchObject({ warnings });
+});
+
 test("a redacted export has no name and no address, and is signed", async () => {
   await json("trace export --audit redacted.jsonl --redact --context alice");
   const text = textOf("redacted.jsonl");
@@ -203,7 +224,12 @@ test("a redacted export has no name and no address, and is signed", async () => 
 });
 
 test("a period or a group that cannot be exported is refused, and leaves no file", async () => {
-  for (const flags of ["--from 2999-01-01", "--group anything", `--from 2026-01-01 ${cluster.any.traces}`])
+  for (const flags of [
+    "--from 2999-01-01",
+    "--from 2020-07-01 --to 2020-09-30",
+    "--group anything",
+    `--from 2026-01-01 ${cluster.any.traces}`,
+  ])
     expectRefusal(await cli(`trace export --audit none.jsonl --context olga ${flags}`), 2, "INVALID_ARGUMENT");
   expect(() => textOf("none.jsonl")).toThrow("ENOENT");
 });

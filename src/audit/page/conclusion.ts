@@ -5,6 +5,7 @@ import { lawTable } from "../../verify/law-table.ts";
 import { lawWords } from "../../verify/law-words.ts";
 import { overdueTexts } from "../../verify/overdue-guests.ts";
 import type { Verdict } from "../../verify/verdict.ts";
+import { exportWarnings } from "../export-warnings.ts";
 import { clusterForm } from "../records.ts";
 import type { Findings } from "./findings.ts";
 
@@ -89,6 +90,7 @@ function reservationsOf({ checked, summary, verdict, specification }: Findings):
   if (signer === null) add("export", "The export is not signed. Anyone could have written or changed it.");
   else if (!signer.isTrusted)
     add("export", "The signer was not checked, because --signer was not given. Anyone could have signed this export.");
+  for (const warning of exportWarnings(checked)) add("export", warning);
   const traceGaps = summary.gaps.total - summary.eventGaps;
   if (summary.eventGaps > 0)
     add("gaps", `The events have ${counted(summary.eventGaps, "gap")}, so the page may lack changes and failovers.`);

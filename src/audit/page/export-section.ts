@@ -21,6 +21,7 @@ export function exportSection(findings: Findings, wording: Wording): Markup {
     ["Period", ofCluster === undefined ? "Not stated. An export of trace files has no times." : periodText(ofCluster)],
     ["Signer", signerText(findings, wording)],
     ["Cluster", ofCluster && code(ofCluster.cluster.id)],
+    ["Founded", typeof ofCluster?.foundedMs === "number" ? markup`${timeText(ofCluster.foundedMs)} UTC` : undefined],
     ["Exported", ofCluster && creationText(ofCluster, wording)],
     ["Content", `${counted(checked.events, "event")} and ${counted(checked.lines, "line")} of traces`],
     ["File", markup`${file}<br>${quiet("Its last hash is")} ${code(checked.hash)}`],
@@ -31,7 +32,7 @@ export function exportSection(findings: Findings, wording: Wording): Markup {
   return section("export", "The export", markup`<dl>${items}</dl>`, membersTable(findings, wording));
 }
 
-function periodText({ period: { fromMs, toMs } }: ClusterHead): Markup {
+export function periodText({ period: { fromMs, toMs } }: ClusterHead): Markup {
   return markup`<b>From ${fromMs === null ? "the oldest kept data" : timeText(fromMs)} until ${timeText(toMs)} UTC</b>`;
 }
 
@@ -42,7 +43,7 @@ function creationText({ created, release }: ClusterHead, wording: Wording): Mark
 function signerText({ checked: { signer } }: Findings, wording: Wording): Markup {
   if (signer === null)
     return markup`<b>Nobody.</b> Only a last hash that you received separately can show that the file is unchanged.`;
-  const node = wording.node(signer.node);
+  const node = [wording.node(signer.node), signer.isFormerMember === true && markup` (<b>a former member</b>)`];
   if (signer.isTrusted)
     return markup`The node ${node}, certified by the authority whose fingerprint was given with ${code("--signer")}:
       <br>${code(signer.fingerprint)}`;

@@ -1,13 +1,14 @@
 /** Collects from the records of an export what the page shows, in bounded memory. */
 
+import { type Cause, causeTexts, refusalsIn } from "../../base/event-texts.ts";
 import type { TraceLine } from "../../trace/event.ts";
 import { epochOf, isShard } from "../../trace/group-names.ts";
 import type { CheckpointContent } from "../../verify/checkpoint.ts";
-import type { ExportAcknowledgement, ExportEvent, ExportGap, ExportRecord } from "../records.ts";
+import type { ExportAcknowledgement, ExportEvent, ExportGap, ExportRecord, ExportRole } from "../records.ts";
 import { EventSpool } from "./event-spool.ts";
 import { Failovers } from "./failovers.ts";
 import { Latest } from "./latest.ts";
-import { eventsOfChange, failureOf } from "./traced-events.ts";
+import { eventsOfChange, workerEventOf } from "./traced-events.ts";
 import { isBefore, type LogPosition, TracedWorkloads } from "./traced-workloads.ts";
 import { type LifeLimits, VmLives } from "./vm-lives.ts";
 
@@ -15,6 +16,8 @@ const mostRows = 500;
 const mostNodes = 5_000;
 /** The traces reach beyond the period, so they have more failures than the page shows. */
 const mostSilences = 5_000;
+const mostMigrations = 20_000;
+const mostRoles = 5_000;
 
 export class ExportSummary {
   readonly gaps = new Latest<ExportGap>(mostRows);
@@ -27,6 +30,11 @@ export class ExportSummary {
   reportedViolations = 0;
   /** Changes of members, and requests of people that are about no workload. */
   readonly otherChanges = new Latest<ExportEvent>(mostRows);
+  /** They have a list of their own, so that nobody can displace a change by them. */
+  readonly refusals = new Latest<ExportEvent>(mostRows);
+  /** The number of requests that these events count. */
+  refusedRequests = 0;
+  readonly roles = new Latest<ExportRole>(mostRoles);
   /** Logins are many, and would displace the changes. */
   logins = 0;
   readonly vms: VmLives;
@@ -43,7 +51,9 @@ export class ExportSummary {
   readonly #proposals = new Map<string, { readonly lease: number; readonly silentMs: number }>();
   /** By the position of the entry that ended the lease. */
   readonly #silences = new Map<string, number>();
-  #lastFailure: LogPosition = { epoch: 0, index: 0 };
+  #lastLeaseChange: LogPosition = { epoch: 0, index: 0 };
+  /** By position: why an entry stops a workload for a move. Before level 8, its event does not say so. */
+  readonly #causes = new Map<string, Cause>();
 
   /** `spoolPath` is a file that this class may write. */
   constructor(spoolPath: string, limits?: LifeLimits) {
@@ -79,6 +89,8 @@ export class ExportSummary {
         return this.gaps.add(body);
       case "acknowledgement":
         return this.acknowledgements.add(body);
+      case "role":
+        return this.roles.add(body);
       case "event":
         // The events wait until the lines have shown which workloads exist before the first one.
         this.#firstEvent ??= positionOf(body);
@@ -91,14 +103,17 @@ export class ExportSummary {
   /** Call it once, after the last record. */
   finish(): void {
     this.#begin();
-    for (const event of this.#spool.read()) this.#addEvent(event);
+    for (const event of this.#spool.read()) this.#addEvent(this.#withCause(event));
   }
 
   #addLine(line: TraceLine): void {
     this.#readCheckpoint();
     if (line.event === "Header") this.#addName(line.node, line.name);
     if (line.event === "ExpireLease") this.#proposals.set(line.worker, { lease: line.epoch, silentMs: line.silentMs });
-    if (line.event === "Apply" && !isShard(line.group)) this.#addFailures(line);
+    if (line.event === "Apply" && !isShard(line.group)) {
+      this.#addFailures(line);
+      this.#addMigrations(line);
+    }
     if (this.hasEvents) return this.#traced.addLine(line, this.#firstEvent);
     this.#traced.addLine(line, undefined, (change, epoch) => {
       this.#begin();
@@ -109,13 +124,28 @@ export class ExportSummary {
   #addFailures({ group, leaseChanges = [] }: Extract<TraceLine, { readonly event: "Apply" }>): void {
     for (const { node, epoch: lease, held, off, index } of leaseChanges) {
       const position = { epoch: epochOf(group), index };
-      if (held || off === true || !isBefore(this.#lastFailure, position)) continue;
-      this.#lastFailure = position;
+      if (off === true || !isBefore(this.#lastLeaseChange, position)) continue;
+      this.#lastLeaseChange = position;
+      if (!this.hasEvents && (!held || this.#traced.isLost(node))) {
+        this.#begin();
+        this.#addEvent(workerEventOf(held ? "returned" : "failed", node, position));
+      }
+      if (held) continue;
       const proposal = this.#proposals.get(node);
       if (proposal?.lease === lease) this.#silences.set(keyOf(position), proposal.silentMs);
       if (this.#silences.size > mostSilences) this.#silences.delete(this.#silences.keys().next().value ?? "");
-      if (!this.hasEvents) this.#addEvent(failureOf(node, position));
     }
+  }
+
+  #addMigrations({ group, vmChanges }: Extract<TraceLine, { readonly event: "Apply" }>): void {
+    for (const { index, toDesired, move } of vmChanges)
+      if (toDesired === "stopped" && move?.index === index && this.#causes.size < mostMigrations)
+        this.#causes.set(keyOf({ epoch: epochOf(group), index }), move.by === undefined ? "migration" : "preemption");
+  }
+
+  #withCause(event: ExportEvent): ExportEvent {
+    const cause = event.what === "stop-asked" && event.text === "" && this.#causes.get(keyOf(positionOf(event)));
+    return cause ? { ...event, text: causeTexts[cause] } : event;
   }
 
   #readCheckpoint(): void {
@@ -133,11 +163,14 @@ export class ExportSummary {
     if (this.#hasBegun) return;
     this.#hasBegun = true;
     this.#readCheckpoint();
-    for (const workload of this.#traced.all) this.vms.begin(workload);
+    for (const workload of this.#traced.all) this.vms.begin(workload, this.#traced.isLost(workload.node));
   }
 
   #addEvent(event: ExportEvent): void {
     const { kind, what, node, subject, by } = event;
+    const refusals = refusalsIn(event);
+    this.refusedRequests += refusals;
+    if (refusals > 0) return this.refusals.add(event);
     if (kind === "member" && what === "joined") this.#addName(node, subject);
     const formerNode = this.vms.find(event)?.node || undefined;
     const isOfWorkload = this.vms.add(event, this.failovers.failureOf(formerNode));

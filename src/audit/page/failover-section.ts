@@ -29,8 +29,8 @@ export function failoverSection({ summary }: Findings, wording: Wording): Markup
     paragraph(
       markup`<b>${counted(all.total, "failure")} of a node.</b> `,
       "The cluster declares a node failed when it has been silent for long enough to have stopped its VMs, and then ",
-      "restarts them on other nodes. The restart lasts until the last of them runs again. The duration is the sum of ",
-      "silence and restart; the boot of the guests comes after it.",
+      "restarts them on other nodes, unless only that node has their disks. The restart lasts until the last of them ",
+      "runs again. The duration is the sum of silence and restart; the boot of the guests comes after it.",
       all.total > 1 && longestMs !== undefined && ` The longest restart took ${formatDuration(longestMs)}.`,
     ),
     all.omitted > 0 &&

@@ -9,6 +9,8 @@ const mostNamedWorkloads = 10;
 export interface Failover {
   /** The event with which the cluster declared the worker failed. */
   readonly failure: ExportEvent;
+  /** Bound VMs have no deadline, so they may run until an operator asserts that the machine is off. */
+  assertion?: ExportEvent;
   /** The number of workloads that were to run again on other workers. */
   moved: number;
   /** For each of them that did, its event `running`. */
@@ -28,9 +30,10 @@ export class Failovers {
   readonly #waiting = new Map<string, Failover>();
   #lastMove: { readonly key: string; readonly index: number; readonly failover: Failover } | undefined;
 
-  /** Returns the failure of a worker that has not shown since then that it is back. */
+  /** Returns the event from which on a worker runs no VM, unless it has shown since then that it is back. */
   failureOf(node: string | undefined): ExportEvent | undefined {
-    return this.#failed.get(node ?? "")?.failure;
+    const failover = this.#failed.get(node ?? "");
+    return failover?.assertion ?? failover?.failure;
   }
 
   /** `formerNode` is the worker that had the workload before this event, if that is known. */
@@ -41,6 +44,9 @@ export class Failovers {
       const failover: Failover = { failure: event, moved: 0, restarts: new Latest(mostNamedWorkloads) };
       this.#failed.set(node, failover);
       this.all.add(failover);
+    } else if (what === "asserted-off") {
+      const failover = this.#failed.get(node);
+      if (failover !== undefined) failover.assertion = event;
     } else if (kind === "vm" || kind === "service" || kind === "task") this.#followWorkload(event, formerNode);
   }
 

@@ -2,6 +2,8 @@
 
 import type { UserError } from "../../base/errors.ts";
 import { counted } from "../../web/sentence.ts";
+import { refusalSection, roleSection } from "./access-sections.ts";
+import { answerSection } from "./answer-section.ts";
 import { type Conclusion, conclusionOf } from "./conclusion.ts";
 import { exportSection } from "./export-section.ts";
 import { failoverSection } from "./failover-section.ts";
@@ -17,14 +19,16 @@ import { eventTitles, Wording } from "./wording.ts";
 export const pageBeginning = "<!doctype html>";
 
 const contents = [
-  ["export", "The export"],
-  ["gaps", "Gaps"],
   ["violations", "Violations"],
-  ["failovers", "Failovers"],
-  ["laws", "Laws"],
-  ["limits", "What this page does not prove"],
+  ["gaps", "Gaps"],
   ["vms", "Virtual machines"],
+  ["failovers", "Failovers"],
+  ["roles", "Users and roles"],
+  ["refusals", "Refused requests"],
   ["changes", "Other changes"],
+  ["export", "The export"],
+  ["limits", "What this page does not prove"],
+  ["laws", "Laws"],
 ] as const;
 
 const terms = markup`<p>The cluster runs virtual machines (VMs) on several computers, its <i>nodes</i>. Each node
@@ -35,16 +39,19 @@ const terms = markup`<p>The cluster runs virtual machines (VMs) on several compu
 export function reportPage(findings: Findings): string {
   const wording = new Wording(findings);
   return pageOf(findings.file, conclusionOf(findings), [
-    terms,
+    answerSection(findings, wording),
     markup`<nav>${contents.map(([id, title]) => markup`<a href="#${id}">${title}</a> `)}</nav>`,
-    exportSection(findings, wording),
-    gapSection(findings, wording),
+    terms,
     violationSection(findings, wording),
-    failoverSection(findings, wording),
-    lawSection(findings),
-    limitSection(findings),
+    gapSection(findings, wording),
     vmSection(findings, wording),
+    failoverSection(findings, wording),
+    roleSection(findings, wording),
+    refusalSection(findings, wording),
     changeSection(findings, wording),
+    exportSection(findings, wording),
+    limitSection(findings),
+    lawSection(findings),
   ]);
 }
 
@@ -93,7 +100,7 @@ function changeSection({ summary }: Findings, wording: Wording): Markup {
     paragraph(
       otherChanges.total === 0
         ? "The export shows no change of members, and no other request of a user."
-        : "These are the changes of members, and the requests of users that are about no VM above.",
+        : "These are the changes of members, and the accepted requests of users that are about no VM above.",
     ),
     omitted.length > 0 &&
       omission(

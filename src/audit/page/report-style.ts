@@ -20,6 +20,7 @@ nav { display: flex; flex-wrap: wrap; gap: .2rem 1.1rem; margin-top: .9rem; }
 code { font: .87em ui-monospace, monospace; }
 time { white-space: nowrap; font-variant-numeric: tabular-nums; }
 dl { display: grid; grid-template-columns: 8em minmax(0, 1fr); gap: .3rem .5rem; margin: .6rem 0 1rem; }
+#answers dl { grid-template-columns: 10.5em minmax(0, 1fr); }
 dt, .quiet { color: var(--quiet); }
 dd { margin: 0; }
 blockquote, .omission { margin: .6rem 0; padding: .4rem .8rem; border-left: 3px solid var(--limited);
@@ -48,7 +49,7 @@ thead th:first-child { width: var(--first, auto); }
   @bottom-right { content: "Page " counter(page) " of " counter(pages); font: 8pt sans-serif; } }
 @media print {
   body { max-width: none; padding: 0; font-size: 9pt; }
-  nav, header a { display: none; }
+  nav, header a, #answers a { display: none; }
   a { color: inherit; text-decoration: none; }
   .wide { overflow: visible; }
   table { min-width: 0; }

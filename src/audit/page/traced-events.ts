@@ -33,6 +33,6 @@ export function eventsOfChange(
   ];
 }
 
-export function failureOf(node: string, position: LogPosition): ExportEvent {
-  return { ...unknown, ...position, kind: "worker", what: "failed", subject: "", node };
+export function workerEventOf(what: "failed" | "returned", node: string, position: LogPosition): ExportEvent {
+  return { ...unknown, ...position, kind: "worker", what, subject: "", node };
 }

@@ -4,7 +4,7 @@
  */
 
 import { readValues } from "../../tla/values/value-records.ts";
-import type { TracedVmChange, TraceLine } from "../../trace/event.ts";
+import type { TracedLease, TracedVmChange, TraceLine } from "../../trace/event.ts";
 import { epochOf, isShard } from "../../trace/group-names.ts";
 import type { CheckpointContent } from "../../verify/checkpoint.ts";
 import { field } from "../../verify/state-facts.ts";
@@ -33,6 +33,8 @@ export class TracedWorkloads {
   /** By uuid. */
   readonly #workloads = new Map<string, TracedWorkload>();
   #position: LogPosition = { epoch: 0, index: 0 };
+  /** By worker: whether its lease has expired, and the entry that has last changed that. */
+  readonly #leases = new Map<string, { readonly isExpired: boolean; readonly position: LogPosition }>();
   /** False until a line or a checkpoint has shown the whole state. */
   isKnown = false;
 
@@ -46,6 +48,10 @@ export class TracedWorkloads {
 
   get(uuid: string): TracedWorkload | undefined {
     return this.#workloads.get(uuid);
+  }
+
+  isLost(node: string): boolean {
+    return this.#leases.get(node)?.isExpired === true;
   }
 
   /** Takes the state of the node that had applied the most entries at the checkpoint. */
@@ -64,7 +70,10 @@ export class TracedWorkloads {
           const text = (key: string): string => String(field(record, key));
           return workloadOf(name, text("uuid"), text("owner"), text("observed"));
         });
-        this.#replace({ epoch: epochOf(group), index: skipped + Number(applied) }, vms);
+        const position = { epoch: epochOf(group), index: skipped + Number(applied) };
+        this.#replace(position, vms);
+        for (const [worker, lease] of entriesOf(field(variable("leases"), node)))
+          this.#setLease({ node: worker, held: field(lease, "held") !== false }, position);
       }
     }
   }
@@ -77,6 +86,8 @@ export class TracedWorkloads {
     const isWanted = (index: number): boolean => end === undefined || isBefore({ epoch, index }, end);
     if (line.event === "Bootstrap") this.#replace({ epoch, index: 0 }, []);
     else if (line.event === "Apply") {
+      for (const lease of line.leaseChanges ?? [])
+        if (isWanted(lease.index)) this.#setLease(lease, { epoch, index: lease.index });
       const known = this.#position;
       for (const change of line.vmChanges) {
         if (!isBefore(known, { epoch, index: change.index }) || !isWanted(change.index)) continue;
@@ -87,8 +98,16 @@ export class TracedWorkloads {
     } else {
       const index = "index" in line ? line.index : line.commitIndex;
       const vms = line.vms.map(({ vm, uuid, owner, observed }) => workloadOf(vm, uuid, owner, observed));
-      if (isWanted(index)) this.#replace({ epoch, index }, vms);
+      if (!isWanted(index)) return;
+      this.#replace({ epoch, index }, vms);
+      for (const lease of line.leases ?? []) this.#setLease(lease, { epoch, index });
     }
+  }
+
+  #setLease({ node, held }: Pick<TracedLease, "node" | "held">, position: LogPosition): void {
+    const known = this.#leases.get(node);
+    if (known === undefined || isBefore(known.position, position))
+      this.#leases.set(node, { isExpired: !held, position });
   }
 
   #apply({ vm, uuid, owner, toObserved }: TracedVmChange): void {

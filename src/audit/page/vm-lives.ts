@@ -29,6 +29,11 @@ export interface Run {
   readonly until?: Moment;
   /** Present if the workload ended with its node, at an unknown time before `until`. */
   readonly end?: "node-failed" | "interrupted";
+  /**
+   * The last time in which the cluster had no contact with the node, and so knew nothing about the workload. Without
+   * `from`, it had begun before the first event; without `until`, it has not ended.
+   */
+  readonly silence?: { readonly from?: Moment; readonly until?: Moment };
 }
 
 export interface VmLife {
@@ -63,6 +68,10 @@ export interface Distinct {
 const endings = new Set(["pending", "starting", "stopped", "failed", "interrupted", "deleted"]);
 /** Workers report these. Without TLS their reports have the author `@local`, although no person has made them. */
 const reports = new Set([...endings, "running", "stopping", "paused", "healthy", "unhealthy"]);
+/** Only the worker of a workload that has a process reports these. */
+const signsOfLife = new Set(["running", "stopping", "paused", "healthy", "unhealthy"]);
+/** By kind and word: after these events, the cluster knows nothing about the workloads of the node. */
+const nodeLosses = new Set(["worker failed", "worker removed", "member removed"]);
 /** Events of the kind `access` whose subject is the name of a VM. */
 const vmAccess = /^(?:vm-|snapshot-|backup-restore$)/;
 
@@ -87,12 +96,12 @@ export class VmLives {
     return this.#lives;
   }
 
-  /** Adds a workload that exists before the first event. */
-  begin({ name, uuid, node, isRunning }: TracedWorkload): void {
+  /** Adds a workload that exists before the first event. `isLost`: its node has been declared failed. */
+  begin({ name, uuid, node, isRunning }: TracedWorkload, isLost: boolean): void {
     const life = this.#create(kindOf(name), shortName(name), uuid);
     if (life === undefined) return;
     life.node = node;
-    if (isRunning) life.openRun = { node };
+    if (isRunning) life.openRun = { node, ...(isLost && { silence: {} }) };
   }
 
   /** Returns the workload that the event is about, as it is before the event. */
@@ -107,6 +116,7 @@ export class VmLives {
   add(event: ExportEvent, failure: Moment | undefined): boolean {
     const { kind, subject, vm } = event;
     if (kind === "access") return this.#addAccess(event);
+    if (kind === "worker" || kind === "member") this.#followNode(event);
     if (kind !== "vm" && kind !== "service" && kind !== "task") return false;
     const life = this.find(event) ?? this.#create(kind, subject, vm);
     if (life === undefined) return true;
@@ -115,6 +125,18 @@ export class VmLives {
     this.#followRuns(life, event, failure);
     this.#addChange(life, event);
     return true;
+  }
+
+  #followNode({ kind, what, node, index, timeMs }: ExportEvent): void {
+    const isLoss = nodeLosses.has(`${kind} ${what}`);
+    if (!isLoss && what !== "returned") return;
+    const moment = { index, timeMs };
+    for (const life of this.#lives) {
+      const run = life.openRun;
+      if (run?.node !== node) continue;
+      if (!isLoss) life.openRun = withContact(run, moment);
+      else if (!isSilent(run)) life.openRun = { ...run, silence: { from: moment } };
+    }
   }
 
   #addAccess(event: ExportEvent): boolean {
@@ -171,13 +193,15 @@ export class VmLives {
       return;
     }
     const hasMoved = open.node !== node;
+    if (!hasMoved && signsOfLife.has(what)) life.openRun = withContact(open, moment);
     if (!hasMoved && !endings.has(what)) return;
     if (hasMoved && failure !== undefined) {
       life.openRun = undefined;
       return this.#addRun(life, { ...open, until: failure, end: "node-failed" });
     }
     // A guest that moves keeps running, unless a further event of the same entry says otherwise.
-    life.openRun = hasMoved && node !== "" && !endings.has(what) ? { node, from: moment } : undefined;
+    life.openRun =
+      hasMoved && node !== "" && !endings.has(what) && !isSilent(open) ? { node, from: moment } : undefined;
     if (open.from?.index === index) return;
     this.#addRun(life, { ...open, until: moment, ...(what === "interrupted" && { end: what }) });
   }
@@ -218,6 +242,15 @@ export class VmLives {
       this.#rows += rows.items.length;
     }
   }
+}
+
+/** Returns whether nothing is known about the last part of the run. */
+export function isSilent({ silence }: Run): boolean {
+  return silence !== undefined && silence.until === undefined;
+}
+
+function withContact(run: Run, moment: Moment): Run {
+  return isSilent(run) ? { ...run, silence: { ...run.silence, until: moment } } : run;
 }
 
 function addDistinct(distinct: Distinct, value: string): void {

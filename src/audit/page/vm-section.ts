@@ -5,7 +5,7 @@ import { counted, listed, nouns } from "../../web/sentence.ts";
 import type { ExportEvent } from "../records.ts";
 import type { Findings } from "./findings.ts";
 import { code, type Content, joined, type Markup, markup, omission, paragraph, row, section, table } from "./markup.ts";
-import type { Distinct, Run, VmLife } from "./vm-lives.ts";
+import { type Distinct, isSilent, type Run, type VmLife } from "./vm-lives.ts";
 import { eventTitles, momentText, quiet, type Wording } from "./wording.ts";
 
 const kinds: readonly WorkloadKind[] = ["vm", "service", "task"];
@@ -43,7 +43,7 @@ export function vmSection(findings: Findings, wording: Wording): Markup {
 const legend = markup` A credential is the key, the API token or the login to the web console with which the user
   made the request. A local admin works on the machine of a node, and needs none.`;
 
-function countsText(lives: readonly VmLife[]): Markup {
+export function countsText(lives: readonly VmLife[]): Markup {
   if (lives.length === 0) return markup`The export shows no VM.`;
   const counts = kinds.flatMap((kind) => {
     const count = lives.filter((life) => life.kind === kind).length;
@@ -69,7 +69,7 @@ function limitsText({ summary: { vms, hasEvents } }: Findings, wording: Wording)
   );
 }
 
-function titleOf({ kind, name }: VmLife): string {
+export function titleOf({ kind, name }: VmLife): string {
   return kind === "vm" ? name : `${nouns[kind]} ${name}`;
 }
 
@@ -117,11 +117,28 @@ function runsText({ endedRuns, openRun, nodes }: VmLife, wording: Wording): Cont
   ];
 }
 
-function runText({ node, from, until, end }: Run, wording: Wording): Markup {
+function runText(run: Run, wording: Wording): Markup {
+  const { from, until, end, silence } = run;
+  const node = wording.node(run.node);
   const start = from === undefined ? "the start" : momentText(from);
+  if (isSilent(run) && end !== "node-failed") {
+    const lost = silence?.from;
+    const outcome =
+      until === undefined ? "Nothing is known since then." : markup`It recorded the end at ${momentText(until)}.`;
+    if (lost === undefined)
+      return markup`Last known to run on <b>${node}</b>, which the cluster had lost before the start. ${outcome}`;
+    return markup`Ran on <b>${node}</b> from ${start} until <b>an unknown time</b>.
+      The cluster declared ${node} lost at ${momentText(lost)}. ${outcome}`;
+  }
   const stop = until === undefined ? "the end" : momentText(until);
   const cause = end === undefined ? "" : ` at the latest, because ${runEnds[end]}`;
-  return markup`Ran on <b>${wording.node(node)}</b> from ${start} until ${stop}${cause}`;
+  return markup`Ran on <b>${node}</b> from ${start} until ${stop}${cause}${contactText(run, node)}`;
+}
+
+function contactText({ silence: { from, until } = {} }: Run, node: string): Content {
+  if (until === undefined) return false;
+  const start = from === undefined ? "the start" : momentText(from);
+  return markup`. The cluster had no contact with ${node} from ${start} until ${momentText(until)}.`;
 }
 
 /** Answers who has deleted the workload. The event of the deletion itself is that of its worker. */
@@ -137,14 +154,15 @@ function deletionText({ deleteRequest, deleted }: VmLife, wording: Wording): Con
   return markup`<p><span class="tag">Deleted</span> at ${momentText(deleted)}${who}</p>`;
 }
 
+function steadyText(run: Run | undefined, node: string, wording: Wording): Content {
+  if (run === undefined) return `did not run; assigned to ${node}`;
+  return run.silence === undefined ? `ran on ${node}` : runText(run, wording);
+}
+
 function unchangedTable(lives: readonly VmLife[], wording: Wording): Content {
   const rows = lives.map((life) => {
     const node = life.node === "" ? "no node" : wording.node(life.node);
-    return row(
-      titleOf(life),
-      life.openRun === undefined ? `did not run; assigned to ${node}` : `ran on ${node}`,
-      code(life.uuid),
-    );
+    return row(titleOf(life), steadyText(life.openRun, node, wording), code(life.uuid));
   });
   return [markup`<h3>Without a recorded change</h3>`, table("unchanged", ["Name", "From start to end", "Id"], rows)];
 }

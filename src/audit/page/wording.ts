@@ -4,6 +4,7 @@ import { namesById, shortName } from "../../trace/render.ts";
 import { type Names, withNames } from "../../verify/node-names.ts";
 import { authorText, commandText } from "../../web/sentence.ts";
 import { eventSentence } from "../../web/timeline/event-rows.ts";
+import { redactedText } from "../record-redaction.ts";
 import { clusterForm, type ExportEvent } from "../records.ts";
 import type { Findings } from "./findings.ts";
 import { code, type Content, type Markup, markup, row } from "./markup.ts";
@@ -59,10 +60,9 @@ export class Wording {
   }
 
   sentence(event: ExportEvent): Markup {
-    const { node, vm, what, text } = event;
-    // The tables of sentences are plain objects, and a file can have any word.
-    const word = what in Object.prototype ? `“${what}”` : what;
-    const shown = { ...event, what: word, text: this.text(text), nodeId: node, vmUuid: vm, project: "" };
+    const { node, vm, text } = event;
+    const details = this.#findings.checked.head.redacted && text === redactedText ? "" : this.text(text);
+    const shown = { ...event, text: details, nodeId: node, vmUuid: vm, project: "" };
     const parts = eventSentence(shown, (id) => this.#names.get(id) ?? id);
     return markup`${parts.map((part) => (typeof part === "string" ? part : "bold" in part && part.bold))}`;
   }

@@ -128,7 +128,15 @@ test("the writer takes events only as its text is read", () => {
   function* endless(): Generator<ExportEvent> {
     for (;;) yield { ...sampleEvent, index: ++taken };
   }
-  const pieces = exportText({ head, checkpoint: "", gaps: [], acknowledgements: [], events: endless(), lines: [] });
+  const pieces = exportText({
+    head,
+    checkpoint: "",
+    gaps: [],
+    acknowledgements: [],
+    roles: [],
+    events: endless(),
+    lines: [],
+  });
   pieces.next();
   expect(taken).toBeLessThan(1_000);
 });

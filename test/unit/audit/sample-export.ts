@@ -77,6 +77,7 @@ export function sampleText(changes: Partial<ExportContent> = {}): string {
     acknowledgements: [
       { timeMs: signedMs - 1, by: "alice", text: "ask bob", lines: [{ node: signingNode, seq: 3, law: "Apply" }] },
     ],
+    roles: [],
     events: [sampleEvent, { ...sampleEvent, index: 8, what: "deleted", by: "", credential: "", source: "" }],
     lines: sampleLines,
     ...changes,

@@ -6,6 +6,7 @@ import { isValidAt, type SigningKey } from "../../../audit/signature.ts";
 import { UserError } from "../../../base/errors.ts";
 import { listAcknowledgements } from "../../../machine/state/acknowledgements.ts";
 import { localAdministrator } from "../../../machine/state/author.ts";
+import { listUsers } from "../../../machine/state/query.ts";
 import { isVoter, members } from "../../../raft/configuration.ts";
 import { configurationInForce } from "../../../raft/state.ts";
 import type { ExportAuditPart, ExportAuditRequest } from "../../../transport/messages.generated.ts";
@@ -44,6 +45,7 @@ export async function* exportAudit(
     redact: asked.redact,
     maySeeSources: maySeeSources(caller),
     members: membersOf(parts),
+    users: listUsers(machine).map(({ name, user: { role, projects } }) => ({ name, role, projects })),
     acknowledgements: listAcknowledgements(machine),
   };
   yield* parts.auditExports.make(job, key, signal);

@@ -174,6 +174,111 @@ describe("an export that the specification accepts", () => {
   });
 });
 
+describe("the page", () => {
+  const refused = { kind: "access", ...bob, text: "refused 40 times: bob is viewer (FORBIDDEN)" };
+  const roles: ExportContent["roles"] = [
+    { user: "alice", role: "admin", projects: [], fromMs: startMs - 1_000, grantedBy: null, end: null },
+    {
+      user: "bob",
+      role: "operator",
+      projects: ["shop"],
+      fromMs: startMs,
+      grantedBy: "alice",
+      end: { timeMs: startMs + 9_000, reason: "removed" },
+    },
+  ];
+  const present = { ...head, foundedMs: startMs - 5_000, hasAllRoles: true };
+
+  test("begins with its answers, and ends with the laws", async () => {
+    const attempts = new SampleEvents(20).entry("vm-stop", refused).events;
+    const { text, html } = await checkText(exportOf({ head: present, roles, events: [...events, ...attempts] }));
+    const sections = [...html.matchAll(/<section id="(\w+)"/g)].map(([, id]) => id);
+    expect([sections[0], sections.at(-1)]).toEqual(["answers", "laws"]);
+    expect([...html.matchAll(/href="#(\w+)"/g)].filter(([, id]) => !sections.includes(id))).toEqual([]);
+    const answers = text.slice(0, text.indexOf("The cluster runs virtual machines"));
+    for (const answer of [
+      "Deleted: db by bob",
+      `1 failure , of ${nameOf(n1)}`,
+      "As admin: alice. As operator: bob.",
+      "40 requests , by bob",
+    ])
+      expect(answers).toContain(answer);
+    for (const part of [
+      "alice admin before 2021-09-29 23:59:59 not in the history the end of the period",
+      "bob operator of shop 2021-09-30 00:00:00 alice 2021-09-30 00:00:09 the user was removed",
+      "The request “vm stop” about db is refused 40 times: bob is viewer bob token:0f0e0d0c",
+    ])
+      expect(text).toContain(part);
+  });
+
+  test("of a redacted export has roles and counts, but no names", async () => {
+    const story = new SampleEvents().start().entry("vm-stop", refused).entry("stop-asked", { text: "by force" });
+    const { text } = await checkText(exportOf({ head: { ...present, redacted: true }, roles, events: story.events }));
+    expect(text).toMatch(/user-\d operator of name-\d.*is refused 40 times/);
+    expect(text).not.toMatch(/\b(?:alice|bob|shop|stop redacted)\b/);
+  });
+
+  test("keeps the changes, however many requests are refused", async () => {
+    const story = new SampleEvents()
+      .start()
+      .entry("stop-asked", alice)
+      .entry("added", { kind: "user", subject: "eve", vm: "", ...alice });
+    for (let round = 0; round < 600; round++)
+      story.entry("vm-stop", refused).entry("several", { ...refused, subject: "", vm: "" });
+    const { text } = await checkText(exportOf({ events: story.events }));
+    for (const part of ["db is to stop alice", "The user eve is added", "48,000 requests", "the first 700 rows"])
+      expect(text).toContain(part);
+  });
+
+  const from = (fromMs: number, toMs = signedMs) => ({ period: { fromMs, toMs } });
+  const founding = new SampleEvents().entry("initialized", { kind: "cluster", vm: "" }).events;
+  test.each<[string, Partial<ExportContent>, string]>([
+    ["begins before the cluster", { head: { ...present, ...from(1_000) } }, "did not exist before 2021-09-29 23:59:55"],
+    [
+      "does so in a former release",
+      { head: { ...head, ...from(1_000) }, events: founding },
+      "did not exist before 2021-09-30 00:00:01",
+    ],
+    [
+      "may lie before it in a former release",
+      { head: { ...head, ...from(1_000, 2_000) }, events: [] },
+      "does not say whether the cluster existed",
+    ],
+    ["has a former member as its signer", { head: { ...present, members: [] } }, "is a former member"],
+  ])("is not green if the export %s", async (_title, changes, reservation) => {
+    const { title, text } = await checkText(exportOf(changes));
+    expect(title).toBe("No violation found, with reservations");
+    expect(text).toContain(reservation);
+  });
+
+  test("is green for a quiet period of a cluster that existed", async () => {
+    const { title } = await checkText(exportOf({ head: { ...present, ...from(startMs) }, events: [] }));
+    expect(title).toBe("No violation found");
+  });
+
+  const lost = "until an unknown time . The cluster declared NODE lost at 2021-09-30 00:00:03 .";
+  const ofNode = { subject: "a worker", vm: "" };
+  test.each<[string, (story: SampleEvents) => SampleEvents, string]>([
+    ["has failed", (story) => story.fail(n1), `${lost} Nothing is known since then.`],
+    ["was removed", (story) => story.entry("removed", { kind: "member", ...ofNode }), `${lost} Nothing is known`],
+    [
+      "has failed before its deletion",
+      (story) => story.fail(n1).entry("deleted"),
+      `${lost} It recorded the end at 2021-09-30 00:00:04`,
+    ],
+    [
+      "has returned with it",
+      (story) => story.fail(n1).entry("returned", { kind: "worker", ...ofNode }),
+      "until the end. The cluster had no contact with NODE from 2021-09-30 00:00:03 until 2021-09-30 00:00:04",
+    ],
+    ["lives, while another has failed", (story) => story.fail(n2), "until the end"],
+  ])("says what is known about a VM whose node %s", async (_title, continued, run) => {
+    const { text } = await checkText(exportOf({ events: continued(new SampleEvents().start()).events }));
+    expect(text).toContain(`Ran on NODE from 2021-09-30 00:00:02 ${run}`.replaceAll("NODE", nameOf(n1)));
+    expect(text.includes("Nothing is known about db")).toBe(run.includes("Nothing is known"));
+  });
+});
+
 describe("the exit code is 8", () => {
   test("for a step that the specification rejects, and the page confirms no law", async () => {
     const lines = linesOf("rejected/leader-without-votes").map((line) => ({ line }));

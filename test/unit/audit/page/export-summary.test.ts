@@ -54,6 +54,11 @@ describe("the life of a VM", () => {
     ]);
   });
 
+  test("has a run until the assertion that the machine is off, because a bound VM outlives the failure", () => {
+    const story = new SampleEvents().start().fail(n1).entry("asserted-off", { kind: "worker", vm: "" });
+    expect(runsOf(livesOf(story.entry("moved pending", { node: n2 }))[0]!)).toEqual([[n1, 2, 4]]);
+  });
+
   test("does not take the reports of a worker without TLS for requests of a local admin", () => {
     const story = new SampleEvents().start().entry("stopping stopped", { by: "@local" });
     expect(livesOf(story)[0]!.changes.total).toBe(0);
@@ -145,6 +150,42 @@ describe("the traces", () => {
     expect(runs).toEqual(once);
     expect(failovers.all.items.map(({ restarts }) => restarts.total)).toContain(1);
   });
+});
+
+describe("a VM on a worker that has failed", () => {
+  const lines = linesOf("accepted/bound-vm");
+  const leases = lines.flatMap((line) => (line.event === "Apply" ? (line.leaseChanges ?? []) : []));
+  const expiry = leases.find(({ held }) => !held)!;
+  const untilExpiry = lines.slice(
+    0,
+    1 + lines.findIndex((line) => line.event === "Apply" && line.leaseChanges?.includes(expiry)),
+  );
+  const eventsAfter = (index: number) => new SampleEvents(index).entry("added", { kind: "user", vm: "" }).events;
+  const runOf = ({ vms }: ReturnType<typeof summaryOf>) => vms.lives.find(({ node }) => node === expiry.node)?.openRun;
+
+  test("is not said to run if the failure was before the period", async () => {
+    const { text: checkpoint } = await checkpointAfter(untilExpiry);
+    const lost = { node: expiry.node, silence: {} };
+    expect(runOf(summaryOf(eventsAfter(expiry.index), lines))).toEqual(lost);
+    expect(runOf(summaryOf(eventsAfter(expiry.index), [], { checkpoint }))).toEqual(lost);
+    expect(runOf(summaryOf(eventsAfter(expiry.index - 1), lines))).toEqual({ node: expiry.node });
+  });
+
+  test("is not said to run in an export without events", () => {
+    expect(runOf(summaryOf([], untilExpiry))?.silence).toEqual({ from: { index: expiry.index, timeMs: 0 } });
+  });
+});
+
+test("the traces show that a stop from before level 8 was for a migration", () => {
+  const lines = linesOf("../test/samples/stories-of-level-7/requests");
+  const changes = lines.flatMap((line) => (line.event === "Apply" ? line.vmChanges : []));
+  const { index, uuid } = changes.find(
+    ({ move, fromDesired, toDesired }) => move !== undefined && fromDesired !== toDesired,
+  )!;
+  const stop = { vm: uuid, ...alice };
+  const { events } = new SampleEvents(index - 1).entry("stop-asked", stop).entry("stop-asked", stop);
+  const life = summaryOf(events, lines).vms.lives.find((one) => one.uuid === uuid)!;
+  expect(life.changes.items.map(({ text }) => text)).toEqual(["for a migration", ""]);
 });
 
 describe("the limits", () => {
