@@ -212,7 +212,7 @@ StateAsTold(i, e) ==
 (* The cluster.                                                            *)
 
 ClusterEvents == {"Trim", "Apply", "ApplySnapshot", "RestoreRows", "LaunchVm", "VmReady", "AdoptVm", "PauseVm", "StopVm", "KillVm", "FreeVm", "EndSurvivor",
-                  "FindOverdueVm",
+                  "FindOverdueVm", "CloseTrace",
                   "VmEnded", "ReportVm", "TimeOutTask", "AwaitVm", "SuspendVm", "ReceiveVm", "AskHandOver", "ContinueVm", "AskLease", "HoldLease", "LoseLease", "ExpireLease", "LapseReservation"}
 
 DiskEvents == {"MakeDisk", "ReceiveDisk", "SyncCopy", "OpenDisk", "UnlinkCopy", "ReplaceDisk", "DeleteDisk"}
@@ -268,6 +268,8 @@ EmptyDigest == "0000000000000000"
 
 ClusterAction(i, e) ==
     CASE e.event = "Trim"          -> e.index \in 1..applied[i] /\ UNCHANGED clusterVars
+      \* The reader of the traces refuses any later line of i, in every group.
+      [] e.event = "CloseTrace"    -> UNCHANGED clusterVars
       [] e.event = "Apply"         -> DigestsAreTold(e) /\ Apply(i, e.index, e.vmChanges, e.digests, Configurations(e.configurations),
                                                                  ToldIn(e, "leaseChanges"), ToldIn(e, "roomChanges"))
       [] e.event = "ApplySnapshot" -> /\ e.index = 0 => e.digest = EmptyDigest

@@ -254,6 +254,12 @@ WasFilled(s, disk, files) ==
           [] s.op = "volume-in-sync" -> isKnown => \A w \in InSync(s.after) : Is(<<s.uuid, w>>)
           [] OTHER -> TRUE
 
+(* The line may lie in a gap of the worker's trace, also if the entry that *)
+(* reports the file is applied after that gap.                             *)
+MayHaveFilled(s) ==
+    \/ IsBelieved(s.node)
+    \/ Resumed(s.node) /\ \E r \in messages : r.type = "Earlier" /\ r.from = s.node /\ s.since <= r.lastLogIndex
+
 (* The history after changes that no node has applied before.  `ok` is     *)
 (* FALSE if one does not begin where the last one of its disk has ended,   *)
 (* `unfilled` has the commands that report a file which nobody has filled. *)
@@ -266,7 +272,7 @@ Recorded(history, fresh) ==
              disk == IF Has(history.disks, s.uuid) THEN history.disks[s.uuid] ELSE [first |-> s.index, changes |-> <<>>]
              Over(files) == Without(Without(files, MoveKey(s.uuid, s.before.target)), MoveKey(s.uuid, s.after.target))
          IN  [ok       |-> disk.changes # <<>> => LastOf(disk.changes).after = s.before /\ LastOf(disk.changes).index < s.index,
-              unfilled |-> history.unfilled \cup IF WasFilled(s, disk, history.filled) \/ IsBelieved(s.node) THEN {} ELSE {s.op},
+              unfilled |-> history.unfilled \cup IF WasFilled(s, disk, history.filled) \/ MayHaveFilled(s) THEN {} ELSE {s.op},
               disks    |-> Put(history.disks, s.uuid, [disk EXCEPT !.changes = Append(@, s)]),
               filled   |-> IF s.before.target = s.after.target THEN history.filled ELSE Over(history.filled)]
 

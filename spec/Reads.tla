@@ -102,7 +102,7 @@ ServeRead(i, number, index, applied) ==
 AskReadIndex(i, leader) ==
     /\ leader # i
     /\ role[i] # Leader
-    /\ [term |-> currentTerm[i], server |-> leader] \in leaders
+    /\ [term |-> currentTerm[i], server |-> leader] \in leaders \/ IsBelieved(leader) \/ MayBeEarlierRound(leader, currentTerm[i])
     /\ readAsked' = [readAsked EXCEPT ![i] = [open |-> TRUE, leader |-> leader, floor |-> Len(committedLog),
                                               round |-> readRound[leader]]]
     /\ UNCHANGED <<readRound, readAcks, readSaid, readLease, readGrants, lastRead>>

@@ -218,7 +218,8 @@ async function conclude(
     notify(unchecked.message);
     return interruption.signal.aborted ? interruption.exit : unchecked.exit;
   }
-  if (!once) notify(`${interruption.reason}: all lines so far were checked`);
+  const except = state.gaps.length > 0 ? ", except those in the gaps" : "";
+  if (!once) notify(`${interruption.reason}: all lines so far were checked${except}`);
   return error?.exit ?? exitStatus.ok;
 }
 

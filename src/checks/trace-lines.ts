@@ -24,7 +24,13 @@ export async function showTrace(paths: readonly string[], filter: TraceFilter): 
   for (const { fault, ...run } of runs) {
     // The lines help to find the cause, so they are printed nevertheless.
     if (fault !== undefined) notify(`${fault.file}: ${fault.what}`);
-    const { nodes, lines } = openRun(run, { schema: true, allowTorn: true, allowRemoved: true, warn: notify });
+    const { nodes, lines } = openRun(run, {
+      schema: true,
+      allowTorn: true,
+      allowRemoved: true,
+      allowLoss: true,
+      warn: notify,
+    });
     const names = namesById(nodes);
     const shown = nodes.filter(({ node, name }) => [node, name].includes(filter.node ?? node));
     const ids = new Set(shown.map(({ node }) => node));

@@ -235,7 +235,7 @@ function linesOfRun(paths: readonly string[], path: string): Iterable<PlacedLine
   const run = runsByCluster(paths).find(({ files }) => files.some((file) => plainName(file) === plainName(path)));
   if (run === undefined) return [];
   try {
-    return openRun(run, { schema: false, allowTorn: true, allowRemoved: true, warn: () => {} }).lines;
+    return openRun(run, { schema: false, allowTorn: true, allowRemoved: true, allowLoss: true, warn: () => {} }).lines;
   } catch (error) {
     if (error instanceof TraceFault) return [];
     throw error;

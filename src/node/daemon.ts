@@ -248,7 +248,7 @@ async function loadNode(config: DaemonConfig, log: Log, storage: FencedStorage) 
   const broughtFile = await readBrought(config.dataDir);
   const stored = await identify(storage, config);
   const loaded = await loadGroup(storage, group);
-  const { trace, notices } = openTraceWithUpkeep(config, stored, log.for("trace"));
+  const { trace, notices } = openTraceWithUpkeep(config, stored, levelOf(loaded.machine), log.for("trace"));
   const replica = openReplica(group, loaded, config, stored.nodeId, trace);
   replica.dateOwnEntries(wallClock);
   const identity = new OwnIdentity(storage, trace, stored);

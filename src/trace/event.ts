@@ -135,6 +135,8 @@ export interface TraceHeader extends TraceStamp {
   readonly version: string;
   /** Wall clock. No step of the specification depends on it. */
   readonly timeMs: number;
+  /** The machine has lost the end of the previous file, as in a power cut. From level 8 on. */
+  readonly afterLoss?: true;
 }
 
 /** State of consensus after the step. */
@@ -475,6 +477,8 @@ export type TracedClusterStep =
    * one.
    */
   | { readonly event: "ContinueVm"; readonly vm: string; readonly uuid: string; readonly generation: number }
+  /** The last line of a node that was removed. It does nothing after it, in any group. From level 8 on. */
+  | { readonly event: "CloseTrace" }
   /** The worker requests a lease to replace the one with this epoch (0: none). Nothing runs on it. */
   | { readonly event: "AskLease"; readonly epoch: number }
   /** The worker holds its lease, because the first renewal was acknowledged. Further renewals have no line. */

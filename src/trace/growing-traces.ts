@@ -29,17 +29,14 @@ export class GrowingTraces {
   readonly #known = new Set<string>();
   readonly #nodes = new Map<string, GrowingTrace>();
   readonly #readUpTo: (node: string) => number;
-  readonly #areCopies: boolean;
   /** The id of the cluster, or `""` if no header has it yet. */
   cluster = "";
 
   /**
    * `paths` are directories and files. They need not exist yet, and the caller may add more. `readUpTo` returns the
-   * number of the last line of a node that was read before. `areCopies`: the files may have lines that their nodes have
-   * lost.
+   * number of the last line of a node that was read before.
    */
-  constructor(paths: Iterable<string>, readUpTo: (node: string) => number = () => 0, areCopies = false) {
-    this.#areCopies = areCopies;
+  constructor(paths: Iterable<string>, readUpTo: (node: string) => number = () => 0) {
     this.#paths = paths;
     this.#readUpTo = readUpTo;
   }
@@ -94,7 +91,7 @@ export class GrowingTraces {
   #begin(node: string, files: TraceFile[]): GrowingTrace {
     const { files: needed, ...beginning } = neededFiles(files, this.#readUpTo(node));
     files.splice(0, files.length - needed.length);
-    const trace = new GrowingTrace({ node, name: files[0]?.header.name ?? node, ...beginning }, this.#areCopies);
+    const trace = new GrowingTrace({ node, name: files[0]?.header.name ?? node, ...beginning });
     this.#nodes.set(node, trace);
     return trace;
   }
@@ -110,16 +107,16 @@ export class GrowingTrace {
   readonly #files: TraceFile[] = [];
   #last: TraceFile | undefined;
   #order: NodeOrder;
-  readonly #isCopy: boolean;
-  /** The line that was read last. */
-  #latest: { readonly seq: number; readonly incarnation: number };
-  /** The first lines of files before which lines are lost, with the reason. */
+  /** The number of the line that was read last. */
+  #seq: number;
+  /** Whether the last line of the previous file was cut off. */
+  #isTorn = false;
+  /** The first lines of files before which lines were removed, with the reason. */
   readonly #gaps = new WeakMap<PlacedLine, string>();
   #file: LineFile | undefined;
 
-  constructor({ node, name, startsAfter, removedLines }: Omit<NodeTrace, "files">, isCopy: boolean) {
-    this.#isCopy = isCopy;
-    this.#latest = { seq: startsAfter, incarnation: 0 };
+  constructor({ node, name, startsAfter, removedLines }: Omit<NodeTrace, "files">) {
+    this.#seq = startsAfter;
     this.node = node;
     this.name = name;
     this.startsAfter = startsAfter;
@@ -139,7 +136,7 @@ export class GrowingTrace {
     this.#files.push(file);
   }
 
-  /** Says which lines before this one are lost for good, if there are any. */
+  /** Says which lines before this one were removed, if there are any. */
   gapBefore(placed: PlacedLine): string | undefined {
     return this.#gaps.get(placed);
   }
@@ -150,10 +147,11 @@ export class GrowingTrace {
       this.#file ??= this.#open();
       const text = this.#file?.next();
       if (this.#file === undefined) return undefined;
-      if (text !== undefined) return this.#placed(this.#file, text);
+      if (text !== undefined && !this.#file.endsInZeros(text)) return this.#placed(this.#file, text);
       // A daemon begins a file after it has written the previous one. If `kill -9` has cut off the last line there, the
       // daemon removes this line when it starts again.
       if (this.#files.length === 0) return undefined;
+      this.#isTorn = (text !== undefined || this.#file.tornBytes > 0) && isStillTorn(this.#file.path);
       this.close();
     }
   }
@@ -170,27 +168,34 @@ export class GrowingTrace {
 
   #placed({ path, number, isAtFirstLine }: LineFile, text: string): PlacedLine {
     const line = parseLine(text, path, number, true);
-    const placed = { line, file: path, number, text };
-    const gap = isAtFirstLine ? this.#gapAt(placed) : undefined;
+    const lostFromSeq = isAtFirstLine ? this.#order.passLoss(line, this.#isTorn) : undefined;
+    const placed = { line, file: path, number, text, ...(lostFromSeq !== undefined && { lostFromSeq }) };
+    const gap = isAtFirstLine && lostFromSeq === undefined ? this.#gapAt(placed) : undefined;
     if (gap !== undefined) {
       this.#gaps.set(placed, gap);
       this.#order = new NodeOrder(this.node, line.seq - 1);
     }
     this.#order.check(line, path, number, isAtFirstLine);
-    this.#latest = line;
+    this.#seq = line.seq;
     return placed;
   }
 
   /** Explains why a file does not begin with the next line. Returns undefined if it does, or if nothing explains it. */
   #gapAt({ line, file }: PlacedLine): string | undefined {
-    const { seq, incarnation } = this.#latest;
-    if (line.seq <= seq && line.incarnation > incarnation && this.#isCopy)
-      return `the node has lost its lines from ${line.seq} on, as after a power cut`;
+    const seq = this.#seq;
     if (line.seq <= seq + 1) return undefined;
     const removed = lastRemoved(dirname(file));
     if (removed?.node !== this.node || removed.lastSeq < line.seq - 1) return undefined;
     return `lines ${seq + 1} to ${line.seq - 1} were removed before they were checked`;
   }
+}
+
+/** A reader that has the file open does not see that its daemon has repaired it. */
+function isStillTorn(path: string): boolean {
+  const file = ifPresent(() => new LineFile(path));
+  let text = file?.next();
+  while (text !== undefined && file?.endsInZeros(text) === false) text = file.next();
+  return (file?.tornBytes ?? 0) > 0;
 }
 
 /** Returns the trace files in a directory and below it, or `""` if `path` is a file. */

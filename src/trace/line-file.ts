@@ -70,6 +70,22 @@ export class LineFile {
     return undefined;
   }
 
+  /**
+   * Returns whether `line`, the last result of `next`, and all lines after it contain NUL bytes, which a power cut
+   * leaves in place of data. They count as a line that was cut off then. Otherwise the file is damaged, and of no
+   * further use.
+   */
+  endsInZeros(line: string): boolean {
+    if (!line.includes("\0")) return false;
+    const { number } = this;
+    let bytes = 0;
+    let rest: string | undefined = line;
+    for (; rest?.includes("\0") === true; rest = this.next()) bytes += Buffer.byteLength(rest) + 1;
+    this.number = rest === undefined ? number - 1 : number;
+    if (rest === undefined) this.tornBytes += bytes;
+    return rest === undefined;
+  }
+
   close(): void {
     this.#file.close();
     this.#isOpen = false;

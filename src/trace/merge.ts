@@ -42,7 +42,8 @@ export function openRun(run: TraceRun, options: RunOptions): MergedTrace {
     if (fault !== undefined) throw new TraceFault("TRACE_INVALID", fault.file, fault.line, fault.what, fault.next);
     const period = periodOf(run);
     const { gaps = [] } = period ?? {};
-    const found = groupByNode(run, options.allowTorn, options.warn, options.readUpTo ?? placesIn(period));
+    const { allowTorn, warn, readUpTo = placesIn(period), allowLoss } = options;
+    const found = groupByNode(run, allowTorn, warn, readUpTo, allowLoss);
     const isShortened = period !== undefined && options.afterLastGap === true;
     const nodes = isShortened ? found.map((node) => afterLastGap(node, gaps)) : found;
     const writtenClock = options.allowGrowth === true ? commonClock(traceEnds(nodes)) : Infinity;
@@ -66,7 +67,7 @@ function placesIn(period: TracePeriod | undefined): (node: string) => number {
 
 function afterLastGap(trace: NodeTrace, gaps: readonly TraceGap[]): NodeTrace {
   const first = trace.files.findLastIndex(({ header }) =>
-    gaps.some(({ node, toSeq }) => node === trace.node && toSeq === header.seq - 1),
+    gaps.some(({ node, fromSeq, toSeq }) => node === trace.node && (toSeq ?? fromSeq - 1) === header.seq - 1),
   );
   const files = trace.files.slice(Math.max(first, 0));
   const removedLines = first < 0 ? trace.startsAfter : (files[0]?.header.seq ?? 1) - 1;
@@ -112,6 +113,8 @@ export function* mergeLines(sources: readonly LineSource[]): Generator<PlacedLin
   }
 }
 
+/** A header that tells of lost lines depends on no line, and must come before those that depend on the lost ones. */
 function isBefore(a: PlacedLine, b: PlacedLine): boolean {
+  if (a.lostFromSeq !== undefined || b.lostFromSeq !== undefined) return b.lostFromSeq === undefined;
   return a.line.clock < b.line.clock || (a.line.clock === b.line.clock && a.line.node < b.line.node);
 }

@@ -14,6 +14,8 @@ export interface PlacedLine {
   readonly number: number;
   /** The text of the line, if it was read from a file. */
   readonly text?: string;
+  /** For a header before which the files show that its node has lost lines: the number of the first of them. */
+  readonly lostFromSeq?: number;
 }
 
 export interface ReaderOptions {
@@ -24,6 +26,8 @@ export interface ReaderOptions {
   readonly warn: (text: string) => void;
   /** Whether a node may have removed its first lines. Default: no. */
   readonly allowRemoved?: boolean;
+  /** Whether a node may have lost lines before a restart; see `NodeOrder.passLoss`. Default: no. */
+  readonly allowLoss?: boolean;
   /** Clock after which lines are ignored. Default: none. */
   readonly lastClock?: number;
   /** Lines that are known to be missing between files. They need `allowRemoved`. Default: none. */
@@ -45,6 +49,8 @@ export class NodeReader implements LineSource {
   readonly #order: NodeOrder;
   #nextFile = 0;
   #clock = 0;
+  /** The error of the previous file, if its last line was cut off. The next header may explain it. */
+  #torn: TraceFault | undefined;
 
   constructor(trace: NodeTrace, options: ReaderOptions) {
     this.#trace = trace;
@@ -61,19 +67,21 @@ export class NodeReader implements LineSource {
     while (this.#clock < lastClock) {
       const file = this.#file;
       if (file === undefined) {
-        if (!this.#open()) return undefined;
-        continue;
+        if (this.#open()) continue;
+        this.#reportTorn();
+        return undefined;
       }
       const text = file.next();
-      if (text === undefined) {
+      if (text === undefined || file.endsInZeros(text)) {
         this.#finish(file);
         continue;
       }
       const line = parseLine(text, file.path, file.number, schema);
-      if (file.isAtFirstLine) this.#passGap(line.seq);
+      const lostFromSeq = file.isAtFirstLine ? this.#begin(line) : undefined;
       this.#order.check(line, file.path, file.number, file.isAtFirstLine);
       this.#clock = line.clock;
-      if (line.clock <= lastClock) return { line, file: file.path, number: file.number, text };
+      const placed = { line, file: file.path, number: file.number, text };
+      if (line.clock <= lastClock) return lostFromSeq === undefined ? placed : { ...placed, lostFromSeq };
     }
     return undefined;
   }
@@ -82,6 +90,16 @@ export class NodeReader implements LineSource {
     this.#file?.close();
     this.#file = undefined;
     this.#nextFile = this.#trace.files.length;
+  }
+
+  /** Takes the first line of a file. Returns its `lostFromSeq`. */
+  #begin(header: TraceLine): number | undefined {
+    const isTorn = this.#torn !== undefined || this.#trace.files[this.#nextFile - 1]?.followsTorn === true;
+    const lostFromSeq = this.#options.allowLoss === true ? this.#order.passLoss(header, isTorn) : undefined;
+    if (lostFromSeq !== undefined) this.#torn = undefined;
+    this.#reportTorn();
+    this.#passGap(header.seq);
+    return lostFromSeq;
   }
 
   /** `seq` is the number of the first line of a file. */
@@ -101,8 +119,13 @@ export class NodeReader implements LineSource {
 
   #finish(file: LineFile): void {
     this.#file = undefined;
-    if (file.tornBytes === 0) return;
-    const fault = tornTail(file.path, file.number + 1, file.tornBytes);
+    if (file.tornBytes > 0) this.#torn = tornTail(file.path, file.number + 1, file.tornBytes);
+  }
+
+  #reportTorn(): void {
+    const fault = this.#torn;
+    this.#torn = undefined;
+    if (fault === undefined) return;
     if (!this.#options.allowTorn) throw fault;
     this.#options.warn(fault.message);
   }

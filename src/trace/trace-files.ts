@@ -6,12 +6,13 @@ import { UserError } from "../base/errors.ts";
 import type { TraceHeader, TraceLine } from "./event.ts";
 import { TraceFault } from "./fault.ts";
 import { noTraceFault } from "./file-forms.ts";
+import { checkNotJoined } from "./joined-files.ts";
 import { LineFile } from "./line-file.ts";
 import { parseLine } from "./parse-line.ts";
 import { lastRemoved, removedRecord } from "./removed-files.ts";
 import { isSystemDirectory, isSystemFile } from "./system-files.ts";
 import { compressedSuffix, inEitherForm, plainName, TraceBytes } from "./trace-bytes.ts";
-import { unfinishedSuffix } from "./trace-file-name.ts";
+import { parseTraceFileName, traceFileName, unfinishedSuffix } from "./trace-file-name.ts";
 import { eachOnce } from "./trace-forms.ts";
 import { periodFile, readTracePeriod, type TracePeriod } from "./trace-period.ts";
 
@@ -51,6 +52,8 @@ export interface NodeTrace {
 export interface TraceFile {
   readonly path: string;
   readonly header: TraceHeader;
+  /** True if the last file of the previous incarnation has no complete line. */
+  readonly followsTorn?: boolean;
 }
 
 /** A directory with this file is one run, whatever its traces say. */
@@ -164,17 +167,25 @@ export function isTraceName(path: string): boolean {
 /**
  * Groups the files of a run by node, and sorts those of each node by their headers. With `allowTorn`, skips files whose
  * header was cut off, and calls `warn`. `readUpTo` returns the number of the last line of a node that was read before.
+ * With `allowLoss`, such a file is skipped also if the next incarnation follows it.
  */
 export function groupByNode(
   run: TraceRun,
   allowTorn: boolean,
   warn: (text: string) => void,
   readUpTo: (node: string) => number = () => 0,
+  allowLoss = false,
 ): readonly NodeTrace[] {
   const byNode = new Map<string, TraceFile[]>();
   const all: TraceFile[] = [];
-  for (const path of eachOnce(run.files)) {
-    const header = readHeader(path, allowTorn, warn);
+  const paths = [...eachOnce(run.files)];
+  const afterTorn = new Set<string>();
+  for (const path of paths) {
+    let isTorn = false;
+    const header = readHeader(path, true, () => (isTorn = true));
+    const next = isTorn && allowLoss ? nextIncarnation(path, paths) : undefined;
+    if (next !== undefined) afterTorn.add(next);
+    else if (isTorn) readHeader(path, allowTorn, warn);
     if (header === undefined) continue;
     const files = byNode.get(header.node) ?? [];
     checkOneCluster(files, { path, header });
@@ -192,7 +203,15 @@ export function groupByNode(
       "Name the directory that holds the .jsonl files.",
     );
   }
-  return [...byNode.keys()].sort().map((node) => nodeTrace(node, byNode.get(node) ?? [], readUpTo(node)));
+  const marked = (file: TraceFile): TraceFile => (afterTorn.has(file.path) ? { ...file, followsTorn: true } : file);
+  return [...byNode.keys()].sort().map((node) => nodeTrace(node, (byNode.get(node) ?? []).map(marked), readUpTo(node)));
+}
+
+/** Returns the first file of the next incarnation in the same directory. Only the names tell that without a header. */
+function nextIncarnation(path: string, paths: readonly string[]): string | undefined {
+  const own = parseTraceFileName(basename(path));
+  const next = own && join(dirname(path), traceFileName({ incarnation: own.incarnation + 1, part: 1 }));
+  return paths.find((other) => join(plainName(other)) === next);
 }
 
 /** Throws if one of the other files of its node is of another cluster. */
@@ -224,7 +243,8 @@ function nodeTrace(node: string, files: TraceFile[], readUpTo: number): NodeTrac
 
 /** Throws if two files of a node begin with the same line, because one of them is a copy or is of another run. */
 export function checkFollows(former: TraceFile | undefined, { path, header }: TraceFile): void {
-  if (former?.header.seq !== header.seq) return;
+  // After a power cut, the next incarnation may begin at the same line.
+  if (former?.header.seq !== header.seq || former.header.incarnation < header.incarnation) return;
   const what = `${former.path} begins with the same line ${header.seq} of node ${header.node}, which has the name ${header.name}`;
   const next =
     "Keep the one that the node wrote, and move the other away. If two runs have a node with this id, check each by itself.";
@@ -284,7 +304,7 @@ export function readHeader(path: string, allowTorn: boolean, warn: (text: string
 
 function headerOf(lines: LineFile, path: string): TraceHeader {
   const text = lines.next();
-  if (text === undefined) throw tornTail(path, lines.number + 1, lines.tornBytes);
+  if (text === undefined || lines.endsInZeros(text)) throw tornTail(path, lines.number + 1, lines.tornBytes);
   const line: TraceLine = parseLine(text, path, lines.number, true);
   if (line.event === "Header") return line;
   throw new TraceFault("TRACE_INVALID", path, lines.number, `the first line must be a Header, this is ${line.event}`);
@@ -302,12 +322,13 @@ export function runBytes(run: TraceRun): number {
 }
 
 /**
- * Returns the error of the first damaged compressed file, or undefined. A flipped bit may result in valid lines that
- * were never written, so all files must be checked before any other error in a trace is reported.
+ * Returns the error of the first damaged compressed file, or of a file with several traces. A flipped bit may result in
+ * valid lines that were never written, so all files must be checked before any other error in a trace is reported.
  */
 export function damageOf(run: TraceRun): TraceFault | undefined {
   try {
     for (const path of eachOnce(run.files)) unlessRemoved(() => checkWhole(path));
+    for (const path of eachOnce(run.files)) unlessRemoved(() => checkNotJoined(path));
     return undefined;
   } catch (error) {
     if (error instanceof TraceFault) return error;

@@ -16,10 +16,22 @@ export interface TraceGap {
   /** The id of the node. */
   readonly node: string;
   readonly fromSeq: number;
-  /** Null: all lines that the node may have written from `fromSeq` on. */
+  /** Null: all lines that the node may have written from `fromSeq` on, up to its restart if one follows. */
   readonly toSeq: number | null;
   /** For people. It contains no names. */
   readonly reason: string;
+}
+
+/** Returns whether the node has used the numbers of the missing lines again, as after a power cut. */
+export function isBeforeRestart(
+  gap: TraceGap,
+  nodes: readonly {
+    readonly node: string;
+    readonly files?: readonly { readonly header?: { readonly seq: number } }[];
+  }[],
+): boolean {
+  const files = nodes.flatMap(({ node, files: own = [] }) => (node === gap.node ? own : []));
+  return gap.toSeq === null && files.some(({ header }) => header?.seq === gap.fromSeq);
 }
 
 export interface TracePeriod {

@@ -23,11 +23,13 @@ export interface TraceTail extends TraceFileName {
   readonly node: string | undefined;
   readonly seq: number;
   readonly clock: number;
+  /** True if something incomplete followed it. After a power cut, whole lines may be lost with it. */
+  readonly wasTorn: boolean;
 }
 
 /**
- * Finds the last complete line in `directory`, and removes a line that `kill -9` has cut off. This is safe: its `flush`
- * had not returned, so no effect of the step has left the node.
+ * Finds the last complete line in `directory`, and removes what follows it: a line that was cut off, or the NUL bytes
+ * that a power cut leaves in place of data.
  */
 export function repairTail(directory: string): TraceTail {
   const files = new Map<string, TraceFileName>();
@@ -36,13 +38,15 @@ export function repairTail(directory: string): TraceTail {
     const file = parseTraceFileName(name);
     if (file !== undefined) files.set(join(directory, traceFileName(file)), file);
   }
+  let wasTorn = false;
   for (const [path, { incarnation, part }] of [...files].sort(([, a], [, b]) => (isBefore(b, a) ? -1 : 1))) {
     decompress(path);
-    const last = repairFile(path);
-    if (last !== undefined) return { incarnation, part, node: last.node, seq: last.seq, clock: last.clock };
+    const { last, isTorn } = repairFile(path);
+    wasTorn ||= isTorn;
+    if (last !== undefined) return { incarnation, part, node: last.node, seq: last.seq, clock: last.clock, wasTorn };
     unlinkSync(path);
   }
-  return { incarnation: 0, part: 0, node: undefined, seq: 0, clock: 0 };
+  return { incarnation: 0, part: 0, node: undefined, seq: 0, clock: 0, wasTorn };
 }
 
 /** Restores the plain form of a file and deletes the compressed one. A user may have compressed the newest file. */
@@ -64,15 +68,16 @@ function readAll(path: string, onBytes: (bytes: Buffer) => void): void {
   }
 }
 
-/** Truncates `path` after its last newline. Returns the last line, or undefined if no line is complete. */
-function repairFile(path: string): TraceLine | undefined {
+/** Truncates `path` after its last complete line, and returns this line if there is one. */
+function repairFile(path: string): { readonly last?: TraceLine; readonly isTorn: boolean } {
   const descriptor = openSync(path, "r+");
   try {
     const size = fstatSync(descriptor).size;
-    const end = lineBreakBefore(descriptor, size) + 1;
+    let end = lineBreakBefore(descriptor, size) + 1;
+    while (end > 0 && lineBefore(descriptor, end - 1).includes("\0")) end = lineBreakBefore(descriptor, end - 1) + 1;
     if (end < size) ftruncateSync(descriptor, end);
-    if (end === 0) return undefined;
-    return parseLine(lineBefore(descriptor, end - 1), path, 0, false);
+    if (end === 0) return { isTorn: true };
+    return { last: parseLine(lineBefore(descriptor, end - 1), path, 0, false), isTorn: end < size };
   } finally {
     closeSync(descriptor);
   }

@@ -23,6 +23,8 @@ export interface TraceWriterOptions {
   readonly timeMs: number;
   /** Schema of the first file. Default: 1. */
   readonly schema?: TraceSchema;
+  /** Whether the first header may say that the previous file has lost its end. Default: no. */
+  readonly marksLoss?: boolean;
   /** Compresses closed files and removes old ones. Default: all files stay as they are. */
   readonly upkeep?: FileUpkeep;
 }
@@ -43,7 +45,7 @@ export interface FileUpkeep {
 }
 
 /**
- * Opens the trace of a node: repairs the effects of a `kill -9`, continues `seq` and `clock`, and begins a new file.
+ * Opens the trace of a node: repairs the effects of a crash, continues `seq` and `clock`, and begins a new file.
  * Disk errors are thrown as `UserError`. After an error all further calls fail, because the effects of a step whose
  * line is lost must not be visible.
  */
@@ -97,7 +99,7 @@ class FileTraceWriter implements TraceFiles {
     this.#part = tail.incarnation === options.incarnation ? tail.part : 0;
     this.#seq = tail.seq;
     this.#clock = tail.clock;
-    this.#beginFile();
+    this.#beginFile(tail.wasTorn && options.marksLoss === true);
   }
 
   get clock(): number {
@@ -114,6 +116,8 @@ class FileTraceWriter implements TraceFiles {
 
   append(group: string, event: TraceEvent): void {
     this.#lines.push(this.#stamp(group, event));
+    // No header may follow the closing line.
+    if (event.event === "CloseTrace") this.#rotateBytes = Infinity;
   }
 
   useSchema(schema: TraceSchema): void {
@@ -177,7 +181,7 @@ class FileTraceWriter implements TraceFiles {
   }
 
   /** Begins a new file. It gets its name when it contains the header, so that readers never see a file without one. */
-  #beginFile(): void {
+  #beginFile(afterLoss = false): void {
     const { directory, name, cluster, version, timeMs, incarnation, upkeep } = this.#options;
     if (this.#descriptor !== -1) closeSync(this.#descriptor);
     this.#part++;
@@ -187,7 +191,8 @@ class FileTraceWriter implements TraceFiles {
     const unfinished = this.#path + unfinishedSuffix;
     this.#descriptor = this.#guard(() => openSync(unfinished, "wx", 0o600));
     this.#bytes = 0;
-    this.#write(this.#stamp("node", { event: "Header", schema: this.#schema, name, cluster, version, timeMs }));
+    const header = { event: "Header", schema: this.#schema, name, cluster, version, timeMs } as const;
+    this.#write(this.#stamp("node", afterLoss ? { ...header, afterLoss } : header));
     this.#guard(() => renameSync(unfinished, this.#path));
     upkeep?.filesClosedBefore(file);
   }

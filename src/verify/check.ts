@@ -90,10 +90,8 @@ export async function checkFiles(
   const options = from === undefined ? given : { ...given, continuation: new Continuation(from), isLast: true };
   const { continuation } = options;
   const readUpTo = (node: string): number => continuation?.readUpTo(node) ?? 0;
-  return checkRun(
-    (warn) => openRun(run, { schema: true, allowTorn, allowRemoved: true, allowGrowth: true, readUpTo, warn }),
-    options,
-  );
+  const reading = { schema: true, allowTorn, allowRemoved: true, allowLoss: true, allowGrowth: true };
+  return checkRun((warn) => ({ ...openRun(run, { ...reading, readUpTo, warn }), mayLoseLines: true }), options);
 }
 
 /** Returns the checkpoint that comes with the traces of a period. If its file is damaged, the check reports that. */

@@ -18,6 +18,7 @@ import { TraceFault } from "../trace/fault.ts";
 import { writeWhole } from "../trace/whole-file.ts";
 import type { ValueRecord, ValueReference } from "../tla/values/value-records.ts";
 import type { TracePosition } from "./line-chain.ts";
+import type { Restart } from "./restarts.ts";
 import type { ShardsCheckpoint } from "./shards-checkpoint.ts";
 import type { OverdueGuest } from "./verdict.ts";
 
@@ -43,6 +44,8 @@ export interface CheckpointContent {
   readonly shards?: ShardsCheckpoint;
   /** The guests that have outlived their kill budget, since the first checkpoint began. */
   readonly overdue?: readonly OverdueGuest[];
+  /** The restarts before which lines may be lost. Absent if there are none. */
+  readonly restarts?: readonly Restart[];
 }
 
 export interface CheckpointNode extends TracePosition {

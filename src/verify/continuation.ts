@@ -15,10 +15,17 @@ import { readModules } from "./load-specification.ts";
 import { knownSoFar, lostNodes } from "./lost-nodes.ts";
 import { withMoreServers } from "./more-servers.ts";
 import { OverdueGuests } from "./overdue-guests.ts";
+import type { Restart } from "./restarts.ts";
 import type { ShardsCheckpoint } from "./shards-checkpoint.ts";
 import type { TraceSpecification } from "./trace-specification.ts";
 
 export type Frontiers = ReadonlyMap<string, readonly State[]>;
+
+/** What a checkpoint keeps besides the states of the groups. */
+interface OtherState {
+  readonly shards?: ShardsCheckpoint | undefined;
+  readonly restarts?: readonly Restart[];
+}
 
 export class Continuation {
   /** The checkpoint at which the check begins, or undefined if it begins with the first line. */
@@ -67,15 +74,16 @@ export class Continuation {
   }
 
   /**
-   * Returns true if a node has restarted without lines that were checked before, so that this line has the number of
-   * one of them. It and the later ones then count as new.
+   * If a node has restarted without lines that were checked before, this header has the number of one of them. Then it
+   * and the later lines count as new, and the result is the header with its `lostFromSeq`.
    */
-  rewind({ node, seq, incarnation }: TraceLine): boolean {
+  rewind(placed: PlacedLine): PlacedLine | undefined {
+    const { node, seq, incarnation } = placed.line;
     const start = this.#nodes.get(node);
-    if (start === undefined || seq > start.seq || incarnation <= (start.incarnation ?? Infinity)) return false;
+    if (start === undefined || seq > start.seq || incarnation <= (start.incarnation ?? Infinity)) return undefined;
     this.#nodes.set(node, { ...start, seq: seq - 1 });
     this.#chains.set(node, { name: start.name, chain: new LineChain() });
-    return true;
+    return { ...placed, lostFromSeq: seq };
   }
 
   addNode(node: string, name: string): void {
@@ -124,7 +132,12 @@ export class Continuation {
   }
 
   /** Makes the next checkpoint. `frontiers` contains the states after all lines. */
-  finish(lost: readonly string[], frontiers: Frontiers, specification: string, shards?: ShardsCheckpoint): void {
+  finish(
+    lost: readonly string[],
+    frontiers: Frontiers,
+    specification: string,
+    { shards, restarts = [] }: OtherState = {},
+  ): void {
     const { from } = this;
     if (this.#lines === 0) return;
     const writer = new ValueWriter();
@@ -145,6 +158,7 @@ export class Continuation {
       records: writer.records,
       ...(shards && { shards }),
       ...this.#overdue.field,
+      ...(restarts.length > 0 && { restarts }),
     };
   }
 }

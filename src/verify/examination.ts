@@ -1,6 +1,7 @@
 import type { State } from "../tla/search/state.ts";
 import type { TraceLine } from "../trace/event.ts";
 import type { PlacedLine } from "../trace/reader.ts";
+import type { TraceGap } from "../trace/trace-period.ts";
 import { Coverage } from "./coverage.ts";
 import { OverdueGuests } from "./overdue-guests.ts";
 import {
@@ -22,6 +23,7 @@ export interface RememberedState {
 /** Collects the data for the verdict of a run: counters, and the last lines. */
 export class Examination {
   readonly warnings: string[] = [];
+  readonly gaps: TraceGap[] = [];
   readonly coverage = new Coverage();
   lines = 0;
   steps = 0;
@@ -49,6 +51,14 @@ export class Examination {
   /** Adds a node of the run. */
   addNode(node: string, name: string): void {
     if (!this.#nodes.has(node)) this.#nodes.set(node, { node, name, lines: 0 });
+  }
+
+  /** Warns of a gap in the trace of a node. Returns the warning. */
+  addGap(node: string, why: string, gap?: TraceGap): string {
+    const text = `gap in the trace of ${this.#nodes.get(node)?.name ?? node}: ${why}`;
+    this.warnings.push(text);
+    if (gap !== undefined) this.gaps.push(gap);
+    return text;
   }
 
   read(line: TraceLine): void {
@@ -116,6 +126,7 @@ export class Examination {
       warnings,
       ...this.#overdue.field,
       seconds,
+      ...(this.gaps.length > 0 && { gaps: this.gaps }),
       ...(shardSteps === 0 ? {} : { shardSteps }),
       ...(this.from === undefined ? {} : { from: referenceTo(this.from) }),
     };

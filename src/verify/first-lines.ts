@@ -24,6 +24,8 @@ export class FirstLines {
   readonly #groups: Map<string, GroupProgress>;
   /** Nodes of which lines are missing, so that it is not known where they continue. */
   readonly #cut: Set<string>;
+  /** By node with a gap, and by group: the last entry that it had applied before its first gap. */
+  readonly #beforeGap = new Map<string, ReadonlyMap<string, number>>();
 
   constructor({ groups, cut }: FirstLinesState = { groups: {}, cut: [] }) {
     this.#groups = new Map(Object.entries(structuredClone(groups)));
@@ -42,7 +44,15 @@ export class FirstLines {
     return { groups: structuredClone(Object.fromEntries(this.#groups)), cut: [...this.#cut] };
   }
 
+  /** Returns whether the node has applied this entry, and none of its lines before that is missing. */
+  hasSeen(node: string, group: string, index: number): boolean {
+    const seen = this.#cut.has(node) ? this.#beforeGap.get(node)?.get(group) : this.#groups.get(group)?.nodes[node];
+    return index <= (seen ?? 0);
+  }
+
   loseTrack(node: string): void {
+    if (!this.#cut.has(node))
+      this.#beforeGap.set(node, new Map([...this.#groups].map(([group, { nodes }]) => [group, nodes[node] ?? 0])));
     this.#cut.add(node);
     for (const { nodes } of this.#groups.values()) delete nodes[node];
   }

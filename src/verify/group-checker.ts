@@ -61,18 +61,28 @@ export class GroupChecker {
     return this.#frontier;
   }
 
+  /** Takes the initial states, unless there are states already. Returns undefined if they are allowed. */
+  begin(): Objection | undefined {
+    if (this.#begun) return undefined;
+    const objection = this.#advance([undefined], () => this.#rules.initialStates());
+    this.#begun = objection === undefined;
+    return objection;
+  }
+
   /** Checks the next line. Returns undefined if it is allowed. An objection leaves the states as they were. */
   check(line: Value): Objection | undefined {
-    if (!this.#begun) {
-      this.#begun = true;
-      const objection = this.#advance([undefined], () => this.#rules.initialStates());
-      if (objection !== undefined) return objection;
-    }
+    const ofBeginning = this.begin();
+    if (ofBeginning !== undefined) return ofBeginning;
     const objection = this.#advance(this.#frontier, (state) =>
       this.#rules.successors(state as State, line, this.#ways),
     );
     if (++this.#lines % linesBetweenDrops === 0 && objection === undefined) this.dropHistory();
     return objection;
+  }
+
+  /** Returns whether the line would be allowed after `change(next)`. The states stay as they are. */
+  wouldAllow(line: Value, next: (state: State) => State): boolean {
+    return new GroupChecker(this.#rules, this.#laws, this.#bound, this.#frontier.map(next)).check(line) === undefined;
   }
 
   /** Replaces the states, to forget what they should not know. */

@@ -1,17 +1,18 @@
 /**
  * The gaps that come with the traces of a period (`trace/trace-period.ts`). A node whose last lines are missing counts
- * as lost, with a warning. Any other gap makes the run undecided, and the check continues at the next line `Resume`.
+ * as lost after its last line, with a warning. Any other gap makes the run undecided, and the check continues at the
+ * next line `Resume`. Lines that were lost before a restart are left to `power-cuts.ts`, which finds them by itself.
  */
 
 import type { TraceLine } from "../trace/event.ts";
 import { TraceFault } from "../trace/fault.ts";
 import { namesById } from "../trace/render.ts";
-import type { TraceGap } from "../trace/trace-period.ts";
+import { isBeforeRestart, type TraceGap } from "../trace/trace-period.ts";
 import type { TracedNode } from "./traced-node.ts";
 
 export class KnownGaps {
-  /** The nodes whose last lines are missing. */
-  readonly ended: readonly string[];
+  /** The nodes whose last lines are missing, with the number of the last line that is there. */
+  readonly ended: ReadonlyMap<string, number>;
   /** The nodes whose first lines are missing. */
   readonly cut: readonly string[];
   /** The nodes with any gap. */
@@ -22,18 +23,18 @@ export class KnownGaps {
 
   /** `readUpTo` returns the number of the last line of a node that was checked before. */
   constructor(gaps: readonly TraceGap[], nodes: readonly TracedNode[], readUpTo: (node: string) => number) {
-    this.#ends = gaps.filter(({ toSeq }) => toSeq === null);
+    this.#ends = gaps.filter((gap) => gap.toSeq === null && !isBeforeRestart(gap, nodes));
     this.#ranges = gaps.filter(({ node, toSeq }) => toSeq !== null && toSeq > readUpTo(node));
     this.#names = namesById(nodes);
     this.nodes = [...this.#ends, ...this.#ranges].map(({ node }) => node);
-    this.ended = this.#ends.map(({ node }) => node);
+    this.ended = new Map(this.#ends.map(({ node, fromSeq }) => [node, fromSeq - 1]));
     this.cut = this.#ranges.filter(({ node, fromSeq }) => fromSeq <= readUpTo(node) + 1).map(({ node }) => node);
   }
 
   get warnings(): readonly string[] {
     return this.#ends.map(
       ({ node, fromSeq, reason }) =>
-        `the lines of ${this.#nameOf(node)} from ${fromSeq} on are missing (${reason}): messages that other nodes received from it are assumed, not checked`,
+        `the lines of ${this.#nameOf(node)} from ${fromSeq} on are missing (${reason}): messages that other nodes received from it since then are assumed, not checked`,
     );
   }
 

@@ -1,14 +1,34 @@
 /**
  * Nodes whose traces are lost, for example with their disks. The specification believes what other nodes received from
- * them, so that the other traces can be checked.
+ * them after their last known lines, so that the other traces can be checked.
  */
 
 import { UserError } from "../base/errors.ts";
+import type { TraceLine } from "../trace/event.ts";
 import type { PlacedLine } from "../trace/reader.ts";
 import { namesById } from "../trace/render.ts";
 import type { TracedNode } from "./traced-node.ts";
 
 const idPattern = /^[0-9a-f]{8}-/;
+
+/** The nodes that count as lost at the present line. A gap excuses only what lies in it. */
+export class LostSoFar {
+  readonly ids = new Set<string>();
+  readonly #lastSeqs: ReadonlyMap<string, number>;
+
+  /** `lastSeqs` has the number of the last line of each lost node, and `readUpTo` that of the last checked one. */
+  constructor(lastSeqs: ReadonlyMap<string, number>, readUpTo: (node: string) => number) {
+    this.#lastSeqs = lastSeqs;
+    for (const [node, seq] of lastSeqs) if (seq <= readUpTo(node)) this.ids.add(node);
+  }
+
+  /** Takes a line that was checked. Returns whether its node counts as lost from here on. */
+  add({ node, seq }: TraceLine): boolean {
+    if (this.#lastSeqs.get(node) !== seq || this.ids.has(node)) return false;
+    this.ids.add(node);
+    return true;
+  }
+}
 
 /** Returns the ids of the nodes that the user named by name or id. `nodes` are those with traces. */
 export function lostNodes(named: readonly string[], nodes: readonly TracedNode[]): ReadonlySet<string> {
@@ -53,5 +73,5 @@ export function* withoutRest(
 /** Returns the warning about a lost node. If another node has its name, the warning tells them apart. */
 export function lostText(node: string, nodes: readonly TracedNode[]): string {
   const name = namesById(nodes).get(node) ?? node;
-  return `the trace of ${name} is lost: messages that other nodes received from it are assumed, not checked`;
+  return `the trace of ${name} is lost: messages that other nodes received from it after its last known line are assumed, not checked`;
 }

@@ -4,6 +4,7 @@
  */
 
 import { type SetValue, setOf, type Value } from "../tla/values/values.ts";
+import type { TraceLine } from "../trace/event.ts";
 import { TraceFault } from "../trace/fault.ts";
 import { namedIn } from "../trace/named-nodes.ts";
 import type { PlacedLine } from "../trace/reader.ts";
@@ -38,13 +39,12 @@ export class MissingEnd extends TraceFault {
 
 /** What the lines of all nodes show together. */
 export class Overview {
-  /** The clock of the last line of each node. */
-  readonly #lastClocks = new Map<string, number>();
+  readonly #lastLines = new Map<string, TraceLine>();
   readonly #groups = new Map<string, Founding>();
 
   add(placed: PlacedLine): void {
     const { line } = placed;
-    this.#lastClocks.set(line.node, line.clock);
+    this.#lastLines.set(line.node, line);
     if (line.event === "Header") return;
     let group = this.#groups.get(line.group);
     if (group === undefined) this.#groups.set(line.group, (group = { bootstraps: [], clusters: new Map() }));
@@ -56,9 +56,15 @@ export class Overview {
     }
   }
 
-  /** Returns the nodes whose traces end before `clock`. */
+  lastLineOf(node: string): TraceLine | undefined {
+    return this.#lastLines.get(node);
+  }
+
+  /** Returns the nodes whose traces end before `clock`, and lack a closing line. */
   endedBefore(clock: number): readonly string[] {
-    return [...this.#lastClocks].flatMap(([node, last]) => (last < clock ? [node] : []));
+    return [...this.#lastLines].flatMap(([node, last]) =>
+      last.clock < clock && last.event !== "CloseTrace" ? [node] : [],
+    );
   }
 
   /** Returns a founding line for each cluster in `group`. There are several if no line connects the founders. */

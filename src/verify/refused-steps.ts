@@ -38,6 +38,7 @@ const stepsByLaw: Readonly<Record<string, Partial<Record<Event, string>>>> = {
     OfferSnapshot: "offers {to} a snapshot",
     HandleInstallSnapshotRequest: "receives the offer of a snapshot from {from}",
     InstallSnapshot: "installs a snapshot of entry {index}",
+    CloseTrace: "closes its trace",
     Trim: "removes its log up to entry {index}",
   },
   LeaderHasCommitted: {

@@ -1,6 +1,5 @@
 import { State } from "../tla/search/state.ts";
 import { functionFrom, FunctionValue, setOf, type SetValue, type Value } from "../tla/values/values.ts";
-import type { TraceLine } from "../trace/event.ts";
 import { TraceFault } from "../trace/fault.ts";
 import { epochOf, isShard, laterFoundings } from "../trace/group-names.ts";
 import { ofNode, withOfNode } from "./late-lines.ts";
@@ -83,6 +82,14 @@ const processVariables: ReadonlyMap<string, string | number> = new Map<string, s
   ["launches", 2],
 ]);
 
+/** Its tables are forgotten as in a restart, because `Resume` may bring others for the same entry. */
+const ofUnknownNode: Readonly<Record<string, Value>> = {
+  role: "Unknown",
+  applied: 0,
+  vms: functionFrom([]),
+  offers: functionFrom([]),
+};
+
 /**
  * Returns the state after the action `LoseTrack(node)` of the specification, without the processes of the node. They
  * may end in the missing lines. Its line `Resume` says which ones it may have then, as for a node of `Cut`.
@@ -92,7 +99,10 @@ export function withUnknown(state: State, node: string): State {
     const field = processVariables.get(state.variables[at] ?? "");
     return field === undefined ? value : filtered(value, (process) => (process as FunctionValue).get(field) !== node);
   });
-  return withOfNode(new State(state.table, values), "role", node, "Unknown");
+  return Object.entries(ofUnknownNode).reduce(
+    (all, [variable, value]) => withOfNode(all, variable, node, value),
+    new State(state.table, values),
+  );
 }
 
 /** Filters the elements of a set, or the keys of a function. */
@@ -100,17 +110,4 @@ function filtered(value: Value, isKept: (element: Value) => boolean): Value {
   if (!(value instanceof FunctionValue)) return setOf((value as SetValue).elements().filter(isKept));
   const keys = value.keys().filter(isKept);
   return functionFrom(keys.map((key) => [key, value.get(key) as Value]));
-}
-
-/**
- * Returns whether a node restarts with more than `state` knows of. A power cut can cause that, because the log is
- * synced and the trace is not. A node that has lost entries restarts with less.
- */
-export function isAhead(line: Extract<TraceLine, { readonly event: "Restart" }>, state: State): boolean {
-  const known = (variable: string): Value => ofNode(state, variable, line.node);
-  if (line.term !== known("currentTerm")) return line.term > Number(known("currentTerm"));
-  const skipped = Number((state.get("origin") as FunctionValue).get("skipped"));
-  const last = line.lastLogIndex - skipped;
-  const commit = line.commitIndex - skipped;
-  return last > (known("log") as FunctionValue).size || commit > Number(known("commitIndex"));
 }

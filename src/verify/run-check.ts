@@ -1,14 +1,13 @@
 /** Checks the merged lines of one run against the specification. */
 
 import type { State } from "../tla/search/state.ts";
-import { fromJson, setOf, type Value } from "../tla/values/values.ts";
+import { setOf, type Value } from "../tla/values/values.ts";
 import { TraceFault } from "../trace/fault.ts";
 import { isLongGivenUp, isSelected } from "../trace/group-names.ts";
 import type { PlacedLine } from "../trace/reader.ts";
 import { namesById } from "../trace/render.ts";
 import { periodFile, type TraceGap } from "../trace/trace-period.ts";
 import { type Frontiers, specificationHash } from "./continuation.ts";
-import type { StepCounter } from "./coverage.ts";
 import { EpochOverlap, type Overlap, overlapAdvice } from "./epoch-overlap.ts";
 import { contextLine, Examination } from "./examination.ts";
 import { explanationOf } from "./explanation.ts";
@@ -16,13 +15,13 @@ import { type Stop, verdictOf } from "./finding.ts";
 import { compareWithFormerEpoch } from "./former-epoch.ts";
 import { GroupChecker } from "./group-checker.ts";
 import { KnownGaps } from "./known-gaps.ts";
-import { LateLines } from "./late-lines.ts";
 import { Laws } from "./laws.ts";
 import { loadTraceSpecification } from "./load-specification.ts";
-import { lostNodes, lostText, withoutRest } from "./lost-nodes.ts";
+import { lostNodes, LostSoFar, lostText, withoutRest } from "./lost-nodes.ts";
 import { missingNode } from "./missing-nodes.ts";
 import { withNamesAndIds } from "./node-names.ts";
-import { MissingEnd, otherCause, overviewOf, rollbackAdvice } from "./other-causes.ts";
+import { MissingEnd, otherCause, type Overview, overviewOf, rollbackAdvice } from "./other-causes.ts";
+import { PowerCuts, type Refusal } from "./power-cuts.ts";
 import { CutTraces, unknownNodes, withUnknown } from "./removed-lines.ts";
 import { ShardCheck } from "./shard-check.ts";
 import { SharedNames } from "./shared-names.ts";
@@ -45,6 +44,8 @@ export interface RunLines {
   readonly isPartial?: boolean;
   /** Lines that are known to be missing. */
   readonly gaps?: readonly TraceGap[];
+  /** True for traces that a power cut may have shortened. Those of a simulation are complete. */
+  readonly mayLoseLines?: boolean;
   /**
    * Returns the damage of compressed files, if there is any. Called before a line is rejected, because damage may be
    * the cause.
@@ -57,14 +58,19 @@ interface CheckParts {
   readonly options: RunCheckOptions;
   readonly examination: Examination;
   readonly names: SharedNames;
-  readonly late: LateLines;
+  readonly powerCuts: PowerCuts;
   readonly cut: CutTraces;
   readonly gaps: KnownGaps;
+  readonly lost: LostSoFar;
   readonly shards: ShardCheck;
   readonly epochs: EpochOverlap;
   /** The nodes in whose missing lines a step of shards may have its cause. */
   readonly incomplete: ReadonlySet<string>;
-  readonly countStep: StepCounter;
+  /** Loads the specification for the nodes that are lost so far. */
+  readonly load: () => Promise<TraceSpecification>;
+  readonly hasNextCheck: boolean;
+  /** Returns the nodes of which the next check may get lines before this clock. */
+  readonly unreadBefore: (clock: number) => readonly string[];
 }
 
 type Rejection = RejectedVerdict | UndecidedVerdict;
@@ -91,37 +97,61 @@ export async function checkRun(
     const named = lostNodes([...(continuation?.lost ?? []), ...(options.lost ?? [])], known);
     examination.warnings.push(...[...named].map((node) => lostText(node, known)));
     const cut = new CutTraces(nodes.filter(({ node }) => !named.has(node)));
-    const gaps = new KnownGaps(run.gaps ?? [], known, (node) => continuation?.readUpTo(node) ?? 0);
+    const readUpTo = (node: string): number => continuation?.readUpTo(node) ?? 0;
+    const gaps = new KnownGaps(run.gaps ?? [], known, readUpTo);
     examination.warnings.push(...gaps.warnings);
-    const lost = new Set([...named, ...gaps.ended]);
-    const servers = new Set([...known.map(({ node }) => node), ...lost, ...gaps.cut]);
-    const constants = constantsFor(servers, lost, [...cut.ids, ...gaps.cut]);
-    const hasNextCheck = continuation !== undefined && options.isLast !== true;
-    const specification = await loadTraceSpecification(specDirectory, module, constants, options.interpret);
     const checked = (all: Iterable<PlacedLine>): Iterable<PlacedLine> =>
       named.size === 0 ? all : withoutRest(all, nodes, named);
+    const readAgain = (): Iterable<PlacedLine> => checked(open(() => {}).lines);
+    let read: Overview | undefined;
+    const overview = (): Overview => (read ??= overviewOf(readAgain()));
+    const lostBefore = lostNodes(continuation?.lost ?? [], known);
+    const lastSeqOf = (id: string): number =>
+      lostBefore.has(id) || !nodes.some(({ node }) => node === id)
+        ? 0
+        : ((named.has(id) ? overview().lastLineOf(id)?.seq : gaps.ended.get(id)) ?? 0);
+    const lastSeqs = new Map([...named, ...gaps.ended.keys()].map((node) => [node, lastSeqOf(node)]));
+    const lost = new LostSoFar(lastSeqs, readUpTo);
+    const servers = new Set([...known.map(({ node }) => node), ...lastSeqs.keys(), ...gaps.cut]);
+    const constants = (): ReadonlyMap<string, Value> => constantsFor(servers, lost.ids, [...cut.ids, ...gaps.cut]);
+    const load = (): Promise<TraceSpecification> =>
+      loadTraceSpecification(specDirectory, module, constants(), options.interpret);
+    const hasNextCheck = continuation !== undefined && options.isLast !== true;
+    const specification = await load();
     const shards = new ShardCheck(options, examination);
     const waited = shards.oldest;
+    const incomplete = new Set([...named, ...gaps.nodes]);
     const common: CheckParts = {
       options,
       examination,
       names: new SharedNames(nodes, continuation?.members),
-      late: new LateLines(continuation?.nodes),
+      powerCuts: new PowerCuts({
+        mayLoseLines: run.mayLoseLines === true,
+        continuation,
+        onStep: examination.coverage.counterFor(specification),
+        onGap: (node, why, gap) => {
+          examination.addGap(node, why, gap);
+          incomplete.add(node);
+          shards.loseTrack(node);
+        },
+      }),
       cut,
       gaps,
+      lost,
       shards,
       epochs: new EpochOverlap(),
-      incomplete: new Set([...named, ...gaps.nodes]),
-      countStep: examination.coverage.counterFor(specification),
+      incomplete,
+      load,
+      hasNextCheck,
+      unreadBefore: (clock) => (hasNextCheck ? overview().endedBefore(clock) : []),
     };
     const { rejection, ofShards, finish } = await checkLines(checked(lines), specification, common);
     if (ofShards !== undefined) return ofShards;
     if (rejection !== undefined) {
-      const readAgain = (): Iterable<PlacedLine> => checked(open(() => {}).lines);
       const fault =
         run.damage?.() ??
         absence(rejection.verdict, readAgain, examination, servers) ??
-        (await otherCause(rejection.stop, overviewOf(readAgain()), options, constants));
+        (await otherCause(rejection.stop, overview(), options, constants()));
       if (fault === undefined) return { ...rejection.verdict, ...rollbackAdvice(rejection.verdict, readAgain) };
       if (!(fault instanceof MissingEnd) || !hasNextCheck || examination.steps === 0)
         return faultVerdict(fault, examination);
@@ -143,7 +173,7 @@ export async function checkRun(
 
 /** Returns the verdict for a run of which every line is allowed. `finish` makes the checkpoint. */
 function concluded(parts: CheckParts, finish: () => ReadonlySet<string>): Verdict {
-  const { options, examination, shards, epochs, cut, gaps } = parts;
+  const { options, examination, shards, epochs, cut, gaps, powerCuts } = parts;
   shards.warnOfRest();
   const overlap = epochs.find();
   if (overlap !== undefined) return overlapVerdict(overlap, examination);
@@ -151,7 +181,7 @@ function concluded(parts: CheckParts, finish: () => ReadonlySet<string>): Verdic
   // Each share reads all lines, and the counts of the shares are added up.
   if ((options.share?.part ?? 0) === 0) examination.coverage.add("OneEpochAtATime", epochs.recoveries);
   const unknown = finish();
-  const removed = cut.fault(unknown) ?? gaps.fault(unknown, periodFile);
+  const removed = cut.fault(unknown) ?? gaps.fault(unknown, periodFile) ?? powerCuts.fault(unknown);
   if (removed === undefined) return examination.acceptance();
   return { ...undecidedVerdict(removed, examination), exercised: examination.coverage.exercised };
 }
@@ -188,7 +218,7 @@ function absence(
 
 async function checkLines(
   lines: Iterable<PlacedLine>,
-  specification: TraceSpecification,
+  first: TraceSpecification,
   common: CheckParts,
 ): Promise<{
   readonly rejection?: { readonly verdict: Rejection; readonly stop: Stop };
@@ -196,8 +226,9 @@ async function checkLines(
   /** Makes the checkpoint after the last accepted line. Returns the nodes whose state is unknown there. */
   readonly finish: () => ReadonlySet<string>;
 }> {
-  const { options, examination, shards } = common;
-  const laws = new Laws(specification, specification.invariants, specification.properties);
+  const { options, examination, shards, powerCuts } = common;
+  let specification = first;
+  let laws = lawsOf(first);
   const { continuation, bound = defaultBound } = options;
   // A group may have begun within a gap, so these nodes are unknown in each new group, like those of `Cut`.
   const interrupted: string[] = [];
@@ -219,10 +250,14 @@ async function checkLines(
   examination.invariants = laws.invariants;
   examination.properties = laws.properties;
   const iterator = lines[Symbol.iterator]();
+  const rejected = (refusal: Refusal) => {
+    const stop = { ...refusal, after: following(iterator) };
+    return { rejection: { stop, verdict: verdictOf(stop, specification, examination) }, finish };
+  };
   let pausedMs = performance.now();
   try {
     for (let next = iterator.next(); next.done !== true; next = iterator.next()) {
-      const placed = next.value;
+      const placed = continuation?.rewind(next.value) ?? next.value;
       if (isSelected(placed.line.group, options.group) || placed.line.event === "Header") common.epochs.add(placed);
       if (continuation?.wasChecked(placed.line) === true) {
         continuation.add(placed);
@@ -234,18 +269,21 @@ async function checkLines(
         await pause(common);
         pausedMs = performance.now();
       }
-      const stop = checkLine(placed, groupCheckers, common);
-      examination.evaluations = laws.evaluations;
-      if (stop !== undefined) {
-        const whole = { ...stop, after: following(iterator) };
-        return { rejection: { stop: whole, verdict: verdictOf(whole, specification, examination) }, finish };
-      }
+      const evaluations = laws.evaluations;
+      const refusal = checkLine(placed, groupCheckers, common);
+      examination.evaluations += laws.evaluations - evaluations;
+      if (refusal !== undefined) return rejected(refusal);
       continuation?.add(placed);
       if (shards.needsLoad(placed.line)) await shards.load();
       shards.add(placed);
       if (common.gaps.beginsAfter(placed.line)) {
         interrupted.push(placed.line.node);
         loseTrack(placed.line.node);
+      }
+      if (common.lost.add(placed.line)) {
+        specification = await common.load();
+        laws = lawsOf(specification);
+        groupCheckers.renew();
       }
       // No cause comes so much later than its effect.
       const verdict = shards.isFull ? await shards.settle(common.incomplete) : undefined;
@@ -254,15 +292,21 @@ async function checkLines(
   } finally {
     iterator.return?.();
   }
-  return { finish };
+  const refusal = common.hasNextCheck ? undefined : powerCuts.finish((group) => groupCheckers.checkerOf(group));
+  return refusal === undefined ? { finish } : rejected(refusal);
 }
 
-function finishAt(frontiers: Frontiers, { options, shards, gaps }: CheckParts): ReadonlySet<string> {
+function lawsOf(specification: TraceSpecification): Laws {
+  return new Laws(specification, specification.invariants, specification.properties);
+}
+
+function finishAt(frontiers: Frontiers, { options, shards, gaps, powerCuts }: CheckParts): ReadonlySet<string> {
   const unknown = unknownNodes(frontiers);
   // Continuing there would not check the lines of these nodes.
   if (unknown.size === 0) {
     const hash = (): string => specificationHash(options.specDirectory, options.module ?? "BlixardTrace");
-    options.continuation?.finish([...(options.lost ?? []), ...gaps.ended], frontiers, hash(), shards.checkpoint());
+    const others = { shards: shards.checkpoint(), restarts: powerCuts.restarts };
+    options.continuation?.finish([...(options.lost ?? []), ...gaps.ended.keys()], frontiers, hash(), others);
   }
   return unknown;
 }
@@ -270,9 +314,10 @@ function finishAt(frontiers: Frontiers, { options, shards, gaps }: CheckParts): 
 function checkLine(
   placed: PlacedLine,
   groupCheckers: GroupCheckers,
-  { options, examination, late, countStep }: CheckParts,
-): Omit<Stop, "after"> | undefined {
+  { options, examination, powerCuts, unreadBefore }: CheckParts,
+): Refusal | undefined {
   const { line } = placed;
+  powerCuts.addHeader(placed);
   if (line.event === "Header" || !isSelected(line.group, options.group)) {
     examination.remember(placed, undefined);
     return undefined;
@@ -282,12 +327,12 @@ function checkLine(
   const checker = groupCheckers.checkerOf(line.group);
   if (checker !== undefined) {
     const before = checker.frontier[0];
-    const value = fromJson(line);
-    const objection = late.check(line, value, checker);
+    let refusal = powerCuts.check(placed, checker);
+    while (refusal !== undefined && powerCuts.assumeLoss(refusal, checker, unreadBefore(line.clock)))
+      refusal = powerCuts.check(placed, checker);
     examination.widest = Math.max(examination.widest, checker.widest);
-    if (objection !== undefined) return { objection, placed, value };
+    if (refusal !== undefined) return refusal;
     examination.remember(placed, before);
-    countStep(line, before, checker.frontier[0]);
   } else {
     examination.remember(placed, undefined);
   }
@@ -324,6 +369,11 @@ class GroupCheckers {
 
   get all(): ReadonlyMap<string, GroupChecker | undefined> {
     return this.#checkers;
+  }
+
+  /** Continues each group with a new checker, after the specification has changed. */
+  renew(): void {
+    for (const [group, checker] of this.#checkers) this.#checkers.set(group, checker && this.#create(checker.frontier));
   }
 
   change(next: (state: State) => State): void {

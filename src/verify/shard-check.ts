@@ -136,8 +136,7 @@ export class ShardCheck {
     if (placed === undefined) return undefined;
     if (this.#specification === undefined) await this.load();
     const heads = [...this.#heads.values()];
-    if (this.#first.hasGap || heads.some(({ line }) => mayHaveLostCause(line, lost, this.#members)))
-      return void this.giveUp();
+    if (this.#first.hasGap || heads.some(({ line }) => this.#mayHaveLostCause(line, lost))) return void this.giveUp();
     const value = fromJson(stepOf(placed.line));
     const objection = this.#checker?.check(value);
     if (objection === undefined || this.#specification === undefined) throw new Error("a step waits for a reason");
@@ -175,6 +174,13 @@ export class ShardCheck {
       ...(this.#members && { members: this.#members }),
       records: writer.records,
     };
+  }
+
+  /** A node writes the cause of a step before it applies the step. So a gap after that excuses nothing. */
+  #mayHaveLostCause(line: TraceLine, lost: ReadonlySet<string>): boolean {
+    const index = stepIndex(line) ?? Infinity;
+    const witnesses = [...lost].filter((node) => !this.#first.hasSeen(node, line.group, index));
+    return mayHaveLostCause(line, new Set(witnesses), this.#members);
   }
 
   /** Whoever proposes a drop has applied the opening before. So no later line can explain it. */

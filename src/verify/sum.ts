@@ -21,6 +21,7 @@ export function summed(runs: readonly RunVerdict[], seconds: number): Verdict {
     verdicts.reduce((total, verdict) => total + of(verdict), 0);
   const last = verdicts.at(-1);
   const shardSteps = sum((verdict) => verdict.shardSteps ?? 0);
+  const gaps = verdicts.flatMap((verdict) => verdict.gaps ?? []);
   const examined: Examined = {
     runs: verdicts.length,
     lines: sum(({ lines }) => lines),
@@ -37,6 +38,7 @@ export function summed(runs: readonly RunVerdict[], seconds: number): Verdict {
     widest: Math.max(1, ...verdicts.map(({ widest }) => widest)),
     warnings: verdicts.flatMap(({ warnings }) => warnings),
     ...new OverdueGuests(verdicts.flatMap(({ overdue = [] }) => overdue)).field,
+    ...(gaps.length > 0 && { gaps }),
     seconds,
   };
   if (last !== undefined && last.kind !== "accepted")

@@ -38,7 +38,12 @@ export async function* checkInThreads(runs: readonly TraceRun[], options: Verify
       verdicts: Promise.all(shares.map((share) => pool.check(run, share))),
     }));
     for (const { verdicts } of asked) verdicts.catch(() => {});
-    for (const { run, verdicts } of asked) yield { run: run.root, verdict: firstOf(await verdicts) };
+    for (const { run, verdicts } of asked) {
+      const shares = await verdicts;
+      // A gap that one group shows concerns all groups, and their steps together.
+      const mustRepeat = shares.length > 1 && shares.some(({ gaps }) => gaps !== undefined);
+      yield { run: run.root, verdict: mustRepeat ? await pool.check(run, undefined) : firstOf(shares) };
+    }
   } finally {
     await pool.close();
   }

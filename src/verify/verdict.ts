@@ -2,6 +2,7 @@
 
 import type { ErrorCode } from "../base/errors.ts";
 import type { TraceLine } from "../trace/event.ts";
+import type { TraceGap } from "../trace/trace-period.ts";
 
 export type Verdict = AcceptedVerdict | RejectedVerdict | UndecidedVerdict;
 
@@ -71,6 +72,8 @@ export interface Examined {
   readonly warnings: readonly string[];
   /** Guests that have outlived their kill budget, by falling time; absent if there are none (`overdue-guests.ts`). */
   readonly overdue?: readonly OverdueGuest[];
+  /** The lines that nodes have lost before a restart; absent if there are none. Each has a warning, too. */
+  readonly gaps?: readonly TraceGap[];
   readonly seconds: number;
   /** The checkpoint at which the check began; absent if it began with the first line. */
   readonly from?: CheckpointReference;

@@ -1,6 +1,7 @@
 /** Decides what the page may claim. The first sentence never says more than was checked. */
 
 import { asSentence, counted } from "../../web/sentence.ts";
+import type { TraceGap } from "../../trace/trace-period.ts";
 import { lawTable } from "../../verify/law-table.ts";
 import { lawWords } from "../../verify/law-words.ts";
 import { overdueTexts } from "../../verify/overdue-guests.ts";
@@ -36,6 +37,17 @@ export function checkedSteps(verdict: Verdict): number {
   return (verdict.kind === "undecided" ? verdict.exercised?.["StepsAreSound"] : undefined) ?? verdict.steps;
 }
 
+/**
+ * Returns the gaps that the check has found, and that the export does not name. An export of a former release names
+ * none.
+ */
+export function unnamedGaps({ gaps }: Findings["summary"], verdict: Verdict): readonly TraceGap[] {
+  return (verdict.gaps ?? []).filter(
+    ({ node, fromSeq }) =>
+      !gaps.items.some((gap) => gap.of === "lines" && gap.node === node && gap.fromSeq === fromSeq),
+  );
+}
+
 /** An export has all acknowledgements that the cluster keeps, also those of other times. */
 export function isInPeriod(timeMs: number, { checked: { head } }: Findings): boolean {
   return head.form !== clusterForm || (timeMs >= (head.period.fromMs ?? 0) && timeMs < head.period.toMs);
@@ -64,7 +76,7 @@ export function conclusionOf(findings: Findings): Conclusion {
     const sentence = `This check found no violation in ${steps}, but the cluster itself has reported one.`;
     return { tone: "bad", title: "Violation reported by the cluster", sentence, reservations };
   }
-  if (verdict.kind === "undecided") {
+  if (verdict.kind === "undecided" || verdict.gaps !== undefined) {
     const sentence = `No violation was found in ${steps}, but other steps could not be checked.`;
     return { tone: "limited", title: "Only partly checked", sentence, reservations };
   }
@@ -91,7 +103,7 @@ function reservationsOf({ checked, summary, verdict, specification }: Findings):
   else if (!signer.isTrusted)
     add("export", "The signer was not checked, because --signer was not given. Anyone could have signed this export.");
   for (const warning of exportWarnings(checked)) add("export", warning);
-  const traceGaps = summary.gaps.total - summary.eventGaps;
+  const traceGaps = summary.gaps.total - summary.eventGaps + unnamedGaps(summary, verdict).length;
   if (summary.eventGaps > 0)
     add("gaps", `The events have ${counted(summary.eventGaps, "gap")}, so the page may lack changes and failovers.`);
   if (traceGaps > 0) add("gaps", `The traces have ${counted(traceGaps, "gap")}. The missing steps were not checked.`);

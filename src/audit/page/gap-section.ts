@@ -1,9 +1,10 @@
 /** The section with what the export lacks, and with what the check could not decide. */
 
 import { findingSummary } from "../../verify/report/report.ts";
+import type { Verdict } from "../../verify/verdict.ts";
 import { asSentence, counted, digits } from "../../web/sentence.ts";
 import { clusterForm, type ExportGap } from "../records.ts";
-import { isViolation } from "./conclusion.ts";
+import { isViolation, unnamedGaps } from "./conclusion.ts";
 import type { Findings } from "./findings.ts";
 import { type Content, list, type Markup, markup, omission, paragraph, row, section, table } from "./markup.ts";
 import { timeText, type Wording } from "./wording.ts";
@@ -11,29 +12,34 @@ import { timeText, type Wording } from "./wording.ts";
 const mostWarnings = 100;
 
 export function gapSection(findings: Findings, wording: Wording): Markup {
-  const { summary, checked } = findings;
+  const { summary, checked, verdict } = findings;
   const { gaps } = summary;
   const none =
     checked.head.form === clusterForm
       ? "The export names no gap in its events or traces."
       : "An export of trace files does not name its gaps. The last steps of a node may be missing unnoticed.";
-  const rows = gaps.items.map((gap) => row(missingText(gap, wording), asSentence(wording.text(gap.reason))));
+  const found = unnamedGaps(summary, verdict).map((gap): ExportGap => ({ of: "lines", ...gap }));
+  const rows = [...gaps.items, ...found].map((gap) =>
+    row(missingText(gap, verdict, wording), asSentence(wording.text(gap.reason))),
+  );
   return section(
     "gaps",
     "Gaps",
-    gaps.total === 0 && paragraph(none),
+    rows.length === 0 && paragraph(none),
     gaps.omitted > 0 &&
       omission(
         markup`The page leaves out ${counted(gaps.omitted, "gap")}. ${wording.search('"kind":"gap"')} shows all.`,
       ),
-    gaps.total > 0 && table("gaps", ["Missing", "Reason"], rows),
+    rows.length > 0 && table("gaps", ["Missing", "Reason"], rows),
     checkText(findings, wording),
   );
 }
 
-function missingText(gap: ExportGap, wording: Wording): Content {
+function missingText(gap: ExportGap, { gaps = [] }: Verdict, wording: Wording): Content {
   switch (gap.of) {
     case "lines": {
+      if (gaps.some(({ node, fromSeq }) => node === gap.node && fromSeq === gap.fromSeq))
+        return markup`The last <b>steps of ${wording.node(gap.node)}</b> before its restart at line ${gap.fromSeq}`;
       if (gap.fromSeq === 1 && gap.toSeq === null) return markup`<b>All steps of ${wording.node(gap.node)}</b>`;
       const end = gap.toSeq === null ? "on, if there are any" : `to ${digits(gap.toSeq)}`;
       return markup`The <b>steps of ${wording.node(gap.node)}</b> from line ${gap.fromSeq} ${end}`;

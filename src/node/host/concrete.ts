@@ -10,7 +10,7 @@ import { performance } from "node:perf_hooks";
 import { machineSilenceMs } from "../../base/time-limits.ts";
 import { buildText, readBuildInfo } from "../../system/build-info.ts";
 import type { ImageManifest } from "../../machine/model/image-record.ts";
-import { newestLevel } from "../../machine/model/level.ts";
+import { evidenceTraceLevel, newestLevel } from "../../machine/model/level.ts";
 import type { DriverName, Name, NodeId, VmSpec } from "../../machine/model/records.ts";
 import { hasDatabase, openSqliteStorage } from "../../storage/sqlite.ts";
 import { firstFormat } from "../../storage/schema.ts";
@@ -23,7 +23,7 @@ import { EpochTrace } from "../../trace/epoch-trace.ts";
 import { PieceReader } from "../../trace/piece-reader.ts";
 import { storedBytes } from "../../trace/removal.ts";
 import { smallFilesMs, TraceUpkeep } from "../../trace/upkeep.ts";
-import { type FileUpkeep, openTraceWriter } from "../../trace/writer.ts";
+import { type TraceWriterOptions, openTraceWriter } from "../../trace/writer.ts";
 import type { Caller } from "../../transport/caller.ts";
 import { daemonSilenceMs, maxMessageBytes } from "../../transport/channel.ts";
 import { connectClient } from "../../transport/client.ts";
@@ -149,6 +149,7 @@ export const holdsDatabase = hasDatabase;
 export function openTraceWithUpkeep(
   config: DaemonConfig,
   identity: StoredIdentity,
+  level: number,
   log: Log,
 ): { readonly trace: EpochTrace; readonly notices: TraceNotices } {
   const { dataDir, traceFull } = config;
@@ -161,7 +162,8 @@ export function openTraceWithUpkeep(
     (report) => notices.receive(report),
     smallFilesMs,
   );
-  return { trace: openTrace({ dataDir, traceRotateBytes: rotateBytes }, identity, upkeep), notices };
+  const ofDaemon = { upkeep, marksLoss: level >= evidenceTraceLevel };
+  return { trace: openTrace({ dataDir, traceRotateBytes: rotateBytes }, identity, ofDaemon), notices };
 }
 
 /** Returns the sizes that keep the traces of a node within their budget. */
@@ -202,7 +204,7 @@ export function traceBytes({ dataDir }: DaemonConfig): number {
 export function openTrace(
   config: Pick<DaemonConfig, "dataDir" | "traceRotateBytes">,
   identity: StoredIdentity,
-  upkeep?: FileUpkeep,
+  ofDaemon: Pick<TraceWriterOptions, "upkeep" | "marksLoss"> = {},
 ): EpochTrace {
   const lines = openTraceWriter({
     directory: tracesOf(config.dataDir),
@@ -214,7 +216,7 @@ export function openTrace(
     version: buildText(build),
     rotateBytes: config.traceRotateBytes,
     timeMs: Date.now(),
-    ...(upkeep === undefined ? {} : { upkeep }),
+    ...ofDaemon,
   });
   return new EpochTrace(lines, identity.epoch ?? 1);
 }

@@ -12,12 +12,13 @@ import { namedIn } from "../../trace/named-nodes.ts";
 import { missingTraces } from "../missing-nodes.ts";
 import { MissingEnd, neededNodes, Overview, severalClusters } from "../other-causes.ts";
 import { OverdueGuests, overdueTexts } from "../overdue-guests.ts";
+import type { Refusal } from "../power-cuts.ts";
 import { faultVerdict, undecidedVerdict } from "../run-check.ts";
 import type { Verdict } from "../verdict.ts";
 import type { Followed, FollowOptions, FollowState } from "./follow-options.ts";
 import { HeldLine } from "./held-line.ts";
 import { LineQueue } from "./line-queue.ts";
-import { type Refusal, StreamChecker } from "./stream-checker.ts";
+import { StreamChecker } from "./stream-checker.ts";
 import type { MemberCopy } from "./trace-source.ts";
 
 export type { Followed, FollowOptions, FollowState };
@@ -94,7 +95,7 @@ class Follower {
     this.#silenceTimeoutMs = options.silenceTimeoutMs ?? times.silenceTimeoutMs;
     this.#settlingMs = options.settlingMs ?? times.settlingMs;
     this.#examination.from = continuation?.from;
-    this.#traces = new GrowingTraces(paths, (node) => continuation?.readUpTo(node) ?? 0, source !== undefined);
+    this.#traces = new GrowingTraces(paths, (node) => continuation?.readUpTo(node) ?? 0);
     this.#checker = new StreamChecker(options, this.#examination);
   }
 
@@ -112,6 +113,7 @@ class Follower {
         await this.#leaveOutFailed();
         const rejection = (await this.#checkLines()) ?? (await this.#settleShards());
         if (rejection !== undefined) return rejection;
+        await this.#loseUnclosed();
         this.#hasCaughtUp ||= this.#queue.isPastFirstEnds;
         onState?.(this.state());
         if (once && this.#isDone()) break;
@@ -126,8 +128,10 @@ class Follower {
       throw error;
     }
     if (once) this.#checker.shards.warnOfRest();
+    const refusal = once && this.#options.continuation === undefined ? this.#checker.finish() : undefined;
+    if (refusal !== undefined) return this.#verdictOf(refusal);
     const unknown = this.#makeCheckpoint();
-    const removed = this.#checker.cut.fault(unknown);
+    const removed = this.#checker.cut.fault(unknown) ?? this.#checker.powerCuts.fault(unknown);
     if (removed !== undefined) return undecidedVerdict(removed, this.#examination);
     return this.#examination.acceptance();
   }
@@ -198,7 +202,7 @@ class Follower {
 
   /** Returns the verdict on a step of shards that still waits when all lines before it are checked. */
   async #settleShards(): Promise<Verdict | undefined> {
-    const { shards, lostIds } = this.#checker;
+    const { shards } = this.#checker;
     const { oldest: placed } = shards;
     if (placed === undefined) return undefined;
     if (this.#shardWait?.placed !== placed) this.#shardWait = { placed, sinceMs: performance.now() };
@@ -206,7 +210,7 @@ class Follower {
     if (this.#silent.length === 0 && this.#readAllMs > wait.sinceMs + this.#silenceTimeoutMs)
       wait.readMs ??= this.#readAllMs;
     if (wait.readMs !== undefined && (this.#queue.oldestMs ?? Infinity) > wait.readMs) {
-      const verdict = await shards.settle(lostIds);
+      const verdict = await shards.settle(this.#checker.incomplete);
       if (verdict === undefined || !this.#passes(verdict)) return verdict;
       // No line has the state of all shards together, so their check cannot begin again.
       shards.giveUp();
@@ -229,9 +233,10 @@ class Follower {
     // A former member writes no line with its state any more.
     const { openNodes, ranges } = this.#checker.skipped;
     const isAwaited = (node: string): boolean => this.#members.has(node) || !openNodes.has(node);
-    if ([...unknown].some(isAwaited) || this.#checker.without.size > 0) return unknown;
+    const { without, powerCuts, shards, lost } = this.#checker;
+    if ([...unknown].some(isAwaited) || without.size > 0) return unknown;
     const hash = specificationHash(specDirectory, module);
-    continuation?.finish(this.#checker.lost, frontiers, hash, this.#checker.shards.checkpoint());
+    continuation?.finish(lost, frontiers, hash, { shards: shards.checkpoint(), restarts: powerCuts.restarts });
     if (continuation?.next !== undefined) onCheckpoint?.(ranges);
     return unknown;
   }
@@ -261,7 +266,17 @@ class Follower {
 
   #include(): Promise<void> {
     const withoutTrace = [...this.#members.values()].filter(({ node }) => this.#traces.of(node) === undefined);
-    return this.#checker.include([...this.#traces.nodes, ...withoutTrace]);
+    return this.#checker.include([...this.#traces.nodes, ...withoutTrace], (node) => this.#hasLines(node));
+  }
+
+  /** Returns whether the files have lines of the node that are not checked yet. */
+  #hasLines(node: string): boolean {
+    const isNew = this.#traces.of(node) !== undefined && !this.#checker.servers.has(node);
+    return isNew || this.#unread.has(node) || this.#queue.waiting(node) > 0;
+  }
+
+  #isClosed(node: string): boolean {
+    return this.#overview.lastLineOf(node)?.event === "CloseTrace";
   }
 
   /** Believes what others have received from failed members, when all their lines that have arrived are checked. */
@@ -272,6 +287,16 @@ class Follower {
     );
     for (const node of failed) this.#checker.without.add(node);
     if (failed.length > 0) await this.#include();
+  }
+
+  /** A former member whose trace lacks the closing line may have written more lines. */
+  async #loseUnclosed(): Promise<void> {
+    const ended = [...this.#fetchedFormer].filter(
+      (node) => this.#checker.servers.has(node) && !this.#members.has(node) && !this.#hasLines(node),
+    );
+    const unclosed = ended.filter((node) => !this.#isClosed(node) && !this.#checker.isLost(node));
+    this.#checker.lose(unclosed);
+    if (unclosed.length > 0 || this.#options.lost !== undefined) await this.#include();
   }
 
   /** Reads what the nodes have written. */
@@ -287,7 +312,7 @@ class Follower {
       if (this.#unread.has(node) || state === "partial") {
         this.#queue.expect(node);
         this.#isAllRead = false;
-      } else this.#queue.end(node, state === "complete");
+      } else this.#queue.end(node, state === "complete" || this.#isClosed(node));
     }
     if (this.#isAllRead) this.#readAllMs = nowMs;
   }
@@ -314,7 +339,7 @@ class Follower {
       if (this.#waitsForTraces(placed)) return undefined;
       if (shards.needsLoad(placed.line)) await shards.load();
       const refusal = this.#take(placed);
-      if (refusal !== undefined && !this.#takeRestart()) return this.#hold(refusal);
+      if (refusal !== undefined && !this.#takeRestart()) return this.#hold(refusal, placed);
       if (this.#progress % linesBetweenLooks !== 0 || performance.now() - pausedMs < msBetweenPauses) continue;
       if (performance.now() - reportedMs >= msBetweenStates) {
         onState?.(this.state());
@@ -334,18 +359,13 @@ class Follower {
 
   /** Checks a line, and removes it from the queue if it is allowed. */
   #take(placed: PlacedLine): Refusal | undefined {
-    const { continuation, source } = this.#options;
+    const { continuation } = this.#options;
     const { line } = placed;
-    if (source !== undefined && continuation?.rewind(line) === true)
-      this.#checker.loseTrack(line.node, `the node has lost its lines from ${line.seq} on, as after a power cut`);
+    const rewound = continuation?.rewind(placed);
     if (continuation?.wasChecked(line) !== true) {
       const gap = line.event === "Header" ? this.#traces.of(line.node)?.gapBefore(placed) : undefined;
       if (gap !== undefined) this.#checker.loseTrack(line.node, gap);
-      let refusal = this.#checker.check(placed);
-      if (refusal !== undefined && source !== undefined && this.#checker.isAheadOfTrace(line)) {
-        this.#checker.loseTrack(line.node, `the last lines before line ${line.seq - 1} are lost, as after a power cut`);
-        refusal = this.#checker.check(placed);
-      }
+      const refusal = this.#checker.check(rewound ?? placed);
       if (refusal !== undefined) return refusal;
     }
     if (this.#checker.shards.oldest !== undefined) this.#readTimes.set(line, this.#queue.oldestMs ?? this.#readAllMs);
@@ -366,16 +386,16 @@ class Follower {
    * depend on no other node. Returns whether there was such a line.
    */
   #takeRestart(): boolean {
-    const events = this.#options.source === undefined ? [] : ["Header", "Restart"];
-    const mayShowGap = (placed: PlacedLine): boolean =>
-      events.includes(placed.line.event) || this.#traces.of(placed.line.node)?.gapBefore(placed) !== undefined;
+    const mayShowGap = ({ line }: PlacedLine): boolean => line.event === "Header" || line.event === "Restart";
     return this.#queue.heads.some((placed) => mayShowGap(placed) && this.#take(placed) === undefined);
   }
 
-  /** Returns the verdict on a line that is not allowed, or undefined while lines that could explain it may come. */
-  async #hold(refusal: Refusal): Promise<Verdict | undefined> {
+  /**
+   * Returns the verdict on a line that is not allowed, or undefined while lines that could explain it may come.
+   * `placed` is the line in the queue: the refused one, or a later one of its node.
+   */
+  async #hold(refusal: Refusal, placed: PlacedLine): Promise<Verdict | undefined> {
     const { source } = this.#options;
-    const { placed } = refusal;
     const held = (this.#held = this.#held?.placed === placed ? this.#held : new HeldLine(placed));
     const { isQueued, nodes } = this.#queue.possibleCauses(placed);
     if (isQueued) return undefined;
@@ -387,28 +407,34 @@ class Follower {
     await held.findNeeds(`${this.#examination.lines} ${unsure.join(" ")}`, () =>
       neededNodes(refusal, unsure, this.#options, this.#checker.constants),
     );
-    if (held.needs.length === 0) return this.#rejection(refusal);
+    if (held.needs.length === 0)
+      return this.#checker.assumeLoss(refusal, []) ? undefined : this.#rejection(refusal, placed);
     if (waitedMs < this.#silenceTimeoutMs) return undefined;
-    if (source === undefined) throw new MissingEnd(held.needs, placed);
+    if (source === undefined && !this.#checker.assumeLoss(refusal, [])) throw new MissingEnd(held.needs, placed);
+    if (source === undefined) return undefined;
     this.#checker.lose(held.needs.filter((node) => !this.#members.has(node)));
     return undefined;
   }
 
   /** Returns undefined if the violation is acknowledged. */
-  #rejection(refusal: Refusal): Verdict | undefined {
+  #rejection(refusal: Refusal, placed: PlacedLine): Verdict | undefined {
     const damage = this.#traces.damage();
     if (damage !== undefined) return faultVerdict(damage, this.#examination);
+    this.#held = undefined;
+    this.#queue.remove(placed);
+    this.#examination.read(placed.line);
+    const verdict = this.#verdictOf(refusal);
+    if (!this.#passes(verdict)) return verdict;
+    this.#checker.skipFrom(placed);
+    this.#advance(placed);
+    return undefined;
+  }
+
+  #verdictOf(refusal: Refusal): Verdict {
     const { specification } = this.#checker;
     if (specification === undefined) throw new Error("a line is rejected by a specification");
-    this.#held = undefined;
-    this.#queue.remove(refusal.placed);
-    this.#examination.read(refusal.placed.line);
     const after = this.#queue.rest(linesAfter).map(contextLine);
-    const verdict = verdictOf({ ...refusal, after }, specification, this.#examination);
-    if (!this.#passes(verdict)) return verdict;
-    this.#checker.skipFrom(refusal.placed);
-    this.#advance(refusal.placed);
-    return undefined;
+    return verdictOf({ ...refusal, after }, specification, this.#examination);
   }
 
   #passes(verdict: Verdict): boolean {

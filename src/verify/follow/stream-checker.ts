@@ -1,21 +1,20 @@
 /** Checks the lines of a running cluster, to which nodes may be added. */
 
-import { fromJson, type Value } from "../../tla/values/values.ts";
-import type { TraceLine } from "../../trace/event.ts";
+import type { Value } from "../../tla/values/values.ts";
 import type { State } from "../../tla/search/state.ts";
 import { isLongGivenUp, isSelected, isShard } from "../../trace/group-names.ts";
 import type { PlacedLine } from "../../trace/reader.ts";
+import type { TraceGap } from "../../trace/trace-period.ts";
 import type { Frontiers } from "../continuation.ts";
 import type { StepCounter } from "../coverage.ts";
 import type { Examination } from "../examination.ts";
-import type { Stop } from "../finding.ts";
 import { compareWithFormerEpoch } from "../former-epoch.ts";
 import { GroupChecker } from "../group-checker.ts";
-import { LateLines } from "../late-lines.ts";
 import { Laws } from "../laws.ts";
 import { loadTraceSpecification } from "../load-specification.ts";
 import { knownSoFar, lostNodes, lostText } from "../lost-nodes.ts";
-import { CutTraces, isAhead, unknownNodes, withUnknown } from "../removed-lines.ts";
+import { PowerCuts, type Refusal } from "../power-cuts.ts";
+import { CutTraces, unknownNodes, withUnknown } from "../removed-lines.ts";
 import { constantsFor } from "../run-check.ts";
 import { ShardCheck } from "../shard-check.ts";
 import { SharedNames } from "../shared-names.ts";
@@ -27,17 +26,14 @@ import { SkippedLines, type SkippingCheckpoint } from "./skipped-lines.ts";
 
 const defaultBound = 64;
 
-/** A line that is not allowed, and why. */
-export type Refusal = Omit<Stop, "after">;
-
 export class StreamChecker {
   /** Gets the lines that `check` has allowed. */
   readonly shards: ShardCheck;
   readonly skipped: SkippedLines;
+  readonly powerCuts: PowerCuts;
   readonly #options: RunCheckOptions;
   readonly #examination: Examination;
   readonly #groups = new Map<string, GroupChecker>();
-  readonly #late: LateLines;
   #names = new SharedNames([]);
   #servers: ReadonlySet<string> = new Set();
   #lost: ReadonlySet<string> = new Set();
@@ -62,7 +58,12 @@ export class StreamChecker {
     this.shards = new ShardCheck(options, examination);
     const from: SkippingCheckpoint | undefined = options.continuation?.from;
     this.skipped = new SkippedLines(from);
-    this.#late = new LateLines(options.continuation?.nodes);
+    this.powerCuts = new PowerCuts({
+      mayLoseLines: true,
+      continuation: options.continuation,
+      onStep: (...step) => this.#countStep?.(...step),
+      onGap: (...gap) => this.#addGap(...gap),
+    });
   }
 
   /** The constants of the specification. */
@@ -86,8 +87,9 @@ export class StreamChecker {
     return this.#foundLost;
   }
 
-  get lostIds(): ReadonlySet<string> {
-    return this.#lost;
+  /** The nodes in whose missing lines a step of shards may have its cause. */
+  get incomplete(): ReadonlySet<string> {
+    return new Set([...this.#lost, ...this.gaps.map(({ node }) => node)]);
   }
 
   isLost(node: string): boolean {
@@ -105,9 +107,8 @@ export class StreamChecker {
 
   /** Skips the lines of a node until one of them contains its state. `why` names the lines that are missing. */
   loseTrack(node: string, why: string): void {
-    this.#addGap(node, `gap in the trace of ${this.nameOf(node)}: ${why}`);
+    this.#addGap(node, why);
     for (const checker of this.#groups.values()) checker.change((state) => withUnknown(state, node));
-    this.shards.loseTrack(node);
   }
 
   /** Gets past a line that is not allowed: forgets the state of its group, until the nodes resume. */
@@ -116,6 +117,7 @@ export class StreamChecker {
     const [initial] = this.#specification?.initialStates() ?? [];
     this.#groups.set(line.group, this.#checkerFrom([[...this.#servers].reduce(withUnknown, initial as State)]));
     this.skipped.begin(line, this.#servers);
+    this.powerCuts.forget(line.group);
     this.shards.add(placed);
   }
 
@@ -125,10 +127,14 @@ export class StreamChecker {
     return openNodes.size === 0 ? [] : [...this.unknownIn(this.#frontiers)].filter((node) => openNodes.has(node));
   }
 
-  /** Returns whether a node has found more on its disk at a restart than its lines explain. */
-  isAheadOfTrace(line: TraceLine): boolean {
-    const [state] = this.#groups.get(line.group)?.frontier ?? [];
-    return line.event === "Restart" && state !== undefined && isAhead(line, state);
+  /** See `PowerCuts.assumeLoss`. */
+  assumeLoss(refusal: Refusal, unread: readonly string[]): boolean {
+    return this.powerCuts.assumeLoss(refusal, this.#checkerOf(refusal.placed.line.group), unread);
+  }
+
+  /** Checks the lines that a power cut has postponed. No further line may follow. */
+  finish(): Refusal | undefined {
+    return this.powerCuts.finish((group) => this.#groups.get(group));
   }
 
   /** Returns the nodes that are not lost and whose state is unknown. */
@@ -136,8 +142,11 @@ export class StreamChecker {
     return new Set([...unknownNodes(frontiers)].filter((node) => !this.#lost.has(node)));
   }
 
-  /** Adds those of `nodes` that are new. This must happen before a line names them. */
-  async include(nodes: readonly TracedNode[]): Promise<void> {
+  /**
+   * Adds those of `nodes` that are new. This must happen before a line names them. A node that the user calls lost is
+   * checked as usual while it `hasLines` that wait.
+   */
+  async include(nodes: readonly TracedNode[], hasLines: (node: string) => boolean = () => false): Promise<void> {
     const { continuation } = this.#options;
     const checked = [...(continuation?.nodes ?? [])];
     for (const { node, name } of nodes) {
@@ -145,13 +154,17 @@ export class StreamChecker {
       continuation?.addNode(node, name);
     }
     const known = (this.#known = [...new Map([...checked, ...nodes].map((one) => [one.node, one])).values()]);
-    const named = lostNodes(knownSoFar([...(continuation?.lost ?? []), ...(this.#options.lost ?? [])], known), known);
-    const lost = new Set([...named, ...this.#foundLost, ...this.without]);
+    const idsOf = (named: readonly string[] = []): readonly string[] => [...lostNodes(knownSoFar(named, known), known)];
+    const isCut = (id: string): boolean => nodes.some(({ node, removedLines = 0 }) => node === id && removedLines > 0);
+    const ended = idsOf(this.#options.lost).filter((node) => this.#lost.has(node) || isCut(node) || !hasLines(node));
+    const lost = new Set([...idsOf(continuation?.lost), ...ended, ...this.#foundLost, ...this.without]);
     this.cut = new CutTraces(nodes.filter(({ node }) => !lost.has(node)));
     const servers = new Set([...this.#servers, ...known.map(({ node }) => node), ...lost]);
     if (servers.size === this.#servers.size && lost.size === this.#lost.size) return;
     const newlyLost = [...lost].filter((node) => !this.#lost.has(node) && !this.without.has(node));
-    for (const node of newlyLost) this.#addGap(node, lostText(node, known));
+    const lostGaps = newlyLost.map((node) => ({ node, text: lostText(node, known) }));
+    this.gaps.push(...lostGaps);
+    this.#examination.warnings.push(...lostGaps.map(({ text }) => text));
     this.#lost = lost;
     for (const node of this.cut.ids) if (!this.#servers.has(node)) this.shards.loseTrack(node);
     this.#names = new SharedNames(nodes, continuation?.members);
@@ -195,6 +208,7 @@ export class StreamChecker {
     const { line } = placed;
     const { group } = this.#options;
     this.#names.check(placed);
+    this.powerCuts.addHeader(placed);
     const isSkipped =
       !isSelected(line.group, group) || (!this.#groups.has(line.group) && this.#isForgotten(line.group));
     if (line.event === "Header" || isSkipped) {
@@ -206,22 +220,20 @@ export class StreamChecker {
     if (former !== undefined) return { ...former, placed };
     const checker = this.#checkerOf(line.group);
     const [before] = checker.frontier;
-    const value = fromJson(line);
-    const objection = this.#late.check(line, value, checker);
+    const refusal = this.powerCuts.check(placed, checker);
     examination.widest = Math.max(examination.widest, checker.widest);
     examination.evaluations = this.#formerEvaluations + (this.#laws?.evaluations ?? 0);
-    if (objection !== undefined) return { objection, placed, value };
+    if (refusal !== undefined) return refusal;
     examination.read(line);
     examination.remember(placed, before);
     if (!this.skipped.skips(line)) examination.accepted(placed);
-    this.#countStep?.(line, before, checker.frontier[0]);
     this.shards.add(placed);
     return undefined;
   }
 
-  #addGap(node: string, text: string): void {
-    this.gaps.push({ node, text });
-    this.#examination.warnings.push(text);
+  #addGap(node: string, why: string, gap?: TraceGap): void {
+    this.gaps.push({ node, text: this.#examination.addGap(node, why, gap) });
+    this.shards.loseTrack(node);
   }
 
   #isForgotten(group: string): boolean {

@@ -66,7 +66,11 @@ export function summaryText(verdict: AcceptedVerdict): string {
   const groups = plural(Object.keys(verdict.groups).length, "group");
   const after = verdict.from === undefined ? "" : ` after checkpoint ${verdict.from.number}`;
   const who = `${plural(verdict.nodes.length, "node")} and ${groups}${after}`;
-  return `Accepted: ${plural(verdict.steps, "step")} of ${who}${runs}, in ${verdict.seconds.toFixed(2)} s${speed}.`;
+  const title =
+    verdict.gaps === undefined
+      ? "Accepted"
+      : `Accepted, but only partly checked (${plural(verdict.gaps.length, "gap")})`;
+  return `${title}: ${plural(verdict.steps, "step")} of ${who}${runs}, in ${verdict.seconds.toFixed(2)} s${speed}.`;
 }
 
 /** Lists each run with its verdict. Returns an empty text if there is only one run. */

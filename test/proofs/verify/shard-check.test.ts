@@ -208,7 +208,7 @@ test.each(["n1", "n2", "n3"])("if the trace of %s is lost, nobody is accused", a
   expect(isWarned).toBe(verdict.shardSteps !== shardSteps);
 });
 
-test("a lost node excuses a missing lock only if it was a member when the batch began", async () => {
+test("a lost node excuses a missing lock only if it was a member, and its lines end before the commit", async () => {
   const files = load(rejected("batch-committed-without-a-lock"));
   const member = lines[0]!.node;
   const former = "00000000-0000-4000-8000-000000000000";
@@ -217,14 +217,20 @@ test("a lost node excuses a missing lock only if it was a member when the batch 
   const resumed = merged(files).findLast((line) => line.event === "Resume" && line["group"] === "meta")!;
   const configuration = { index: claim["index"], voters: [...new Set(lines.map(({ node }) => node))], learners: [] };
   const told = [...merged(files), { ...resumed, commitIndex: claim["index"], configuration }];
-  const settle = async (lost: string) => {
+  const commit = told.find(({ node, event }) => node === member && event === "CommitBatch")!;
+  const settle = async (lost: string, lastSeq = Infinity) => {
     const examination = new Examination();
     const check = new ShardCheck({ specDirectory }, examination);
     await check.load();
-    for (const line of told) check.add({ line: line as unknown as TraceLine, file: "", number: 0 });
+    for (const line of told.filter((one) => one === told.at(-1) || one.node !== lost || one.seq <= lastSeq))
+      check.add({ line: line as unknown as TraceLine, file: "", number: 0 });
     return [(await check.settle(new Set([lost])))?.event?.event, examination.warnings];
   };
-  expect(await settle(member)).toEqual([undefined, [expect.stringContaining("not their steps together")]]);
+  expect(await settle(member, commit.seq - 1)).toEqual([
+    undefined,
+    [expect.stringContaining("not their steps together")],
+  ]);
+  expect(await settle(member)).toEqual(["CommitBatch", []]);
   expect(await settle(former)).toEqual(["CommitBatch", []]);
 });
 

@@ -132,6 +132,7 @@ const events: { readonly [Kind in TraceEvent["event"]]: TraceEvent & { readonly 
   HandleTimeoutNowRequest: { event: "HandleTimeoutNowRequest", ...received, ...state },
   HandleInstallSnapshotRequest: { event: "HandleInstallSnapshotRequest", ...received, ...state },
   InstallSnapshot: { event: "InstallSnapshot", index: 64, snapshotTerm: 2, leader: "n2", ...state },
+  CloseTrace: { event: "CloseTrace" },
   Trim: { event: "Trim", index: 64 },
   Removed: { event: "Removed", configurationIndex: 12, ...state },
   Apply: {

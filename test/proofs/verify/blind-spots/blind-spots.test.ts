@@ -18,6 +18,8 @@ const withoutRun: Readonly<Record<string, string>> = {
   ...Object.fromEntries(
     ["event", "vm", "uuid", "asserted"].map((field) => [`EndSurvivor.${field}`, "the line breaks AssertionsWereTrue"]),
   ),
+  "CloseTrace.event": "only a daemon writes it: see test/system/closed-traces.test.ts",
+  "Header.afterLoss": "only a daemon writes it: see test/system/power-cut.test.ts",
   "Recover.share.locks[].batch": "a shard has locks only if it is lost during a batch; its first state is believed",
   "Recover.share.locks[].slots": "a shard has locks only if it is lost during a batch; its first state is believed",
 };
