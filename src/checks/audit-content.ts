@@ -1,6 +1,6 @@
 /** Gathers the content of an export from the cluster. */
 
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import type { ExportJob } from "../audit/export-job.ts";
 import type { ExportContent } from "../audit/export-writer.ts";
 import { type ClusterHead, clusterForm, type ExportGap, type ExportMember } from "../audit/records.ts";
@@ -9,7 +9,10 @@ import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { buildText, readBuildInfo } from "../system/build-info.ts";
 import { runToExport } from "../trace/cluster-runs.ts";
 import { openRun } from "../trace/merge.ts";
+import { parseTraceFileName } from "../trace/trace-file-name.ts";
 import { findRuns } from "../trace/trace-files.ts";
+import type { TraceGap } from "../trace/trace-period.ts";
+import { verifyTraces } from "../verify/check.ts";
 import { specificationHash } from "../verify/continuation.ts";
 import { ownSpecDirectory } from "../verify/load-specification.ts";
 import { type FetchedEvents, fetchEvents } from "./audit-events.ts";
@@ -33,7 +36,8 @@ export async function withExportContent(
   // A checkpoint has names, and hashes of the lines of all groups.
   const withoutCheckpoint = job.redact || job.group !== null;
   const period = { fromMs: job.fromMs ?? 0, toMs: job.toMs ?? 0 };
-  await withPeriodTraces({ connect, timeoutMs: undefined, ...period, withoutCheckpoint }, (traces) => {
+  await withPeriodTraces({ connect, timeoutMs: undefined, ...period, withoutCheckpoint }, async (fetched) => {
+    const traces = { ...fetched, gaps: [...fetched.gaps, ...(await gapsOfPowerCuts(fetched.paths))] };
     const head = { ...headOf(job, traces, events), foundedMs, hasAllRoles };
     const gaps = [...lineGaps(traces, withoutCheckpoint), ...events.gaps];
     for (const warning of [...traces.warnings, ...gaps.map((gap) => gapText(gap, head.members))]) warn(warning);
@@ -56,6 +60,17 @@ async function fetchHistory(
   throw new UserError("INVALID_ARGUMENT", `the period ends before the cluster existed: it was founded at ${founding}`, {
     next: "Give a later period, or ask the cluster that ran at that time.",
   });
+}
+
+/** The numbers of the lines do not show such a gap, so the check must find it. It needs a restart in the period. */
+async function gapsOfPowerCuts(paths: readonly string[]): Promise<readonly TraceGap[]> {
+  const files = findRuns(paths).flatMap((run) => run.files);
+  const mayRestart = (path: string): boolean => {
+    const name = parseTraceFileName(basename(path));
+    return name?.part === 1 && name.incarnation > 1;
+  };
+  if (!files.some(mayRestart)) return [];
+  return (await verifyTraces({ paths, specDirectory: ownSpecDirectory() })).gaps ?? [];
 }
 
 /** All lines of an old period may be gone. Its gaps say so, and its events are still of use. */
