@@ -260,6 +260,7 @@ export class RunningDaemon implements Daemon {
 
   /**
    * In this order: another node leads, no requests arrive, no launch and no write is in progress, everything is closed.
+   * A removed node answers calls until the voters have fetched its closing line.
    */
   async #shutDown(ended: Ended): Promise<void> {
     const { log, storage, trace, loop, shards, executor, leases, network } = this.#parts;
@@ -278,14 +279,19 @@ export class RunningDaemon implements Daemon {
     leases.stop();
     this.#endHousekeeping();
     monitoring.close();
-    await this.#close("the connections of clients", network.server.close(openCallsMs), webEnded);
+    const { closing } = checkDuty.archive;
+    const closesTrace = this.#parts.identity.stored.removedAt !== undefined && closing.isPossible;
+    const closeServer = (): Promise<void> =>
+      this.#close("the connections of clients", network.server.close(openCallsMs), webEnded);
+    if (!closesTrace) await closeServer();
     await this.#close("the links of second copies", executor.shutdown.breakCopyLinks());
-    await this.#close("the check of traces", traceReading.close(), checkEnded);
     await this.#close("the connections to peers", network.transport.close());
     await this.#close("the last writes", new Promise<void>((idle) => loop.stop(idle)), executor.completeLaunches());
     await this.#close("the networks of VMs", this.#parts.networks.stop());
     await this.#close("the samples for graphs", this.#parts.usage.stop());
     await this.#close("the history of events", this.#parts.historyKeeper.stop());
+    if (closesTrace) await this.#close("its trace", closing.close()).then(closeServer);
+    await this.#close("the check of traces", traceReading.close(), checkEnded);
     trace.close();
     await this.#close("the storage", storage.close());
     this.#resolveStopped(ended);

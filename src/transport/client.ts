@@ -123,6 +123,7 @@ const reads: ReadonlySet<AnyMethod> = new Set<AnyMethod>([
   clusterMethods.listHeldFiles,
   clusterMethods.readHeldFile,
   clusterMethods.keepTraces,
+  clusterMethods.awaitTraceEnd,
   clusterMethods.readCheckpoint,
   clusterMethods.readScheduleKey,
   kvMethods.get,

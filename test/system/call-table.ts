@@ -22,6 +22,7 @@ export const calls: Readonly<Record<string, CallRow>> = {
   "Cluster.AddMember": { may: everybody },
   "Cluster.AddUser": { may: admins },
   "Cluster.AnnounceStop": { may: admins },
+  "Cluster.AwaitTraceEnd": { may: nodes },
   "Cluster.Backup": { may: admins },
   "Cluster.BeginOidcLogin": { may: "web" },
   "Cluster.BeginShutdown": { may: admins },

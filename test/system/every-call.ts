@@ -121,6 +121,7 @@ async function statusCalls({ row, name, node, client: { cluster } }: Round): Pro
   const [held] = await row("Cluster.ListHeldFiles", () => all(cluster.listHeldFiles({})));
   await row("Cluster.ReadHeldFile", () => all(cluster.readHeldFile({ path: held?.traces[0]?.path ?? "" })));
   await row("Cluster.KeepTraces", () => cluster.keepTraces({ leaving: [] }));
+  await row("Cluster.AwaitTraceEnd", () => all(cluster.awaitTraceEnd({})));
   await row("Cluster.ExportAudit", () => all(cluster.exportAudit({ fromMs: Date.now() - 1_000 })));
   await row("Cluster.Trace", () => all(cluster.trace({})));
   await row("Cluster.Backup", () => all(cluster.backup({ read })));

@@ -46,12 +46,9 @@ const archiveOf = ({ dataDir }: TestNode, ...below: string[]): string => join(da
     await n1.json(["cluster", "remove", "n2"]);
     await n2.ended;
     const { verdict, gaps, nodes } = await gathered(n1);
-    expect(verdict).toMatchObject({
-      kind: "accepted",
-      warnings: [expect.stringMatching(/^the lines of n2 from \d+ on/)],
-    });
-    expect(linesOf(verdict, n2)).toBeGreaterThanOrEqual(written.get(n2)!);
-    expect(gaps).toMatchObject([{ node: n2.id, fromSeq: linesOf(verdict, n2) + 1, toSeq: null }]);
+    expect(verdict).toMatchObject({ kind: "accepted", warnings: [] });
+    expect(linesOf(verdict, n2)).toBe(lastSeq(n2));
+    expect(gaps).toEqual([]);
     expect(nodes).toContainEqual({ node: n2.id, name: "n2", isMember: false });
   });
 
@@ -77,13 +74,13 @@ const archiveOf = ({ dataDir }: TestNode, ...below: string[]): string => join(da
     for (const [node, seq] of written) expect(linesOf(verdict, node)).toBeGreaterThanOrEqual(seq);
     const shown = await n3.process(["trace", "show", "--node", "n1", "--event", "Bootstrap"]);
     expect(shown.stdout).toContain("Bootstrap");
-    expect(shown.stderr).toMatch(/the lines from \d+ on of n1 are missing: the node has left the cluster/);
+    expect(shown.stderr).toBe("");
     const directory = join(run.directory, "for-tlc");
     succeeded(await n3.cli(["trace", "export", "--tla", directory]));
     expect(readFileSync(join(directory, "meta", "trace.ndjson"), "utf8")).toContain(
       `"node":"${cluster.node("n2").id}"`,
     );
-    expect(readFileSync(join(directory, "meta", "BlixardTraceFile.cfg"), "utf8")).toContain("Lost <- LostNodes");
+    expect(readFileSync(join(directory, "meta", "BlixardTraceFile.cfg"), "utf8")).not.toContain("Lost <- LostNodes");
   });
 
   step("lines that no voter has any more are named", async () => {
@@ -94,6 +91,11 @@ const archiveOf = ({ dataDir }: TestNode, ...below: string[]): string => join(da
     const { verdict, gaps } = await gathered(n3);
     expect(gaps).toContainEqual(expect.objectContaining({ node: n2.id, fromSeq: 1, toSeq: null }));
     expect(gaps).toContainEqual(expect.objectContaining({ node: n1.id, fromSeq: 1, toSeq: expect.any(Number) }));
+    const shown = await n3.process(["trace", "show", "--event", "Restart"]);
+    expect(shown.stderr).toMatch(/the lines from 1 on of \S+ are missing: the node has left the cluster/);
+    const directory = join(run.directory, "for-tlc-with-gaps");
+    succeeded(await n3.cli(["trace", "export", "--tla", directory]));
+    expect(readFileSync(join(directory, "meta", "BlixardTraceFile.cfg"), "utf8")).toContain("Lost <- LostNodes");
     expect(verdict).toMatchObject({ kind: "undecided", what: expect.stringMatching(/^lines 1 to \d+ of n1/) });
   });
 }

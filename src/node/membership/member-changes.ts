@@ -45,7 +45,7 @@ export interface Changed {
 
 type Replacement = Extract<ConfigurationChange, { kind: "replace" }>;
 
-type Archive = Pick<TraceArchive, "beforeRemoval">;
+type Archive = Pick<TraceArchive, "beforeRemoval" | "afterRemoval">;
 
 const pauseMs = 100;
 
@@ -97,7 +97,9 @@ export class MemberChanges {
       begun = true;
       return undefined;
     });
-    return change.leaving.includes(self) ? Promise.race([replacement, this.#ownRemoval]) : replacement;
+    const changed = await (change.leaving.includes(self) ? Promise.race([replacement, this.#ownRemoval]) : replacement);
+    if (changed.complete) await archive?.afterRemoval(change.leaving, deadline - this.#options.clock());
+    return changed;
   }
 
   /**
@@ -134,7 +136,9 @@ export class MemberChanges {
       await requests.execute(oneTimeEnvelope(command), timeoutMs);
     }
     const removal = this.#removeMember(id, deadline);
-    return { ...(await (id === this.#options.self ? Promise.race([removal, this.#ownRemoval]) : removal)), id };
+    const changed = await (id === this.#options.self ? Promise.race([removal, this.#ownRemoval]) : removal);
+    await archive?.afterRemoval([id], deadline - clock());
+    return { ...changed, id };
   }
 
   /**

@@ -1,14 +1,15 @@
 /**
  * Keeps copies of the traces of all other nodes on each voter, with a checkpoint for each day. So the lines of a member
  * outlive it, and a new voter gets them from the others. Each round asks all members what they hold, and fetches what
- * `trace/archive/archive-plan.ts` chooses. Before a member is removed, the voters also fetch its open file.
+ * `trace/archive/archive-plan.ts` chooses. Before a member is removed, the voters also fetch its open file, and
+ * afterwards its last lines.
  */
 
 import { SerialQueue } from "../../base/serial-queue.ts";
 import { hungDaemonMs, within } from "../../base/time-limits.ts";
-import { allVoters, type Configuration, isVoter, members } from "../../raft/configuration.ts";
+import { allVoters, type Configuration, isMember, isVoter, members } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
-import { committedConfiguration } from "../../raft/state.ts";
+import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type { Clock } from "../../shell/ports.ts";
 import type { ArchiveRules, WantedFile } from "../../trace/archive/archive-plan.ts";
@@ -19,8 +20,10 @@ import { type DialNode, HeldSurvey, missingFiles, StoreError, surplusFiles } fro
 import type { DaemonConfig } from "../host/config.ts";
 import type { Log } from "../host/log.ts";
 import type { TraceNotices } from "../host/trace-notices.ts";
+import { ClosingWatch } from "./closing-watch.ts";
+import { longestClosingMs, TraceClosing, type TraceClosingOptions } from "./trace-closing.ts";
 
-export interface TraceArchiveOptions {
+export interface TraceArchiveOptions extends TraceClosingOptions {
   readonly self: NodeId;
   readonly config: Pick<DaemonConfig, "checkAfterMs">;
   readonly replica: Replica;
@@ -41,17 +44,27 @@ const waitShare = 0.25;
 const excessShare = 1 / 8;
 
 export class TraceArchive {
+  readonly closing: TraceClosing;
   readonly #options: TraceArchiveOptions;
+  readonly #watch: ClosingWatch;
   readonly #queue = new SerialQueue();
   readonly #stopped = new AbortController();
   /** Ends the regular round. Undefined if there is none. */
   #round: AbortController | undefined;
+  /** Ends the copies that precede a removal. */
+  #keeping = new AbortController();
   #nextRoundMs: number;
   /** The number of former members for which this node has had a round as a voter. */
   #former: number;
 
   constructor(options: TraceArchiveOptions) {
     this.#options = options;
+    this.closing = new TraceClosing(options);
+    this.#watch = new ClosingWatch({
+      ...options,
+      isMember: (node) => isMember(configurationInForce(options.replica.raft).configuration, node),
+      fetch: (...what) => this.#keepLastLines(...what),
+    });
     this.#nextRoundMs = options.clock() + options.config.checkAfterMs;
     this.#former = options.replica.machine.former.size;
   }
@@ -59,7 +72,7 @@ export class TraceArchive {
   /** Must be called periodically. */
   maintain(): void {
     const { self, config, replica, clock } = this.#options;
-    if (this.#round !== undefined || this.#stopped.signal.aborted) return;
+    if (this.#watch.isBusy || this.#round !== undefined || this.#stopped.signal.aborted) return;
     const isDue = clock() >= this.#nextRoundMs;
     const former = replica.machine.former.size;
     if (!isDue && former === this.#former) return;
@@ -89,15 +102,29 @@ export class TraceArchive {
       log.warn("not all voters have copied the traces of the members that leave", { leaving, waitMs });
   }
 
-  /** Copies what the `leaving` members hold, their own last lines first. */
-  keep(leaving: readonly NodeId[]): Promise<void> {
-    if (this.#round !== undefined) this.#nextRoundMs = 0;
-    this.#round?.abort();
+  /** Waits briefly for the last lines of the members that have `left`, so that their machines may be switched off. */
+  async afterRemoval(left: readonly NodeId[], timeoutMs: number): Promise<void> {
+    const isOwn = left.includes(this.#options.self) && this.closing.isPossible;
+    const copied: Promise<unknown> = isOwn ? this.closing.fetched : this.lastLinesSettled();
+    await within(Math.max(0, Math.min(longestClosingMs, timeoutMs * waitShare)), copied, null);
+  }
+
+  /** See `ClosingWatch.settled`. */
+  lastLinesSettled(): Promise<void> {
+    return this.#watch.settled();
+  }
+
+  /**
+   * Copies what the `leaving` members hold, their own last lines first, and begins to wait for the end of their traces.
+   */
+  async keep(leaving: readonly NodeId[]): Promise<void> {
+    this.#postponeRound();
     const { self, traceReading } = this.#options;
     const all = this.#members;
     const holders = all.filter((node) => node !== self && leaving.includes(node));
     const staying = all.filter((node) => !holders.includes(node));
-    return this.#run(new AbortController().signal, async (survey) => {
+    const watched = holders.map((node) => this.#watch.begin(node));
+    await this.#run(this.#keeping.signal, async (survey) => {
       // The second pass takes the unfinished copies that the check of a leaving member has made of the others.
       for (const closedOnly of [staying, holders]) {
         const offered = await survey.list(holders, closedOnly);
@@ -107,12 +134,32 @@ export class TraceArchive {
         await this.#fetch(survey, { traces, checkpoints: [...own.checkpoints, ...offered.checkpoints] });
       }
     });
+    await Promise.all(watched);
   }
 
   /** Resolves when no work is left. */
-  stop(): Promise<void> {
+  async stop(): Promise<void> {
     this.#stopped.abort();
-    return this.#queue.settled();
+    await this.#watch.stop();
+    await this.#queue.settled();
+  }
+
+  #postponeRound(): void {
+    if (this.#round !== undefined) this.#nextRoundMs = 0;
+    this.#round?.abort();
+  }
+
+  /** The node waits only briefly, so all other work gives way. */
+  #keepLastLines(node: NodeId, calls: HeldCalls, end: AbortSignal): Promise<void> {
+    this.#postponeRound();
+    this.#keeping.abort();
+    this.#keeping = new AbortController();
+    const work = async (survey: HeldSurvey): Promise<void> => {
+      const offered = (await survey.list([node], [])).traces.filter((file) => file.node === node);
+      const own = await this.#archived(this.#options.traceReading.store);
+      await this.#fetch(survey, { ...own, traces: [...own.traces, ...offered] });
+    };
+    return this.#run(end, work, calls);
   }
 
   get #configuration(): Configuration {
@@ -128,11 +175,15 @@ export class TraceArchive {
     return { self, nowMs: wallClock(), ...notices.keeping };
   }
 
-  #run(end: AbortSignal, work: (survey: HeldSurvey) => Promise<void>): Promise<void> {
-    const { traceReading, log } = this.#options;
+  #run(
+    end: AbortSignal,
+    work: (survey: HeldSurvey) => Promise<void>,
+    calls = this.#options.traceReading.held,
+  ): Promise<void> {
+    const { log } = this.#options;
     const signal = AbortSignal.any([end, this.#stopped.signal]);
     return this.#queue
-      .run(() => work(new HeldSurvey(traceReading.held, hungDaemonMs, signal)))
+      .run(() => work(new HeldSurvey(calls, hungDaemonMs, signal)))
       .catch((error: unknown) => {
         if (!signal.aborted) log.warn("the traces of other members were not copied", { error: String(error) });
       });

@@ -17,6 +17,8 @@ export interface FileExtent {
   readonly lastClock: number;
   /** False if the file ends inside a line, or inside a compressed piece. */
   readonly isWhole: boolean;
+  /** True if the last line is the closing line of the node. */
+  readonly isClosed: boolean;
 }
 
 /** Passes the lines to `see`, many at a time. Throws `TraceFault` if the file is damaged, or is no trace. */
@@ -29,9 +31,18 @@ export function extentOf(path: string, see: (lines: Buffer) => void = () => {}):
       if (next.done === true) {
         if (header?.event !== "Header") throw new TraceFault("TRACE_INVALID", path, 1, "the file has no header");
         const text = last.toString("utf8", last.subarray(0, -1).lastIndexOf(newline) + 1);
-        const { seq: lastSeq, clock: lastClock } = parseLine(text, path, 0, false);
+        const { seq: lastSeq, clock: lastClock, event } = parseLine(text, path, 0, false);
         const { node, name, seq: firstSeq, clock: firstClock } = header;
-        return { node, name, firstSeq, firstClock, lastSeq, lastClock, isWhole: next.value };
+        return {
+          node,
+          name,
+          firstSeq,
+          firstClock,
+          lastSeq,
+          lastClock,
+          isWhole: next.value,
+          isClosed: event === "CloseTrace",
+        };
       }
       last = next.value;
       header ??= parseLine(last.toString("utf8", 0, last.indexOf(newline)), path, 1, false);

@@ -33,7 +33,12 @@ export interface NodeExtent {
   /** The last line before the period. Both numbers are 0 if there is none. */
   readonly before: { readonly seq: number; readonly clock: number };
   /** The files of the period, the oldest first. They do not overlap. */
-  readonly files: readonly { readonly firstSeq: number; readonly lastSeq: number; readonly lastClock: number }[];
+  readonly files: readonly {
+    readonly firstSeq: number;
+    readonly lastSeq: number;
+    readonly lastClock: number;
+    readonly isClosed?: boolean;
+  }[];
   /** The number of the first line of a file after the period, if one is known. */
   readonly nextSeq: number | undefined;
   /** Why the node may have written more lines than are known. Undefined if it has not. */
@@ -53,7 +58,7 @@ export function gapsOf({ node, before, files, nextSeq, whyUnfinished }: NodeExte
     reach(file.firstSeq);
     ({ lastSeq: seq, lastClock: clock } = file);
   }
-  if (clock >= endClock) return gaps;
+  if (clock >= endClock || files.at(-1)?.isClosed === true) return gaps;
   if (nextSeq !== undefined) reach(nextSeq);
   else if (whyUnfinished !== undefined) gaps.push({ node, fromSeq: seq + 1, toSeq: null, reason: whyUnfinished });
   return gaps;

@@ -12,10 +12,12 @@ interface HeldFileParts {
 
 export function heldFileHandlers(
   parts: HeldFileParts,
-): Pick<ServiceHandlers["cluster"], "listHeldFiles" | "readHeldFile" | "keepTraces"> {
+): Pick<ServiceHandlers["cluster"], "listHeldFiles" | "readHeldFile" | "keepTraces" | "awaitTraceEnd"> {
   const { self, traceReading, checkDuty } = parts;
   return {
     async *listHeldFiles({ holder, closedOnly }, { signal }) {
+      // A reader that has seen a removal asks for the lines of the former member only once.
+      await checkDuty.archive.lastLinesSettled();
       yield* traceReading.held.list({ holder: holder || self.id, closedOnly: [...closedOnly] }, signal);
     },
     async *readHeldFile({ holder, path, offset }, { signal }) {
@@ -24,6 +26,9 @@ export function heldFileHandlers(
     async keepTraces({ leaving }) {
       await checkDuty.archive.keep(leaving);
       return {};
+    },
+    async *awaitTraceEnd({ node }, { signal }) {
+      if (node === self.id) yield* checkDuty.archive.closing.answer(signal);
     },
   };
 }
