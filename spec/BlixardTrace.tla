@@ -378,7 +378,7 @@ RecoveredOffers(told, table) ==
 RecoverAs(i, e) ==
     /\ e.epoch > 1 \/ "share" \in DOMAIN e
     /\ "former" \in DOMAIN e <=> "level" \in DOMAIN e /\ "share" \notin DOMAIN e
-    /\ "former" \in DOMAIN e => e.former.index < e.lastLogIndex
+    /\ "former" \in DOMAIN e => e.former.index < e.lastLogIndex /\ "leaseTerms" \in DOMAIN e
     /\ Recover(i, e.lastLogIndex, e.term, e.formerTerm, IF "share" \in DOMAIN e THEN {i} ELSE Server)
     /\ LET table == RecoveredTable(e.vms)
        IN  RecoverRows(i, e.lastLogIndex, e.digest, table, LeasesIn(e), RecoveredOffers(ToldIn(e, "offers"), table))
@@ -395,6 +395,7 @@ LeaveEpoch(i, e) ==
                   isWhole |-> "leaseTerms" \in DOMAIN e]
     IN  /\ KeepsDurableEntries(i, new)
         /\ KeepsAppliedRows(i, new)
+        /\ KeepsLeaseTerms(i, ToldIn(e, "leaseTerms"))
         /\ "former" \in DOMAIN e => KeepsAppliedDigest(new, e.former.digest)
         /\ UNCHANGED <<raftVars, clusterVars, taskVars, fileVars, readVars>>
 

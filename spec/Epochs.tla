@@ -72,6 +72,10 @@ KeepsAppliedRows(i, new) ==
                     /\ KeepsLeases(tables.held, later, new)
                     /\ new.isWhole => KeepsOffers(tables.offers, later, new)
 
+(* The new leader waits for the former workers by these terms.             *)
+KeepsLeaseTerms(i, told) ==
+    \A m \in 1..Len(told) : told[m].since <= DurablyCommitted(i) /\ Has(terms, told[m].since) => terms[told[m].since] = told[m]
+
 (* The digest covers keys, users and all other rows.  It is that of the    *)
 (* state before the recovery has changed it.                               *)
 KeepsAppliedDigest(new, digest) ==

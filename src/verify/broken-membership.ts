@@ -10,6 +10,7 @@ export const membership = (facts: string): BrokenLaw => ({ law: "MembershipAgree
 const losses: Readonly<Record<string, string>> = {
   KeepsDurableEntries: "lacks committed entries that were on its disk",
   KeepsAppliedRows: "has other VMs, leases or workers than its entries have made",
+  KeepsLeaseTerms: "has other terms for a lease than its entries have set",
   KeepsAppliedDigest: "begins with another state than its entries have made",
 };
 

@@ -97,6 +97,7 @@ export const plantedDisks: readonly (() => PlantedBug)[] = [
   () => ({
     name: "configuration-lost-in-restart",
     caughtBy: [
+      "Restart",
       "Resume",
       "Timeout",
       "BecomeLeader",

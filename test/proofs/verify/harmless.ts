@@ -293,7 +293,7 @@ export const reasons: Readonly<Record<string, string>> = {
   ),
   ...because(
     foundingState,
-    ...each("field Recover", "epoch", "formerTerm", "vms[].size.ttlMs"),
+    ...each("field Recover", "epoch", "formerTerm", "share.parted", "vms[].size.ttlMs"),
     ...each("all field vms[].size", "cpus", "memoryMib", "priority", "ttlMs"),
     ...each("all field offers[]", "node", "cpus", "memoryMib"),
     ...each("all field Recover", "vms[].seen", "vms[].room", "leaseTerms[].since"),

@@ -43,6 +43,7 @@ const losses: readonly (readonly [string, Change])[] = [
   ["stops a VM", (recovery) => (rowsOf(recovery, "vms")[0]!["desired"] = "stopped")],
   ["forgets that a VM is bound", (recovery) => delete rowsOf(recovery, "vms")[0]!["bond"]],
   ["ends a lease", (recovery) => (rowsOf(recovery, "leases")[1]!["held"] = false)],
+  ["shortens a lease", (recovery) => (rowsOf(recovery, "leaseTerms")[1]!["leaseMs"] = 1)],
   ["lacks a worker", (recovery) => rowsOf(recovery, "offers").pop()],
 ];
 
@@ -98,8 +99,8 @@ test("a recovery that continues above its shards is compared at the last entry o
   expect(await run.outcome()).toEqual(rejected);
 });
 
-test("a recovery at level 8 must say what its node had", async () => {
+test.each(["former", "leaseTerms"])("a recovery at level 8 must have the field %s", async (field) => {
   const { run, recovery } = untilRecovery();
-  delete recovery["former"];
+  delete recovery[field];
   expect(await run.outcome()).toMatchObject({ kind: "rejected", event: "Recover" });
 });
