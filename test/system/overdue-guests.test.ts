@@ -46,7 +46,7 @@ test("a VM, a service and a task of a suspended machine are reservations, and a 
   const { pid } = await create(cluster, "web", owner, "--driver", "process");
   await create(cluster, "db", owner, "--driver", "process", "--failover", "never");
   const program = ["--node", owner.name, "--", "sleep", "600"];
-  succeeded(await owner.cli(["service", "create", "api", ...program]));
+  succeeded(await owner.cli(["service", "start", "api", ...program]));
   succeeded(await owner.cli(["task", "submit", "--name", "job", ...program]));
   await eventually(() => count(owner, "VmReady") === 4, waitMs, "all four run");
 
@@ -86,5 +86,14 @@ test("a watchdog that has killed late while no daemon ran is reported by the nex
     await eventually(() => count(owner, "HoldLease") === leases, waitMs, "the worker has a lease again");
   }
   expect(traceLines(owner.traces).filter(({ event }) => event === "FindOverdueVm")).toMatchObject([{ runs: false }]);
-  expect((await cluster.verifyTraces()).stdout).toContain(`warning: VM web was still alive on ${owner.name}`);
+  const reservation = `VM web was still alive on ${owner.name}`;
+
+  // The permanent check is a process of its own, which this daemon starts at once.
+  await owner.stop();
+  owner.launchOptions = { ...owner.launchOptions, flags: [...(owner.launchOptions.flags ?? []), "--verify"] };
+  await owner.start();
+  const check = async () => (await owner.json(["node", "status"])).traceCheck;
+  await eventually(async () => (await check())?.hasOverdueGuests === true, waitMs, "the permanent check has found it");
+  expect(await check()).toMatchObject({ state: "following", detail: expect.stringContaining(reservation) });
+  expect((await cluster.verifyTraces()).stdout).toContain(`warning: ${reservation}`);
 });

@@ -184,7 +184,7 @@ export const reasons: Readonly<Record<string, string>> = {
   "field FreeVm.generation": "which wish a process serves is said by VmReady and ReportVm, and checked there",
   ...because(
     "cannot be seen: only the worker's clock knows that a process was overdue, and no later line rests on it; the check can only refuse such a line, or make a reservation",
-    ...["hidden drop", "hidden repeat", "all drop"].map((edit) => `${edit} FindOverdueVm`),
+    ...["hidden drop", "all drop"].map((edit) => `${edit} FindOverdueVm`),
     ...each("field FindOverdueVm", "uuid", "overdueMs", "runs"),
   ),
   "field VmEnded.how":
