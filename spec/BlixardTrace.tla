@@ -651,6 +651,10 @@ LeaderEvents == {"ClientRequest", "AdvanceCommitIndex", "ChangeConfiguration", "
 
 StartEvents == {"LaunchVm", "AwaitVm", "ContinueVm", "FreeVm"}
 
+(* From level 8 on, the first line of a process says so.                   *)
+MayLackLeases(i, e) ==
+    IF e.event = "LaunchVm" /\ HasEvidence(applied[i]) THEN "withoutLeases" \in DOMAIN e ELSE DOMAIN leases[i] = {}
+
 MembershipEvents == MemberEvents \cup LeaderEvents \cup StartEvents
 
 MembershipAction(i, e) ==
@@ -658,7 +662,7 @@ MembershipAction(i, e) ==
     /\ e.event \in LeaderEvents /\ role[i] = Leader => MayLead(i)
     /\ e.event \in MemberEvents /\ role'[i] # Unknown => StatesItsMembers(i, e)
     /\ e.event \in StartEvents /\ role[i] # Unknown => IsNotRemoved(i)
-    /\ e.event \in StartEvents /\ role[i] # Unknown => HasHadLease(i)
+    /\ e.event \in StartEvents /\ role[i] # Unknown => HasHadLease(i, MayLackLeases(i, e))
 
 -----------------------------------------------------------------------------
 (* What a step is to the images in Ceph.                                   *)

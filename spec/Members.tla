@@ -32,6 +32,6 @@ MayLead(i) == IsConfigurationCommitted(i) => i \in Electorate(i)
 IsNotRemoved(i) == i \notin removed /\ (IsConfigurationCommitted(i) => i \in Members(i))
 
 (* MayRun and HoldsLease ask nothing of a node that never had a lease.     *)
-(* Only simulated clusters run VMs without any leases.                     *)
-HasHadLease(i) == DOMAIN leases[i] # {} => Has(leases[i], i)
+(* Only a simulated cluster `mayLackLeases`, and then no node has one.     *)
+HasHadLease(i, mayLackLeases) == IF mayLackLeases THEN DOMAIN leases[i] = {} ELSE Has(leases[i], i)
 =============================================================================

@@ -379,6 +379,8 @@ export type TracedClusterStep =
       readonly atMs?: number;
       /** No other process is started for this generation. From level 5 on, except for tasks. */
       readonly once?: true;
+      /** From level 8 on, and only in the simulator: this cluster runs without leases. */
+      readonly withoutLeases?: true;
       /** The guest runs only together with the second copy that this entry has placed or last excluded. */
       readonly linkedSince?: number;
     }

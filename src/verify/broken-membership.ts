@@ -28,5 +28,5 @@ export function brokenMembership(line: TraceLine, conjunct: string): BrokenLaw |
   if (!("vm" in line)) return undefined;
   if (conjunct.includes("IsNotRemoved")) return membership(`${node} lets \`${line.vm}\` run after its removal`);
   if (!conjunct.includes("HasHadLease")) return undefined;
-  return { law: "AtMostOneOwnerRunning", facts: `${node} runs \`${line.vm}\` and has never had a lease` };
+  return { law: "AtMostOneOwnerRunning", facts: `${node} runs \`${line.vm}\` without any lease` };
 }

@@ -3,6 +3,7 @@
 import type { RaftEvent } from "../../raft/event.ts";
 import type { Member } from "../../raft/configuration.ts";
 import type { NodeId, RaftMessage } from "../../raft/message.ts";
+import { tracesEvidence } from "../../replica/level-lines.ts";
 import { Replica } from "../../replica/replica.ts";
 import type { Output } from "../../replica/replica.ts";
 import { Attempts, type Attempt } from "../../shell/attempts.ts";
@@ -298,9 +299,15 @@ export class SimulatedNode extends SimulatedProcess {
 
   /** Appends a trace line that must be written before the action that it reports. */
   record(event: TraceEvent): void {
-    this.#parts?.trace.append(groupName, event);
+    const line = event.event === "LaunchVm" && this.#lacksLeases ? { ...event, withoutLeases: true as const } : event;
+    this.#parts?.trace.append(groupName, line);
     this.flush();
     this.reachPoint("reported");
+  }
+
+  /** Whether the trace must say that this cluster has no leases. A daemon starts no VM without one. */
+  get #lacksLeases(): boolean {
+    return this.world.leases === null && this.replica !== null && tracesEvidence(this.replica.machine);
   }
 
   flush(): void {

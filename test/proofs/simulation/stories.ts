@@ -265,6 +265,7 @@ export const stories = {
   "ceph-writers": { steps: cephWriters },
   "ceph-recovery": { steps: cephRecovery },
   members: { steps: members },
+  "without-leases": { steps: (it) => it.start(), options: { leases: false } },
   assertion: { steps: assertion },
   overdue: { steps: suspendedMachine },
   "lease-reads": {

@@ -21,12 +21,12 @@ test.each(readdirSync(formerStories))("the story %s of level 7 is accepted", asy
   expect(await lawBrokenBy(files)).toBe("accepted");
 });
 
-test.each(["kills", "recovery", "members"] as const)(
+test.each(["kills", "recovery", "members", "without-leases"] as const)(
   "at level 7, the story %s has no field of level 8",
   async (name) => {
     const story = stories[name];
     const files = play({ ...story, options: { ...("options" in story && story.options), level: 7 } });
-    expect(JSON.stringify(linesOf(files))).not.toMatch(/"level"|evidenceSince|"members"|"former"/);
+    expect(JSON.stringify(linesOf(files))).not.toMatch(/"level"|evidenceSince|"members"|"former"|withoutLeases/);
     expect(await lawBrokenBy(files)).toBe("accepted");
   },
 );

@@ -95,6 +95,15 @@ describe("a removed node", () => {
   });
 });
 
+test.each<[string, string, (launch: Line) => unknown]>([
+  ["no node has a lease", "without-leases", (launch) => delete launch["withoutLeases"]],
+  ["a cluster with leases claims to have none", "requests", (launch) => (launch["withoutLeases"] = true)],
+])("a VM may not start if %s", async (_what, story, change) => {
+  const run = new RecordedRun(story);
+  change(run.first("LaunchVm"));
+  expect(await run.outcome()).toEqual({ kind: "rejected", event: "LaunchVm", law: "AtMostOneOwnerRunning" });
+});
+
 describe("the writer of a guest in Ceph has not closed its image", () => {
   const orderlyEnd = (run: RecordedRun, admission: Line): NewLine => {
     const { address } = admission;
