@@ -8,7 +8,7 @@
 (* Lines of all nodes come merged by their logical clocks, which is an     *)
 (* order in which every message is sent before it is received.             *)
 (***************************************************************************)
-EXTENDS Images, Reads
+EXTENDS Epochs, Reads, Deadlines
 
 VARIABLES
     origin,  \* whether the group is a shard, and how many of its first entries the logs here leave out
@@ -19,10 +19,12 @@ VARIABLES
 
 causeVars == <<causes, refusals, killVars, expiries, terms>>
 
-vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, causeVars, quotas, images, shardSteps, origin, trimmed, heard>>
+vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, causeVars, evidence, quotas, images, shardSteps, origin, trimmed, heard,
+          deadlineVars, removed, guestWriters>>
 
 Init == RaftInit /\ ClusterInit /\ TasksInit /\ DisksInit /\ ReadsInit /\ origin = [isShard |-> FALSE, skipped |-> 0]
-        /\ quotas = NoQuotas /\ images = NoImages /\ shardSteps = <<>> /\ EffectsInit /\ KillsInit /\ ExpiriesInit
+        /\ quotas = NoQuotas /\ images = NoImages /\ shardSteps = <<>> /\ evidence = NoMark /\ EffectsInit /\ KillsInit /\ ExpiriesInit
+        /\ DeadlinesInit /\ removed = {} /\ guestWriters = <<>>
         /\ trimmed = [i \in Server |-> 0] /\ heard = [i \in Server |-> [atMs |-> 0, waitMs |-> 0, promisedMs |-> 0]]
 
 -----------------------------------------------------------------------------
@@ -85,8 +87,10 @@ LeasesIn(e) ==
 -----------------------------------------------------------------------------
 (* Consensus.                                                              *)
 
+(* The log is trimmed only as far as the rows on the disk reach.           *)
 RestartAs(i, e) ==
     \E found \in OnDisk(i) :
+        /\ e.commitIndex >= trimmed[i]
         /\ found.term = e.term /\ found.votedFor = e.votedFor
         /\ Len(found.log) = e.lastLogIndex /\ LastTerm(found.log) = e.lastLogTerm
         /\ Restart(i, found, e.commitIndex)
@@ -208,6 +212,7 @@ StateAsTold(i, e) ==
 (* The cluster.                                                            *)
 
 ClusterEvents == {"Trim", "Apply", "ApplySnapshot", "RestoreRows", "LaunchVm", "VmReady", "AdoptVm", "PauseVm", "StopVm", "KillVm", "FreeVm", "EndSurvivor",
+                  "FindOverdueVm", "CloseTrace",
                   "VmEnded", "ReportVm", "TimeOutTask", "AwaitVm", "SuspendVm", "ReceiveVm", "AskHandOver", "ContinueVm", "AskLease", "HoldLease", "LoseLease", "ExpireLease", "LapseReservation"}
 
 DiskEvents == {"MakeDisk", "ReceiveDisk", "SyncCopy", "OpenDisk", "UnlinkCopy", "ReplaceDisk", "DeleteDisk"}
@@ -263,6 +268,8 @@ EmptyDigest == "0000000000000000"
 
 ClusterAction(i, e) ==
     CASE e.event = "Trim"          -> e.index \in 1..applied[i] /\ UNCHANGED clusterVars
+      \* The reader of the traces refuses any later line of i, in every group.
+      [] e.event = "CloseTrace"    -> UNCHANGED clusterVars
       [] e.event = "Apply"         -> DigestsAreTold(e) /\ Apply(i, e.index, e.vmChanges, e.digests, Configurations(e.configurations),
                                                                  ToldIn(e, "leaseChanges"), ToldIn(e, "roomChanges"))
       [] e.event = "ApplySnapshot" -> /\ e.index = 0 => e.digest = EmptyDigest
@@ -272,7 +279,10 @@ ClusterAction(i, e) ==
       [] e.event = "LaunchVm"      -> IF "once" \in DOMAIN e THEN LaunchVmOnce(i, e.vm, e.uuid, e.generation)
                                       ELSE LaunchVm(i, e.vm, e.uuid, e.generation)
       [] e.event = "VmReady"       -> NameAsTold(i, e) /\ IsStarted(i, e) /\ VmReady(i, e.vm, e.uuid, e.generation)
-      [] e.event = "AdoptVm"       -> NameAsTold(i, e) /\ AdoptVm(i, e.vm, e.uuid, e.generation)
+      [] e.event = "AdoptVm"       -> /\ NameAsTold(i, e)
+                                      /\ IF Process(i, e.uuid) \in overdue THEN Adopt(i, e.uuid)
+                                         ELSE AdoptVm(i, e.vm, e.uuid, e.generation)
+      [] e.event = "FindOverdueVm" -> NameAsTold(i, e) /\ UNCHANGED clusterVars
       [] e.event = "FreeVm"        -> FreeVm(i, e.vm, e.uuid)
       [] e.event = "EndSurvivor"   -> EndSurvivor(i, e.vm, e.uuid)
       [] e.event = "PauseVm"       -> PauseVm(i, e.vm, e.uuid, e.generation)
@@ -367,10 +377,27 @@ RecoveredOffers(told, table) ==
 
 RecoverAs(i, e) ==
     /\ e.epoch > 1 \/ "share" \in DOMAIN e
+    /\ "former" \in DOMAIN e <=> "level" \in DOMAIN e /\ "share" \notin DOMAIN e
+    /\ "former" \in DOMAIN e => e.former.index < e.lastLogIndex /\ "leaseTerms" \in DOMAIN e
     /\ Recover(i, e.lastLogIndex, e.term, e.formerTerm, IF "share" \in DOMAIN e THEN {i} ELSE Server)
     /\ LET table == RecoveredTable(e.vms)
        IN  RecoverRows(i, e.lastLogIndex, e.digest, table, LeasesIn(e), RecoveredOffers(ToldIn(e, "offers"), table))
     /\ UNCHANGED <<readVars, taskVars, fileVars>>
+
+-----------------------------------------------------------------------------
+(* The line Recover of the next epoch, which the verifier also gives to    *)
+(* this one.  With shards, the recovered log continues above all of them,  *)
+(* and only `former` has the last entry of this group.                     *)
+LeaveEpoch(i, e) ==
+    LET table == RecoveredTable(e.vms)
+        new   == [last  |-> IF "former" \in DOMAIN e THEN e.former.index ELSE e.lastLogIndex - 1, term |-> e.formerTerm,
+                  table |-> table, held |-> LeasesIn(e), offers |-> RecoveredOffers(ToldIn(e, "offers"), table),
+                  isWhole |-> "leaseTerms" \in DOMAIN e]
+    IN  /\ KeepsDurableEntries(i, new)
+        /\ KeepsAppliedRows(i, new)
+        /\ KeepsLeaseTerms(i, ToldIn(e, "leaseTerms"))
+        /\ "former" \in DOMAIN e => KeepsAppliedDigest(new, e.former.digest)
+        /\ UNCHANGED <<raftVars, clusterVars, taskVars, fileVars, readVars>>
 
 -----------------------------------------------------------------------------
 (* Now and then a node tells all that a check needs in order to begin      *)
@@ -454,7 +481,7 @@ OriginAfter(line) ==
                       ELSE ((line.configuration.index - 1) \div RecoveryGap) * RecoveryGap]
 
 IndexFields == {"index", "lastLogIndex", "commitIndex", "lastLogIndexAsked", "prevLogIndex", "leaderCommit",
-                "matchIndex", "configurationIndex"}
+                "matchIndex", "configurationIndex", "evidenceSince"}
 
 Renumbered(line, skipped) ==
     LET Less(k)     == IF k > skipped THEN k - skipped ELSE Min(k, 1)
@@ -462,7 +489,7 @@ Renumbered(line, skipped) ==
     IN  [field \in DOMAIN line |->
             CASE field \in IndexFields                   -> Less(line[field])
               [] field \in {"digests", "configurations"} -> [k \in 1..Len(line[field]) |-> Moved(line[field][k])]
-              [] field = "configuration"                 -> Moved(line[field])
+              [] field \in {"configuration", "members"}  -> Moved(line[field])
               [] OTHER                                   -> line[field]]
 
 (* A cluster that is recovered or restored continues above all its shards, *)
@@ -471,7 +498,7 @@ Renumbered(line, skipped) ==
 RECURSIVE WithoutGaps(_, _, _)
 WithoutGaps(told, skipped, isVm) ==
     [field \in DOMAIN told |->
-        CASE field \in {"configuration", "command", "before", "after"} \/ (field = "move" /\ isVm) ->
+        CASE field \in {"configuration", "members", "former", "command", "before", "after"} \/ (field = "move" /\ isVm) ->
                  WithoutGaps(told[field], skipped, FALSE)
           [] field \in {"digests", "configurations", "entries", "vms", "vmChanges", "leases", "leaseChanges",
                         "roomChanges", "diskChanges", "quotaChanges", "imageChanges", "poolChanges",
@@ -544,7 +571,8 @@ ExpiryAction(i, e) ==
 ApplyCauses(i, e) ==
     LET raise   == IF "causesSince" \in DOMAIN e THEN e.causesSince ELSE 0
         granted == ToldIn(e, "leaseChanges")
-    IN  /\ IF raise = 0 THEN SkipsNoRaise(i, e.index) /\ UNCHANGED causes ELSE NoteRaise(i, e.index, raise)
+    IN  /\ IF raise = 0 THEN SkipsNoRaise(causes, i, e.index) /\ UNCHANGED causes
+           ELSE MayRaise(causes, i, e.index, raise) /\ causes' = RaisedAt(raise)
         /\ ApplyEffects(i, e.index, [changes |-> e.vmChanges, granted |-> granted, booked |-> ToldIn(e, "roomChanges"),
                                      refused |-> ToldIn(e, "refusals"), since |-> IF raise = 0 THEN causes.since ELSE raise])
         /\ ApplyTerms(i, e.index, raise, granted, ToldIn(e, "leaseTerms"))
@@ -555,9 +583,13 @@ ApplyCauses(i, e) ==
 
 StateEvents == {"Resume", "Recover", "RestoreRows", "ApplySnapshot"}
 
+(* The last entry of the state in such a line.                             *)
+StateIndex(e) == IF "index" \in DOMAIN e THEN e.index ELSE e.commitIndex
+
 StateCauses(i, e) ==
-    LET n == IF "index" \in DOMAIN e THEN e.index ELSE e.commitIndex
-    IN  /\ NoteLevel(n, "leaseTerms" \in DOMAIN e)
+    LET n == StateIndex(e)
+    IN  /\ FitsState(causes, n, "leaseTerms" \in DOMAIN e)
+        /\ causes' = AfterState(causes, n, "leaseTerms" \in DOMAIN e)
         /\ IF "leaseTerms" \in DOMAIN e THEN ReadTerms(LeasesIn(e), n, e.leaseTerms) ELSE UNCHANGED terms
         /\ IF role[i] = Unknown THEN ForgetKills(i) ELSE UNCHANGED killVars
         /\ UNCHANGED <<refusals, expiries>>
@@ -574,15 +606,82 @@ CauseAction(i, e) ==
     ELSE KillAction(i, e) /\ ExpiryAction(i, e) /\ UNCHANGED <<causes, refusals, terms>>
 
 -----------------------------------------------------------------------------
+(* From which entry on the group is at level 8.                            *)
+
+LevelEvents == StateEvents \cup {"Apply"}
+
+LevelAction(i, e) ==
+    IF role'[i] = Unknown THEN UNCHANGED evidence
+    ELSE IF e.event # "Apply"
+    THEN /\ FitsState(evidence, StateIndex(e), "level" \in DOMAIN e)
+         /\ evidence' = AfterState(evidence, StateIndex(e), "level" \in DOMAIN e)
+    ELSE IF "evidenceSince" \in DOMAIN e
+    THEN MayRaise(evidence, i, e.index, e.evidenceSince) /\ evidence' = RaisedAt(e.evidenceSince)
+    ELSE SkipsNoRaise(evidence, i, e.index) /\ UNCHANGED evidence
+
+-----------------------------------------------------------------------------
+(* What a step is to the deadline of a process.                            *)
+
+DeadlineEvents == {"FindOverdueVm", "KillVm", "VmEnded", "Restart", "Resume"}
+
+DeadlineAction(i, e) ==
+    IF role[i] = Unknown \/ e.event = "Restart" THEN ForgetDeadlines(i)
+    ELSE CASE e.event = "FindOverdueVm" -> FindOverdueVm(i, e.vm, e.uuid, e.killBudgetMs, e.runs)
+           [] e.event = "KillVm"        -> NoteKill(i, e.vm, e.uuid)
+           [] e.event = "VmEnded"       -> EndDeadline(i, e.uuid, e.how)
+           [] OTHER                     -> UNCHANGED deadlineVars
+
+-----------------------------------------------------------------------------
+(* The members that a node uses, and the steps that only a member takes.   *)
+
+(* From level 8 on, these lines have the configuration in force.  A node   *)
+(* that receives entries states it only if they change it.                 *)
+MemberEvents == {"Restart", "BecomeLeader", "LeaveJoint", "InstallSnapshot", "HandleAppendEntriesRequest"}
+
+MustStateMembers(i, e) ==
+    IF e.event = "HandleAppendEntriesRequest" THEN e.entries # <<>> /\ ~KeepsConfiguration(i) /\ HasEvidence(applied[i])
+    ELSE HasEvidence(IF e.event = "Restart" THEN e.commitIndex ELSE applied[i])
+
+StatesItsMembers(i, e) ==
+    IF "members" \in DOMAIN e THEN UsesLatestConfiguration(i, Configurations(<<e.members>>)[1]) ELSE ~MustStateMembers(i, e)
+
+(* A leader that leaves still tells the others what it has committed.      *)
+LeaderEvents == {"ClientRequest", "AdvanceCommitIndex", "ChangeConfiguration", "EnterJoint", "LeaveJoint", "TransferLeadership",
+                 "ReadIndex", "ServeRead", "ServeLeaseRead", "ExpireLease", "LapseReservation", "Removed"}
+
+StartEvents == {"LaunchVm", "AwaitVm", "ContinueVm", "FreeVm"}
+
+(* From level 8 on, the first line of a process says so.                   *)
+MayLackLeases(i, e) ==
+    IF e.event = "LaunchVm" /\ HasEvidence(applied[i]) THEN "withoutLeases" \in DOMAIN e ELSE DOMAIN leases[i] = {}
+
+MembershipEvents == MemberEvents \cup LeaderEvents \cup StartEvents
+
+MembershipAction(i, e) ==
+    /\ removed' = IF e.event = "Removed" THEN removed \cup {i} ELSE IF e.event = "Restart" THEN removed \ {i} ELSE removed
+    /\ e.event \in LeaderEvents /\ role[i] = Leader => MayLead(i)
+    /\ e.event \in MemberEvents /\ role'[i] # Unknown => StatesItsMembers(i, e)
+    /\ e.event \in StartEvents /\ role[i] # Unknown => IsNotRemoved(i)
+    /\ e.event \in StartEvents /\ role[i] # Unknown => HasHadLease(i, MayLackLeases(i, e))
+
+-----------------------------------------------------------------------------
 (* What a step is to the images in Ceph.                                   *)
 
-CephEvents == ImageEvents \cup {"Apply", "Resume", "Recover", "LaunchVm", "AwaitVm", "VmReady", "ContinueVm"}
+CephEvents == ImageEvents \cup {"Apply", "Resume", "Recover", "LaunchVm", "AwaitVm", "VmReady", "ContinueVm", "VmEnded"}
+
+(* Only the end of a lease is always a SIGKILL.                            *)
+WriterAction(i, e) ==
+    /\ role[i] # Unknown /\ e.event = "WriterEnded" /\ e.orderly => HasClosedImage(<<e.image, e.address>>)
+    /\ IF e.event = "AdmitWriter" /\ role[i] # Unknown THEN NoteAdmission(i, e)
+       ELSE IF guestWriters = <<>> \/ e.event \notin {"LaunchVm", "AwaitVm", "VmEnded"} THEN UNCHANGED guestWriters
+       ELSE IF e.event = "VmEnded" /\ e.how = "lease-expired" /\ role[i] # Unknown THEN KillWriters(Process(i, e.uuid))
+       ELSE ForgetGuest(Process(i, e.uuid))
 
 CephAction(i, e) ==
     CASE e.event = "Recover" -> images' = [NoImages EXCEPT !.past = "recovered"]
       [] e.event = "Resume"  -> IF role[i] = Unknown THEN ResumeImages(i, e.commitIndex) ELSE UNCHANGED images
       [] OTHER ->
-            IF role[i] = Unknown THEN UNCHANGED images
+            IF role[i] = Unknown \/ e.event = "VmEnded" THEN UNCHANGED images
             ELSE IF e.event = "Apply"
             THEN ApplyToImages(i, e.index, ToldIn(e, "poolChanges") \o ToldIn(e, "imageChanges"), e.vmChanges)
             ELSE IF e.event \in {"LaunchVm", "AwaitVm"} THEN StartOnImage(i, e.uuid)
@@ -616,13 +715,18 @@ Step(line) ==
        THEN NameAsTold(e.node, e) /\ UNCHANGED <<raftVars, clusterVars, taskVars, fileVars, readVars>>
        ELSE IF e.event \in ShardEvents
        THEN e.index \in (applied[e.node] + 1)..commitIndex[e.node] /\ UNCHANGED <<raftVars, clusterVars, taskVars, fileVars, readVars>>
+       ELSE IF e.event = "LeaveEpoch"
+       THEN LeaveEpoch(e.node, e)
        ELSE /\ RaftAction(e.node, e)
             /\ StateAsTold(e.node, e)
             /\ UNCHANGED <<taskVars, fileVars>>
             /\ IF e.event = "Restart" THEN Forget(e.node) /\ ForgetReads(e.node) ELSE UNCHANGED <<clusterVars, readVars>>
     /\ IF e.event \in HistoryEvents THEN HistoryAction(e.node, e) ELSE UNCHANGED <<quotas, shardSteps>>
     /\ CauseAction(e.node, e)
-    /\ IF e.event \in CephEvents THEN CephAction(e.node, e) ELSE UNCHANGED images
+    /\ IF e.event \in LevelEvents THEN LevelAction(e.node, e) ELSE UNCHANGED evidence
+    /\ IF e.event \in DeadlineEvents THEN DeadlineAction(e.node, e) ELSE UNCHANGED deadlineVars
+    /\ IF e.event \in CephEvents THEN CephAction(e.node, e) /\ WriterAction(e.node, e) ELSE UNCHANGED <<images, guestWriters>>
+    /\ IF e.event \in MembershipEvents THEN MembershipAction(e.node, e) ELSE UNCHANGED removed
 
 (* Every member has removed its log up to some index: no restart begins    *)
 (* earlier, no leader sends such entries, and nobody can refer to that     *)
@@ -686,9 +790,11 @@ DropHistory ==
        ELSE UNCHANGED <<outcomes, grants, rooms, digests, reports, finished, taskVars, fileVars, quotas, images, shardSteps,
                         killed, refusals, terms, log, durable, pending, committedLog>>
     /\ readGrants' = {grant \in readGrants : MayBeServed(grant)}
+    /\ UNCHANGED deadlineVars
     /\ UNCHANGED <<messages, currentTerm, votedFor, role, commitIndex, configurationIndex, votes, matchIndex, leaders,
                    applied, vms, running, ready, doubtful, standing, configurations, leases, holding, lapsed, ownLease, offers, free,
-                   readRound, readAcks, readSaid, readLease, readAsked, lastRead, origin, trimmed, heard, causes, kills, resigned, expiries>>
+                   readRound, readAcks, readSaid, readLease, readAsked, lastRead, origin, trimmed, heard, causes, kills, resigned, expiries,
+                   removed, guestWriters, evidence>>
 
 (* What every step must respect besides.                                   *)
 StepsAreSound ==

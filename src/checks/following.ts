@@ -218,7 +218,8 @@ async function conclude(
     notify(unchecked.message);
     return interruption.signal.aborted ? interruption.exit : unchecked.exit;
   }
-  if (!once) notify(`${interruption.reason}: all lines so far were checked`);
+  const except = state.gaps.length > 0 ? ", except those in the gaps" : "";
+  if (!once) notify(`${interruption.reason}: all lines so far were checked${except}`);
   return error?.exit ?? exitStatus.ok;
 }
 
@@ -315,7 +316,8 @@ class StateNotes {
 
   see(state: FollowState): void {
     const silent = state.silent.map(({ name, reason }) => `${name} cannot be read: ${reason}`);
-    for (const warning of [...silent, ...(this.#once ? [] : state.gaps)].filter((text) => !this.#said.has(text))) {
+    const lasting = this.#once ? [] : [...state.reservations, ...state.gaps];
+    for (const warning of [...silent, ...lasting].filter((text) => !this.#said.has(text))) {
       this.#said.add(warning);
       this.end();
       notify(`warning: ${warning}`);

@@ -35,6 +35,14 @@ export interface TracedConfiguration {
   readonly outgoing?: readonly string[];
 }
 
+/** A configuration as a node uses it, with the index of its entry. */
+export type TracedMembers = { readonly index: number } & TracedConfiguration;
+
+/** From level 8 on: the configuration in force after the step. */
+interface MembersInUse {
+  readonly members?: TracedMembers;
+}
+
 /** Log entries. Consecutive ordinary commands are combined. `count` is 1 for all other kinds. */
 export type TracedEntries =
   | { readonly kind: "command"; readonly term: number; readonly count: number }
@@ -127,6 +135,8 @@ export interface TraceHeader extends TraceStamp {
   readonly version: string;
   /** Wall clock. No step of the specification depends on it. */
   readonly timeMs: number;
+  /** The machine has lost the end of the previous file, as in a power cut. From level 8 on. */
+  readonly afterLoss?: true;
 }
 
 /** State of consensus after the step. */
@@ -161,7 +171,11 @@ export interface TracedRecovery {
   readonly leases?: readonly TracedLease[];
   /** The terms of all leases. From level 7 on, every line with the whole state of `meta` has this list. */
   readonly leaseTerms?: readonly TracedTerms[];
+  /** The level of the group. From level 8 on, every line with the whole state has it. */
+  readonly level?: number;
   readonly offers?: readonly { readonly node: string; readonly cpus: number; readonly memoryMib: number }[];
+  /** From level 8 on, except in a shard: the last entry that the node had, and the digest of the state after it. */
+  readonly former?: { readonly index: number; readonly digest: string };
   /** Only for a shard: its number, and what it has. */
   readonly shard?: number;
   readonly share?: TracedShare;
@@ -181,7 +195,7 @@ export interface TracedResumption {
   /** The entries after `commitIndex`. */
   readonly entries: readonly TracedEntries[];
   /** The committed configuration. */
-  readonly configuration: { readonly index: number } & TracedConfiguration;
+  readonly configuration: TracedMembers;
   /** By this node's clock; see `HandlePreVoteRequest`. */
   readonly electionTimeoutMs: number;
   readonly heardMs: number;
@@ -193,6 +207,7 @@ export interface TracedResumption {
   readonly vms: TracedRecovery["vms"];
   readonly leases?: readonly TracedLease[];
   readonly leaseTerms?: readonly TracedTerms[];
+  readonly level?: number;
   readonly offers?: NonNullable<TracedRecovery["offers"]>;
   /** Only for a shard: its number. */
   readonly shard?: number;
@@ -206,14 +221,15 @@ export type TracedRaftStep =
   | { readonly event: "Bootstrap"; readonly voters: readonly string[] }
   | TracedRecovery
   | TracedResumption
-  | {
+  | ({
       readonly event: "Restart";
       readonly votedFor: string;
       readonly lastLogTerm: number;
       readonly electionTimeoutMs: number;
       readonly localMs: number;
-    }
-  | { readonly event: "BecomePreCandidate" | "Timeout" | "BecomeLeader" | "AdvanceCommitIndex" | "LeaveJoint" }
+    } & MembersInUse)
+  | { readonly event: "BecomePreCandidate" | "Timeout" | "AdvanceCommitIndex" }
+  | ({ readonly event: "BecomeLeader" | "LeaveJoint" } & MembersInUse)
   | { readonly event: "StepDown"; readonly reason: string }
   | ({
       readonly event: "HandlePreVoteRequest";
@@ -263,6 +279,8 @@ export type TracedRaftStep =
       readonly leaderCommit: number;
       readonly success: boolean;
       readonly matchIndex: number;
+      /** From level 8 on: the configuration in force, if the entries have changed it. */
+      readonly members?: TracedMembers;
     } & Received)
   | ({
       readonly event: "HandleAppendEntriesResponse";
@@ -283,12 +301,12 @@ export type TracedRaftStep =
   | { readonly event: "ServeLeaseRead"; readonly round: number; readonly localMs: number; readonly driftPpm: number }
   | ({ readonly event: "ServeForwardedRead"; readonly round: number; readonly index: number } & Received)
   | ({ readonly event: "HandleTimeoutNowRequest" | "HandleInstallSnapshotRequest" } & Received)
-  | {
+  | ({
       readonly event: "InstallSnapshot";
       readonly index: number;
       readonly snapshotTerm: number;
       readonly leader: string;
-    }
+    } & MembersInUse)
   | { readonly event: "Removed"; readonly configurationIndex: number };
 
 /** The steps of `spec/Cluster.tla`: what a node applies, and what its executor does with VMs. */
@@ -319,8 +337,10 @@ export type TracedClusterStep =
       readonly refusals?: readonly TracedRefusal[];
       /** New terms of leases, and at `causesSince` those of all leases; absent if there are none. */
       readonly leaseTerms?: readonly TracedTerms[];
-      /** The configuration entries among the applied ones, as the daemon reports them. */
-      readonly configurations: readonly ({ readonly index: number } & TracedConfiguration)[];
+      /** Index of the entry that has brought the group to level 8. */
+      readonly evidenceSince?: number;
+      /** The configurations that the applied entries have set, as consensus has them. */
+      readonly configurations: readonly TracedMembers[];
     }
   /** A snapshot has replaced the replicated state. `vms` contains all VM records in it. */
   | {
@@ -331,6 +351,7 @@ export type TracedClusterStep =
       /** All leases; absent if there are none. */
       readonly leases?: readonly TracedLease[];
       readonly leaseTerms?: readonly TracedTerms[];
+      readonly level?: number;
     }
   /** The rows that were read at a restart, in the same form. */
   | {
@@ -340,6 +361,7 @@ export type TracedClusterStep =
       readonly vms: readonly (TracedVm & { readonly vm: string })[];
       readonly leases?: readonly TracedLease[];
       readonly leaseTerms?: readonly TracedTerms[];
+      readonly level?: number;
     }
   /**
    * The node has removed its log up to `index` from its disk, because the rows on disk contain the effects. Only from
@@ -357,6 +379,8 @@ export type TracedClusterStep =
       readonly atMs?: number;
       /** No other process is started for this generation. From level 5 on, except for tasks. */
       readonly once?: true;
+      /** From level 8 on, and only in the simulator: this cluster runs without leases. */
+      readonly withoutLeases?: true;
       /** The guest runs only together with the second copy that this entry has placed or last excluded. */
       readonly linkedSince?: number;
     }
@@ -384,6 +408,16 @@ export type TracedClusterStep =
   | { readonly event: "StopVm"; readonly vm: string; readonly uuid: string; readonly generation: number }
   /** The executor is about to end a process, and no `StopVm` says why. From level 7 on. */
   | { readonly event: "KillVm"; readonly vm: string; readonly uuid: string; readonly reason: KillReason }
+  /** A process was alive `overdueMs` after its deadline, by the clock of its machine. From level 8 on. */
+  | {
+      readonly event: "FindOverdueVm";
+      readonly vm: string;
+      readonly uuid: string;
+      readonly overdueMs: number;
+      readonly killBudgetMs: number;
+      /** The guest ran after this node had applied its last entry about the VM, and nothing was about to end it. */
+      readonly runs: boolean;
+    }
   /** The process has ended; `how` is what the driver reported. */
   | {
       readonly event: "VmEnded";
@@ -445,6 +479,8 @@ export type TracedClusterStep =
    * one.
    */
   | { readonly event: "ContinueVm"; readonly vm: string; readonly uuid: string; readonly generation: number }
+  /** The last line of a node that was removed. It does nothing after it, in any group. From level 8 on. */
+  | { readonly event: "CloseTrace" }
   /** The worker requests a lease to replace the one with this epoch (0: none). Nothing runs on it. */
   | { readonly event: "AskLease"; readonly epoch: number }
   /** The worker holds its lease, because the first renewal was acknowledged. Further renewals have no line. */

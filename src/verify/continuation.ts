@@ -14,10 +14,18 @@ import { LineChain } from "./line-chain.ts";
 import { readModules } from "./load-specification.ts";
 import { knownSoFar, lostNodes } from "./lost-nodes.ts";
 import { withMoreServers } from "./more-servers.ts";
+import { OverdueGuests } from "./overdue-guests.ts";
+import type { Restart } from "./restarts.ts";
 import type { ShardsCheckpoint } from "./shards-checkpoint.ts";
 import type { TraceSpecification } from "./trace-specification.ts";
 
 export type Frontiers = ReadonlyMap<string, readonly State[]>;
+
+/** What a checkpoint keeps besides the states of the groups. */
+interface OtherState {
+  readonly shards?: ShardsCheckpoint | undefined;
+  readonly restarts?: readonly Restart[];
+}
 
 export class Continuation {
   /** The checkpoint at which the check begins, or undefined if it begins with the first line. */
@@ -28,6 +36,7 @@ export class Continuation {
   next: CheckpointContent | undefined;
   readonly #chains = new Map<string, { readonly name: string; readonly chain: LineChain }>();
   #members: readonly string[];
+  readonly #overdue: OverdueGuests;
   #lines = 0;
 
   constructor(from?: Checkpoint) {
@@ -35,6 +44,7 @@ export class Continuation {
     this.#nodes = new Map(from?.nodes.map((node) => [node.node, node]));
     this.#previous = from?.hash ?? "";
     this.#members = from?.members ?? [];
+    this.#overdue = new OverdueGuests(from?.overdue);
     for (const node of this.#nodes.values())
       this.#chains.set(node.node, { name: node.name, chain: new LineChain(node) });
   }
@@ -64,15 +74,16 @@ export class Continuation {
   }
 
   /**
-   * Returns true if a node has restarted without lines that were checked before, so that this line has the number of
-   * one of them. It and the later ones then count as new.
+   * If a node has restarted without lines that were checked before, this header has the number of one of them. Then it
+   * and the later lines count as new, and the result is the header with its `lostFromSeq`.
    */
-  rewind({ node, seq, incarnation }: TraceLine): boolean {
+  rewind(placed: PlacedLine): PlacedLine | undefined {
+    const { node, seq, incarnation } = placed.line;
     const start = this.#nodes.get(node);
-    if (start === undefined || seq > start.seq || incarnation <= (start.incarnation ?? Infinity)) return false;
+    if (start === undefined || seq > start.seq || incarnation <= (start.incarnation ?? Infinity)) return undefined;
     this.#nodes.set(node, { ...start, seq: seq - 1 });
     this.#chains.set(node, { name: start.name, chain: new LineChain() });
-    return true;
+    return { ...placed, lostFromSeq: seq };
   }
 
   addNode(node: string, name: string): void {
@@ -84,7 +95,9 @@ export class Continuation {
     const wasChecked = this.#chains.get(placed.line.node)?.chain.add(placed) ?? false;
     if (wasChecked) return true;
     this.#lines++;
-    this.#members = membersIn(placed.line) ?? this.#members;
+    const { line } = placed;
+    this.#members = membersIn(line) ?? this.#members;
+    if (line.event === "FindOverdueVm") this.#overdue.add(line, this.#chains.get(line.node)?.name ?? line.node);
     return false;
   }
 
@@ -119,7 +132,12 @@ export class Continuation {
   }
 
   /** Makes the next checkpoint. `frontiers` contains the states after all lines. */
-  finish(lost: readonly string[], frontiers: Frontiers, specification: string, shards?: ShardsCheckpoint): void {
+  finish(
+    lost: readonly string[],
+    frontiers: Frontiers,
+    specification: string,
+    { shards, restarts = [] }: OtherState = {},
+  ): void {
     const { from } = this;
     if (this.#lines === 0) return;
     const writer = new ValueWriter();
@@ -139,6 +157,8 @@ export class Continuation {
       groups: Object.fromEntries(groups) as CheckpointContent["groups"],
       records: writer.records,
       ...(shards && { shards }),
+      ...this.#overdue.field,
+      ...(restarts.length > 0 && { restarts }),
     };
   }
 }

@@ -1,7 +1,9 @@
 import type { State } from "../tla/search/state.ts";
 import type { TraceLine } from "../trace/event.ts";
 import type { PlacedLine } from "../trace/reader.ts";
+import type { TraceGap } from "../trace/trace-period.ts";
 import { Coverage } from "./coverage.ts";
+import { OverdueGuests } from "./overdue-guests.ts";
 import {
   type AcceptedVerdict,
   type CheckpointReference,
@@ -21,6 +23,7 @@ export interface RememberedState {
 /** Collects the data for the verdict of a run: counters, and the last lines. */
 export class Examination {
   readonly warnings: string[] = [];
+  readonly gaps: TraceGap[] = [];
   readonly coverage = new Coverage();
   lines = 0;
   steps = 0;
@@ -36,6 +39,7 @@ export class Examination {
   readonly #nodes = new Map<string, { node: string; name: string; lines: number }>();
   readonly #groups = new Map<string, number>();
   readonly #events = new Map<string, number>();
+  readonly #overdue = new OverdueGuests();
   readonly #recent = new Ring<PlacedLine>(contextLines);
   readonly #states: Ring<RememberedState>;
 
@@ -47,6 +51,14 @@ export class Examination {
   /** Adds a node of the run. */
   addNode(node: string, name: string): void {
     if (!this.#nodes.has(node)) this.#nodes.set(node, { node, name, lines: 0 });
+  }
+
+  /** Warns of a gap in the trace of a node. Returns the warning. */
+  addGap(node: string, why: string, gap?: TraceGap): string {
+    const text = `gap in the trace of ${this.#nodes.get(node)?.name ?? node}: ${why}`;
+    this.warnings.push(text);
+    if (gap !== undefined) this.gaps.push(gap);
+    return text;
   }
 
   read(line: TraceLine): void {
@@ -68,6 +80,7 @@ export class Examination {
     this.steps++;
     this.#groups.set(line.group, (this.#groups.get(line.group) ?? 0) + 1);
     this.#events.set(line.event, (this.#events.get(line.event) ?? 0) + 1);
+    if (line.event === "FindOverdueVm") this.#overdue.add(line, this.#nodes.get(line.node)?.name ?? line.node);
   }
 
   /** Remembers a line for `context`, and the state before it, if given, for `states`. */
@@ -111,7 +124,9 @@ export class Examination {
       evaluations,
       widest,
       warnings,
+      ...this.#overdue.field,
       seconds,
+      ...(this.gaps.length > 0 && { gaps: this.gaps }),
       ...(shardSteps === 0 ? {} : { shardSteps }),
       ...(this.from === undefined ? {} : { from: referenceTo(this.from) }),
     };

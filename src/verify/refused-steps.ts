@@ -38,6 +38,7 @@ const stepsByLaw: Readonly<Record<string, Partial<Record<Event, string>>>> = {
     OfferSnapshot: "offers {to} a snapshot",
     HandleInstallSnapshotRequest: "receives the offer of a snapshot from {from}",
     InstallSnapshot: "installs a snapshot of entry {index}",
+    CloseTrace: "closes its trace",
     Trim: "removes its log up to entry {index}",
   },
   LeaderHasCommitted: {
@@ -74,6 +75,7 @@ const stepsByLaw: Readonly<Record<string, Partial<Record<Event, string>>>> = {
     LaunchVm: "starts {vm}",
     VmReady: "sees {vm} ready",
     AdoptVm: "adopts the process of {vm}",
+    FindOverdueVm: "finds {vm} alive {overdueMs} ms after its deadline",
     FreeVm: "lets {vm} run without a deadline",
     AwaitVm: "waits for the memory of {vm}",
     SuspendVm: "suspends {vm} for a migration",

@@ -1,5 +1,6 @@
 /** Combines the verdicts of several runs, or of several shares of one run. */
 
+import { OverdueGuests } from "./overdue-guests.ts";
 import type { Examined, Exercised, NodeCount, Verdict } from "./verdict.ts";
 
 /** A verdict with the directory or path of its run. */
@@ -20,6 +21,7 @@ export function summed(runs: readonly RunVerdict[], seconds: number): Verdict {
     verdicts.reduce((total, verdict) => total + of(verdict), 0);
   const last = verdicts.at(-1);
   const shardSteps = sum((verdict) => verdict.shardSteps ?? 0);
+  const gaps = verdicts.flatMap((verdict) => verdict.gaps ?? []);
   const examined: Examined = {
     runs: verdicts.length,
     lines: sum(({ lines }) => lines),
@@ -35,6 +37,8 @@ export function summed(runs: readonly RunVerdict[], seconds: number): Verdict {
     evaluations: sum(({ evaluations }) => evaluations),
     widest: Math.max(1, ...verdicts.map(({ widest }) => widest)),
     warnings: verdicts.flatMap(({ warnings }) => warnings),
+    ...new OverdueGuests(verdicts.flatMap(({ overdue = [] }) => overdue)).field,
+    ...(gaps.length > 0 && { gaps }),
     seconds,
   };
   if (last !== undefined && last.kind !== "accepted")

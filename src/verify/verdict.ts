@@ -2,6 +2,7 @@
 
 import type { ErrorCode } from "../base/errors.ts";
 import type { TraceLine } from "../trace/event.ts";
+import type { TraceGap } from "../trace/trace-period.ts";
 
 export type Verdict = AcceptedVerdict | RejectedVerdict | UndecidedVerdict;
 
@@ -69,9 +70,24 @@ export interface Examined {
   /** The largest number of simultaneous explanations. 1 means that the trace was unambiguous. */
   readonly widest: number;
   readonly warnings: readonly string[];
+  /** Guests that have outlived their kill budget, by falling time; absent if there are none (`overdue-guests.ts`). */
+  readonly overdue?: readonly OverdueGuest[];
+  /** The lines that nodes have lost before a restart; absent if there are none. Each has a warning, too. */
+  readonly gaps?: readonly TraceGap[];
   readonly seconds: number;
   /** The checkpoint at which the check began; absent if it began with the first line. */
   readonly from?: CheckpointReference;
+}
+
+export interface OverdueGuest {
+  /** Id and name of the node. */
+  readonly node: string;
+  readonly name: string;
+  readonly vm: string;
+  readonly uuid: string;
+  /** How long after its deadline the process was still alive, at least, by the clock of the node. */
+  readonly overdueMs: number;
+  readonly killBudgetMs: number;
 }
 
 export interface NodeCount {

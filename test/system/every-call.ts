@@ -121,6 +121,7 @@ async function statusCalls({ row, name, node, client: { cluster } }: Round): Pro
   const [held] = await row("Cluster.ListHeldFiles", () => all(cluster.listHeldFiles({})));
   await row("Cluster.ReadHeldFile", () => all(cluster.readHeldFile({ path: held?.traces[0]?.path ?? "" })));
   await row("Cluster.KeepTraces", () => cluster.keepTraces({ leaving: [] }));
+  await row("Cluster.AwaitTraceEnd", () => all(cluster.awaitTraceEnd({})));
   await row("Cluster.ExportAudit", () => all(cluster.exportAudit({ fromMs: Date.now() - 1_000 })));
   await row("Cluster.Trace", () => all(cluster.trace({})));
   await row("Cluster.Backup", () => all(cluster.backup({ read })));
@@ -148,6 +149,7 @@ async function webCalls({ row, name: round, node, client: { cluster } }: Round):
   await row("Cluster.CheckLogin", () => web.checkLogin({ secret }));
   const ticket = await row("Cluster.CreateLoginTicket", () => web.createLoginTicket({ secret }));
   await row("Cluster.MoveLogin", () => refused(web.moveLogin(ticket), "UNAUTHENTICATED"));
+  await row("Cluster.ReportRefusal", () => web.reportRefusal({ secret, call: "Vm.Stop", message: "no role" }));
   await row("Cluster.Logout", () => web.logout({ secret }));
   await row("Cluster.BeginOidcLogin", () => refused(web.beginOidcLogin({}), "WRONG_STATE"));
   await row("Cluster.FinishOidcLogin", () => refused(web.finishOidcLogin({}), "WRONG_STATE"));

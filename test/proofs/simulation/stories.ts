@@ -154,10 +154,11 @@ function* task(it: Narrator): Steps {
   yield 200;
 }
 
-/** The cluster is raised to level 7, its leases become three times as long, and the owner is cut off. */
+/** The cluster is raised to level 8, its leases become three times as long, and the owner is cut off. */
 function* longLease(it: Narrator): Steps {
   yield* it.start();
   yield* it.order({ kind: "cluster-level", level: 7 });
+  yield* it.order({ kind: "cluster-level", level: 8 });
   yield* it.order({ kind: "failover-set", afterMs: 13_500 });
   yield* it.until(() => it.machine.leases.get(it.owner.id)?.leaseMs === 9_000);
   yield 500;
@@ -221,10 +222,34 @@ function* assertion(it: Narrator): Steps {
   yield* it.restart(it.other);
 }
 
+/** The machine of the owner is suspended until its VM runs elsewhere. */
+function* suspendedMachine(it: Narrator): Steps {
+  yield* it.start();
+  it.owner.pause();
+  it.owner.host.isFrozen = true;
+  yield* it.untilVm((vm) => vm.owner !== it.owner.id && is("running")(vm));
+  it.owner.host.isFrozen = false;
+  it.owner.resume();
+  yield* it.until(() => it.machine.leases.get(it.owner.id)?.held === true);
+}
+
 function* leaseReads(it: Narrator): Steps {
   yield 1_500;
   it.leader.crash("kept");
   yield 1_500;
+}
+
+/** A joint change replaces the leader and a follower. Then the owner of a VM is removed while it is cut off. */
+function* members(it: Narrator): Steps {
+  const { operator, newNode } = it.parts;
+  yield* it.start();
+  operator.enqueueReplacement([it.leader.id, it.other.id], [newNode(), newNode()]);
+  yield* it.until(() => operator.idle);
+  const repair = it.isolate(it.owner);
+  operator.enqueueRemoval(it.owner.id);
+  yield* it.until(() => operator.idle);
+  repair();
+  yield* it.until(() => it.owner.state === "removed");
 }
 
 export const stories = {
@@ -239,7 +264,10 @@ export const stories = {
   recovery: { steps: recovery, options: { networkShare: 1 } },
   "ceph-writers": { steps: cephWriters },
   "ceph-recovery": { steps: cephRecovery },
+  members: { steps: members },
+  "without-leases": { steps: (it) => it.start(), options: { leases: false } },
   assertion: { steps: assertion },
+  overdue: { steps: suspendedMachine },
   "lease-reads": {
     steps: leaseReads,
     options: { raft: { clockDriftPpm: 100_001, electionTimeoutMs: 300 }, clients: 1, vmShare: 0, thinkMs: 150 },

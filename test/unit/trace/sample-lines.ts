@@ -132,6 +132,7 @@ const events: { readonly [Kind in TraceEvent["event"]]: TraceEvent & { readonly 
   HandleTimeoutNowRequest: { event: "HandleTimeoutNowRequest", ...received, ...state },
   HandleInstallSnapshotRequest: { event: "HandleInstallSnapshotRequest", ...received, ...state },
   InstallSnapshot: { event: "InstallSnapshot", index: 64, snapshotTerm: 2, leader: "n2", ...state },
+  CloseTrace: { event: "CloseTrace" },
   Trim: { event: "Trim", index: 64 },
   Removed: { event: "Removed", configurationIndex: 12, ...state },
   Apply: {
@@ -149,6 +150,14 @@ const events: { readonly [Kind in TraceEvent["event"]]: TraceEvent & { readonly 
   AdoptVm: { event: "AdoptVm", ...vmProcess },
   PauseVm: { event: "PauseVm", ...vmProcess },
   FreeVm: { event: "FreeVm", ...vmProcess },
+  FindOverdueVm: {
+    event: "FindOverdueVm",
+    vm: vmProcess.vm,
+    uuid: vmProcess.uuid,
+    overdueMs: 25_000,
+    killBudgetMs: 5_000,
+    runs: false,
+  },
   EndSurvivor: { event: "EndSurvivor", vm: vmProcess.vm, uuid: vmProcess.uuid, asserted: "ada: powered off" },
   MakeDisk: { event: "MakeDisk", vm: "web-1", uuid: "u-1", since: 9 },
   ReceiveDisk: { event: "ReceiveDisk", vm: "web-1", uuid: "u-1", since: 9 },

@@ -168,6 +168,17 @@ test("a wrong assertion is no violation, but the timeline says that the VM may h
   expect(decisions(checked, [launch, survivor]).headline).toBe("a may have run on two nodes at once");
 });
 
+test("after a guest has outlived its kill budget, nothing says that it never ran twice", () => {
+  const found = { ...stamp, seq: 6, clock: 6, event: "FindOverdueVm", killBudgetMs: 5_000, runs: false } as const;
+  const headline = (overdueMs: number) => decisions(checked, [launch, { ...found, overdueMs } as TraceLine]).headline;
+  expect(headline(5_000)).toBe("a never ran on two nodes at once");
+  expect(headline(5_001)).toBe("a may have run on two nodes at once");
+  expect(decisions({ ...checked, hasOverdueGuests: true }, [launch])).toMatchObject({
+    headline: noClaim,
+    verdict: { tone: "none", word: "Not confirmed" },
+  });
+});
+
 test("among all messages, a VM has a bar as far as the lines of its node show its process", () => {
   const other = (node: string, seq: number) =>
     ({ ...stamp, node, vm: "b", seq, clock: seq, event: "VmReady" }) as const;
@@ -342,7 +353,20 @@ test.each([
   ["vm-read-disk", "git", "", "The disk of git is read for a backup or a clone"],
   ["vm-console", "git", "", "The console of git gets input"],
   ["snapshot-restore", "git", "", "A snapshot of git is restored"],
-  ["vm-stop", "git", "refused: there is no VM git (NOT_FOUND)", "A request about git is refused: there is no VM git"],
+  [
+    "vm-stop",
+    "git",
+    "refused: there is no VM git (NOT_FOUND)",
+    "The request “vm stop” about git is refused: there is no VM git",
+  ],
+  [
+    "cluster-backup",
+    "",
+    "refused 9 times: no admin (FORBIDDEN)",
+    "The request “cluster backup” is refused 9 times: no admin",
+  ],
+  ["several", "", "refused 70 times: too many (FORBIDDEN)", "Requests are refused 70 times: too many"],
+  ["vm-carry", "git", "", "git is to migrate live"],
   ["worker-admin", "id-2", "", "A request about n2 is carried out (worker admin)"],
 ])("the access %s is a sentence", (what, subject, text, words) => {
   const nameOf = (node: string): string => (node === "id-2" ? "n2" : node);
