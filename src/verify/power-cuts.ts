@@ -142,7 +142,7 @@ export class PowerCuts {
     }
     const assumed = needed.filter(({ loss }) => loss === undefined);
     this.#noteExcuse(placed, assumed);
-    for (const { node } of assumed) checker.change((one) => withEarlierSteps(one, node));
+    for (const { node, groups } of assumed) checker.change((one) => withEarlierSteps(one, node, groups[line.group]));
     return assumed.length > 0;
   }
 

@@ -3,7 +3,7 @@
 import { State } from "../tla/search/state.ts";
 import { type FunctionValue, record, setOf, type SetValue, type Value } from "../tla/values/values.ts";
 import { ofNode } from "./late-lines.ts";
-import type { RestartLine } from "./restarts.ts";
+import type { DiskState, RestartLine } from "./restarts.ts";
 
 /** Another specification need not have the variables that these functions use. */
 export function knowsGaps({ variables }: State): boolean {
@@ -54,18 +54,20 @@ export function hasLostDurable(line: RestartLine, state: State): boolean {
 
 /**
  * Returns the state in which `node` may have taken steps without a line, as after the action `Resume`: its processes
- * may have begun or ended, and it may have sent what fits its term, its vote and its log.
+ * may have begun or ended, and it may have sent what fits its disk.
+ * `found` is that disk at its restart, if that is known.
  */
-export function withEarlierSteps(state: State, node: string): State {
+export function withEarlierSteps(state: State, node: string, found?: DiskState | null): State {
   const own = elementsOf(state, "running").filter((process) => (process as FunctionValue).get("server") === node);
-  const term = termOf(state, node);
+  const durable = ofNode(state, "durable", node) as FunctionValue;
+  const term = found?.term ?? Number(durable.get("term"));
   const earlier = record({
     type: "Earlier",
     from: node,
     term,
     role: "Follower",
-    votedFor: ofNode(state, "votedFor", node),
-    lastLogIndex: ((ofNode(state, "durable", node) as FunctionValue).get("log") as FunctionValue).size,
+    votedFor: found?.votedFor ?? (durable.get("votedFor") as Value),
+    lastLogIndex: found ? indexIn(state, found.lastLogIndex) : (durable.get("log") as FunctionValue).size,
     highestTerm: term,
   });
   return withElements(withElements(state, "doubtful", own), "messages", [
