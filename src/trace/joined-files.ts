@@ -1,7 +1,7 @@
 /** Recognises a file to which several trace files were joined, as by `cat`. Its first node hides all the others. */
 
 import { TraceFault } from "./fault.ts";
-import { quoted } from "./file-forms.ts";
+import { FileBeginning, quoted } from "./file-forms.ts";
 import { LineFile } from "./line-file.ts";
 
 const headerPattern = /"event":\s*"Header"/;
@@ -10,6 +10,9 @@ const splitProgram = `-F '"' '/"event":"Header"/ { f[$8] = "split/" NR ".jsonl" 
 
 /** Throws `TraceFault` if the file has the header of another file after its own. */
 export function checkNotJoined(path: string): void {
+  // An archive and an export have several headers, too. They get errors of their own.
+  const { isTrace, otherForm } = new FileBeginning(path);
+  if (!isTrace || otherForm !== undefined) return;
   const file = new LineFile(path);
   const headers: { readonly node: string | undefined; readonly seq: string | undefined; readonly number: number }[] =
     [];
