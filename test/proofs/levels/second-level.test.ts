@@ -83,6 +83,7 @@ test("at level 2 rows and digests do not depend on the wording of texts", async 
     "off-with-lease",
     "passed-over",
     "rank-risk",
+    "asked-for",
     "guest-killed",
     "bound-vms-stay",
     "bound-vms-kept",
