@@ -1,0 +1,129 @@
+/** Bugs in what a node writes to its disk, and reads from it. `planted-bugs.ts` explains these tests. */
+
+import { expect } from "vitest";
+import { eventually } from "../eventually.ts";
+import { SlowDisk } from "../slow-disk.ts";
+import { catchesUp, command, keysAt, killBeforeRows, leads, storedAt, writeRows } from "./node-steps.ts";
+import { usePlantedBugs } from "./planted-bugs.ts";
+import { earlyElections, waitMs } from "./planted-cluster.ts";
+
+const plantedBug = usePlantedBugs();
+
+plantedBug("a follower acknowledges entries before they are durable", {
+  patches: [
+    {
+      file: "raft/state.js",
+      right: "if (last === undefined)",
+      wrong: 'if (last === undefined || message.kind === "AppendEntriesResponse")',
+    },
+  ],
+  law: "LeaderHasCommitted",
+  rejectedAt: ["HandleAppendEntriesResponse"],
+  needs: ["gcc"],
+  async provoke(cluster) {
+    const disk = new SlowDisk(cluster.directory);
+    const [n1, n2] = await cluster.form({}, { hasBug: true, environment: disk.environment });
+    disk.hangExcept(n1.pid);
+    await command(n1, "kv", "put", "/acknowledged", "1");
+    await n2.kill9();
+  },
+});
+
+plantedBug("a leader counts its own entries before they are durable", {
+  patches: [{ file: "raft/commit.js", right: "? state.durableIndex : 0", wrong: "? state.log.lastIndex : 0" }],
+  law: "LeaderHasCommitted",
+  rejectedAt: ["AdvanceCommitIndex"],
+  needs: ["gcc"],
+  async provoke(cluster) {
+    const disk = new SlowDisk(cluster.directory);
+    const [n1, n2] = await cluster.form({ hasBug: true, environment: disk.environment }, {});
+    disk.hangExcept(n2.pid);
+    await command(n1, "kv", "put", "/acknowledged", "1");
+    await n1.kill9();
+  },
+});
+
+plantedBug("a node does not store its vote", {
+  patches: [{ file: "raft/state.js", right: "votedFor: state.votedFor", wrong: "votedFor: null" }],
+  law: "DurableVoteIsKept",
+  rejectedAt: ["Restart"],
+  async provoke(cluster) {
+    const [n1] = await cluster.form({ hasBug: true });
+    const { term } = await leads(n1);
+    await n1.stop();
+    expect((await storedAt(n1)).hardState).toEqual({ currentTerm: term, votedFor: null });
+    await n1.start();
+  },
+});
+
+plantedBug("a node stores a new term only together with a vote", {
+  patches: [
+    {
+      file: "replica/pending-write.js",
+      right: "effect.hardState !== null",
+      wrong: "effect.hardState?.votedFor != null",
+    },
+  ],
+  law: "DurableTermNeverFalls",
+  rejectedAt: ["Restart"],
+  async provoke(cluster) {
+    const [n1, n2] = await cluster.form({}, { hasBug: true });
+    const { term } = await n2.groupStatus();
+    await n2.stop();
+    await n1.kill9();
+    await cluster.start(n2, {});
+    expect((await n2.groupStatus()).term).toBeLessThan(term);
+  },
+});
+
+plantedBug("a restart drops the log after the rows", {
+  patches: [
+    {
+      file: "replica/replica.js",
+      right: "startTerm: logStart.term, entries,",
+      wrong: "startTerm: logStart.term, entries: entries.filter(({ index }) => index <= applied.index),",
+    },
+  ],
+  law: "CommittedAgrees",
+  rejectedAt: ["Restart"],
+  async provoke(cluster) {
+    const [n1] = await cluster.form({ elections: earlyElections });
+    await writeRows(n1);
+    const put = async (name: string): Promise<number> => (await command(n1, "kv", "put", `/${name}`, "1")).index;
+    await killBeforeRows(n1, put);
+    const acknowledged = (await storedAt(n1)).entries.at(-1)!;
+    await cluster.start(n1, { hasBug: true });
+    expect((await n1.groupStatus()).lastLogIndex).toBeLessThan(acknowledged.index);
+  },
+});
+
+plantedBug("the deletion of a row does not reach the disk", {
+  patches: [{ file: "replica/changed-rows.js", right: "row.isGone && !row.isStored", wrong: "row.isGone" }],
+  law: "VmsAgree",
+  rejectedAt: ["RestoreRows"],
+  async provoke(cluster) {
+    const [n1] = await cluster.form({ hasBug: true, elections: earlyElections });
+    await command(n1, "kv", "put", "/deleted", "1");
+    await writeRows(n1);
+    await command(n1, "kv", "delete", "/deleted");
+    await writeRows(n1);
+    expect(await keysAt(n1)).toEqual([]);
+    await n1.restart();
+    expect(await keysAt(n1)).toEqual(["/deleted"]);
+  },
+});
+
+plantedBug("a follower applies entries with the time of its own clock", {
+  patches: [{ file: "replica/replica.js", right: "timeMs: entry.timeMs", wrong: "timeMs: Date.now() + 1" }],
+  law: "VmsAgree",
+  rejectedAt: ["Apply"],
+  async provoke(cluster) {
+    const [n1, n2] = await cluster.form({}, { hasBug: true });
+    await command(n1, "kv", "put", "/key", "1");
+    const differs = async (): Promise<boolean> => {
+      const [one, other] = await Promise.all([n1.groupStatus(), catchesUp(n2, n1)]);
+      return one.appliedIndex === other.appliedIndex && one.digest !== other.digest;
+    };
+    await eventually(differs, waitMs, "n1 and n2 have different states after the same entry");
+  },
+});

@@ -1,0 +1,130 @@
+/**
+ * Bugs in leases and in the deadlines of watchdogs. `planted-bugs.ts` explains these tests. In each of them the leader
+ * is the only voter, so it keeps its quorum while the other daemon is dead.
+ */
+
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "vitest";
+import { shortLeases } from "../cluster.ts";
+import { eventually } from "../eventually.ts";
+import type { TestNode } from "../test-node.ts";
+import { command, createVm, registerWorkers } from "./node-steps.ts";
+import { usePlantedBugs } from "./planted-bugs.ts";
+import { type PlantedCluster, waitMs } from "./planted-cluster.ts";
+
+const plantedBug = usePlantedBugs();
+
+/** Returns the flags for a lease with which a failover takes seconds. */
+function shortLease(): readonly string[] {
+  const { flags } = shortLeases();
+  return flags.slice(flags.indexOf("--worker-lease"));
+}
+
+/** Makes both nodes workers, starts a VM on `owner`, and returns its uuid. */
+async function startVmOn(leader: TestNode, owner: TestNode): Promise<string> {
+  await registerWorkers(leader, owner);
+  return createVm(leader, "web", "--node", owner.name, "--wait");
+}
+
+/** Kills the daemon of `owner`, and waits until its VM runs on `leader`, too. */
+async function runTwice(cluster: PlantedCluster, leader: TestNode, owner: TestNode, uuid: string): Promise<void> {
+  await owner.kill9();
+  const hasMoved = async (): Promise<boolean> => {
+    const { ownerId, observed } = (await command(leader, "vm", "list")).vms[0];
+    return ownerId === leader.id && observed === "running";
+  };
+  await eventually(hasMoved, waitMs, `the VM runs on ${leader.name}`);
+  await cluster.runsOn(uuid, leader, owner);
+}
+
+/**
+ * Lets a VM outlive the lease of its worker, whose daemon then returns and ends the guest. The daemon is killed and not
+ * frozen, because the lines of a frozen one are those of a suspended machine, which give only a reservation.
+ */
+async function outliveLease(cluster: PlantedCluster): Promise<void> {
+  const lease = shortLease();
+  const [n1, n2] = await cluster.form({ lease }, { hasBug: true, isLearner: true, lease });
+  const uuid = await startVmOn(n1, n2);
+  const deadline = (): string => readFileSync(join(n2.dataDir, "vms", uuid, "lease"), "utf8");
+  const first = deadline();
+  await eventually(() => deadline() !== first, waitMs, "the watchdog has got a renewal");
+  await runTwice(cluster, n1, n2, uuid);
+  await n2.start();
+  await eventually(() => n2.log.includes("VM ended"), waitMs, "n2 has ended its guest");
+}
+
+plantedBug("the watchdog gets its deadline in the wrong unit", {
+  patches: [
+    {
+      file: "worker/vms/vm-launch.js",
+      right: '{ kind: "renew", uuid, untilMs }',
+      wrong: '{ kind: "renew", uuid, untilMs: untilMs * 1000 }',
+    },
+  ],
+  law: "AtMostOneOwnerRunning",
+  rejectedAt: ["FindOverdueVm"],
+  provoke: outliveLease,
+});
+
+plantedBug("a worker takes the milliseconds of its lease for seconds", {
+  patches: [{ file: "worker/lease/lease-keeper.js", right: "sentMs + leaseMs;", wrong: "sentMs + leaseMs * 1000;" }],
+  law: "AtMostOneOwnerRunning",
+  rejectedAt: ["FindOverdueVm"],
+  provoke: outliveLease,
+});
+
+plantedBug("a leader waits for its own failover time, although the lease of the worker is longer", {
+  patches: [
+    {
+      file: "worker/duties/lease-book.js",
+      right: "Math.max(failoverAfterOf(state)",
+      wrong: "Math.min(failoverAfterOf(state)",
+    },
+  ],
+  law: "AtMostOneOwnerRunning",
+  rejectedAt: ["ExpireLease"],
+  async provoke(cluster) {
+    const [n1, n2] = await cluster.form({ hasBug: true, lease: shortLease() }, { isLearner: true });
+    await runTwice(cluster, n1, n2, await startVmOn(n1, n2));
+  },
+});
+
+plantedBug("a leader does not wait for the kill budget", {
+  patches: [{ file: "worker/duties/lease-book.js", right: "/ 1000) + lease.killBudgetMs", wrong: "/ 1000)" }],
+  law: "AtMostOneOwnerRunning",
+  rejectedAt: ["ExpireLease"],
+  async provoke(cluster) {
+    const longBudget = ["--worker-lease", "3s", "--kill-budget", "10m", "--failover-after", "12m"];
+    const [n1, n2] = await cluster.form({ hasBug: true, lease: shortLease() }, { isLearner: true, lease: longBudget });
+    await registerWorkers(n1, n2);
+    await n2.kill9();
+    const hasExpired = async (): Promise<boolean> =>
+      (await n1.cli(["events", "--kind", "worker"])).stdout.includes("n2 failed");
+    await eventually(hasExpired, waitMs, "n1 calls the lease of n2 expired, long before its kill budget has passed");
+  },
+});
+
+// Two guards prevent this, so it needs two bugs.
+plantedBug("a node that never had a lease runs a VM", {
+  patches: [
+    {
+      file: "worker/lease/lease-keeper.js",
+      right: "lease === undefined && !this.#wanted && !state.workers.has(this.#self)",
+      wrong: "lease === undefined",
+    },
+    {
+      file: "worker/lease/lease-keeper.js",
+      right: "return this.#holding !== 0 &&",
+      wrong: "return lease === undefined || this.#holding !== 0 &&",
+    },
+  ],
+  law: "AtMostOneOwnerRunning",
+  rejectedAt: ["LaunchVm"],
+  async provoke(cluster) {
+    const [n1] = await cluster.form({ hasBug: true });
+    await registerWorkers(n1);
+    await cluster.runsOn(await createVm(n1, "web", "--wait"), n1);
+    expect(n1.log).not.toContain("the lease is held");
+  },
+});

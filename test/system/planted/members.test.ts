@@ -1,0 +1,136 @@
+/** Bugs in the changes of members. `planted-bugs.ts` explains these tests. */
+
+import { expect } from "vitest";
+import { configurationOf } from "../../../src/raft/configuration.ts";
+import { eventually, within } from "../eventually.ts";
+import {
+  catchesUp,
+  command,
+  registerWorkers,
+  startStubbornService,
+  statusWhen,
+  storedAt,
+  stubbornProcesses,
+  votersAt,
+} from "./node-steps.ts";
+import { usePlantedBugs } from "./planted-bugs.ts";
+import { waitMs } from "./planted-cluster.ts";
+
+const plantedBug = usePlantedBugs();
+
+/** Without this, a daemon ends a moment after its removal, and most bugs of a removed node have no time to happen. */
+const ignoredRemoval = { file: "node/running-daemon.js", right: "|| this.#isLeaving", wrong: "|| !this.#isLeaving" };
+
+plantedBug("a follower ignores an entry that removes a member", {
+  patches: [
+    {
+      file: "raft/append-entries.js",
+      right: 'entry.kind === "configuration"',
+      wrong:
+        'entry.kind === "configuration" && configurationOf(entry).voters.length >= configurationInForce(state).configuration.voters.length',
+    },
+  ],
+  law: "MembershipAgreedAfterRemove",
+  rejectedAt: ["HandleAppendEntriesRequest"],
+  async provoke(cluster) {
+    const [n1, n2, n3] = await cluster.form({}, { hasBug: true }, {});
+    await n3.stop();
+    await command(n1, "cluster", "remove", "n3");
+    await catchesUp(n2, n1);
+    expect(await votersAt(n1)).toEqual(["n1", "n2"]);
+    expect(await votersAt(n2)).toEqual(["n1", "n2", "n3"]);
+  },
+});
+
+plantedBug("a leader goes on leading after its removal", {
+  patches: [
+    {
+      file: "raft/commit.js",
+      right: "committed.index > 0 && !isVoter(",
+      wrong: "committed.index === 0 && !isVoter(",
+    },
+    ignoredRemoval,
+  ],
+  law: "MembershipAgreedAfterRemove",
+  rejectedAt: ["ClientRequest", "ReadIndex", "AdvanceCommitIndex", "Removed"],
+  async provoke(cluster) {
+    const [n1] = await cluster.form({ hasBug: true }, {});
+    await command(n1, "cluster", "remove", "n1");
+    expect(await votersAt(n1)).toEqual(["n2"]);
+    const { configurationIndex } = await n1.groupStatus();
+    // The write has no answer if n2 has closed its connections to n1 already.
+    const hasAppended = async (): Promise<boolean> => {
+      await n1.cli(["kv", "put", "/after", "1", "--timeout", "2s"]);
+      const { role, lastLogIndex } = await n1.groupStatus();
+      return role === "leader" && lastLogIndex > configurationIndex;
+    };
+    await eventually(hasAppended, waitMs, "n1 appends an entry after its removal");
+  },
+});
+
+plantedBug("a learner takes every change of the members for its removal", {
+  patches: [
+    {
+      file: "raft/commit.js",
+      right: "&& !isMember(committed.configuration, state.self)",
+      wrong: "&& !isVoter(committed.configuration, state.self)",
+    },
+  ],
+  law: "MembershipAgreedAfterRemove",
+  rejectedAt: ["Removed"],
+  async provoke(cluster) {
+    const [n1, n2] = await cluster.form({}, { hasBug: true, isLearner: true });
+    await command(n1, "cluster", "prefer", "n1");
+    await within(n2.ended, waitMs, "n2 ends");
+    expect(n2.log).toContain("this node was removed from the cluster");
+    expect((await n1.groupStatus()).members.map(({ name }) => name)).toContain("n2");
+  },
+});
+
+plantedBug("a leader replaces a voter without a joint configuration", {
+  patches: [
+    {
+      file: "raft/next-configuration.js",
+      right: "{ ...next, outgoing: configuration.voters }",
+      wrong: "{ ...next }",
+    },
+  ],
+  law: "MembershipAgreedAfterRemove",
+  rejectedAt: ["ChangeConfiguration"],
+  async provoke(cluster) {
+    const [n1, n2] = await cluster.form({ hasBug: true }, {}, { isLearner: true });
+    await command(n1, "cluster", "replace", "n2", "--with", "n3");
+    await n1.kill9();
+    if (n2.isUp) await n2.kill9();
+    const changes = (await storedAt(n1)).entries.filter(({ kind }) => kind === "configuration").map(configurationOf);
+    expect(changes.at(-1)?.voters.map(({ name }) => name)).toEqual(["n1", "n3"]);
+    expect(changes.filter(({ outgoing }) => outgoing !== undefined)).toEqual([]);
+  },
+});
+
+// Three guards prevent this, so it needs three bugs.
+plantedBug("a node leaves with a service, goes on after its removal, and starts the service", {
+  patches: [
+    {
+      file: "node/membership/member-changes.js",
+      right: "refuseOccupied(replica.machine, resolve(id))",
+      wrong: "resolve(id)",
+    },
+    ignoredRemoval,
+    { file: "node/daemon.js", right: " && !node.replica.isRemoved", wrong: "" },
+  ],
+  law: "MembershipAgreedAfterRemove",
+  rejectedAt: ["LaunchVm"],
+  async provoke(cluster) {
+    const [n1] = await cluster.form({ hasBug: true }, {}, { isLearner: true });
+    await registerWorkers(n1);
+    const first = await startStubbornService(n1);
+    // The new process starts when this one has ended.
+    await command(n1, "service", "restart", "stubborn", "--grace", "10m");
+    await command(n1, "cluster", "replace", "n1", "--with", "n3");
+    await statusWhen(n1, "has stepped down", ({ role }) => role !== "leader");
+    expect(await votersAt(n1)).toEqual(["n2", "n3"]);
+    process.kill(first, "SIGKILL");
+    await eventually(() => stubbornProcesses(n1).some((pid) => pid !== first), waitMs, "n1 starts the service");
+  },
+});

@@ -1,0 +1,173 @@
+/** Bugs in the starts and stops of VMs. `planted-bugs.ts` explains these tests. */
+
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "vitest";
+import { eventually } from "../eventually.ts";
+import { endProcessesIn } from "../own-processes.ts";
+import { catchesUp, command, createVm, registerWorkers, startStubbornService, statusWhen } from "./node-steps.ts";
+import { usePlantedBugs } from "./planted-bugs.ts";
+import { waitMs } from "./planted-cluster.ts";
+
+const plantedBug = usePlantedBugs();
+
+plantedBug("a worker starts the VMs of other workers", {
+  patches: [
+    {
+      file: "machine/state/required-actions.js",
+      right: "state.needingAction.get(node)",
+      wrong: "[...state.needingAction.values()].flatMap((names) => [...names])",
+    },
+  ],
+  law: "AtMostOneOwnerRunning",
+  rejectedAt: ["LaunchVm"],
+  async provoke(cluster) {
+    const [n1, n2] = await cluster.form({ hasBug: true }, { isLearner: true });
+    await registerWorkers(n1, n2);
+    // Otherwise n2 may have started the VM before n1 looks for work.
+    n2.pause();
+    const uuid = await createVm(n1, "web", "--node", "n2");
+    await cluster.runsOn(uuid, n1);
+    n2.resume();
+    await cluster.runsOn(uuid, n1, n2);
+  },
+});
+
+plantedBug("a migration changes the owner before the VM has stopped", {
+  patches: [
+    {
+      file: "machine/decisions/migration.js",
+      right: 'vm.desired === "stopped" &&',
+      wrong: 'vm.desired === "stopped" ||',
+    },
+  ],
+  law: "NoVmChangeWithoutCommit",
+  rejectedAt: ["Apply"],
+  async provoke(cluster) {
+    const [n1, n2] = await cluster.form({ hasBug: true }, { hasBug: true, isLearner: true });
+    await registerWorkers(n1, n2);
+    const uuid = await createVm(n1, "web", "--node", "n2", "--wait");
+    await catchesUp(n2, n1);
+    n2.pause();
+    await command(n1, "vm", "migrate", "web", "--to", "n1");
+    await cluster.runsOn(uuid, n1, n2);
+  },
+});
+
+plantedBug("a worker starts an interrupted VM again without an entry", {
+  patches: [{ file: "worker/vms/single-start.js", right: ".includes(generation)", wrong: ".includes(generation + 1)" }],
+  law: "NoVmChangeWithoutCommit",
+  rejectedAt: ["LaunchVm"],
+  async provoke(cluster) {
+    const [n1, n2, n3] = await cluster.form({}, {}, { hasBug: true, isLearner: true });
+    await registerWorkers(n3);
+    n3.pause();
+    const uuid = await createVm(n1, "web");
+    // Without a quorum, the worker gets no further than its first report.
+    await n2.stop();
+    n3.resume();
+    await cluster.runsOn(uuid, n3);
+    await statusWhen(n1, "has got the report", ({ lastLogIndex, commitIndex }) => lastLogIndex > commitIndex);
+    // A power cut ends the VM, whose run directory was not on the disk yet.
+    await n3.kill9();
+    await endProcessesIn(n3.dataDir);
+    rmSync(join(n3.dataDir, "vms", uuid), { recursive: true });
+    await n2.start();
+    await n3.start();
+    await cluster.runsOn(uuid, n3);
+    expect(await command(n1, "vm", "status", "web", "--consistent")).toMatchObject({ generation: 1 });
+  },
+});
+
+plantedBug("a worker reports a service as stopped without stopping it", {
+  patches: [
+    {
+      file: "worker/vms/vm-end.js",
+      right: 'yield* endAsRequested(worker, vm, "requested")',
+      wrong: "lastExit(worker, vm)",
+    },
+  ],
+  law: "NoVmChangeWithoutCommit",
+  rejectedAt: ["ReportVm"],
+  async provoke(cluster) {
+    const [n1] = await cluster.form({ hasBug: true });
+    await registerWorkers(n1);
+    await startStubbornService(n1);
+    await command(n1, "service", "stop", "stubborn", "--grace", "10m");
+    const isStopped = async (): Promise<boolean> =>
+      (await command(n1, "service", "status", "stubborn")).observed === "stopped";
+    await eventually(isStopped, waitMs, "the service counts as stopped, long before its worker may kill it");
+  },
+});
+
+plantedBug("a worker stops a VM that should be paused", {
+  patches: [
+    { file: "worker/vms/vm-check.js", right: "return pauseVm(worker, vm)", wrong: "return stopVm(worker, vm)" },
+  ],
+  law: "NoVmChangeWithoutCommit",
+  rejectedAt: ["StopVm"],
+  async provoke(cluster) {
+    const [n1] = await cluster.form({ hasBug: true });
+    await registerWorkers(n1);
+    const uuid = await createVm(n1, "web", "--wait");
+    await command(n1, "vm", "pause", "web");
+    await eventually(() => cluster.guests(uuid).length === 0, waitMs, "the guest has ended");
+  },
+});
+
+plantedBug("a worker takes a running VM for a stray process, and kills it", {
+  patches: [
+    {
+      file: "machine/state/vm-mismatch.js",
+      right: 'vm.observed === "stopped" ||',
+      wrong: 'vm.observed !== "starting" ||',
+    },
+  ],
+  law: "NoVmChangeWithoutCommit",
+  rejectedAt: ["KillVm"],
+  async provoke(cluster) {
+    const [n1] = await cluster.form({ hasBug: true });
+    await registerWorkers(n1);
+    const uuid = await createVm(n1, "web", "--restart", "never");
+    const isKilled = async (): Promise<boolean> => (await command(n1, "vm", "status", "web")).exit?.how === "host-kill";
+    await eventually(isKilled, waitMs, "the worker has killed the guest");
+    expect(cluster.guests(uuid)).toEqual([]);
+  },
+});
+
+plantedBug("a committed stop has no effect", {
+  patches: [
+    {
+      file: "machine/decisions/vm.js",
+      right: 'if (vm.desired !== "stopped")',
+      wrong: 'if (vm.desired === "paused")',
+    },
+  ],
+  law: "CommittedEntriesTakeEffect",
+  rejectedAt: ["Apply"],
+  async provoke(cluster) {
+    const [n1] = await cluster.form({ hasBug: true });
+    await registerWorkers(n1);
+    const uuid = await createVm(n1, "web", "--wait");
+    await command(n1, "vm", "stop", "web");
+    expect(await command(n1, "vm", "status", "web", "--consistent")).toMatchObject({ desired: "running" });
+    expect(cluster.guests(uuid)).toHaveLength(1);
+  },
+});
+
+plantedBug("the scheduler ignores the memory of running VMs", {
+  patches: [
+    {
+      file: "machine/decisions/placement.js",
+      right: "let memoryMib = worker.memoryMib - usage.memoryMib",
+      wrong: "let memoryMib = worker.memoryMib",
+    },
+  ],
+  law: "NoVmChangeWithoutCommit",
+  rejectedAt: ["Apply"],
+  async provoke(cluster) {
+    const [n1] = await cluster.form({ hasBug: true });
+    await registerWorkers(n1);
+    for (const name of ["web", "db"]) await cluster.runsOn(await createVm(n1, name, "--memory", "512", "--wait"), n1);
+  },
+});

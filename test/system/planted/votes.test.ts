@@ -1,0 +1,139 @@
+/** Bugs in elections and quorums. `planted-bugs.ts` explains these tests. */
+
+import { expect } from "vitest";
+import { eventually } from "../eventually.ts";
+import { catchesUp, command, keysAt, leads, statusWhen, storedAt } from "./node-steps.ts";
+import { usePlantedBugs } from "./planted-bugs.ts";
+import { earlyElections, waitMs } from "./planted-cluster.ts";
+
+const plantedBug = usePlantedBugs();
+
+plantedBug("half of the votes win an election", {
+  patches: [{ file: "raft/configuration.js", right: ".length > set.length", wrong: ".length >= set.length" }],
+  law: "OneLeaderPerTerm",
+  rejectedAt: ["Timeout"],
+  async provoke(cluster) {
+    const [n1, n2] = await cluster.form({}, {});
+    await n2.kill9();
+    await n1.kill9();
+    await cluster.start(n2, { hasBug: true, elections: earlyElections });
+    await leads(n2);
+  },
+});
+
+plantedBug("voters prefer the candidate with the shorter log", {
+  patches: [{ file: "raft/log.js", right: "lastIndex >= this.lastIndex", wrong: "lastIndex <= this.lastIndex" }],
+  law: "OneLeaderPerTerm",
+  rejectedAt: ["HandlePreVoteRequest"],
+  async provoke(cluster) {
+    const [n1, n2, n3] = await cluster.form({}, {}, {});
+    await n3.kill9();
+    await command(n1, "kv", "put", "/acknowledged", "1");
+    await n2.kill9();
+    await n1.kill9();
+    await Promise.all([n2, n3].map((node) => cluster.start(node, { hasBug: true, elections: earlyElections })));
+    // n2 retires if it notices that its new leader lacks a committed entry, so n3 may lead only for a moment.
+    await eventually(() => n3.log.includes('"role":"Leader"'), waitMs, "n3 becomes the leader");
+    await n2.kill9();
+    await n3.kill9();
+    const { entries } = await storedAt(n3);
+    const acknowledged = (await storedAt(n1)).entries.at(-1)!;
+    expect(entries.find(({ index }) => index === acknowledged.index)?.term).not.toBe(acknowledged.term);
+  },
+});
+
+plantedBug("a healthy leader votes for a node that disrupts it", {
+  patches: [{ file: "raft/pre-vote.js", right: "return true;", wrong: "return false;" }],
+  law: "OneLeaderPerTerm",
+  rejectedAt: ["HandlePreVoteRequest"],
+  async provoke(cluster) {
+    const slowHeartbeat = ["--heartbeat", "1s", "--election-timeout", "60s", "--disk-stall-bound", "60s"];
+    const [n1, n2] = await cluster.form({ hasBug: true, elections: slowHeartbeat }, {});
+    const { term: before } = await n1.groupStatus();
+    await n2.kill9();
+    await cluster.start(n2, { elections: ["--heartbeat", "50ms", "--election-timeout", "200ms"] });
+    await statusWhen(n1, "has lost its term", ({ term }) => term > before);
+  },
+});
+
+plantedBug("a learner campaigns", {
+  patches: [
+    {
+      file: "raft/state.js",
+      right: "if (isVoter(configuration, state.self))",
+      wrong: "if (members(configuration).some(({ id }) => id === state.self))",
+    },
+  ],
+  law: "OneLeaderPerTerm",
+  rejectedAt: ["BecomePreCandidate"],
+  async provoke(cluster) {
+    const [n1, n2] = await cluster.form({}, { hasBug: true, isLearner: true, elections: earlyElections });
+    await n1.kill9();
+    await eventually(() => n2.log.includes('"role":"PreCandidate"'), waitMs, "n2 campaigns");
+  },
+});
+
+plantedBug("a candidate does not raise its term", {
+  patches: [{ file: "raft/role.js", right: "state.currentTerm += 1", wrong: "state.currentTerm += 0" }],
+  law: "OneLeaderPerTerm",
+  rejectedAt: ["Timeout"],
+  async provoke(cluster) {
+    const [n1] = await cluster.form({});
+    const { term } = await leads(n1);
+    await n1.kill9();
+    await cluster.start(n1, { hasBug: true, elections: earlyElections });
+    expect(await leads(n1)).toMatchObject({ term });
+  },
+});
+
+plantedBug("a leader commits what half of the voters have", {
+  patches: [
+    {
+      file: "raft/configuration.js",
+      right: "Math.floor(values.length / 2)",
+      wrong: "Math.floor((values.length - 1) / 2)",
+    },
+  ],
+  law: "LeaderHasCommitted",
+  rejectedAt: ["AdvanceCommitIndex"],
+  async provoke(cluster) {
+    const [n1, n2] = await cluster.form({ hasBug: true }, {});
+    await n2.kill9();
+    await command(n1, "kv", "put", "/alone", "1");
+  },
+});
+
+plantedBug("a follower commits every entry that it receives", {
+  patches: [
+    {
+      file: "raft/append-entries.js",
+      right: "Math.min(message.leaderCommit, matchIndex)",
+      wrong: "Math.max(0, matchIndex)",
+    },
+  ],
+  law: "CommittedAgrees",
+  rejectedAt: ["HandleAppendEntriesRequest"],
+  async provoke(cluster) {
+    const [n1, n2, n3] = await cluster.form({}, {}, { hasBug: true, isLearner: true });
+    await catchesUp(n3, n1);
+    await n2.kill9();
+    const isAhead = async (): Promise<boolean> => {
+      await n1.cli(["kv", "put", "/uncommitted", "1", "--timeout", "1s"]);
+      return (await keysAt(n3)).includes("/uncommitted");
+    };
+    await eventually(isAhead, waitMs, "n3 has applied a write that has no quorum");
+    expect(await keysAt(n1)).toEqual([]);
+  },
+});
+
+plantedBug("a leader answers a consistent read without a quorum", {
+  patches: [{ file: "raft/read.js", right: "reached < open.round", wrong: "state.round < open.round" }],
+  law: "ReadsAreFresh",
+  rejectedAt: ["ServeRead"],
+  async provoke(cluster) {
+    const [n1, n2] = await cluster.form({ hasBug: true }, {});
+    await command(n1, "kv", "put", "/key", "1");
+    await n2.kill9();
+    await command(n1, "kv", "get", "/key", "--consistent");
+  },
+});
