@@ -27,7 +27,16 @@ import type { Stop } from "./finding.ts";
 import type { GroupChecker, Objection } from "./group-checker.ts";
 import { LateLines, ofNode, withOfNode } from "./late-lines.ts";
 import { withUnknown } from "./removed-lines.ts";
-import { hasLostDurable, indexIn, isAhead, knowsGaps, nodesOf, termOf, withEarlierSteps } from "./restart-state.ts";
+import {
+  hasLostDurable,
+  hasOtherDigest,
+  indexIn,
+  isAhead,
+  knowsGaps,
+  nodesOf,
+  termOf,
+  withEarlierSteps,
+} from "./restart-state.ts";
 import { contradicts, type DiskState, joinedTerm, type Restart, Restarts } from "./restarts.ts";
 
 /** A line that is not allowed, and why. */
@@ -234,7 +243,7 @@ export class PowerCuts {
 
   /** Returns the restart, if the line restores rows of entries whose `Apply` is not in the trace. */
   #restartWithNewerRows(line: TraceLine, state: State): Restart | undefined {
-    if (line.event !== "RestoreRows") return undefined;
+    if (line.event !== "RestoreRows" || hasOtherDigest(line, state)) return undefined;
     const isNewer = indexIn(state, line.index) > (this.#applied.get(keyOf(line)) ?? Infinity);
     return isNewer && indexIn(state, line.index) === ofNode(state, "commitIndex", line.node)
       ? this.#restarts.latestOf(line.node)

@@ -7,7 +7,7 @@ import type { DiskState, RestartLine } from "./restarts.ts";
 
 /** Another specification need not have the variables that these functions use. */
 export function knowsGaps({ variables }: State): boolean {
-  return ["role", "durable", "origin", "doubtful", "trimmed"].every((name) => variables.includes(name));
+  return ["role", "durable", "origin", "doubtful", "trimmed", "digests"].every((name) => variables.includes(name));
 }
 
 export function termOf(state: State, node: string): number {
@@ -50,6 +50,12 @@ export function hasLostDurable(line: RestartLine, state: State): boolean {
   if (last < Number(ofNode(state, "commitIndex", line.node))) return true;
   // A leader that removes entries of a follower puts one of another term in their place.
   return last === 0 || (log.get(last) as FunctionValue).get("term") === line.lastLogTerm;
+}
+
+/** Returns whether the rows after the entry `index` are known to have another digest. No lost line explains that. */
+export function hasOtherDigest({ index, digest }: { index: number; digest: string }, state: State): boolean {
+  const known = (state.get("digests") as FunctionValue).get(indexIn(state, index));
+  return known !== undefined && known !== digest;
 }
 
 /**

@@ -63,7 +63,7 @@ plantedBug("a recovery does not store the keys", {
     { file: "replica/recovery-state.js", right: "if (value !== null)", wrong: 'if (value !== null && table !== "kv")' },
   ],
   law: "VmsAgree",
-  rejectedAt: ["RestoreRows", "Resume"],
+  rejectedAt: ["RestoreRows"],
   async provoke(cluster) {
     const [n1, n2] = await cluster.form({}, {});
     await command(n1, "kv", "put", "/acknowledged", "1");
