@@ -21,7 +21,7 @@ function restarted(uuid: string, found: object, more: object = {}) {
 
 const running = (uuid: string, more = {}) => ({
   kind: "running",
-  handle: { identity: { uuid }, launchedMs: 0, ...more },
+  handle: { identity: { uuid }, launchedMs: 0, sight: async () => null, ...more },
 });
 
 test("the disk of a VM that turns out to run is not changed", async () => {

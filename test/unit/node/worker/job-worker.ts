@@ -47,6 +47,7 @@ export async function startedWorker(given: object, running?: { uuid: string; han
     identity,
     launchedMs: 0,
     renew: async () => undefined,
+    sight: async () => null,
     stop: () => new Promise(ignore),
     ...running?.handle,
   };
