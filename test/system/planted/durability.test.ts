@@ -1,13 +1,22 @@
 /** Bugs in what a node writes to its disk, and reads from it. `planted-bugs.ts` explains these tests. */
 
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { expect } from "vitest";
 import { eventually } from "../eventually.ts";
 import { SlowDisk } from "../slow-disk.ts";
+import type { TestNode } from "../test-node.ts";
 import { catchesUp, command, keysAt, killBeforeRows, leads, storedAt, writeRows } from "./node-steps.ts";
 import { usePlantedBugs } from "./planted-bugs.ts";
 import { earlyElections, waitMs } from "./planted-cluster.ts";
 
 const plantedBug = usePlantedBugs();
+
+/** A new member syncs the directory of its history on its main thread. A disk that hangs then would freeze the daemon. */
+async function hasMadeHistory(node: TestNode): Promise<void> {
+  await eventually(() => existsSync(join(node.dataDir, "history")), waitMs, `${node.name} has made its history`);
+  await node.groupStatus();
+}
 
 plantedBug("a follower acknowledges entries before they are durable", {
   patches: [
@@ -23,6 +32,7 @@ plantedBug("a follower acknowledges entries before they are durable", {
   async provoke(cluster) {
     const disk = new SlowDisk(cluster.directory);
     const [n1, n2] = await cluster.form({}, { hasBug: true, environment: disk.environment });
+    await hasMadeHistory(n2);
     disk.hangExcept(n1.pid);
     await command(n1, "kv", "put", "/acknowledged", "1");
     await n2.kill9();
@@ -37,6 +47,7 @@ plantedBug("a leader counts its own entries before they are durable", {
   async provoke(cluster) {
     const disk = new SlowDisk(cluster.directory);
     const [n1, n2] = await cluster.form({ hasBug: true, environment: disk.environment }, {});
+    await hasMadeHistory(n1);
     disk.hangExcept(n2.pid);
     await command(n1, "kv", "put", "/acknowledged", "1");
     await n1.kill9();
