@@ -5,13 +5,13 @@
 
 import { promisify } from "node:util";
 import { deflateRaw, deflateRawSync } from "node:zlib";
+import { type Section, sectionChunks, setHash } from "../system/disk-section.ts";
 import {
   type ArchivedFile,
   type ArchiveHead,
   type Entry,
   entryBytes,
   firstEntries,
-  hashBytes,
   pieceBytes,
   sha256Of,
 } from "./archive-format.ts";
@@ -86,14 +86,18 @@ export class ArchiveWriter {
 
   /** Records that pieces are as in the base. None of them may have been recorded before. */
   keepAll(part: ArchivedFile["part"], first: number, count: number, base: VmArchive): void {
-    const hashes = base.hashesOf(part, first, count);
-    for (const place of base.dataPlaces(part, first, count))
-      this.keep(part, place, hashes.subarray((place - first) * hashBytes, (place - first + 1) * hashBytes));
+    for (const place of base.dataPlaces(part, first, count)) this.keep(part, place, base.hashOf(part, place));
   }
 
-  /** Returns the hash of the hashes of `count` pieces. */
-  sectionHash(part: ArchivedFile["part"], first: number, count: number): Buffer {
-    return sha256Of(this.#table.hashes(this.#firstOf(part) + first, count));
+  /** Returns the next section as it is recorded so far. It begins at `first`, and ends at `until` or earlier. */
+  sectionAt(part: ArchivedFile["part"], first: number, until: number): Section {
+    const start = this.#firstOf(part);
+    const hashes = new Map<number, Uint8Array>();
+    for (const index of this.#table.dataIndexes(start + first, until - first)) {
+      if (hashes.size === sectionChunks) return { first, until: index - start, hashes };
+      setHash(hashes, index - start, this.#table.get(index).sha256);
+    }
+    return { first, until, hashes };
   }
 
   /** Returns how many of `count` pieces contain more than zeros. */

@@ -4,9 +4,6 @@ import type { VmSpec } from "../machine/model/records.ts";
 import type { HeldDisk } from "../transport/messages.generated.ts";
 import { type ArchiveHead, pieceBytes } from "./archive-format.ts";
 
-/** Most pieces in one request to the worker. */
-const sectionPieces = 256;
-
 export interface Section {
   readonly first: number;
   readonly count: number;
@@ -20,11 +17,11 @@ type Base = Pick<ArchiveHead, "id" | "uuid" | "spec" | "files">;
 export function* sectionsOf(held: Held, base: Base | null): Generator<Section> {
   const pieces = Math.ceil(held.bytes / pieceBytes);
   const isKnown = base !== null && knowsChanges(held, base);
-  const isRead = (place: number): boolean => !isKnown || ((held.changed[place >> 3] ?? 0) & (1 << (place & 7))) !== 0;
+  const isRead = (place: number): boolean => ((held.changed[place >> 3] ?? 0) & (1 << (place & 7))) !== 0;
+  if (!isKnown) return yield { first: 0, count: pieces, isRead: true };
   for (let first = 0, count = 1; first < pieces; first += count) {
-    const most = Math.min(sectionPieces, pieces - first);
     count = 1;
-    while (count < most && isRead(first + count) === isRead(first)) count += 1;
+    while (first + count < pieces && isRead(first + count) === isRead(first)) count += 1;
     yield { first, count, isRead: isRead(first) };
   }
 }

@@ -95,14 +95,6 @@ export class PieceTable {
     }
   }
 
-  /** Returns the hashes of `count` entries. */
-  hashes(first: number, count: number): Buffer {
-    const hashes = Buffer.alloc(count * hashBytes);
-    for (const index of this.dataIndexes(first, count))
-      this.#bytesOf(index, 1).copy(hashes, (index - first) * hashBytes, 0, hashBytes);
-    return hashes;
-  }
-
   /** Returns the ranges without holes. None crosses the end of a page. */
   #runs(): readonly { readonly first: number; readonly count: number }[] {
     const runs: { readonly first: number; count: number }[] = [];

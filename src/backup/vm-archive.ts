@@ -81,12 +81,9 @@ export class VmArchive {
     return this.head.files.find((file) => file.part === part);
   }
 
-  /** Returns the hashes of `count` pieces of a file, with zeros behind its end. */
-  hashesOf(part: ArchivedFile["part"], first: number, count: number): Buffer {
-    const hashes = Buffer.alloc(count * hashBytes);
-    const { start, pieces } = this.#rangeOf(part);
-    if (first < pieces) this.#table.hashes(start + first, Math.min(count, pieces - first)).copy(hashes);
-    return hashes;
+  /** Returns the hash of a piece of a file; zeros for a hole, and behind its end. */
+  hashOf(part: ArchivedFile["part"], place: number): Buffer {
+    return this.#entryOf(part, place)?.sha256 ?? Buffer.alloc(hashBytes);
   }
 
   /** Returns the numbers of the pieces of a file that contain more than zeros, in order. */

@@ -4,10 +4,12 @@ import { existsSync } from "node:fs";
 import { stat } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { assert } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
 import type { ImageManifest } from "../machine/model/image-record.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { BackupKey } from "../system/backup-key.ts";
+import { pieceOf, type Section, SectionClient, type SectionRequest, type VolumePiece } from "../system/disk-section.ts";
 import type { HeldDisk } from "../transport/messages.generated.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { shareDone, type ProgressReport } from "../client/session/progress.ts";
@@ -188,34 +190,43 @@ class VmReader {
 
   async #copyDisk(writer: ArchiveWriter): Promise<void> {
     const base = this.#base;
+    const failure = (): UserError => brokenOff(this.#nameOf());
+    const client = new SectionClient((section) => this.#ask(section), { damaged: failure, brokenOff: failure });
     for (const { first, count, isRead } of sectionsOf(this.#held, base?.head ?? null)) {
       this.#showDisk(first);
       if (base !== null) writer.keepAll("disk", first, count, base);
       if (!isRead) continue;
-      await this.#copySection(writer, first, base?.hashesOf("disk", first, count) ?? Buffer.alloc(count * hashBytes));
-      if (this.#meter !== undefined) this.#meter.diskReadBytes += writer.dataPieces("disk", first, count) * pieceBytes;
+      for (let next = first; next < first + count;)
+        next = await this.#copySection(writer, client, writer.sectionAt("disk", next, first + count));
     }
+  }
+
+  async *#ask(section: SectionRequest): AsyncGenerator<VolumePiece> {
+    const { id, nodeId } = this.#held;
+    const pieces = this.#daemon.stream((asked, options) => asked.vm.readHeldDisk({ id, nodeId, ...section }, options));
+    for await (const piece of pieces) yield pieceOf(piece);
   }
 
   #showDisk(place: number): void {
     this.#progress.show(`reading the disk of ${this.#nameOf()}`, shareDone(place * pieceBytes, this.#held.bytes));
   }
 
-  async #copySection(writer: ArchiveWriter, first: number, known: Buffer): Promise<void> {
-    const { id, nodeId } = this.#held;
-    const count = known.length / hashBytes;
-    const section = { id, nodeId, first, hashes: known };
-    let isWhole = false;
-    for await (const piece of this.#daemon.stream((asked, options) => asked.vm.readHeldDisk(section, options))) {
-      const { kind, place, sha256, data } = piece;
+  /** Returns the piece before which the worker has ended the section. */
+  async #copySection(writer: ArchiveWriter, client: SectionClient, known: Section): Promise<number> {
+    const { first } = known;
+    const { until, hashes } = await client.fetch(known, async (piece) => {
+      if (piece.kind !== "chunk") return;
+      const { place, data } = piece;
+      const sha256 = Buffer.from(piece.sha256);
       // A daemon takes progress as a sign of life, and a slow target may need long for a section.
-      if (kind === "chunk") this.#showDisk(place);
-      if (kind === "chunk" && (place < first || place >= first + count)) throw brokenOff(this.#nameOf());
-      if (kind === "chunk" && data.length === 0) writer.keep("disk", place, sha256);
-      else if (kind === "chunk") await writer.add("disk", place, sha256, data);
-      isWhole ||= kind === "end" && sha256.equals(writer.sectionHash("disk", first, count));
-    }
-    if (!isWhole) throw brokenOff(this.#nameOf());
+      this.#showDisk(place);
+      if (data.length === 0) writer.keep("disk", place, sha256);
+      else await writer.add("disk", place, sha256, Buffer.from(data.buffer, data.byteOffset, data.length));
+    });
+    assert(writer.dataPieces("disk", first, until - first) === hashes.size, "the table has the pieces of the worker");
+    if (this.#meter !== undefined) this.#meter.diskReadBytes += hashes.size * pieceBytes;
+    this.#showDisk(until);
+    return until;
   }
 
   async #copyImageFile(writer: ArchiveWriter, file: ArchivedFile, image: ArchivedImage | null): Promise<void> {

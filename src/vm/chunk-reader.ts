@@ -1,12 +1,13 @@
 /**
- * Reads a volume sequentially, in chunks, and skips its holes. It bypasses the page cache if the file system supports
+ * Reads a volume sequentially, in chunks, and finds its holes. It bypasses the page cache if the file system supports
  * that: where holes cannot be found, reading them through the cache takes ten times as long.
  */
 
 import { constants } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 
-import { holesOfFile } from "../system/holes.ts";
+import { sectionChunks } from "../system/disk-section.ts";
+import { type Holes, holesOfFile } from "../system/holes.ts";
 
 export const chunkBytes = 1024 * 1024;
 /** The content of a hole. Nobody writes to it. */
@@ -28,12 +29,26 @@ function newBlock(): Buffer {
   return Buffer.from(new Memory({ initial: blockBytes / wasmPageBytes }).buffer, 0, blockBytes);
 }
 
-export class ChunkReader {
+/** Source of the chunks of a volume. */
+export interface ChunkSource {
+  /** Returns the chunk `place` of a volume with `total` bytes. The result is valid until the next call. */
+  read(place: number, total: number): Promise<Buffer>;
+  /** Returns the first chunk from `place` on that may contain data, or Infinity. Absent if no holes are known. */
+  readonly nextData?: (place: number) => Promise<number>;
+}
+
+/** All chunks before `until` that may contain data. */
+export interface DataList {
+  readonly places: readonly number[];
+  readonly until: number;
+}
+
+export class ChunkReader implements ChunkSource {
   readonly #path: string;
   readonly #block: Buffer;
   readonly #readBytes: number;
   #file: FileHandle;
-  readonly #holes = holesOfFile(() => this.#file);
+  readonly nextData = nextDataBy(holesOfFile(() => this.#file));
   #isDirect: boolean;
   /** Position of the block's content in the file; -1 if it is empty. */
   #position = -1;
@@ -60,13 +75,9 @@ export class ChunkReader {
     blocks.push(this.#block);
   }
 
-  /**
-   * Returns the chunk `index` of a volume with `total` bytes. If the file is shorter than the volume, the rest is
-   * zeros. The result is valid until the next call.
-   */
+  /** If the file is shorter than the volume, the rest is zeros. This never searches for holes. */
   async read(index: number, total: number): Promise<Buffer> {
     const position = index * chunkBytes;
-    if (await this.#holes.cover(position, chunkBytes)) return zeros.subarray(0, lengthOf(index, total));
     const start = position - (position % this.#readBytes);
     if (this.#position !== start) await this.#fill(start);
     return this.#block.subarray(position - start, position - start + lengthOf(index, total));
@@ -96,6 +107,28 @@ export class ChunkReader {
       return this.#readAt(position, offset);
     }
   }
+}
+
+export function nextDataBy(holes: Holes): (place: number) => Promise<number> {
+  return async (place) => Math.floor((await holes.nextData(place * chunkBytes)) / chunkBytes);
+}
+
+/** Returns the first chunk from `place` on that may contain data, or `until` if there is none before it. */
+export async function nextDataIn(source: ChunkSource, place: number, until: number): Promise<number> {
+  return Math.min(until, place < until ? ((await source.nextData?.(place)) ?? place) : place);
+}
+
+/** Lists the data of one section, which begins at `first`, and ends at `until` or earlier. */
+export async function listData(source: ChunkSource, first: number, until: number): Promise<DataList> {
+  const places: number[] = [];
+  let next = first;
+  while (places.length < sectionChunks) {
+    const place = await nextDataIn(source, next, until);
+    if (place === until) return { places, until };
+    places.push(place);
+    next = place + 1;
+  }
+  return { places, until: next };
 }
 
 export function lengthOf(index: number, total: number): number {

@@ -6,7 +6,7 @@
 import { open } from "node:fs/promises";
 
 import { writeAll } from "../system/write-all.ts";
-import { chunkBytes } from "./chunk-reader.ts";
+import { chunkBytes, nextDataIn } from "./chunk-reader.ts";
 import { isZero, readChunk } from "./volume-transfer.ts";
 import type { HeldVolume } from "./held-volume.ts";
 
@@ -48,7 +48,9 @@ async function copyData(
   const { bytes } = volume;
   await file.truncate(bytes);
   let unsyncedBytes = sectionBytes;
-  for (let index = 0; index * chunkBytes < bytes; index += 1) {
+  const chunks = Math.ceil(bytes / chunkBytes);
+  const next = (place: number): Promise<number> => nextDataIn(volume, place, chunks);
+  for (let index = await next(0); index < chunks; index = await next(index + 1)) {
     signal?.throwIfAborted();
     const data = await readChunk(volume, index, bytes);
     if (!isZero(data)) {
@@ -62,4 +64,5 @@ async function copyData(
     }
     onBytes(Math.min(bytes, (index + 1) * chunkBytes), bytes);
   }
+  onBytes(bytes, bytes);
 }

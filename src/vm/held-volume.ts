@@ -62,6 +62,7 @@ export async function holdStillVolume(path: string, isInUse: () => boolean): Pro
   return {
     bytes: Number(before.size),
     read: (place, total) => reader.read(place, total),
+    nextData: reader.nextData,
     async check() {
       // A resync may have failed halfway just before the hold. Its completion changes the time of the file.
       await completePatch(path);
@@ -98,6 +99,7 @@ export async function holdSharedVolume(path: string, atPoint: AtPoint): Promise<
     return {
       bytes: (await file.stat()).size,
       read: (place, total) => reader.read(place, total),
+      nextData: reader.nextData,
       check: () => Promise.resolve(),
       shareTo: (to) => shareFile(content, to),
       async release() {

@@ -10,18 +10,12 @@ import { dirname, join } from "node:path";
 
 import { UserError } from "../base/errors.ts";
 import { SerialQueue } from "../base/serial-queue.ts";
+import type { Chunk, Section } from "../system/disk-section.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 import { chunkBytes, ChunkReader } from "./chunk-reader.ts";
 import { chunkRecordBytes, clusterBytes, writeChunk, writeEmptyImage } from "./patch-files.ts";
 import { commitPatch, patchDirectory, patchFiles, removeDraft, requirePatchRoom } from "./volume-patch.ts";
-import {
-  type Chunk,
-  confirmSize,
-  fetchSection,
-  hashesOf,
-  type ReceiveOptions,
-  sectionChunks,
-} from "./volume-transfer.ts";
+import { confirmSize, hashSection, type ReceiveOptions, SectionFetcher } from "./volume-transfer.ts";
 
 /** Number of chunks after which the draft is synced, and the free space is checked. */
 const checkEveryChunks = 16;
@@ -88,17 +82,17 @@ export class PatchDraft {
     await confirmSize(ask, this.bytes);
     const count = Math.ceil(this.bytes / chunkBytes);
     const reader = await ChunkReader.open(this.#volume);
-    const hashSection = (first: number): Promise<Uint8Array> => {
-      const hashes = hashesOf(reader, first, Math.max(0, Math.min(sectionChunks, count - first)), this.bytes);
-      hashes.catch(() => undefined); // the loop reports it
-      return hashes;
+    const hashFrom = (first: number): Promise<Section> => {
+      const section = hashSection(reader, first, count, this.bytes);
+      section.catch(() => undefined); // the loop reports it
+      return section;
     };
-    let next = hashSection(0);
+    const fetcher = new SectionFetcher(ask, this.bytes);
+    let next = hashFrom(0);
     try {
-      for (let first = 0; first < count; first += sectionChunks) {
-        const hashes = await next;
-        next = hashSection(first + sectionChunks);
-        await fetchSection(ask, this.bytes, { first, hashes }, (chunk) => this.#store(chunk));
+      for (let known = await next; known.first < count; known = await next) {
+        next = hashFrom(known.until);
+        await fetcher.fetch(known, (chunk) => this.#store(chunk));
       }
     } finally {
       await next.catch(() => undefined);

@@ -4,7 +4,7 @@ import { execFile } from "node:child_process";
 import { open } from "node:fs/promises";
 import { promisify } from "node:util";
 
-import { Holes, seekHoles } from "../system/holes.ts";
+import { isHoleOfFile } from "../system/holes.ts";
 import { gapsOf, type Relocation, relocationsOf, type Volume } from "../machine/model/volume-layout.ts";
 import type { BlockDevice } from "./block-device.ts";
 import { isZero } from "./volume-transfer.ts";
@@ -40,12 +40,18 @@ export async function copyRange(
   const holes = source.holes();
   const targetHoles = target.holes();
   let unsyncedBytes = 0;
+  // The target has data where an attempt that was interrupted has written something.
+  const nextWritten = async (mib: number): Promise<number> => {
+    const at = (toMib + mib) * mebibyte < size ? await targetHoles.nextData((toMib + mib) * mebibyte) : Infinity;
+    return at < size ? Math.floor(at / mebibyte) - toMib : Infinity;
+  };
   for (let mib = 0; mib < diskMib; mib += 1) {
+    const written = await nextWritten(mib);
+    mib = Math.min(written, Math.floor((await holes.nextData((fromMib + mib) * mebibyte)) / mebibyte) - fromMib);
+    if (mib >= diskMib) break;
     const from = (fromMib + mib) * mebibyte;
     const at = (toMib + mib) * mebibyte;
-    // Leave holes, unless an attempt that was interrupted has written something there.
-    const isEmpty = at >= size || (await targetHoles.cover(at, mebibyte));
-    if (isEmpty && (await holes.cover(from, mebibyte))) continue;
+    const isEmpty = mib < written;
     const bytesRead = await source.read(buffer, from);
     if (bytesRead === 0 || (isEmpty && isZero(buffer.subarray(0, bytesRead)))) continue;
     await target.write(buffer.subarray(0, bytesRead), at);
@@ -67,7 +73,7 @@ export async function freeGaps(
 ): Promise<void> {
   for (const { offsetMib, diskMib } of gapsOf(volume)) {
     const file = await open(path, "r");
-    const isFree = new Holes((from) => seekHoles(file, from)).cover(offsetMib * mebibyte, diskMib * mebibyte);
+    const isFree = isHoleOfFile(file, offsetMib * mebibyte, diskMib * mebibyte);
     if (await isFree.finally(() => file.close())) continue;
     await beforeChange();
     const range = ["--offset", `${offsetMib}MiB`, "--length", `${diskMib}MiB`];

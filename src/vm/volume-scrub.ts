@@ -7,9 +7,10 @@ import { stat } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../base/errors.ts";
-import { chunkBytes } from "./chunk-reader.ts";
+import { sectionChunks, slotOf } from "../system/disk-section.ts";
+import { chunkBytes, type DataList } from "./chunk-reader.ts";
 import type { VmLink } from "./driver.ts";
-import { hashesAt, isEqual, slotOf } from "./volume-transfer.ts";
+import { hashesAt, isEqual, listDataAt } from "./volume-transfer.ts";
 
 /** Chunks in one request: while the guest runs, and while it stands still. */
 export const scrubChunks = { running: 64, still: 4 } as const;
@@ -22,6 +23,8 @@ export interface Scrub {
   readonly link: Pick<VmLink, "amongDisks" | "whileStill">;
   /** Returns the hashes of these chunks of the copy. With `isUrgent`, the guest waits for the answer. */
   readonly hashesOfCopy: (places: readonly number[], isUrgent: boolean) => Promise<Uint8Array>;
+  /** Lists the data of the copy from chunk `first` on. A worker of an earlier release answers with `until` 0. */
+  readonly dataOfCopy: (first: number) => Promise<DataList>;
   readonly signal: AbortSignal;
   /** The chunk at which an earlier scrub has stopped. */
   readonly first: number;
@@ -36,20 +39,43 @@ class OwnFileError extends Error {}
 /** Returns the number of the first chunk that is damaged in one of the files, or null. Reads half of the time. */
 export async function findDamage(scrub: Scrub): Promise<number | null> {
   const chunks = Math.ceil((await stat(scrub.path)).size / chunkBytes);
-  for (let first = scrub.first; first < chunks; first += scrubChunks.running) {
-    const beganMs = performance.now();
-    const places = Array.from({ length: Math.min(scrubChunks.running, chunks - first) }, (_, slot) => first + slot);
-    try {
-      const damaged = await damageAmong(scrub, await differing(scrub, places, false));
+  for (let first = scrub.first; first < chunks;) {
+    const { places, until } = await dataOfBoth(scrub, first, chunks);
+    for (let at = 0; first < until; at += scrubChunks.running) {
+      const beganMs = performance.now();
+      const damaged = await compare(scrub, places.slice(at, at + scrubChunks.running));
       if (damaged !== null) return damaged;
-    } catch (error) {
-      if (!(error instanceof OwnFileError)) throw error;
-      await scrub.onUnreadable(error);
+      first = places[at + scrubChunks.running] ?? until;
+      await scrub.onProgress(first);
+      await delay(performance.now() - beganMs, undefined, { signal: scrub.signal });
     }
-    await scrub.onProgress(first + places.length);
-    await delay(performance.now() - beganMs, undefined, { signal: scrub.signal });
   }
   return null;
+}
+
+/** Lists the next chunks that are not holes in both files. Without both lists, it lists every chunk. */
+async function dataOfBoth(scrub: Scrub, first: number, chunks: number): Promise<DataList> {
+  const other = await scrub.dataOfCopy(first);
+  // If the own file cannot be read, the comparison reports that.
+  const own = other.until > first ? await listDataAt(scrub.path, first).catch(() => null) : null;
+  if (own === null || own.until <= first) {
+    const count = Math.min(sectionChunks, chunks - first);
+    return { places: Array.from({ length: count }, (_, slot) => first + slot), until: first + count };
+  }
+  const until = Math.min(own.until, other.until);
+  const places = [...new Set([...own.places, ...other.places])].filter((place) => place < until);
+  return { places: places.sort((one, two) => one - two), until };
+}
+
+async function compare(scrub: Scrub, places: readonly number[]): Promise<number | null> {
+  if (places.length === 0) return null;
+  try {
+    return await damageAmong(scrub, await differing(scrub, places, false));
+  } catch (error) {
+    if (!(error instanceof OwnFileError)) throw error;
+    await scrub.onUnreadable(error);
+    return null;
+  }
 }
 
 async function damageAmong(scrub: Scrub, suspects: readonly number[]): Promise<number | null> {

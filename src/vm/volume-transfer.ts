@@ -1,7 +1,6 @@
 /**
- * Copies a volume from one worker to another, in chunks of 1 MiB. For each section of the volume, the receiver sends
- * the hashes of the chunks that it has, and the sender answers with the chunks that differ. So an interrupted copy can
- * be resumed, and if the receiver has an older copy, only the changes are sent.
+ * Copies a volume from one worker to another, by sections (`system/disk-section.ts`). So an interrupted copy can be
+ * resumed, and if the receiver has an older copy, only the changes are sent.
  *
  *     disk.raw.part    the incomplete copy; no VM starts from it
  *     disk.raw         the complete copy: verified, synced, then renamed
@@ -14,35 +13,45 @@ import { dirname } from "node:path";
 
 import { returnMemory, takeMemory } from "../base/chunk-memory.ts";
 import { UserError } from "../base/errors.ts";
+import {
+  type AskSection,
+  asksForSize,
+  type Chunk,
+  endOf,
+  hashBytes,
+  holeHash,
+  isHole,
+  isSparse,
+  partOf,
+  placesOf,
+  type Section,
+  sectionChunks,
+  SectionClient,
+  sectionIn,
+  type SectionRequest,
+  setHash,
+  sizeRequest,
+  type VolumePiece,
+} from "../system/disk-section.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 import { writeAll } from "../system/write-all.ts";
-import { chunkBytes, ChunkReader, lengthOf, zeros } from "./chunk-reader.ts";
+import {
+  chunkBytes,
+  ChunkReader,
+  type ChunkSource,
+  type DataList,
+  lengthOf,
+  listData,
+  nextDataIn,
+  zeros,
+} from "./chunk-reader.ts";
 
-export const hashBytes = 32;
-/** Number of chunks in a section. It limits the hashes that both sides keep in memory. */
-export const sectionChunks = 256;
+export type { ChunkSource, SectionRequest, VolumePiece };
+
 /** Amount of data after which a copy is synced. */
 const syncEveryBytes = 64 * chunkBytes;
 /** Disk space that a copy must leave free, because the log needs it. */
 export const sparedBytes = 64 * 1024 * 1024;
-
-/**
- * Request for the chunks of a section, which begins with chunk `first`. `hashes` contains the hashes of the receiver's
- * chunks one after another; a hash of zeros stands for a hole.
- */
-export interface SectionRequest {
-  readonly first: number;
-  readonly hashes: Uint8Array;
-}
-
-/** Part of the answer to a `SectionRequest`. */
-export type VolumePiece =
-  /** Always the first part. */
-  | { readonly kind: "size"; readonly bytes: number }
-  /** A chunk that differs. `data` is empty if the chunk contains only zeros. */
-  | { readonly kind: "chunk"; readonly place: number; readonly sha256: Uint8Array; readonly data: Uint8Array }
-  /** Always the last part. `sha256` is the hash of the hashes of all chunks in the section. */
-  | { readonly kind: "end"; readonly sha256: Uint8Array };
 
 export interface VolumeProgress {
   readonly bytes: number;
@@ -56,7 +65,7 @@ export async function* readSection(path: string, request: SectionRequest): Async
   // The data must be durable here as well; otherwise a power failure could make the two copies differ.
   await syncVolume(path);
   const { size } = await stat(path);
-  if (request.hashes.length === 0) return yield { kind: "size", bytes: size };
+  if (asksForSize(request)) return yield { kind: "size", bytes: size };
   const reader = await ChunkReader.open(path);
   try {
     yield* sectionOf(reader, size, request);
@@ -79,9 +88,6 @@ export async function syncVolume(path: string): Promise<void> {
   }
 }
 
-/** Source of the chunks of a volume. The result of `read` is valid until the next call. */
-export type ChunkSource = Pick<ChunkReader, "read">;
-
 /** Reads a chunk. If the volume cannot be read, the error says where it is damaged. */
 export async function readChunk(source: ChunkSource, index: number, size: number): Promise<Buffer> {
   try {
@@ -95,27 +101,38 @@ export async function readChunk(source: ChunkSource, index: number, size: number
 export async function* sectionOf(
   source: ChunkSource,
   size: number,
-  { first, hashes }: SectionRequest,
+  request: SectionRequest,
 ): AsyncGenerator<VolumePiece> {
   yield { kind: "size", bytes: size };
-  if (hashes.length === 0) return;
-  const own = new Uint8Array(hashes.length);
-  for await (const chunk of hashedChunks(source, size, first, hashes.length / hashBytes)) {
-    const slot = chunk.place - first;
-    own.set(chunk.sha256, slot * hashBytes);
-    if (isEqual(chunk.sha256, slotOf(hashes, slot))) returnMemory(chunk.data);
+  if (asksForSize(request)) return;
+  const asked = sectionIn(request);
+  const most = isSparse(request) ? sectionChunks : Infinity;
+  const hashes = new Map<number, Uint8Array>();
+  let { until } = asked;
+  let count = 0;
+  for await (const chunk of hashedChunks(source, size, asked, most)) {
+    const { place, sha256, data } = chunk;
+    setHash(hashes, place, sha256);
+    if (++count === most) until = place + 1;
+    if (isEqual(sha256, asked.hashes.get(place) ?? holeHash)) returnMemory(data);
     else yield chunk;
   }
-  yield { kind: "end", sha256: await digest(own) };
+  yield endOf(request, { first: asked.first, until, hashes });
 }
 
-export type Chunk = Extract<VolumePiece, { kind: "chunk" }>;
-
-/** Reads and hashes chunks. While one is hashed, the next one is read. */
-async function* hashedChunks(source: ChunkSource, size: number, first: number, count: number): AsyncGenerator<Chunk> {
+/** Hashes the first `most` chunks that either side has. While one is hashed, the next one is read. */
+async function* hashedChunks(source: ChunkSource, size: number, asked: Section, most: number): AsyncGenerator<Chunk> {
+  const listed = placesOf(asked).toReversed();
+  const end = Math.min(asked.until, Math.ceil(size / chunkBytes));
   let before: Promise<Chunk> | undefined;
-  for (let place = first; place < first + count; place += 1) {
-    const read = await readChunk(source, place, size);
+  for (let next = asked.first, count = 0; count < most; count += 1) {
+    const found = await nextDataIn(source, next, end);
+    const own = found < end ? found : Infinity;
+    const place = Math.min(own, listed.at(-1) ?? Infinity);
+    if (place === Infinity) break;
+    if (place === listed.at(-1)) listed.pop();
+    next = place + 1;
+    const read = place === own ? await readChunk(source, place, size) : zeros;
     // What was read is valid until the next call.
     const data = isZero(read) ? noBytes : copyOf(read);
     const chunk = hashOf(data).then((sha256): Chunk => ({ kind: "chunk", place, sha256, data }));
@@ -138,7 +155,7 @@ export interface ReceiveOptions {
   readonly older?: string;
   /** Puts the complete and durable copy at `path`. Default: a rename. */
   readonly place?: (file: string) => Promise<void>;
-  readonly ask: (request: SectionRequest) => AsyncIterable<VolumePiece>;
+  readonly ask: AskSection;
   readonly onProgress?: ((progress: VolumeProgress) => void) | undefined;
   /** How a user can use another worker if this one cannot store the volume. Default: move the VM. */
   readonly other?: string;
@@ -215,12 +232,9 @@ class IncompleteCopy {
     const { size } = await this.#file.stat();
     if (size !== this.#total) await this.#file.truncate(this.#total);
     const chunks = Math.ceil(this.#total / chunkBytes);
-    for (let first = 0; first < chunks; first += sectionChunks) {
-      await this.#checkRoom();
-      await this.#receiveSection(first, Math.min(sectionChunks, chunks - first), first * chunkBytes >= size);
-      this.#done = Math.min(chunks, first + sectionChunks);
-      this.#options.onProgress?.(this.progress);
-    }
+    const fetcher = new SectionFetcher(this.#options.ask, this.#total);
+    await this.#checkRoom();
+    while (this.#done < chunks) await this.#receiveSection(fetcher, chunks, size === 0);
     await this.#syncing;
     await this.#file.sync();
     await confirmSize(this.#options.ask, this.#total);
@@ -231,38 +245,41 @@ class IncompleteCopy {
     return { bytes: Math.min(this.#total, this.#done * chunkBytes), total: this.#total, sent: this.#sent };
   }
 
-  /** Receives a section. `isNew` is true if no earlier attempt has received a part of it. */
-  async #receiveSection(first: number, count: number, isNew: boolean): Promise<void> {
-    const here = isNew ? new Uint8Array(count * hashBytes) : await hashesOf(this.#part, first, count, this.#total);
-    const known = await this.#withOlder(here, first, count);
-    const wanted = await fetchSection(this.#options.ask, this.#total, { first, hashes: known }, (chunk) =>
-      this.#store(chunk, slotOf(here, chunk.place - first)),
-    );
-    await this.#copyFromOlder(here, wanted, first, count);
+  /** Receives the next section. `isNew` is true if no earlier attempt has received anything. */
+  async #receiveSection(fetcher: SectionFetcher, chunks: number, isNew: boolean): Promise<void> {
+    const first = this.#done;
+    const received = isNew ? { places: [], until: chunks } : await listData(this.#part, first, chunks);
+    const older = await this.#hashOlder(first, received.until);
+    const { until } = older;
+    const places = received.places.filter((place) => place < until);
+    const here = await hashChunks(this.#part, places, this.#total);
+    const known = { first, until, hashes: new Map([...older.hashes, ...here]) };
+    const store = (chunk: Chunk): Promise<void> => this.#store(chunk, here);
+    await fetcher.fetch(known, store, async (wanted) => {
+      await this.#copyFromOlder(wanted, here);
+      await this.#checkRoom();
+      this.#done = wanted.until;
+      this.#options.onProgress?.(this.progress);
+    });
   }
 
-  /** Returns the hashes of the received chunks, and those of the older copy for the other chunks. */
-  async #withOlder(here: Uint8Array, first: number, count: number): Promise<Uint8Array> {
-    if (this.#older === null) return here;
-    const older = await hashesOf(this.#older, first, count, this.#total).catch(() => null);
+  /** Returns the next section of the older copy. */
+  async #hashOlder(first: number, until: number): Promise<Section> {
+    const older = this.#older && (await hashSection(this.#older, first, until, this.#total).catch(() => null));
+    if (older !== null) return older;
     // The source has all that an unreadable older copy had.
-    if (older === null) {
-      await this.#older.close();
-      this.#older = null;
-      return here;
-    }
-    for (let slot = 0; slot < count; slot += 1)
-      if (!isHole(slotOf(here, slot))) older.set(slotOf(here, slot), slot * hashBytes);
-    return older;
+    await this.#older?.close();
+    this.#older = null;
+    return { first, until, hashes: new Map() };
   }
 
-  /** Writes a chunk. `before`: hash of the chunk that the file has; it is replaced. */
-  async #store({ place, sha256, data }: Chunk, before: Uint8Array): Promise<void> {
+  /** Writes a chunk. `here` has the hashes of the file, and gets that of this chunk. */
+  async #store({ place, sha256, data }: Chunk, here: Map<number, Uint8Array>): Promise<void> {
     const chunk = data.length === 0 ? zeros.subarray(0, lengthOf(place, this.#total)) : data;
     this.#sent += data.length;
     // Leave holes as they are, so that they need no disk space.
-    if (!isHole(sha256) || !isHole(before)) await this.#write(chunk, place);
-    before.set(sha256);
+    if (!isHole(sha256) || here.has(place)) await this.#write(chunk, place);
+    setHash(here, place, sha256);
   }
 
   /**
@@ -280,14 +297,13 @@ class IncompleteCopy {
   }
 
   /** Copies the chunks that the sender has omitted because the older copy contains them. */
-  async #copyFromOlder(here: Uint8Array, wanted: Uint8Array, first: number, count: number): Promise<void> {
+  async #copyFromOlder(wanted: Section, here: Section["hashes"]): Promise<void> {
     if (this.#older === null) return;
-    for (let slot = 0; slot < count; slot += 1) {
-      const sha256 = slotOf(wanted, slot);
-      if (isEqual(sha256, slotOf(here, slot))) continue;
-      const chunk = await this.#older.read(first + slot, this.#total);
-      if (!isEqual(sha256, await hashOf(chunk))) throw damaged(first + slot);
-      await this.#write(chunk, first + slot);
+    for (const [place, sha256] of wanted.hashes) {
+      if (isEqual(sha256, here.get(place) ?? holeHash)) continue;
+      const chunk = await this.#older.read(place, this.#total);
+      if (!isEqual(sha256, await hashOf(chunk))) throw damaged(place);
+      await this.#write(chunk, place);
     }
   }
 
@@ -298,7 +314,7 @@ class IncompleteCopy {
 }
 
 export async function askSize(ask: ReceiveOptions["ask"]): Promise<number> {
-  for await (const piece of ask({ first: 0, hashes: noBytes })) if (piece.kind === "size") return piece.bytes;
+  for await (const piece of ask(sizeRequest)) if (piece.kind === "size") return piece.bytes;
   throw brokenOff();
 }
 
@@ -310,46 +326,50 @@ export async function confirmSize(ask: ReceiveOptions["ask"], total: number): Pr
   if ((await askSize(ask)) !== total) throw sizeChanged();
 }
 
-/**
- * Fetches and verifies the chunks of a section that differ, and calls `store` with each; two calls may overlap. Returns
- * the hashes of the sender's chunks.
- */
-export async function fetchSection(
-  ask: ReceiveOptions["ask"],
-  total: number,
-  { first, hashes }: SectionRequest,
-  store: (chunk: Chunk) => Promise<void>,
-): Promise<Uint8Array> {
-  const wanted = Uint8Array.from(hashes);
-  const verifyAndStore = async (chunk: Chunk): Promise<void> => {
-    const { place, sha256, data } = chunk;
-    const hasLength = data.length === 0 || data.length === lengthOf(place, total);
-    if (!hasLength || !isEqual(sha256, await hashOf(data))) throw damaged(place);
-    await store(chunk);
-    returnMemory(data);
-  };
-  const storing = new Pair();
-  let isWhole = false;
-  try {
-    for await (const piece of ask({ first, hashes })) {
-      if (piece.kind === "size" && piece.bytes !== total) throw sizeChanged();
-      if (piece.kind === "chunk") {
-        const slot = piece.place - first;
-        if (slot < 0 || slot >= hashes.length / hashBytes) throw damaged(piece.place);
-        // Once the chunk is stored, the memory of the piece is used again.
-        wanted.set(piece.sha256, slot * hashBytes);
-        await storing.add(verifyAndStore(piece));
-      }
-      if (piece.kind === "end") {
-        if (!isEqual(piece.sha256, await digest(wanted))) throw damaged(first);
-        isWhole = true;
-      }
-    }
-  } finally {
-    await storing.settled();
+/** Fetches and verifies the chunks of a volume with `total` bytes. */
+export class SectionFetcher {
+  readonly #client: SectionClient;
+  readonly #total: number;
+
+  constructor(ask: AskSection, total: number) {
+    this.#client = new SectionClient(ask, { damaged, brokenOff });
+    this.#total = total;
   }
-  if (!isWhole) throw brokenOff();
-  return wanted;
+
+  /**
+   * Calls `store` with each chunk that differs from `known`; two calls may overlap. After each request, it calls
+   * `onStored` with the sender's section for that part.
+   */
+  async fetch(
+    known: Section,
+    store: (chunk: Chunk) => Promise<void>,
+    onStored: (wanted: Section) => Promise<void> | void = () => undefined,
+  ): Promise<void> {
+    for (let { first } = known; first < known.until;) {
+      const wanted = await this.#fetchPart(partOf(known, first, known.until), store);
+      await onStored(wanted);
+      first = wanted.until;
+    }
+  }
+
+  async #fetchPart(known: Section, store: (chunk: Chunk) => Promise<void>): Promise<Section> {
+    const verifyAndStore = async (chunk: Chunk): Promise<void> => {
+      const { place, sha256, data } = chunk;
+      const hasLength = data.length === 0 || data.length === lengthOf(place, this.#total);
+      if (!hasLength || !isEqual(sha256, await hashOf(data))) throw damaged(place);
+      await store(chunk);
+      returnMemory(data);
+    };
+    const storing = new Pair();
+    try {
+      return await this.#client.fetch(known, async (piece) => {
+        if (piece.kind === "size" && piece.bytes !== this.#total) throw sizeChanged();
+        if (piece.kind === "chunk") await storing.add(verifyAndStore(piece));
+      });
+    } finally {
+      await storing.settled();
+    }
+  }
 }
 
 /** Runs two tasks at a time: a chunk is verified while the one before is written. */
@@ -393,10 +413,26 @@ export async function hashesAt(path: string, places: readonly number[]): Promise
   }
 }
 
-export async function hashesOf(reader: ChunkReader, first: number, count: number, total: number): Promise<Uint8Array> {
-  const hashes = new Uint8Array(count * hashBytes);
-  for (let slot = 0; slot < count; slot += 1)
-    hashes.set(await hashOf(await reader.read(first + slot, total)), slot * hashBytes);
+/** Lists the data of the section of a file that begins at `first`. */
+export async function listDataAt(path: string, first: number): Promise<DataList> {
+  const { size } = await stat(path);
+  const reader = await ChunkReader.open(path);
+  return listData(reader, first, Math.ceil(size / chunkBytes)).finally(() => reader.close());
+}
+
+/** Returns the section that begins at `first`, and ends at `until` or earlier. */
+export async function hashSection(source: ChunkSource, first: number, until: number, total: number): Promise<Section> {
+  const data = await listData(source, first, until);
+  return { first, until: data.until, hashes: await hashChunks(source, data.places, total) };
+}
+
+async function hashChunks(
+  source: ChunkSource,
+  places: readonly number[],
+  total: number,
+): Promise<Map<number, Uint8Array>> {
+  const hashes = new Map<number, Uint8Array>();
+  for (const place of places) setHash(hashes, place, await hashOf(await source.read(place, total)));
   return hashes;
 }
 
@@ -414,16 +450,8 @@ async function digest(bytes: Uint8Array): Promise<Uint8Array> {
   return new Uint8Array(await webcrypto.subtle.digest("SHA-256", bytes));
 }
 
-export function slotOf(hashes: Uint8Array, slot: number): Uint8Array {
-  return hashes.subarray(slot * hashBytes, (slot + 1) * hashBytes);
-}
-
 export function isEqual(one: Uint8Array, other: Uint8Array): boolean {
   return Buffer.compare(one, other) === 0;
-}
-
-export function isHole(sha256: Uint8Array): boolean {
-  return isEqual(sha256, zeros.subarray(0, hashBytes));
 }
 
 function damaged(index: number): UserError {

@@ -505,6 +505,9 @@ export const causeTraceLevel = 7;
 /** From this level on, events have the origin of their request and the uuid of their VM, and elections have a time. */
 export const historyLevel = 7;
 
+/** From this level on, all workers skip holes when they send a disk (`system/disk-section.ts`). */
+export const sparseSectionLevel = 8;
+
 /** From this level on, requests that a daemon refuses for lack of rights are events (`refused-access.ts`). */
 export const refusalLevel = 8;
 

@@ -524,7 +524,7 @@ export { certifyWebAuthority, certifyWebServer } from "../../transport/tls/web-c
 export { createSealKey, seal, unseal } from "../../transport/tls/sealed-key.ts";
 export { bridgeObstacle } from "../../vm/network/bridge-firewall.ts";
 export { findDamage, scrubChunks } from "../../vm/volume-scrub.ts";
-export { isFileError, syncVolume, unwritable } from "../../vm/volume-transfer.ts";
+export { isFileError, listDataAt, syncVolume, unwritable } from "../../vm/volume-transfer.ts";
 export { presentBoot } from "../../vm/present-boot.ts";
 export { isUuid } from "../../vm/vm-name.ts";
 export { isSameSnapshot, type SnapshotSource, type VolumeSnapshot } from "../../vm/volume-snapshots.ts";

@@ -7,13 +7,13 @@ import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../base/errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
 import { isGivenUp } from "../../machine/decisions/damage.ts";
-import { levelOf, resyncLevel } from "../../machine/model/level.ts";
+import { levelOf, resyncLevel, sparseSectionLevel } from "../../machine/model/level.ts";
 import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { ReceiveOptions, SectionRequest } from "../../vm/volume-transfer.ts";
 import { joinedVm, mayFill, mayReopen } from "../../worker/vms/second-copy.ts";
-import { dropRestingMarks, isFileError, scrubChunks, unwritable } from "../host/concrete.ts";
+import { dropRestingMarks, isFileError, listDataAt, scrubChunks, unwritable } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms } from "./local-vms.ts";
 import { whileAdvancing } from "./progress-limit.ts";
@@ -64,6 +64,10 @@ export class CopyKeeper {
     if (step === "check") return server.check(request.link).then(() => ({}));
     if (step === "sync") return server.sync(request.link).then(() => ({}));
     if (step === "break") return server.breakLink(request.link).then(() => ({}));
+    if (step === "hash" && request.listsData) {
+      const { places, until } = await listDataAt(runs.volumeOf(runs.of(uuid)), request.first);
+      return { dataPlaces: places, dataUntil: until };
+    }
     if (step === "hash" && request.places.length <= scrubChunks.running)
       return { hashes: Buffer.from(await this.#hashes(request)) };
     await dropRestingMarks(runs.of(uuid)); // the other steps may write the file
@@ -117,7 +121,8 @@ export class CopyKeeper {
     const patch = this.#mayPatch(request) ? await this.#withRoom(request, () => server.startPatch(order)) : null;
     if (patch === "compare") return { needsComparison: true };
     const isPatch = patch !== null;
-    const target = patch ?? (await this.#withRoom(request, () => server.start(order, over)));
+    const fetchData = levelOf(this.#options.machine()) >= sparseSectionLevel ? fetch : undefined;
+    const target = patch ?? (await this.#withRoom(request, () => server.start({ ...order, fetchData }, over)));
     const from = target.base === "" ? "nothing" : isNew ? "comparison" : isPatch ? "changes" : "duplicate";
     log.info("a second copy is being filled", { uuid, from, into: isPatch ? "patch" : "new file" });
     return { link, ...target, isPatch };
@@ -192,7 +197,7 @@ export class CopyKeeper {
   /** Asks the owner for the chunks of a section that differ. */
   async *#fetch(
     { uuid, owner, since }: LinkCopyRequest,
-    { first, hashes }: SectionRequest,
+    section: SectionRequest,
     signal: AbortSignal,
     onPiece: () => void,
   ) {
@@ -200,7 +205,7 @@ export class CopyKeeper {
     const peer = this.#options.dialNode(owner, hangMs);
     if (peer === null) throw this.#refusal();
     try {
-      const asked = { name, uuid, move: since, forSecondCopy: true, first, hashes: Buffer.from(hashes) };
+      const asked = { name, uuid, move: since, forSecondCopy: true, ...section };
       for await (const piece of volumePieces(peer.vm.readDisk(asked), signal)) {
         onPiece();
         yield piece;

@@ -207,7 +207,8 @@ export class HeldVolumes {
   }
 
   /** Sends the chunks of a section that differ from those of the caller. */
-  async *read({ id, first, hashes }: HeldDiskRequest): AsyncGenerator<Init<VmDiskPiece>> {
+  async *read(request: HeldDiskRequest): AsyncGenerator<Init<VmDiskPiece>> {
+    const { id } = request;
     const held = this.#held.get(id);
     if (held === undefined)
       throw new UserError("CONFLICT", `the hold on the disk has ended${this.#cancelled.has(id) ? leavingText : ""}`, {
@@ -216,7 +217,7 @@ export class HeldVolumes {
       });
     const end = await takeTurn(held);
     try {
-      for await (const piece of sectionOf(held.volume, held.volume.bytes, { first, hashes })) {
+      for await (const piece of sectionOf(held.volume, held.volume.bytes, request)) {
         if (piece.kind === "end") await held.volume.check();
         yield piece;
       }

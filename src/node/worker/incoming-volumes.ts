@@ -101,8 +101,7 @@ export class IncomingVolumes {
     const source = dialNode(nodeId, dialMs);
     if (source === null) throw new UserError("UNREACHABLE", `the address of node ${nodeId} is not known`);
     const fetching: NewVolume["fetching"] = {
-      ask: ({ first, hashes }) =>
-        volumePieces(source.vm.readHeldDisk({ id, nodeId, first, hashes: Buffer.from(hashes) }), signal),
+      ask: (section) => volumePieces(source.vm.readHeldDisk({ id, nodeId, ...section }), signal),
       onProgress: (progress) => onBytes(progress.bytes),
     };
     try {

@@ -4,6 +4,8 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError, withAdvice } from "../../base/errors.ts";
 import type { Connection } from "../../transport/client.ts";
+import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages.generated.ts";
+import type { Init } from "../../transport/wire.ts";
 import type { VmLink } from "../../vm/driver.ts";
 import { findDamage, noteScrubProgress, readScrubProgress, wallClock } from "../host/concrete.ts";
 import type { DiskChecks } from "./disk-checks.ts";
@@ -66,10 +68,10 @@ async function scrub(options: Options, disks: DiskChecks, copy: LinkedCopy, sign
   const dir = runs.of(uuid);
   let failure: string | null = null;
   let isReadable = true;
-  const hashesOfCopy = async (places: readonly number[], isUrgent: boolean): Promise<Uint8Array> => {
+  const askCopy = async (request: Init<LinkCopyRequest>, isUrgent = false): Promise<LinkCopyResponse> => {
     try {
-      const request = { step: "hash", uuid, link: name, places: [...places] };
-      return (await peer.vm.linkCopy(request, isUrgent ? { timeoutMs: stillMs } : {})).hashes;
+      const step = { step: "hash", uuid, link: name, ...request };
+      return await peer.vm.linkCopy(step, isUrgent ? { timeoutMs: stillMs } : {});
     } catch (error) {
       failure = failureOfCopy(error);
       throw error;
@@ -83,7 +85,11 @@ async function scrub(options: Options, disks: DiskChecks, copy: LinkedCopy, sign
     const place = await findDamage({
       path: runs.volumeOf(dir),
       link,
-      hashesOfCopy,
+      hashesOfCopy: async (places, isUrgent) => (await askCopy({ places }, isUrgent)).hashes,
+      async dataOfCopy(first) {
+        const { dataPlaces: places, dataUntil: until } = await askCopy({ listsData: true, first });
+        return { places, until };
+      },
       signal,
       first: readScrubProgress(dir).nextMib,
       onProgress: (nextMib) => noteScrubProgress(dir, { nextMib }),

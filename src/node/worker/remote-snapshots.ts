@@ -41,10 +41,9 @@ export class RemoteSnapshots {
         bytes,
         usedBytes,
         description,
-        async *ask({ first, hashes }) {
+        async *ask(section) {
           signal.throwIfAborted();
-          const request = { uuid, snapshot, createdMs, first, hashes: Buffer.from(hashes) };
-          yield* volumePieces(vm.readLocalSnapshot(request), signal);
+          yield* volumePieces(vm.readLocalSnapshot({ uuid, snapshot, createdMs, ...section }), signal);
         },
       }),
     );

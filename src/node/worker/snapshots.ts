@@ -10,6 +10,7 @@ import { layoutOf } from "../../machine/model/snapshot-layout.ts";
 import type { Volume } from "../../machine/model/volume-layout.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import { sharedVolumeOf } from "../../machine/state/shared-volumes.ts";
+import type { SectionRequest } from "../../system/disk-section.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
 import type { ArrivedVolume, Replacement, VolumeStore } from "../../vm/volume-store.ts";
 import { FileVolume, snapshotFiles, volumeOf } from "../host/concrete.ts";
@@ -155,12 +156,7 @@ export class Snapshots {
   }
 
   /** Sends a section of a snapshot to another worker. */
-  read(
-    uuid: string,
-    name: string,
-    createdMs: number,
-    section: { first: number; hashes: Uint8Array },
-  ): AsyncGenerator<VolumePiece> {
+  read(uuid: string, name: string, createdMs: number, section: SectionRequest): AsyncGenerator<VolumePiece> {
     return snapshotFiles.read(this.#runs.of(uuid), name, createdMs, section);
   }
 

@@ -1,7 +1,7 @@
 /** The chunks of a volume that another worker sends. */
 
+import { pieceOf, type VolumePiece } from "../../system/disk-section.ts";
 import type { VmDiskPiece } from "../../transport/messages.generated.ts";
-import type { VolumePiece } from "../host/concrete.ts";
 import { withSilenceLimit } from "../requests/silence-limit.ts";
 
 /**
@@ -16,10 +16,4 @@ export async function* volumePieces(
   signal: AbortSignal,
 ): AsyncGenerator<VolumePiece> {
   for await (const piece of withSilenceLimit(answer, silenceMs, signal)) yield pieceOf(piece);
-}
-
-function pieceOf({ kind, bytes, place, sha256, data }: VmDiskPiece): VolumePiece {
-  if (kind === "size") return { kind, bytes };
-  if (kind === "chunk") return { kind, place, sha256, data };
-  return { kind: "end", sha256 };
 }

@@ -15,7 +15,7 @@ import {
   syncVolume,
   volumeFiles,
 } from "../host/concrete.ts";
-import type { SectionRequest, VolumePiece } from "../../vm/volume-transfer.ts";
+import { asksForSize, type SectionRequest, type VolumePiece } from "../../system/disk-section.ts";
 import { volumePieces } from "./volume-pieces.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms } from "./local-vms.ts";
@@ -81,10 +81,9 @@ export class VolumeTransfers {
       reached.bytes = Math.max(reached.bytes, progress.bytes);
       this.show(uuid, progress);
     };
-    const ask = async function* (section: Pick<VmDiskRequest, "first"> & { readonly hashes: Uint8Array }) {
+    const ask = async function* (section: SectionRequest) {
       signal.throwIfAborted();
-      const request = { name, uuid, move, first: section.first, hashes: Buffer.from(section.hashes) };
-      yield* volumePieces(source.vm.readDisk(request), signal);
+      yield* volumePieces(source.vm.readDisk({ name, uuid, move, ...section }), signal);
     };
     try {
       await this.#vms.endCopyServer(uuid);
@@ -129,17 +128,17 @@ export class VolumeTransfers {
   }
 
   async *#send(request: VmDiskRequest, isRunning: boolean): AsyncGenerator<Init<VmDiskPiece>> {
-    const { name, uuid, move, first, hashes, forSecondCopy } = request;
+    const { name, uuid, move, first, forSecondCopy } = request;
     const { self, machine } = this.#options;
     const vm = getVm(machine(), name);
     const isCompared = vm?.uuid === uuid && vm.owner === self && secondCopyOf(machine(), uuid)?.sinceIndex === move;
     const isReadable = isRunning || (vm && isVolumeAtRest(vm));
-    if (forSecondCopy && isCompared && isReadable) return yield* this.#read(uuid, { first, hashes });
+    if (forSecondCopy && isCompared && isReadable) return yield* this.#read(uuid, request);
     const isOpen = vm?.uuid === uuid && vm.owner === self && vm.migration?.sinceIndex === move && isFree(vm);
     if (forSecondCopy || !isOpen || isRunning)
       throw new UserError("CONFLICT", `the disk of ${titleOf(name)} cannot be copied now`, { node: self });
     let total = 0;
-    for await (const piece of this.#read(uuid, { first, hashes })) {
+    for await (const piece of this.#read(uuid, request)) {
       // `vm status` requests the progress from the owner.
       if (piece.kind === "size") total = piece.bytes;
       if (piece.kind !== "end")
@@ -152,7 +151,7 @@ export class VolumeTransfers {
   async *#read(uuid: string, section: SectionRequest): AsyncGenerator<VolumePiece> {
     const { runs } = this.#options;
     const { disks } = this.#vms;
-    if (section.hashes.length === 0) await disks.requireIntact(uuid);
+    if (asksForSize(section)) await disks.requireIntact(uuid);
     try {
       yield* readSection(runs.volumeOf(runs.of(uuid)), section);
     } catch (error) {

@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { stat } from "node:fs/promises";
 
-import { chunkBytes, ChunkReader } from "../chunk-reader.ts";
+import { chunkBytes, ChunkReader, nextDataIn } from "../chunk-reader.ts";
 import { damaged } from "../images/image-store.ts";
 import type { CopyOptions } from "../volume-snapshots.ts";
 import type { ImageDisk } from "../volume-store.ts";
@@ -34,7 +34,7 @@ export async function copySegments(
   for (const segment of segments) {
     const { offsetMib, diskMib, fromMib } = segment;
     const next = candidatesOf(segment, source, target.data);
-    for (let place = next(offsetMib); place < offsetMib + diskMib; place = next(place + 1)) {
+    for (let place = await next(offsetMib); place < offsetMib + diskMib; place = await next(place + 1)) {
       signal?.throwIfAborted();
       const from = fromMib === null ? null : fromMib + place - offsetMib;
       await writer.put(place, from === null ? null : await readChunk(source, from, source.bytes));
@@ -71,7 +71,12 @@ export function clearSegments(target: ImageWriter, segments: readonly Segment[])
 }
 
 /** Returns a function that finds the next chunk of the image that may need a change. So holes cost nothing. */
-function candidatesOf({ offsetMib, fromMib }: Segment, { data, differing }: ContentSource, present: ChunkSet) {
+function candidatesOf(
+  { offsetMib, diskMib, fromMib }: Segment,
+  source: ContentSource,
+  present: ChunkSet,
+): (place: number) => number | Promise<number> {
+  const { data, differing } = source;
   // The sets are searched again only behind their last result, so that a long hole is searched once.
   const cached = (set: ChunkSet, shift = 0): ((place: number) => number) => {
     let found = -1;
@@ -80,9 +85,12 @@ function candidatesOf({ offsetMib, fromMib }: Segment, { data, differing }: Cont
   const nextPresent = cached(present);
   if (fromMib === null) return nextPresent;
   if (fromMib === offsetMib && differing !== undefined) return cached(differing);
-  if (data === undefined) return (place: number) => place;
-  const nextData = cached(data, fromMib - offsetMib);
-  return (place: number) => Math.min(nextPresent(place), nextData(place));
+  const shift = fromMib - offsetMib;
+  const nextData =
+    data === undefined
+      ? async (place: number) => (await nextDataIn(source, place + shift, fromMib + diskMib)) - shift
+      : cached(data, shift);
+  return async (place) => Math.min(nextPresent(place), await nextData(place));
 }
 
 class ChunkWriter {

@@ -5,7 +5,7 @@ import { SerialQueue } from "../../base/serial-queue.ts";
 import { chunkBytes } from "../chunk-reader.ts";
 import { type DiskChunk, type NewVolume, requireAllChunks, requireIntactChunk } from "../incoming-volume.ts";
 import type { ArrivedVolume, VolumeDraft } from "../volume-store.ts";
-import { askSize, confirmSize, fetchSection, hashBytes, isZero, sectionChunks } from "../volume-transfer.ts";
+import { askSize, confirmSize, isZero, SectionFetcher } from "../volume-transfer.ts";
 import { copySegments } from "./content-copy.ts";
 import { plainSegments } from "./content-plan.ts";
 import type { ImageWork } from "./image-replacement.ts";
@@ -99,15 +99,14 @@ async function fetchContent(device: ImageWriter, { ask, onProgress }: NonNullabl
   const total = await askSize(ask);
   await device.grow(total);
   const writes = new SerialQueue();
-  const chunks = Math.ceil(total / chunkBytes);
   let sent = 0;
-  for (let first = 0; first < chunks; first += sectionChunks) {
-    const count = Math.min(sectionChunks, chunks - first);
-    await fetchSection(ask, total, { first, hashes: new Uint8Array(count * hashBytes) }, async ({ place, data }) => {
+  await new SectionFetcher(ask, total).fetch(
+    { first: 0, until: Math.ceil(total / chunkBytes), hashes: new Map() },
+    async ({ place, data }) => {
       sent += data.length;
       if (data.length > 0) await writes.run(() => device.write(data, place * chunkBytes));
-    });
-    onProgress?.({ bytes: Math.min(total, (first + count) * chunkBytes), total, sent });
-  }
+    },
+    ({ until }) => onProgress?.({ bytes: Math.min(total, until * chunkBytes), total, sent }),
+  );
   await confirmSize(ask, total);
 }

@@ -126,6 +126,7 @@ export class RbdSnapshots {
     return {
       bytes,
       read,
+      nextData: async (place) => (await chunks()).next(place),
       source: async () => ({ bytes, read, data: await chunks() }),
       // A snapshot that was removed may read as zeros. Ids are never used twice.
       check: async () => {

@@ -48,6 +48,8 @@ export interface CopyOrder extends ServerOrder {
   readonly base: string;
   /** Asks the owner for chunks. Present if the base is new: the owner knows only the changes from now on. */
   readonly compare?: ReceiveOptions["ask"] | undefined;
+  /** Like `compare`, with any base. Present if the owner skips its holes. */
+  readonly fetchData?: ReceiveOptions["ask"] | undefined;
   /** The room that the volume takes on its owner. */
   readonly usedBytes: number;
 }
@@ -241,6 +243,10 @@ export class CopyServer {
       return base;
     }
     await rm(this.#part, { force: true });
+    if (order.fetchData !== undefined && isMostlyHoles(order)) {
+      await receiveVolume({ path: this.#part, ask: order.fetchData, other });
+      return base;
+    }
     const file = await open(this.#part, "w", 0o600);
     await file.truncate(bytes).finally(() => file.close());
     return "";
@@ -360,6 +366,11 @@ export class CopyServer {
     const [first, second] = this.#servers;
     return link === "" ? null : ((await first.pid(link)) ?? (await second.pid(link)));
   }
+}
+
+/** QEMU fills an empty file faster than the daemons do, but it sends a request for every few MiB of a hole. */
+function isMostlyHoles({ bytes, usedBytes }: CopyOrder): boolean {
+  return bytes > 16 * (usedBytes + 2 ** 29);
 }
 
 async function enlarge(path: string, bytes: number): Promise<void> {

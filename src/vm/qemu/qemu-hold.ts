@@ -15,7 +15,7 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
 import { commonHoles, findHoles, type FoundHoles, Holes } from "../../system/holes.ts";
-import { chunkBytes, lengthOf, zeros } from "../chunk-reader.ts";
+import { chunkBytes, lengthOf, nextDataBy } from "../chunk-reader.ts";
 import { freeAt, sparedBytes } from "../volume-transfer.ts";
 import type { RunDir } from "../driver.ts";
 import type { HeldVolume } from "../held-volume.ts";
@@ -135,19 +135,14 @@ class QemuHold {
     };
     // If this fails, the reader learns it when it releases the volume.
     const timer = setInterval(() => void checkRoom().catch(() => undefined), roomCheckMs);
-    const holes = new Holes((from) => this.#findHoles(reader, from));
+    const explain = (error: unknown): never => {
+      throw isGivenUp ? noRoom() : error;
+    };
+    const nextData = nextDataBy(new Holes((from) => this.#findHoles(reader, from)));
     return {
       bytes: reader.size,
-      async read(place, total) {
-        const position = place * chunkBytes;
-        const length = lengthOf(place, total);
-        try {
-          if (await holes.cover(position, length)) return zeros.subarray(0, length);
-          return await reader.read(position, length, clusterBytes);
-        } catch (error) {
-          throw isGivenUp ? noRoom() : error;
-        }
-      },
+      read: (place, total) => reader.read(place * chunkBytes, lengthOf(place, total), clusterBytes).catch(explain),
+      nextData: (place) => nextData(place).catch(explain),
       check: () => Promise.resolve(), // QEMU refuses to read blocks that it could not copy
       release,
     };

@@ -66,7 +66,7 @@ test("a copied disk equals its source, and chunks of zeros are neither sent nor 
   const progress: VolumeProgress[] = [];
   const done = await receiveVolume({ path: target, ask, onProgress: (it) => progress.push(it) });
   expect(done).toEqual({ bytes: 280 * chunkBytes, total: 280 * chunkBytes, sent: 3 * chunkBytes });
-  expect(progress.map(({ bytes }) => bytes / chunkBytes)).toEqual([256, 280]);
+  expect(progress.map(({ bytes }) => bytes / chunkBytes)).toEqual([280]);
   expect(readFileSync(target).equals(readFileSync(source))).toBe(true);
   expect(statSync(target).blocks * 512).toBeLessThan(4 * chunkBytes);
   expect(existsSync(`${target}.part`)).toBe(false);
@@ -118,7 +118,9 @@ test("chunks that are damaged, missing or misplaced in transit are detected", as
 });
 
 test("a copy that fails repeatedly at the same place reports no progress, and its error says where the intact disk is", async () => {
-  await makeVolume(source, 260, { 0: randomBytes(2 * chunkBytes), 257: randomBytes(3 * chunkBytes) });
+  // Zeros that were written count for the length of a section.
+  const written = { 0: Buffer.alloc(256 * chunkBytes), 1: randomBytes(2 * chunkBytes) };
+  await makeVolume(source, 260, { ...written, 257: randomBytes(3 * chunkBytes) });
   const damages = changed((piece) =>
     piece.kind === "chunk" && piece.place === 258 ? { ...piece, data: Buffer.alloc(chunkBytes, 1) } : piece,
   );

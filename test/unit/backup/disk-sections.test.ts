@@ -13,10 +13,9 @@ const base = { id: "a", uuid: "u", spec: settings, files: [{ part: "disk", bytes
 const held = { uuid: "u", spec: JSON.stringify(settings), bytes, since: "a", changed: Buffer.alloc(76) };
 
 function readPieces(...given: Parameters<typeof sectionsOf>): readonly number[] {
-  const places = [...sectionsOf(...given)].flatMap(({ first, count, isRead }) => {
-    expect(count).toBeLessThanOrEqual(256);
-    return Array.from({ length: count }, (_, slot) => ({ place: first + slot, isRead }));
-  });
+  const places = [...sectionsOf(...given)].flatMap(({ first, count, isRead }) =>
+    Array.from({ length: count }, (_, slot) => ({ place: first + slot, isRead })),
+  );
   expect(places.map(({ place }) => place)).toEqual([...Array(pieces).keys()]);
   return places.flatMap(({ place, isRead }) => (isRead ? [place] : []));
 }

@@ -51,7 +51,6 @@ test.for([1, 2] as const)(`random tables of format %d are read as they were writ
     expect(formerTable(entries.map((_, index) => table.get(index))).equals(formerTable(entries))).toBe(true);
     const first = chance.below(entries.length);
     const part = entries.slice(first, first + 1 + chance.below(600));
-    expect(table.hashes(first, part.length).equals(Buffer.concat(part.map(({ sha256 }) => sha256)))).toBe(true);
     const indexes = part.flatMap((entry, slot) => (entry === hole ? [] : [first + slot]));
     expect([...table.dataIndexes(first, part.length)]).toEqual(indexes);
   }

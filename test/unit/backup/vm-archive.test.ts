@@ -98,7 +98,7 @@ beforeEach(async () => {
         isRunning = startsDuringRead;
         sections += 1;
         if ((breaksAt -= 1) < 0) throw new UserError("UNREACHABLE", "the source died");
-        return held.read(request);
+        return held.read(isOlder ? { ...request, sparse: null } : request);
       },
       receiveDisk: (request, { signal }) => {
         const copies = request.copies && !isOlder;
@@ -204,11 +204,20 @@ test("an incremental backup contains what has changed, and needs the one before"
 
 test("holes take no room in a backup, and the next one of the stopped VM reads nothing", async () => {
   writeDisk(null);
-  truncateSync(diskOf(uuid), 8 * 1024 * mib);
+  truncateSync(diskOf(uuid), 2 ** 21 * mib);
   expect((await backUp()).bytes).toBeLessThan(1_000);
+  expect(sections).toBe(1);
   sections = 0;
   expect((await backUp("--incremental")).bytes).toBeLessThan(1_000);
   expect(sections).toBe(0);
+});
+
+test("a worker of release 0.4.0 is asked for every chunk", async () => {
+  isOlder = true;
+  writeDisk(randomBytes(mib), randomBytes(mib), null, null, null);
+  await backUp();
+  const content = writeDisk(randomBytes(mib), null, null, randomBytes(mib), null);
+  expect((await restored((await backUp("--incremental")).file)).equals(content)).toBe(true);
 });
 
 test("below level 7 an archive has the format of former releases, and one of level 7 builds on it", async () => {

@@ -50,9 +50,10 @@ test("a scrub continues where an earlier link or daemon has stopped", async () =
   const scrubUntil = async (lastMib: number): Promise<void> => {
     const over = new AbortController();
     const linkCopy = async ({ step, places = [] }: { step: string; places?: number[] }) => {
-      if (step === "hash") asked.push(places[0]!);
+      if (step === "hash" && places.length > 0) asked.push(places[0]!);
       if (places.includes(lastMib as never)) over.abort();
-      return { hashes: new Uint8Array(32 * places.length) };
+      // As release 0.4.0 does, it does not list its data.
+      return { hashes: new Uint8Array(32 * places.length), dataUntil: 0 };
     };
     // A restart of the VM makes the next scrub wait, but not one that has begun.
     const comparedMs = async () => (asked.length === 0 ? 0 : Date.now());
@@ -79,6 +80,7 @@ test("a scrub reports a part of its own file that cannot be read, and does not b
     path: dir.path,
     link: null as never,
     hashesOfCopy: async () => new Uint8Array(32),
+    dataOfCopy: async () => ({ places: [0], until: 1 }),
     signal: new AbortController().signal,
     first: 0,
     onProgress: async () => {},

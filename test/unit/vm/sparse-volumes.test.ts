@@ -1,0 +1,143 @@
+/** Holes cost nothing: the steps of each copy and comparison depend on the data of a disk, not on its size (row D3). */
+
+import { statSync } from "node:fs";
+import { open } from "node:fs/promises";
+import { join } from "node:path";
+import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import type { AskSection } from "../../../src/system/disk-section.ts";
+import { Holes } from "../../../src/system/holes.ts";
+import { fileDevice } from "../../../src/vm/block-device.ts";
+import { ChunkReader } from "../../../src/vm/chunk-reader.ts";
+import { FileVolume } from "../../../src/vm/file-volume.ts";
+import { PatchDraft } from "../../../src/vm/patch-draft.ts";
+import { relocateVolume } from "../../../src/vm/pools/volume-relocation.ts";
+import { fitVolume } from "../../../src/vm/volume-fitting.ts";
+import { findDamage, type Scrub } from "../../../src/vm/volume-scrub.ts";
+import { hashesAt, listDataAt, readSection, receiveVolume } from "../../../src/vm/volume-transfer.ts";
+import { skipWithout } from "../../optional-programs.ts";
+import { countSearches, makeSparse, mib, scratchDirectory, textsAt } from "./sparse-files.ts";
+
+const sizeMib = 2 ** 21;
+const content = { 0: "first", 700: "second", 1_000_001: "third", [sizeMib - 1]: "last" };
+/** It lacks a chunk, has another one, and one where the disk has a hole. */
+const older = { 0: "first", 700: "other", 500_000: "deleted", [sizeMib - 1]: "last" };
+const places = Object.keys({ ...content, ...older }).map(Number);
+const onBytes = (): void => undefined;
+const mostSteps = 100;
+
+let dir: { readonly path: string };
+let disk: string;
+let other: string;
+let requests: number;
+
+beforeEach((context) => {
+  skipWithout(context, "perl");
+  dir = { path: scratchDirectory() };
+  disk = makeSparse(join(dir.path, "disk.raw"), sizeMib, content);
+  other = join(scratchDirectory(), "disk.raw");
+  requests = 0;
+  limitSteps(ChunkReader.prototype, "read");
+  limitSteps(Holes.prototype, "nextData");
+});
+
+/** Lets the test fail as soon as something walks over the holes. */
+function limitSteps<Name extends string>(owner: Record<Name, (...args: never[]) => unknown>, name: Name): void {
+  const original = owner[name];
+  let steps = 0;
+  owner[name] = function (this: unknown, ...args: never[]) {
+    if (++steps > mostSteps) throw new Error(`${name} was called more than ${mostSteps} times`);
+    return original.apply(this, args);
+  };
+  onTestFinished(() => void (owner[name] = original));
+}
+
+const ask: AskSection = (request) => {
+  requests += 1;
+  return readSection(disk, request);
+};
+
+function expectCopy(path: string): void {
+  expect([textsAt(path, places), statSync(path).size]).toEqual([content, sizeMib * mib]);
+  expect(statSync(path).blocks * 512).toBeLessThan(8 * mib);
+}
+
+test.for([
+  ["to an empty worker", null],
+  ["over an older copy", ""],
+  ["after an interruption", ".part"],
+] as const)("a move %s takes one request, besides two for the size", async ([, ending]) => {
+  if (ending !== null) makeSparse(other + ending, sizeMib, older);
+  await receiveVolume({ path: other, ask });
+  expectCopy(other);
+  expect(requests).toBe(3);
+});
+
+test("a move over a small copy from before a resize", async () => {
+  makeSparse(other, 2, { 0: "first", 1: "deleted" });
+  expect(await receiveVolume({ path: other, ask })).toMatchObject({ sent: 3 * mib });
+  expectCopy(other);
+});
+
+test("the comparison of a second copy", async () => {
+  const draft = await PatchDraft.begin(makeSparse(other, sizeMib, older), sizeMib * mib);
+  await draft.compare(ask);
+  await draft.commit(0).finally(() => draft.close());
+  expectCopy(other);
+  expect(requests).toBe(3);
+});
+
+test.for([
+  ["equal files", content, null],
+  ["data that only the copy has", { ...content, 1_500_000: "stray" }, 1_500_000],
+  ["data that only the disk has", { 0: "first", 700: "second", [sizeMib - 1]: "last" }, 1_000_001],
+] as const)("a scrub of %s searches each file once", async ([, texts, damaged]) => {
+  makeSparse(other, sizeMib, texts);
+  const searches = countSearches();
+  const link: Scrub["link"] = { amongDisks: async (found) => found, whileStill: (work) => work() };
+  const found = await findDamage({
+    path: disk,
+    link,
+    hashesOfCopy: (wanted) => hashesAt(other, wanted),
+    dataOfCopy: (first) => listDataAt(other, first),
+    signal: new AbortController().signal,
+    first: 0,
+    onProgress: async () => undefined,
+    onUnreadable: vi.fn<Scrub["onUnreadable"]>().mockRejectedValue(new Error("unreadable")),
+  });
+  expect([found, searches()]).toEqual([damaged, 2]);
+});
+
+test("a snapshot, a rollback and a clone", async () => {
+  const volume = new FileVolume(dir);
+  const layout = { diskMib: sizeMib };
+  const held = await volume.hold(() => false);
+  await volume.createSnapshot("one", held, { layout, onBytes });
+  const clone = { path: join(scratchDirectory(), "clone") };
+  const draft = await new FileVolume(clone).receive({
+    bytes: held.bytes,
+    dataBytes: 0,
+    like: held,
+    copying: { onBytes },
+  });
+  await draft.complete(0);
+  await Promise.all([draft.close(), held.release()]);
+  makeSparse(disk, sizeMib, older);
+  const replacement = { former: "before-1", layout, present: () => layout, announce: () => undefined };
+  await volume.rollBack({ ...replacement, snapshot: "one", saved: layout, onBytes });
+  for (const path of [disk, join(clone.path, "disk.raw")]) expectCopy(path);
+});
+
+test("a move to another pool", async () => {
+  await relocateVolume(dir, scratchDirectory(), { onBytes, signal: new AbortController().signal });
+  expectCopy(join(dir.path, "pool", "disk.raw"));
+});
+
+test("a disk that grows into another range", async () => {
+  const diskMib = 2 * sizeMib + 1;
+  const former = [{ offsetMib: 0, diskMib: sizeMib, untilMib: diskMib }];
+  const disks = [{ name: "root", port: 0, offsetMib: sizeMib, diskMib: sizeMib + 1, former }];
+  const file = await open(disk, "r+");
+  await fitVolume(fileDevice(file), { diskMib, disks }).finally(() => file.close());
+  const moved = Object.keys(content).map((place) => Number(place) + sizeMib);
+  expect(Object.values(textsAt(disk, moved))).toEqual(Object.values(content));
+});
