@@ -103,8 +103,8 @@ function givenSchedule(item: WantedItem, view: ScheduleView | undefined): Settin
   } catch (error) {
     throw error instanceof UserError ? refusal(item, error.code, error.message, error.place.next) : error;
   }
-  const { all, vms, cluster, zone } = schedule;
-  if (!all && !cluster && vms.length === 0)
+  const { all, vms, project, cluster, zone } = schedule;
+  if (!all && !cluster && vms.length === 0 && project === "")
     throw refusal(item, "INVALID_ARGUMENT", "it would back up nothing", "Give it `vms: all`, or `cluster: yes`.");
   const problem = zoneProblem(zone);
   if (problem === null) return schedule;

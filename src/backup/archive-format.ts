@@ -38,6 +38,8 @@ export interface ArchiveHead {
   /** The image of the VM, if the archive contains it. */
   readonly image?: { readonly name: string; readonly digest: string; readonly manifest: ImageManifest };
   readonly base?: { readonly file: string; readonly id: string };
+  /** From level 8 on, if the VM is in a project: the id of that project, and its cluster. */
+  readonly owner?: { readonly clusterId: string; readonly projectId: string };
   /** The schedule that has written it, as `ID/EPOCH`, the time of its run, and its cluster. */
   readonly schedule?: { readonly id: string; readonly runMs: number; readonly clusterId?: string };
 }

@@ -64,8 +64,12 @@ async function searchSchedules(daemon: DaemonSession, flags: SearchFlags, vm?: s
   const { schedules, backups } = await listBackups(daemon, { read: { consistent: true } });
   const chosen = schedules.filter(({ name }) => name === (only ?? name));
   if (chosen.length === 0) throw noSchedule(only);
-  const covers = ({ name, all, vms }: ScheduleView): boolean =>
-    vm === undefined || all || vms.includes(vm) || backups.some((row) => row.schedule === name && row.vm === vm);
+  const covers = ({ name, all, project, vms }: ScheduleView): boolean =>
+    vm === undefined ||
+    all ||
+    Boolean(project) ||
+    vms.includes(vm) ||
+    backups.some((row) => row.schedule === name && row.vm === vm);
   const failures: unknown[] = [];
   const search = async (schedule: ScheduleView): Promise<readonly FoundBackup[]> => {
     const isRelated = only !== undefined || covers(schedule);

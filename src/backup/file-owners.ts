@@ -30,6 +30,7 @@ export async function withOwners(
 
 async function ownerOf(store: FileStore, path: string): Promise<TargetFile["owner"]> {
   const file = await store.open(path);
-  const { spec, schedule } = JSON.parse((await firstLine(file).finally(() => file.close())).toString()) as ArchiveHead;
-  return { project: spec.project, clusterId: schedule?.clusterId };
+  const line = await firstLine(file).finally(() => file.close());
+  const { spec, schedule, owner, takenMs } = JSON.parse(line.toString()) as ArchiveHead;
+  return { project: spec.project, projectId: owner?.projectId, clusterId: schedule?.clusterId, takenMs };
 }

@@ -1,15 +1,17 @@
 /** A daemon of a former release ignores the settings of a schedule that it does not know, and would write in clear. */
 
 import { UserError } from "../base/errors.ts";
+import { requireProjectIdLevel } from "../client/logins/project-id-level.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { largeBackupLevel } from "../base/schedule-limits.ts";
 import type { ScheduleView } from "../transport/messages.generated.ts";
 
-type LaterSettings = Partial<Pick<ScheduleView, "encrypt" | "parallel" | "bandwidthMib" | "test">>;
+type LaterSettings = Partial<Pick<ScheduleView, "encrypt" | "parallel" | "bandwidthMib" | "test" | "project">>;
 
 /** Must be called before `SetSchedule`. */
 export async function requireScheduleLevel(daemon: DaemonSession, settings: LaterSettings): Promise<void> {
-  const { encrypt, parallel, bandwidthMib, test } = settings;
+  const { encrypt, parallel, bandwidthMib, test, project } = settings;
+  if (project) return requireProjectIdLevel(daemon, "a schedule can back up a project");
   if (![encrypt, parallel, bandwidthMib, test].some(Boolean)) return;
   // Throws if there is no cluster, and lets the daemon catch up with the leader.
   await daemon.read((asked, options) =>

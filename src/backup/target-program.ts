@@ -39,8 +39,8 @@ async function carryOut({ restore, presentTags, ...target }: TargetTask): Promis
       notify,
     }),
     progress: new SentProgress(notify),
-    async permit({ uuid, spec, schedule }) {
-      await send({ kind: "asks", uuid, spec, clusterId: schedule?.clusterId });
+    async permit({ uuid, spec, schedule, owner, takenMs }) {
+      await send({ kind: "asks", uuid, spec, clusterId: schedule?.clusterId, projectId: owner?.projectId, takenMs });
       if ((await lines.next()).done === true) throw new UserError("FAILED", "the daemon has not allowed the restore");
     },
   });

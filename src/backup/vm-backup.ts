@@ -175,6 +175,7 @@ class VmReader {
       ...(image === null ? {} : { image }),
       ...(base === null ? {} : { base: { file: basename(base.path), id: base.head.id } }),
       ...(schedule === undefined ? {} : { schedule }),
+      ...(this.#held.projectId && { owner: { clusterId: this.#held.clusterId, projectId: this.#held.projectId } }),
     };
     const writer = await ArchiveWriter.create(store, path, head, replace);
     try {

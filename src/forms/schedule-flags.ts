@@ -1,6 +1,7 @@
 /** The settings of a schedule of backups: their flags, the request that they make, and the words that repeat them. */
 
 import { Flags, type Interfaces } from "@oclif/core";
+import { UserError } from "../base/errors.ts";
 import { scheduleLimits } from "../base/schedule-limits.ts";
 import type { ScheduleView } from "../transport/messages.generated.ts";
 import { keepFlag, keyFileFlag, parseBandwidth, s3Flags, targetFlag } from "./backup-flags.ts";
@@ -10,6 +11,10 @@ import { parseName } from "../client/values/name.ts";
 
 export const scheduleFlags = {
   vms: Flags.string({ description: "`all`, or names of VMs with commas between them.", helpValue: "VMS" }),
+  project: Flags.custom<string>({ parse: async (text) => parseName(text, "project") })({
+    description: "Back up all VMs that are in this project when a run begins.",
+    helpValue: "NAME",
+  }),
   cluster: Flags.boolean({ description: "Back up the state of the cluster, as `cluster backup` does." }),
   at: Flags.custom<readonly number[]>({ parse: async (text) => parseDayTimes(text) })({
     description: "Time of the day, such as 02:00 or 2am, or several with commas between them.",
@@ -63,11 +68,17 @@ export function scheduleRequestOf(flags: ScheduleFlags, key = keyInEnvironment()
   const { cluster = false, local = false, at: minutes, zone = ownZone(), to, keep = {} } = flags;
   const { encrypt = false, parallel = 0, bandwidth: bandwidthMib = 0, "key-file": chosen } = flags;
   const all = flags.vms === "all";
+  const { project = "" } = flags;
+  if (all && project !== "")
+    throw new UserError("INVALID_ARGUMENT", `the schedule cannot be both for all VMs and for project ${project}`, {
+      next: "Leave out --vms for the VMs of the project, or --project for those of the whole cluster.",
+    });
   const vms = all ? [] : (flags.vms?.split(",").map((vm) => parseName(vm.trim(), "VM")) ?? []);
   const { endpoint = "", region = "", accessKey = "", secretKey = "" } = accessOf(to, flags, key) ?? {};
   const schedule = {
     all,
     vms,
+    project,
     cluster,
     minutes,
     zone,
@@ -90,6 +101,7 @@ export function scheduleWords(view: ScheduleView): Readonly<Record<string, strin
   const keep = formatKeep(view.keep ?? {});
   const words = {
     vms: all ? "all" : vms.join(","),
+    project: view.project,
     cluster,
     at: formatDayTimes(minutes),
     zone,

@@ -19,7 +19,7 @@ export interface HistoryQuery {
   readonly kinds: ReadonlySet<string>;
   readonly by: string;
   readonly life: Life | null;
-  /** Chooses among the events, unless `life` does. Default: all. */
+  /** Chooses among the events. Default: all. */
   readonly isVisible?: (event: ShownEvent) => boolean;
   /** Only the entries with the latest so many events. It may be infinite. */
   readonly latest: number;
@@ -243,5 +243,5 @@ function isInPeriod({ fromMs, toMs }: Pick<Segment, "fromMs" | "toMs">, query: H
 function matches(event: ShownEvent, { fromMs, toMs, beforeIndex, kinds, by, life, isVisible }: HistoryQuery): boolean {
   if (event.timeMs < fromMs || event.timeMs >= toMs || event.index >= beforeIndex) return false;
   if ((kinds.size > 0 && !kinds.has(event.kind)) || (by !== "" && event.by !== by)) return false;
-  return life === null ? isVisible?.(event) !== false : isOfLife(event, life);
+  return (life === null || isOfLife(event, life)) && isVisible?.(event) !== false;
 }

@@ -17,7 +17,6 @@ import type { UserCommand } from "./model/credential-record.ts";
 import { accept, refuse, type Decision, type Write } from "./model/decision.ts";
 import { commandMessage, openEnvelope } from "./envelope.ts";
 import { authorOf, eventsOfRequest } from "./state/author.ts";
-import { withVmUuid } from "./state/event-subject.ts";
 import { eventsOf, keepEvents, recordEvent } from "./state/events.ts";
 import type { Passage } from "./tables/packed-bytes.ts";
 import type { Happening } from "./model/records.ts";
@@ -83,6 +82,8 @@ import type { StopReport } from "./model/stop-timeout.ts";
 import { shutdownRefusal } from "./decisions/cluster-shutdown.ts";
 import { withPools } from "./decisions/pool-laws.ts";
 import { rightsRefusal } from "./decisions/project-rights.ts";
+import { withProjectIds } from "./decisions/project-ids.ts";
+import { withScheduledVms } from "./decisions/scheduled-vms.ts";
 import { decideSharedPool } from "./decisions/shared-pool.ts";
 import { decideSharedVolume } from "./decisions/shared-volume.ts";
 import { decideWriter } from "./decisions/writers.ts";
@@ -132,7 +133,7 @@ export function apply(state: MachineState, entry: AppliedEntry, newest: number =
   if (known !== undefined) return unwritten(known);
   if (held !== null) return unwritten(refusalOf(held, index, levelOf(store)));
   const moment = momentOf(store, index, entry.timeMs);
-  const forbidden = envelope.projects === undefined ? null : rightsRefusal(store, command, envelope.projects);
+  const forbidden = rightsRefusal(store, envelope);
   const decision = forbidden ?? decide(store, command, moment, newest);
   if (!decision.accepted && decision.message[0] === "level-unknown") throw unsupportedLevel(command, newest);
   const writes = decision.accepted ? decision.writes : nothing;
@@ -232,8 +233,7 @@ function writeAll(
     noteChange?.();
     if (write.table === "vm") changed.reservationChanges.push(...writeReservation(store, write, moment, changes));
   }
-  if (happened.length === 0 && author !== null)
-    happened.push(...eventsOfRequest(envelope.command, decision, author).map((event) => withVmUuid(store, event)));
+  if (happened.length === 0 && author !== null) happened.push(...eventsOfRequest(store, envelope, decision, author));
   if (happened.length > 0) keepEvents(store, happened, moment, changes, author ?? envelope.origin);
   return { ...changed, volumeChanges: volumeChanges() };
 }
@@ -313,7 +313,8 @@ function decide(state: MachineState, command: Command, moment: Moment, newest: n
     return refuse("NOT_INITIALIZED", "cluster-uninitialized");
   const untimely = shutdownRefusal(state, command);
   if (untimely !== null) return untimely;
-  const decision = withinLimits(state, command, decideByKind(state, command, moment, newest));
+  const decided = withProjectIds(state, command, decideByKind(state, command, moment, newest), moment);
+  const decision = withScheduledVms(state, command, withinLimits(state, command, decided));
   return withIncident(state, command, withPools(state, command, withCopyOrder(state, decision, moment.index)), moment);
 }
 
@@ -442,7 +443,7 @@ function decideOther(state: MachineState, command: OtherCommand, moment: Moment)
     case "project-create":
     case "project-set":
     case "project-delete":
-      return decideProject(state, command);
+      return decideProject(state, command, moment);
     case "network-create":
     case "network-delete":
       return decideNetwork(state, command);

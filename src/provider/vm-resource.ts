@@ -129,8 +129,12 @@ async function update(operation: Operation, planned: Values, prior: Values): Pro
       for (const warning of warnings) operation.warn(`The guest of VM ${name} was killed; raise stop_timeout`, warning);
     }
   }
-  if (name !== newName)
-    await operation.write((asked, id, options) => asked.vm.rename({ request: id, name, newName }, options));
+  if (name !== newName) {
+    const renamed = await operation.write((asked, request, options) =>
+      asked.vm.rename({ request, name, newName }, options),
+    );
+    for (const warning of renamed.warnings) operation.warn(warning);
+  }
   if (flags.start && (name !== newName || changed.includes("start"))) {
     const started = await operation.write((asked, id, options) =>
       asked.vm.start({ request: id, name: newName }, options),

@@ -3,6 +3,7 @@
 import type { ErrorCode } from "../base/errors.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { ScheduleRecord } from "../machine/model/schedule-record.ts";
+import type { BackupOrigin } from "./backup-owner.ts";
 
 export interface TargetOfSchedule extends Pick<ScheduleRecord, "settings" | "encryption"> {
   readonly schedule: string;
@@ -27,7 +28,7 @@ export interface TargetTask extends TargetOfSchedule {
 }
 
 /** The VM in a backup. */
-export interface SavedVmHead {
+export interface SavedVmHead extends BackupOrigin {
   readonly uuid: string;
   readonly spec: VmSpec;
   /** The cluster whose schedule has written the file. */
@@ -43,7 +44,12 @@ export interface TargetFile {
   readonly takenMs: number;
   readonly bytes: number;
   /** As the newest file of its VM says. Absent if that was not asked for, or cannot be read. */
-  readonly owner?: { readonly project?: string | undefined; readonly clusterId?: string | undefined } | undefined;
+  readonly owner?: FileOwner | undefined;
+}
+
+export interface FileOwner extends BackupOrigin {
+  readonly project?: string | undefined;
+  readonly clusterId?: string | undefined;
 }
 
 export type TargetLine =

@@ -27,6 +27,8 @@ export interface LatestBackup {
 
 export interface BackupsData {
   readonly schedules: readonly ScheduleRow[];
+  /** For a user of projects: about the VMs that no schedule backs up. */
+  readonly warnings: readonly string[];
   /** Those with a problem come first. */
   readonly latest: readonly LatestBackup[];
   readonly paging: { readonly from: number; readonly size: number; readonly total: number };

@@ -37,9 +37,10 @@ export const projectListing: Listing<ProjectView> = {
   filters: ["name"],
 };
 
-function projectJson({ name, resources, ports }: ProjectView) {
+function projectJson({ name, id, resources, ports }: ProjectView) {
   return {
     name,
+    ...(id && { id }),
     limits: Object.fromEntries(resources.map(({ resource, isLimited, limit }) => [resource, isLimited ? limit : null])),
     used: Object.fromEntries(resources.map(({ resource, used }) => [resource, used])),
     ...(ports !== "" && { ports }),

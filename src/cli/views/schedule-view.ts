@@ -18,12 +18,13 @@ import type { FoundBackup } from "../../backup/backup-search.ts";
 import type { TestedBackup } from "../../backup/backup-test.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { type Cell, renderTable } from "./table.ts";
-import { recoveryKeyWarning, problemLine } from "../../client/backups/schedule-notes.ts";
+import { recoveryKeyWarning, problemLine, unscheduledWarnings } from "../../client/backups/schedule-notes.ts";
 
 function scheduleJson({ name, all, vms, cluster, minutes, zone, to, local, keep, ...rest }: ScheduleView) {
   return {
     name,
     vms: all ? "all" : vms,
+    ...(rest.project && { project: rest.project }),
     cluster,
     at: formatDayTimes(minutes),
     zone,
@@ -104,15 +105,22 @@ function understood({ name, minutes, zone, to, keep, nextRunMs }: ScheduleView):
   return `it runs at ${when}, writes to ${to}/${name}, and keeps ${formatKeep(keep ?? {})}`;
 }
 
-export function backupList({ schedules, backups, freshness }: ListBackupsResponse): Answer {
+export function backupList({ schedules, backups, freshness, unscheduled }: ListBackupsResponse): Answer {
   const none = schedules.length === 0 ? ["there is no schedule; see `blixard backup schedule --help`"] : [];
   return {
     json: {
       schedules: schedules.map((it) => ({ ...scheduleJson(it), lastRunDurationMs: runDurationMs(it.name, backups) })),
       backups: backups.map(backupJson),
+      ...(unscheduled.length > 0 && { unscheduled }),
       freshness: freshnessJson(freshness),
     },
-    notes: [...freshnessNotes(freshness), ...none, ...schedules.flatMap(keyLine), ...backups.flatMap(problemLine)],
+    notes: [
+      ...freshnessNotes(freshness),
+      ...none,
+      ...schedules.flatMap(keyLine),
+      ...backups.flatMap(problemLine),
+      ...unscheduledWarnings(unscheduled).map((text) => `warning: ${text}`),
+    ],
     text: (paint) =>
       [
         scheduleTable(schedules, backups, paint),
@@ -142,14 +150,15 @@ function durationCell(ms: number | null): Cell {
   return ms === null ? null : formatDuration(Math.ceil(ms / 1_000) * 1_000);
 }
 
+function subjectsCell({ all, project, vms, cluster }: ScheduleView): Cell {
+  return [all && "all VMs", project && `project ${project}`, ...vms, cluster && "(cluster)"].filter(Boolean).join(", ");
+}
+
 function scheduleTable(schedules: readonly ScheduleView[], backups: readonly BackupView[], paint: Paint): string {
   return renderTable<ScheduleView>(
     [
       { heading: "SCHEDULE", cell: ({ name }) => name },
-      {
-        heading: "OF",
-        cell: (it) => [...(it.all ? ["all VMs"] : it.vms), ...(it.cluster ? ["(cluster)"] : [])].join(", "),
-      },
+      { heading: "OF", cell: subjectsCell },
       { heading: "AT", cell: ({ minutes, zone }) => `${formatDayTimes(minutes)} ${zone}` },
       { heading: "TO", cell: ({ to }) => to },
       { heading: "KEEP", cell: ({ keep }) => formatKeep(keep ?? {}) },

@@ -23,3 +23,9 @@ export function backupWarnings(backups: readonly BackupView[]): readonly string[
   if (lines.length <= mostWarnings) return lines;
   return [...lines.slice(0, mostWarnings), "further backups have failed or are missing; see `blixard backup list`"];
 }
+
+export function unscheduledWarnings(vms: readonly string[]): readonly string[] {
+  if (vms.length === 0) return [];
+  const names = `${vms.slice(0, mostWarnings).join(", ")}${vms.length > mostWarnings ? " and others" : ""}`;
+  return [`no schedule backs up ${vms.length === 1 ? "VM" : "the VMs"} ${names}; ask an admin for one`];
+}

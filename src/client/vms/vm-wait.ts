@@ -162,7 +162,7 @@ export function watchVm(
         return result.done || seen.vm === null || !mayShutDown ? result : { ...result, extraMs: stopWaitMs(seen.vm) };
       } catch (thrown) {
         if (goal === "gone" && userErrorOf(thrown)?.code === "NOT_FOUND")
-          return { done: true, value: { index: 0, vm: null, freshness: null, dataNote: "" } };
+          return { done: true, value: { index: 0, vm: null, freshness: null, dataNote: "", warnings: [] } };
         throw thrown;
       }
     },

@@ -13,6 +13,7 @@ export default class BackupSchedule extends DaemonCommand {
   static override examples = [
     "<%= config.bin %> backup schedule nightly --vms all --at 02:00 --to /mnt/backups --keep 7d,4w,12m",
     "<%= config.bin %> backup schedule away --vms db,web --cluster --at 03:00 --to s3://backups --endpoint https://s3.example.org --encrypt",
+    "<%= config.bin %> backup schedule shop --project shop --at 02:00 --to /mnt/shop",
     "<%= config.bin %> backup schedule large --vms all --at 01:00 --to /mnt/backups --parallel 4 --bandwidth 100MiB --test weekly",
   ];
   static override args = { name: scheduleArgument };

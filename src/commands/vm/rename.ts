@@ -23,6 +23,7 @@ export default class VmRename extends DaemonCommand {
     const renamed = await this.daemon(flags).write((daemon, request, options) =>
       daemon.vm.rename({ request, name, newName }, options),
     );
-    await this.print(flags, vmChanged(name, `renamed to ${newName}`, renamed));
+    const notes = renamed.warnings.map((text) => `warning: ${text}`);
+    await this.print(flags, { ...vmChanged(name, `renamed to ${newName}`, renamed), notes });
   }
 }

@@ -10,10 +10,11 @@
 
 import { largeBackupLevel, scheduleLimits } from "../../base/schedule-limits.ts";
 import type { Write } from "../model/decision.ts";
-import { levelOf } from "../model/level.ts";
+import { levelOf, projectIdLevel } from "../model/level.ts";
 import type { Moment } from "../model/moment.ts";
 import type { NodeId, VmRecord } from "../model/records.ts";
 import type { BackupRecord } from "../model/schedule-record.ts";
+import { identityOf } from "../state/event-subject.ts";
 import { recordEvent } from "../state/events.ts";
 import { getVmByUuid } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
@@ -49,7 +50,7 @@ export function advanceBackups(state: MachineState, moment: Moment): readonly Wr
       const owner = vm && (state.workers.get(vm.owner)?.name ?? vm.owner);
       const text = owner === undefined ? phrase("backup-without-workers") : phrase("backup-without-worker", owner);
       rows.set(key, { ...record, problem: { kind: "missing", text } });
-      events.push(backupEvent(record, "missing", text, vm?.owner));
+      events.push(backupEvent(state, record, "missing", text, vm?.owner));
     }
   }
   for (const [key, record] of turnsFor(state, ready, running, moment.index)) rows.set(key, record);
@@ -103,7 +104,18 @@ function hasLease(state: MachineState, node: NodeId): boolean {
   return state.workers.has(node) && state.leases.get(node)?.held === true;
 }
 
-export function backupEvent({ schedule, vm }: BackupRecord, what: string, text: Text, node?: NodeId): Write {
+export function backupEvent(state: MachineState, record: BackupRecord, what: string, text: Text, node?: NodeId): Write {
+  const { schedule, vm, uuid } = record;
   const subject = vm === "" ? "(cluster)" : vm;
-  return recordEvent({ kind: "backup", what, subject, node: node ?? null, text: phrase("backup-of", schedule, text) });
+  const event = {
+    kind: "backup",
+    what,
+    subject,
+    node: node ?? null,
+    text: phrase("backup-of", schedule, text),
+  } as const;
+  if (uuid === "" || levelOf(state) < projectIdLevel) return recordEvent(event);
+  // Another VM may have got the name since the run began.
+  const saved = getVmByUuid(state, uuid);
+  return recordEvent({ ...event, ...(saved === undefined ? { vmUuid: uuid } : identityOf(saved)) });
 }

@@ -1,8 +1,8 @@
 /** Decisions about schedules of backups, and about their runs. */
 
 import { accept, refuse, type Decision, type Write } from "../model/decision.ts";
+import { levelOf, projectIdLevel } from "../model/level.ts";
 import type { Moment } from "../model/moment.ts";
-import type { VmRecord } from "../model/records.ts";
 import {
   type BackupCommand,
   backupKey,
@@ -10,23 +10,20 @@ import {
   type OfferedKey,
   type ScheduleEncryption,
   type ScheduleRecord,
-  type ScheduleSettings,
 } from "../model/schedule-record.ts";
 import { recordEvent } from "../state/events.ts";
 import { listVms } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import type { Text } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
-import { kindOf } from "../../base/workload-name.ts";
 import { advanceBackups, backupEvent } from "./backup-turns.ts";
+import { covers, holdersField, isLeftOut } from "./scheduled-vms.ts";
 
 type Of<Kind> = Extract<BackupCommand, { kind: Kind }>;
 
 const scheduleLimit = 32;
 /** The pauses before further attempts in one run. */
 const retryPausesMs = [5 * 60_000, 30 * 60_000];
-/** Label of the VMs that `backup test` creates. */
-const testLabel = "backup-test=yes";
 
 export function decideBackup(state: MachineState, command: BackupCommand, moment: Moment): Decision {
   if (command.kind === "backup-advance") return accept({}, ...advanceBackups(state, moment));
@@ -44,8 +41,10 @@ export function decideBackup(state: MachineState, command: BackupCommand, moment
 
 function decideSchedule(state: MachineState, command: Of<"backup-schedule">, { dateMs }: Moment): Decision {
   const { name, settings, encryption: offered } = command;
-  const { all, vms, cluster, to, s3, minutes, zone } = settings;
-  if (all ? vms !== undefined : vms === undefined && !cluster) return refuse("INVALID_ARGUMENT", "schedule-empty");
+  const { all, vms, project, cluster, to, s3, minutes, zone } = settings;
+  const hasChoice = (vms ?? project) !== undefined;
+  if (all ? hasChoice : !hasChoice && !cluster) return refuse("INVALID_ARGUMENT", "schedule-empty");
+  if (project !== undefined && !state.projects.has(project)) return refuse("NOT_FOUND", "project-missing", project);
   if (to.startsWith("s3:") !== (s3 !== undefined)) return refuse("INVALID_ARGUMENT", "schedule-target");
   const before = state.schedules.get(name);
   if (before === undefined && state.schedules.size >= scheduleLimit)
@@ -66,8 +65,9 @@ function decideSchedule(state: MachineState, command: Of<"backup-schedule">, { d
     sinceMs: hasTimes ? before.sinceMs : dateMs,
     ...(hasTarget && before.isUsed === true && { isUsed: true }),
     ...(encryption !== undefined && { encryption }),
+    ...(levelOf(state) >= projectIdLevel && holdersField(state, vms, before?.holders)),
   };
-  const subjects = hasTarget ? subjectsOf(state, name, settings) : new Map<string, Subject>();
+  const subjects = hasTarget ? subjectsOf(state, name, record) : new Map<string, Subject>();
   return accept(
     { changed: true, ...(isNewKey && { newKeyId: encryption.keyId }) },
     { table: "schedule", key: name, record },
@@ -105,7 +105,7 @@ function decideRun(state: MachineState, { name, due }: Of<"backup-run">, before:
   // Files name their run by this time, so it must differ from that of the run before.
   const wantedMs = due?.dueMs ?? at.dateMs;
   const runMs = wantedMs === before.runMs ? wantedMs + 1 : wantedMs;
-  const subjects = subjectsOf(state, name, before.settings);
+  const subjects = subjectsOf(state, name, before);
   const writes: Write[] = [
     { table: "schedule", key: name, record: { ...before, sinceMs: due?.dueMs ?? before.sinceMs, runMs } },
     ...(due?.hasMissed === true ? [scheduleEvent(name, "missing", phrase("run-missed"))] : []),
@@ -114,7 +114,9 @@ function decideRun(state: MachineState, { name, due }: Of<"backup-run">, before:
   ];
   for (const [key, subject] of subjects) {
     const was = state.backups.get(key);
-    const text = missingText(subject, was, due !== undefined);
+    const stranger = subject.uuid === "" ? state.vms.peek(subject.vm) : undefined;
+    const isTaken = stranger !== undefined && isLeftOut(before, stranger);
+    const text = isTaken ? phrase("backup-name-taken", subject.vm) : missingText(subject, was, due !== undefined);
     const { problem = was?.problem } = text === null ? {} : { problem: { kind: "missing", text } as const };
     const next = subject.vm !== "" && subject.uuid === "" ? "failed" : "waiting";
     const record: BackupRecord = {
@@ -126,7 +128,10 @@ function decideRun(state: MachineState, { name, due }: Of<"backup-run">, before:
       ...(was?.good !== undefined && { good: was.good }),
       ...(was?.effort !== undefined && { effort: was.effort }),
     };
-    writes.push({ table: "backup", key, record }, ...(text === null ? [] : [backupEvent(record, "missing", text)]));
+    writes.push({ table: "backup", key, record });
+    // An event with the name as its subject would be in the history of the VM that is left out.
+    if (text !== null)
+      writes.push(isTaken ? scheduleEvent(name, "missing", text) : backupEvent(state, record, "missing", text));
   }
   return { accepted: true, value: { runMs }, writes };
 }
@@ -138,7 +143,7 @@ function withoutAlone(record: BackupRecord): BackupRecord {
 
 /** The other VMs of the schedule, and the time of its next run, stay as they are. */
 function decideAlone(state: MachineState, name: string, vm: string, schedule: ScheduleRecord, at: Moment): Decision {
-  const subjects = [...subjectsOf(state, name, schedule.settings)];
+  const subjects = [...subjectsOf(state, name, schedule)];
   const [key, subject] = subjects.find(([, one]) => one.vm === vm && one.uuid !== "") ?? [];
   if (key === undefined || subject === undefined) return refuse("NOT_FOUND", "backup-not-covered", name, vm);
   const was = state.backups.get(key);
@@ -155,7 +160,7 @@ function decideAlone(state: MachineState, name: string, vm: string, schedule: Sc
     failures: 0,
     isAlone: true,
   };
-  const begun = backupEvent(record, "run-begun", phrase("backup-alone"));
+  const begun = backupEvent(state, record, "run-begun", phrase("backup-alone"));
   return { accepted: true, value: { runMs }, writes: [{ table: "backup", key, record }, begun] };
 }
 
@@ -189,8 +194,8 @@ function decideReport(state: MachineState, report: Of<"backup-report">, { nowMs,
   };
   const writes: Write[] = [{ table: "backup", key, record }];
   if (good !== undefined)
-    writes.push(backupEvent(record, "written", phrase("backup-written", good.file, note), turn.node));
-  if (failure !== undefined) writes.push(backupEvent(record, "failed", failure, turn.node));
+    writes.push(backupEvent(state, record, "written", phrase("backup-written", good.file, note), turn.node));
+  if (failure !== undefined) writes.push(backupEvent(state, record, "failed", failure, turn.node));
   if (good !== undefined && schedule.isUsed !== true)
     writes.push({ table: "schedule", key: before.schedule, record: { ...schedule, isUsed: true } });
   return accept({}, ...writes);
@@ -199,21 +204,16 @@ function decideReport(state: MachineState, report: Of<"backup-report">, { nowMs,
 type Subject = Pick<BackupRecord, "vm" | "uuid">;
 
 /** Returns what a run backs up, by the keys of the rows. */
-function subjectsOf(state: MachineState, name: string, settings: ScheduleSettings): ReadonlyMap<string, Subject> {
-  const { all, vms = [], cluster } = settings;
-  const names = all ? listVms(state).flatMap((vm) => (isAmongAll(vm) ? [vm.spec.name] : [])) : vms;
+function subjectsOf(state: MachineState, name: string, schedule: ScheduleRecord): ReadonlyMap<string, Subject> {
+  const { all, vms = [], project, cluster } = schedule.settings;
+  const selected = all || project !== undefined ? listVms(state).filter((vm) => covers(schedule, vm)) : [];
   const subjects = new Map<string, Subject>(cluster ? [[backupKey(name, "cluster"), { vm: "", uuid: "" }]] : []);
-  for (const vm of names) {
+  for (const vm of [...selected.map(({ spec }) => spec.name), ...vms]) {
     const found = state.vms.get(vm);
-    const uuid = found === undefined || found.desired === "deleted" ? "" : found.uuid;
+    const uuid = found !== undefined && covers(schedule, found) ? found.uuid : "";
     subjects.set(backupKey(name, uuid || `vm:${vm}`), { vm, uuid });
   }
   return subjects;
-}
-
-/** Only a runner can read the files of its VMs. */
-function isAmongAll({ spec: { name, driver, labels = [] }, desired }: VmRecord): boolean {
-  return kindOf(name) === "vm" && desired !== "deleted" && driver !== "runner" && !labels.includes(testLabel);
 }
 
 /** Deletes the rows of a schedule that are not among `kept`. No file is deleted by this. */

@@ -5,16 +5,18 @@
 
 import { includesPort } from "../../base/port-ranges.ts";
 import { hostOf } from "../../base/ip-address.ts";
-import type { Command } from "../model/commands.ts";
+import type { Command, Envelope } from "../model/commands.ts";
 import { type Refused, refuse } from "../model/decision.ts";
+import { levelOf, projectIdLevel } from "../model/level.ts";
 import { isOnUserNetwork, nicsOf } from "../model/nic.ts";
-import { isInProjects, type Projects } from "../model/project-rights.ts";
+import { commonProjects, isInProjects, type Projects } from "../model/project-rights.ts";
 import type { Nic, PublishedPort, VmRecord, VmSpec } from "../model/records.ts";
+import { requesterOf } from "../model/requester.ts";
 import type { Role } from "../model/role.ts";
 import { patched } from "../model/vm-settings.ts";
 import { reservedSpecs, withNextSettings } from "../model/vm-size.ts";
 import { usesWorker } from "../model/worker-resources.ts";
-import { getVmByUuid } from "../state/query.ts";
+import { getVmByUuid, listUsers } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 
 /** Returns why a user, a token or a group cannot have this role in these projects, or null. */
@@ -25,8 +27,24 @@ export function grantRefusal(state: MachineState, role: Role, projects: Projects
   return missing === undefined ? null : refuse("NOT_FOUND", "project-missing", missing);
 }
 
-/** Returns why a user of `projects` may not ask for this, or null. A command that is not listed here is refused. */
-export function rightsRefusal(state: MachineState, command: Command, projects: Projects): Refused | null {
+/** Returns why the sender of the envelope may not ask for its command, or null. */
+export function rightsRefusal(state: MachineState, { client, command, projects }: Envelope): Refused | null {
+  return projects === undefined ? null : commandRefusal(state, command, heldProjects(state, client, projects));
+}
+
+/**
+ * While a request is under way, its user may lose a project, and another project may get the name. A project is not
+ * deleted while a user has it, so the names that the user still has stand for the right ids.
+ */
+function heldProjects(state: MachineState, client: string, projects: Projects): Projects {
+  const requester = requesterOf(client);
+  if (levelOf(state) < projectIdLevel || requester.kind !== "user") return projects;
+  const { user } = listUsers(state).find((one) => one.user.number === requester.number) ?? {};
+  return user === undefined ? [] : (commonProjects(projects, user.projects) ?? []);
+}
+
+/** A command that is not listed here is refused. */
+function commandRefusal(state: MachineState, command: Command, projects: Projects): Refused | null {
   const unlessOwn = (name: string): Refused | null => {
     const vm = state.vms.get(name);
     return vm === undefined || isInProjects(vm.spec, projects) ? null : refuse("FORBIDDEN", "vm-of-others", name);

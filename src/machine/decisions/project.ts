@@ -3,6 +3,8 @@
 import type { Command, WorkerAnswered } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
 import { type ProjectCommand, type ProjectRecord, type Resource, resources, shareOf } from "../model/project-record.ts";
+import { levelOf, projectIdLevel } from "../model/level.ts";
+import type { Moment } from "../model/moment.ts";
 import type { VmSpec } from "../model/records.ts";
 import { recordEvent } from "../state/events.ts";
 import type { MachineState } from "../state/state.ts";
@@ -10,10 +12,11 @@ import { noUsage } from "../state/views.ts";
 import { phrase } from "../texts/wording.ts";
 import { webSettingsOf } from "../state/logins.ts";
 import { listNetworks, listUsers } from "../state/query.ts";
+import { newIdentity } from "./project-ids.ts";
 
 const projectLimit = 10_000;
 
-export function decideProject(state: MachineState, command: ProjectCommand): Decision {
+export function decideProject(state: MachineState, command: ProjectCommand, moment: Moment): Decision {
   const { name } = command;
   const before = state.projects.get(name);
   if (command.kind === "project-create") {
@@ -29,16 +32,20 @@ export function decideProject(state: MachineState, command: ProjectCommand): Dec
   }
   const wanted = { ...before, ...command.limits };
   const { ports = before?.ports ?? null } = command;
+  const identity = levelOf(state) < projectIdLevel ? undefined : (before?.identity ?? newIdentity(moment));
   const record: ProjectRecord = {
     ...Object.fromEntries(resources.flatMap((it) => (wanted[it] == null ? [] : [[it, wanted[it]]]))),
     ...(ports !== null && { ports }),
+    ...(identity !== undefined && { identity }),
   };
   if (JSON.stringify(before) === JSON.stringify(record)) return accept({ changed: false } satisfies WorkerAnswered);
   return written(name, record, before === undefined ? "created" : "changed");
 }
 
-/** A later project of the same name must not inherit the users of this one. */
+/** A later project of the same name must not inherit the users and the schedules of this one. */
 function holderRefusal(state: MachineState, project: string): Refused | null {
+  const schedule = state.schedules.keys().find((name) => state.schedules.peek(name)?.settings.project === project);
+  if (schedule !== undefined) return refuse("WRONG_STATE", "project-with-schedule", project, schedule);
   const holder = listUsers(state).find(({ user }) =>
     [user, ...(user.apiTokens ?? [])].some(({ projects }) => projects?.includes(project)),
   );

@@ -484,6 +484,9 @@ export interface VmAnswered {
   readonly node: NodeId;
   readonly generation: number;
   readonly changed: boolean;
+  /** From level 8 on: the schedules of backups that have lost the VM, and those that follow it to another project. */
+  readonly lostSchedules?: readonly string[];
+  readonly followingSchedules?: readonly string[];
 }
 
 /** `value` of an accepted `worker-register`, `worker-admin` or `worker-remove`. */

@@ -320,7 +320,7 @@ export const levels: Readonly<Record<number, Level>> = {
   8: {
     summary: "traces show the members that each node uses, and refused attempts of users are events",
     commands: ["access-refused"],
-    fields: [],
+    fields: ["backup-schedule.settings.project"],
     tables: [],
     entryKinds: [],
   },
@@ -417,6 +417,9 @@ export function laterFields(level: number, kind: string): readonly string[] {
 
 /** From this level on, users, API tokens and groups can be limited to projects (`project-rights.ts`). */
 export const projectRightsLevel = 7;
+
+/** From this level on, projects have ids, and backups, events, rights and schedules go by them (`project-record.ts`). */
+export const projectIdLevel = 8;
 
 /** From this level on, a deletion can name the uuid of its VM. */
 export const deletionLevel = 6;

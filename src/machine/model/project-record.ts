@@ -16,7 +16,18 @@ export type Resource = (typeof resources)[number];
 export type ProjectRecord = { readonly [R in Resource]?: number } & {
   /** The ports that users of the project may publish (`base/port-ranges.ts`). Absent: none. */
   readonly ports?: string;
+  /** From level 8 on. */
+  readonly identity?: ProjectIdentity;
 };
+
+/** Tells a project from the earlier and later ones with its name. */
+export interface ProjectIdentity {
+  /** It has a time besides the index, because a restored cluster uses indexes again. */
+  readonly id: string;
+  /** The entry that has created the project. Both are 0 if that was before level 8, and its event was gone by then. */
+  readonly createdIndex: number;
+  readonly createdMs: number;
+}
 
 export type ProjectCommand =
   /** Null removes a limit. `project-set` keeps those that it does not name. */

@@ -30,9 +30,10 @@ export interface S3Access {
 }
 
 export interface ScheduleSettings {
-  /** Whether it is for all VMs. Otherwise it is for `vms`. */
+  /** Whether it is for all VMs. Otherwise it is for `vms`, and for the VMs of `project`. */
   readonly all: boolean;
   readonly vms?: readonly string[];
+  readonly project?: string;
   /** Whether it includes the state of the cluster. */
   readonly cluster: boolean;
   /** Times of the day, in minutes since midnight. */
@@ -68,6 +69,14 @@ export interface OfferedKey {
   readonly isChosen?: true;
 }
 
+/** The VM that a name in a schedule stands for, or has stood for last (`decisions/scheduled-vms.ts`). */
+export interface NameHolder {
+  readonly vm: string;
+  readonly uuid: string;
+  /** "" if it is in no project. */
+  readonly projectId: string;
+}
+
 export interface ScheduleRecord {
   /** Stands in each file that the schedule writes. It deletes no others. */
   readonly id: string;
@@ -79,6 +88,8 @@ export interface ScheduleRecord {
   /** Set when a backup has been written to this target. From then on its folder must exist. */
   readonly isUsed?: true;
   readonly encryption?: ScheduleEncryption;
+  /** From level 8 on: for those of `settings.vms` that a VM has had. Absent if there is none. */
+  readonly holders?: readonly NameHolder[];
 }
 
 export interface BackupFile {
@@ -191,6 +202,7 @@ const isSettings = isShape(
     },
     {
       vms: (value) => isListOf(isName, 1_000)(value) ?? isSetOf(isName)(value),
+      project: isName,
       s3: isShape(s3Shape),
       parallel: isCount(1, scheduleLimits.mostParallel),
       bandwidthMib: isCount(1, scheduleLimits.mostBandwidthMib),

@@ -1,7 +1,7 @@
 /** Names who made a request, for the events of its entry. */
 
 import { type UserRecord, userSubject } from "../model/credential-record.ts";
-import { auditLevel, levelOf } from "../model/level.ts";
+import { auditLevel, levelOf, projectIdLevel } from "../model/level.ts";
 import type { Command, Envelope } from "../model/commands.ts";
 import type { Decision } from "../model/decision.ts";
 import type { Happening } from "../model/records.ts";
@@ -9,6 +9,7 @@ import type { RequestOrigin } from "../model/request-origin.ts";
 import { requesterOf, withoutRequester } from "../model/requester.ts";
 import type { Text } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
+import { withVmUuid } from "./event-subject.ts";
 import type { MachineState } from "./state.ts";
 
 export interface Author extends RequestOrigin {
@@ -53,16 +54,25 @@ function nameOf(state: MachineState, number: number): string {
  * Returns the event of a request that has caused no other one: it changed something that has no events of its own, or
  * it was refused. Refusals of local administrators are left out, because scripts get many of them.
  */
-export function eventsOfRequest(command: Command, decision: Decision, { by }: Author): readonly Happening[] {
-  const eventWith = (text: Text): readonly Happening[] => [
-    { kind: "access", what: command.kind, subject: subjectOf(command), node: null, text },
-  ];
+export function eventsOfRequest(
+  state: MachineState,
+  { command, projects = [] }: Envelope,
+  decision: Decision,
+  { by }: Author,
+): readonly Happening[] {
+  const eventWith = (text: Text): Happening =>
+    withVmUuid(state, { kind: "access", what: command.kind, subject: subjectOf(command), node: null, text });
   // Requests about keys are too many to have events.
   if (command.kind === "batch-begin") return [];
-  if (!decision.accepted)
-    return by === localAdministrator ? [] : eventWith(phrase("request-refused", decision.code, decision.message));
+  if (!decision.accepted) {
+    if (by === localAdministrator) return [];
+    const event = eventWith(phrase("request-refused", decision.code, decision.message));
+    // The refusal of an outsider may name another project. Without its project, the team of the VM cannot read it.
+    const { project = "", ...withoutProject } = event;
+    return [levelOf(state) < projectIdLevel || projects.includes(project) ? event : withoutProject];
+  }
   // Programs that check traces report to the cluster every few seconds.
-  return decision.writes.length === 0 || command.kind.startsWith("trace-") ? [] : eventWith("");
+  return decision.writes.length === 0 || command.kind.startsWith("trace-") ? [] : [eventWith("")];
 }
 
 function subjectOf(command: Command): string {

@@ -24,8 +24,9 @@ export function workloadOf({ kind, what, subject, text }: Happening): string | n
   }
 }
 
-/** Adds the uuid and the project of the workload that has the name at this moment. */
+/** Adds the uuid and the project of the workload that has the name at this moment, unless the event has a uuid. */
 export function withVmUuid(state: MachineState, happening: Happening): Happening {
+  if (happening.vmUuid !== undefined) return happening;
   const name = workloadOf(happening);
   const vm = name === null ? undefined : state.vms.peek(name);
   return vm === undefined ? happening : { ...happening, ...identityOf(vm) };

@@ -6,7 +6,7 @@ export const backupWordings = {
   "schedule-missing": (name: string) => `there is no schedule ${name}; see \`blixard backup list\``,
   "too-many-schedules": (most: number) => `a cluster has at most ${most} schedules`,
   "schedule-empty": () =>
-    "the schedule must be for all VMs, for named VMs, or for the state of the cluster; give --vms or --cluster",
+    "the schedule must be for all VMs, for named VMs, or for the state of the cluster; give --vms, --project or --cluster",
   "schedule-target": () => "a target in S3 needs an endpoint and a key, and a directory has neither",
   "schedule-key": (name: string, has: string, given: string) =>
     `schedule ${name} is encrypted with the key ${has}, not with ${given}, and a schedule keeps its key; give that key or none, or use the new key for a schedule with another name`,
@@ -22,6 +22,8 @@ export const backupWordings = {
   "backup-of": (schedule: string, text: string) => `schedule ${schedule}: ${text}`,
   "backup-written": (file: string, note: string) => (note === "" ? file : `${file}; ${note}`),
   "backup-without-vm": () => "there is no VM of this name; change the schedule with `blixard backup schedule`",
+  "backup-name-taken": (vm: string) =>
+    `a VM of another project has taken the name ${vm}, and is left out; to back it up, store the schedule once without the name, and then with it`,
   "backup-without-worker": (worker: string) =>
     `worker ${worker} has the disk and does not answer; the backup follows when it is back`,
   "backup-without-workers": () => "no worker answers; the backup follows when one does",

@@ -32,6 +32,8 @@ export const projectWordings = {
     `user ${user} or one of its API tokens is limited to project ${project}; change or remove the user, or revoke the token`,
   "project-with-group": (project: string, group: string) =>
     `the group ${group} of OpenID Connect has a role in project ${project}; change it with \`blixard cluster web --oidc-role\``,
+  "project-with-schedule": (project: string, schedule: string) =>
+    `schedule ${schedule} backs up project ${project}; change it with \`blixard backup schedule\`, or end it with \`blixard backup remove ${schedule}\``,
   "admin-of-projects": () =>
     "an admin controls the whole cluster, and cannot be limited to projects; choose the role operator or viewer, or no projects",
   "api-token-projects": (user: string, project: string) =>

@@ -94,8 +94,13 @@ export function Backups() {
       </div>
       <Restores />
       <Read read={read} loading="Reading the schedules…">
-        {({ schedules, latest, paging }) => (
+        {({ schedules, warnings, latest, paging }) => (
           <>
+            {warnings.map((text) => (
+              <p key={text} class="state wait">
+                {text}
+              </p>
+            ))}
             <section>
               <Heading title="Schedules" />
               <Rows

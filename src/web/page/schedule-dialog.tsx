@@ -48,7 +48,12 @@ export function ScheduleDialog({ schedule, taken = [] }: ScheduleProps) {
       call="Schedule.Set"
       needs="admin"
       fields={{ name, ...flags, ...keys }}
-      isReady={name !== "" && !taken.includes(name) && to !== "" && Boolean(values["vms"] || values["cluster"])}
+      isReady={
+        name !== "" &&
+        !taken.includes(name) &&
+        to !== "" &&
+        Boolean(values["vms"] || values["project"] || values["cluster"])
+      }
       notes={taken.includes(name) && <p class="state bad">A schedule has this name already.</p>}
       command={["backup", "schedule", name || "NAME", ...flagWords({ ...flags, to: to || "TARGET" }, { switches })]}
       onDone={({ recoveryKey }) => recoveryKey !== "" && open(<KeyDialog name={name} recoveryKey={recoveryKey} />)}
@@ -130,13 +135,18 @@ function Subjects({ field }: { field: FieldOf }) {
   const shown = names.filter((name) => name.includes(filter.trim())).slice(0, mostChoices);
   const choose = (name: string) => (isChosen: boolean) =>
     onInput((isChosen ? [...chosen, name] : chosen.filter((other) => other !== name)).join());
+  const chooseAll = (all: boolean): void => {
+    onInput(all ? "all" : "");
+    if (all) field("project").onInput("");
+  };
   return (
     <fieldset class="subjects">
       <legend>Backs up</legend>
       <div class="checks">
-        <Check label="All VMs" isChecked={isAll} onChange={(all) => onInput(all ? "all" : "")} />
+        <Check label="All VMs" isChecked={isAll} onChange={chooseAll} />
         <Check label="The cluster state" {...asCheck(field("cluster"))} />
       </div>
+      {!isAll && <Field label="Every VM of the project" placeholder="none" {...field("project")} />}
       {!isAll && names.length > mostChoices && <Field label="Find a VM" value={filter} onInput={setFilter} />}
       {!isAll && (
         <div class="checks">

@@ -3,13 +3,14 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { ListRow, WorkloadPage } from "../page-data.ts";
-import { hrefOf, nouns } from "../sentence.ts";
+import { asSentence, hrefOf, nouns } from "../sentence.ts";
 import { useShell } from "./action.ts";
 import { go } from "./address.ts";
 import { BackUpDialog } from "./backup-dialogs.tsx";
-import { CallDialog, Check, Field, SizeField, useForm } from "./dialog.tsx";
+import { CallDialog, Check, Dialog, Field, SizeField, useForm } from "./dialog.tsx";
 import { watchJobs } from "./jobs.tsx";
 import { Menu, type MenuItem } from "./menu.tsx";
+import { Prose } from "./parts.tsx";
 import { useRead } from "./read.ts";
 
 export const serviceOf = ({ kind }: Pick<ListRow, "kind">): string =>
@@ -146,6 +147,12 @@ export function WithoutDiskDialog({ name }: { name: string }) {
 
 function RenameDialog({ name }: { name: string }) {
   const [newName, setName] = useState("");
+  const { open } = useShell();
+  const onDone = ({ warnings = [] }: { readonly warnings?: readonly string[] }): void => {
+    const show = (): void => go(hrefOf("vm", newName));
+    if (warnings.length === 0) show();
+    else open(<RenamedDialog name={newName} warnings={warnings} onRead={show} />);
+  };
   return (
     <CallDialog
       title={`Rename ${name}`}
@@ -154,11 +161,31 @@ function RenameDialog({ name }: { name: string }) {
       fields={{ name, newName }}
       isReady={newName !== ""}
       command={["vm", "rename", name, newName || "NEW-NAME"]}
-      onDone={() => go(hrefOf("vm", newName))}
+      onDone={onDone}
     >
       <Field label="New name" value={newName} onInput={setName} />
       <p class="quiet">Only a stopped VM can get another name.</p>
     </CallDialog>
+  );
+}
+
+function RenamedDialog({ name, warnings, onRead }: { name: string; warnings: readonly string[]; onRead: () => void }) {
+  const { open } = useShell();
+  const close = async (): Promise<void> => {
+    open(null);
+    onRead();
+  };
+  return (
+    <Dialog title={`Renamed to ${name}`} onSubmit={close}>
+      {warnings.map((text) => (
+        <p key={text} class="state wait">
+          <Prose text={asSentence(text)} />
+        </p>
+      ))}
+      <div class="bar">
+        <button class="main">Show {name}</button>
+      </div>
+    </Dialog>
   );
 }
 

@@ -55,6 +55,11 @@ async function restore({ fields, write }: CallParts): Promise<object> {
   return restoreRow(begun);
 }
 
+async function projectOf(session: CallParts["session"], name: string): Promise<string> {
+  const { vm } = await session.read((daemon, options) => daemon.vm.get({ name }, options));
+  return vm?.settings?.project ?? "";
+}
+
 export const backupCalls: Readonly<Record<string, Call>> = {
   "Backup.Rows": {
     is: "read",
@@ -64,8 +69,10 @@ export const backupCalls: Readonly<Record<string, Call>> = {
     is: "read",
     async run({ fields, session }) {
       const { schedules } = await listBackups(session, onlySchedules);
+      const vm = vmIn(fields);
+      const own = schedules.some(({ project }) => project !== "") ? await projectOf(session, vm) : "";
       return schedules
-        .filter(({ all, vms }) => all || vms.includes(vmIn(fields)))
+        .filter(({ all, project, vms }) => all || (own !== "" && project === own) || vms.includes(vm))
         .map(({ name, to }) => ({ name, to }));
     },
   },

@@ -27,10 +27,10 @@ type Method = (daemon: Connection) => (request: VmNameRequest, options: CallOpti
 function change(kind: Kind, method: Method, more: (fields: Fields) => object = () => ({})): Call {
   const run = async ({ fields, write, workloads }: CallParts): Promise<object> => {
     const asked = { name: fields.text("name"), acceptDataLoss: false, from: "", uuid: "", ...more(fields) };
-    const { vm } = await write((daemon, request, options) => method(daemon)({ ...asked, request }, options));
+    const { vm, warnings } = await write((daemon, request, options) => method(daemon)({ ...asked, request }, options));
     // The next page shows the result, also if its event has not arrived yet.
     if (vm !== null && vm.desired !== "deleted" && workloads[kind].get(vm.name) === undefined) workloads[kind].set(vm);
-    return {};
+    return warnings.length === 0 ? {} : { warnings };
   };
   return { is: "write", run };
 }

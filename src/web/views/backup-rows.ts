@@ -1,5 +1,6 @@
 /** The content of the pages about backups. */
 
+import { unscheduledWarnings } from "../../client/backups/schedule-notes.ts";
 import { formatDayTimes } from "../../client/backups/schedule-values.ts";
 import { scheduleWords } from "../../forms/schedule-flags.ts";
 import { formatBytes } from "../../client/values/size.ts";
@@ -16,7 +17,7 @@ import { asSentence, authorText, counted, listed } from "../sentence.ts";
 
 const pageRows = 100;
 
-export function backupsData({ schedules, backups }: ListBackupsResponse, wantedFrom: number): BackupsData {
+export function backupsData({ schedules, backups, unscheduled }: ListBackupsResponse, wantedFrom: number): BackupsData {
   const sorted = backups.toSorted(
     (one, other) =>
       Number(other.problem !== "") - Number(one.problem !== "") ||
@@ -26,6 +27,7 @@ export function backupsData({ schedules, backups }: ListBackupsResponse, wantedF
   const from = wantedFrom < sorted.length ? wantedFrom : 0;
   return {
     schedules: schedules.map(scheduleRow),
+    warnings: unscheduledWarnings(unscheduled).map((text) => asSentence(text)),
     latest: sorted.slice(from, from + pageRows).map(latestBackup),
     paging: { from, size: pageRows, total: sorted.length },
   };
@@ -34,13 +36,14 @@ export function backupsData({ schedules, backups }: ListBackupsResponse, wantedF
 function scheduleRow(schedule: ScheduleView): ScheduleRow {
   const { name, all, vms, cluster, minutes, zone, to, local, endpoint, encrypt, keep, nextRunMs } = schedule;
   const at = formatDayTimes(minutes);
-  const state = all || vms.length > 0 ? "the cluster state" : "The cluster state";
+  const subjects = all ? ["All VMs"] : [...(schedule.project ? [`Project ${schedule.project}`] : []), ...vms];
+  const state = subjects.length > 0 ? "the cluster state" : "The cluster state";
   return {
     name,
     nextRunMs,
     times: `${at.replaceAll(",", ", ")} ${zone}`,
     keeps: keepText(keep),
-    covers: listed([...(all ? ["All VMs"] : vms), ...(cluster ? [state] : [])]),
+    covers: listed([...subjects, ...(cluster ? [state] : [])]),
     target: `${to}${endpoint === "" ? "" : ` at ${endpoint}`}${local ? ", on each worker" : ""}${encrypt ? ", encrypted" : ""}`,
     form: Object.fromEntries(Object.entries(scheduleWords(schedule)).map(([flag, word]) => [flag, String(word)])),
   };

@@ -198,6 +198,7 @@ const getsKey = { unknown: ["recovery_key", "if_destroyed"], isFinal: true } as 
 const schedule: Readonly<Record<string, Sample>> = {
   name: { to: ["renamed"], replaces: true },
   vms: { to: [["db", "web"], ["web", "db"], ["db, web"]], usual: [[]] },
+  project: { to: ["shop"] },
   cluster: { to: [true], beside: { vms: ["db"], cluster: false } },
   at: { to: [["04:30", "15:00"], ["3pm", "4:30"], ["15:00,04:30"]] },
   zone: { to: ["Europe/Berlin"], usual: ["UTC"] },

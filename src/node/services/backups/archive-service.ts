@@ -40,6 +40,7 @@ import { requireVolumeLevel } from "../disks/volume-service.ts";
 import { needsNvram } from "../../../machine/model/pc-settings.ts";
 import { withStopTimeout } from "../vms/new-vm-stop-timeout.ts";
 import { presentPoolOf, storageOf } from "../../../machine/model/pool-record.ts";
+import { projectIdOf } from "../../../machine/state/project-ids.ts";
 import { getVm } from "../../../machine/state/query.ts";
 
 type ArchiveHandlers = Pick<
@@ -60,7 +61,9 @@ export function archiveHandlers(parts: VmServiceParts, changeVm: ChangeVm): Arch
   return {
     ...growthHandlers(parts),
     ...snapshotHandlers(parts),
-    holdDisk: (request, context) => holdDisk(parts, request, context),
+    async *holdDisk(request, context) {
+      for await (const held of holdDisk(parts, request, context)) yield withOwner(parts, held);
+    },
     async *readHeldDisk(request, context) {
       requireCluster(parts);
       if (request.nodeId === parts.self) return yield* parts.heldVolumes.read(request);
@@ -82,6 +85,13 @@ export function archiveHandlers(parts: VmServiceParts, changeVm: ChangeVm): Arch
     replaceDisk: async (request, context) =>
       replaceDisk(parts, request, { uuid: request.savedUuid, spec: specOf(parts, request.spec) }, context),
   };
+}
+
+/** Adds the id of the project to the description of a disk that this worker holds. */
+function withOwner(parts: VmServiceParts, held: Init<HeldDisk>): Init<HeldDisk> {
+  if (held.nodeId !== parts.self || !held.spec) return held;
+  const projectId = projectIdOf(parts.replica.machine, (JSON.parse(held.spec) as VmSpec).project);
+  return projectId === "" ? held : { ...held, projectId, clusterId: parts.clusterId() };
 }
 
 async function* holdDisk(

@@ -5,7 +5,8 @@ import { TimeZone, zoneProblem } from "../../../schedule/time-zone.ts";
 import { UserError } from "../../../base/errors.ts";
 import { largeBackupLevel } from "../../../base/schedule-limits.ts";
 import { workerFor } from "../../../machine/decisions/backup-turns.ts";
-import { backupLevel, levelOf, singleBackupLevel } from "../../../machine/model/level.ts";
+import { covers, isLeftOut } from "../../../machine/decisions/scheduled-vms.ts";
+import { backupLevel, levelOf, projectIdLevel, singleBackupLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import type {
   BackupCommand,
@@ -17,7 +18,7 @@ import type {
 } from "../../../machine/model/schedule-record.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
-import { textOf } from "../../../machine/texts/wording.ts";
+import { phrase, textOf } from "../../../machine/texts/wording.ts";
 import { BackupKey } from "../../../system/backup-key.ts";
 import type { BackupView, ScheduleView, SetScheduleRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
@@ -54,10 +55,11 @@ export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
       const command = commandOf(parts, asked, needsStoredAccess(asked) ? (await stored())?.settings.s3 : undefined);
       const { newKeyId, ...answer } = await execute(asked, { ...command, name }, context);
       // If the request is repeated, the key is that of its first attempt.
-      const encryption = (await stored())?.encryption;
+      const record = await stored();
+      const encryption = record?.encryption;
       const isMade = newKeyId !== undefined && newKeyId === encryption?.keyId && asked.recoveryKey === "";
       const schedule = scheduleView(name, { settings: command.settings, ...(encryption && { encryption }) });
-      const notes = missingVmNotes(parts, name, command.settings);
+      const notes = [...missingVmNotes(parts, name, command.settings), ...leftOutNotes(replica.machine, name, record)];
       return { ...answer, schedule, notes, recoveryKey: isMade ? (encryption.key ?? "") : "" };
     },
     async removeSchedule(asked, context) {
@@ -100,6 +102,14 @@ function missingVmNotes({ replica }: ServiceParts, name: string, { vms = [] }: S
   return [`${fact}. It backs them up once they exist; compare the names with \`blixard vm list\``];
 }
 
+function leftOutNotes(machine: MachineState, name: string, record: ScheduleRecord | undefined): readonly string[] {
+  return (record?.settings.vms ?? []).flatMap((vm) => {
+    const found = machine.vms.peek(vm);
+    if (record === undefined || found === undefined || covers(record, found) || !isLeftOut(record, found)) return [];
+    return textOf(phrase("backup-of", name, phrase("backup-name-taken", vm)), levelOf(machine));
+  });
+}
+
 async function readKeys(parts: ServiceParts, name: string, context: CallContext) {
   await readAs(parts, { consistent: true }, context);
   const { settings: { s3 } = {}, encryption } = parts.replica.machine.schedules.get(name) ?? {};
@@ -120,6 +130,7 @@ function commandOf(parts: ServiceParts, asked: SetScheduleRequest, stored: S3Acc
   const encryption = offerOf(asked);
   if ((encryption ?? settings.parallel ?? settings.bandwidthMib ?? settings.test) !== undefined)
     requireLevel(parts, largeBackupLevel, "schedules of backups can have encryption, limits and tests");
+  if (settings.project !== undefined) requireLevel(parts, projectIdLevel, "a schedule can back up a project");
   return { kind: "backup-schedule", id: uuidOf(asked.request), settings, ...(encryption && { encryption }) } as const;
 }
 
@@ -150,6 +161,7 @@ function settingsOf(asked: SetScheduleRequest, stored: S3Access | undefined): Sc
   return {
     all,
     ...(vms.length > 0 && { vms }),
+    ...(schedule.project !== "" && { project: schedule.project }),
     cluster,
     zone,
     to,
@@ -172,6 +184,7 @@ function scheduleView(
   const {
     all,
     vms = [],
+    project = "",
     cluster,
     minutes,
     zone,
@@ -187,6 +200,7 @@ function scheduleView(
     name,
     all,
     vms,
+    project,
     cluster,
     minutes,
     zone,

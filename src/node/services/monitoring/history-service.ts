@@ -25,7 +25,7 @@ import { eventOf, maySeeSources } from "./event-message.ts";
 import type { HistoryKeeper } from "./history-keeper.ts";
 import type { ShownEvent } from "../../../machine/state/events.ts";
 import { MissingVm } from "../projects/missing-vm.ts";
-import { leftProjects, ProjectScope } from "../projects/project-scope.ts";
+import { isOfOutsider, leftProjects, ProjectScope } from "../projects/project-scope.ts";
 
 export interface HistoryParts extends ServiceParts {
   readonly historyKeeper: HistoryKeeper;
@@ -52,7 +52,8 @@ export async function* readHistory(
   const members = Object.entries(parts.historyKeeper.history.notes.names).map(([id, name]) => ({ id, name }));
   yield { ...empty, epoch: parts.epoch(), vms: lives.slice(0, mostNamedVms).map(vmOf), members };
   const [life = null] = lives;
-  const isVisible = (event: ShownEvent): boolean => scope?.hasEvent(event) !== false;
+  const isVisible = (event: ShownEvent): boolean =>
+    scope === null || (life === null ? scope.hasEvent(event) : !isOfOutsider(event));
   for await (const item of reader.read({ ...query, life, isVisible })) {
     if (life !== null && scope !== null && !hasLife(scope, life)) throw leftProjects(request.vm ?? "");
     if ("gap" in item) yield { ...empty, gap: gapOf(item.gap) };

@@ -22,12 +22,12 @@ export function requireOwnBackup(scope: ProjectScope, { uuid, spec }: Pick<Saved
 /** `presentName` is that of the VM of the file; "" if the cluster does not have it. */
 export function mayListFile(scope: ProjectScope, clusterId: string, file: TargetFile, presentName: string): boolean {
   if (presentName !== "") return scope.hasName(presentName);
-  return file.owner?.clusterId === clusterId && scope.hasProject(file.owner.project);
+  return file.owner?.clusterId === clusterId && scope.hasBackup(file.owner.project, file.owner);
 }
 
 /** Throws unless the user may restore the file with this head from the target of a schedule. */
 export function requireRestore(scope: ProjectScope, clusterId: string, saved: SavedVmHead, order: RestoreOrder): void {
-  if (saved.clusterId !== clusterId) throw foreignBackup();
+  if (saved.clusterId !== clusterId || !scope.hasBackup(saved.spec.project, saved)) throw foreignBackup();
   requireOwnBackup(scope, saved);
   if (order.inPlace) return scope.requireName(order.name);
   const spec = { ...saved.spec, name: order.name as typeof saved.spec.name };

@@ -1,10 +1,11 @@
 /** What a user of projects gets from the calls about the cluster, its workers and its images. */
 
 import { UserError } from "../../../base/errors.ts";
-import type { GroupStatus, ListBackupsResponse, ScheduleView } from "../../../transport/messages.generated.ts";
+import type { GroupStatus, ListBackupsResponse } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";
-import type { ProjectScope } from "./project-scope.ts";
+import { readAs } from "../service-parts.ts";
 import { byHandler, firstVisiblePage, only, type Rules } from "./rule.ts";
+import { maySeeSchedule, missingSchedule, ownSchedule, unscheduledVms } from "./schedule-rights.ts";
 
 /** Clients need these to find the leader, to repeat requests, and to choose a driver. */
 const ofNode = [
@@ -95,17 +96,20 @@ export const clusterRules: Rules<"cluster"> = {
     const { items: backups, truncated } = await firstVisiblePage(
       pageOf(first),
       async (after) => pageOf(await pass({ ...request, after })),
-      ({ uuid }) => scope.hasUuid(uuid),
+      ({ uuid, schedule = "" }) => scope.hasUuid(uuid) && maySeeSchedule(scope, schedule),
     );
     const schedules = first.schedules?.flatMap((schedule) => ownSchedule(scope, schedule));
-    return { freshness: first.freshness, schedules, backups, truncated };
+    const unscheduled = request.after === "" ? unscheduledVms(scope) : [];
+    return { freshness: first.freshness, schedules, backups, truncated, unscheduled };
   },
-  async runSchedule(request, { pass, scope }) {
+  async runSchedule(request, { pass, scope, parts, context }) {
     if (request.vm === "")
       throw new UserError("FORBIDDEN", "a whole run of a schedule concerns the whole cluster", {
         next: "Name one of your VMs with --vm.",
       });
+    await readAs(parts, { consistent: true }, context);
     scope.requireName(request.vm);
+    if (!maySeeSchedule(scope, request.name)) throw missingSchedule(request.name);
     return pass(request);
   },
   listBackupFiles: byHandler,
@@ -119,11 +123,6 @@ export const clusterRules: Rules<"cluster"> = {
     return { restores: restores.filter(({ by, name = "" }) => by === scope.user.name && !scope.isForeign(name)) };
   },
 };
-
-function ownSchedule(scope: ProjectScope, schedule: Init<ScheduleView>): readonly Init<ScheduleView>[] {
-  const vms = schedule.vms?.filter((name) => scope.hasName(name)) ?? [];
-  return schedule.all === true || vms.length > 0 ? [{ ...schedule, vms }] : [];
-}
 
 export const workerRules: Rules<"worker"> = {
   async list(request, { pass }) {

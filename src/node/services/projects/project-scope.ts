@@ -4,8 +4,10 @@ import { UserError } from "../../../base/errors.ts";
 import { kindOf } from "../../../base/workload-name.ts";
 import { isInProjects, type Projects } from "../../../machine/model/project-rights.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
+import { projectIdOf } from "../../../machine/state/project-ids.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
+import { type BackupOrigin, isOfProject } from "../../../schedule/backup-owner.ts";
 import type { Caller } from "../../../transport/caller.ts";
 import { MissingVm } from "./missing-vm.ts";
 
@@ -17,6 +19,7 @@ interface StateSource {
 }
 
 interface EventFacts {
+  readonly index?: number | undefined;
   readonly kind?: string | undefined;
   readonly subject?: string | undefined;
   readonly vmUuid?: string | undefined;
@@ -66,11 +69,28 @@ export class ProjectScope {
     return this.machine.vms.has(name) && !this.hasName(name);
   }
 
-  /** A VM takes its history along to another project. The events of a deleted VM stay in the project that they name. */
-  hasEvent({ kind, subject = "", vmUuid = "", project }: EventFacts): boolean {
+  /** The ids of the projects. There are none below level 8. */
+  get projectIds(): readonly string[] {
+    return this.projects.map((name) => projectIdOf(this.machine, name)).filter((id) => id !== "");
+  }
+
+  /** Returns whether a backup that names `project` is of one of the user, and not of an earlier one of that name. */
+  hasBackup(project: string | undefined, origin: BackupOrigin): boolean {
+    const { identity } = this.machine.projects.peek(project ?? "") ?? {};
+    return this.hasProject(project) && (identity === undefined || isOfProject(origin, identity));
+  }
+
+  /**
+   * A VM takes its history along to another project. The events of a deleted VM stay in the project that had the name
+   * at their index.
+   */
+  hasEvent(event: EventFacts): boolean {
+    const { index = 0, kind, subject = "", vmUuid = "", project = "" } = event;
     if (vmUuid === "" || kind === "service" || kind === "task" || kindOf(subject) !== "vm") return false;
+    if (isOfOutsider(event)) return false;
     const vm = getVmByUuid(this.machine, vmUuid);
-    return vm === undefined ? this.hasProject(project) : this.hasVm(vm);
+    if (vm !== undefined) return this.hasVm(vm);
+    return this.hasProject(project) && index > (this.machine.projects.peek(project)?.identity?.createdIndex ?? 0);
   }
 
   /** The VM of another project gets the same refusal as one that does not exist. */
@@ -82,6 +102,11 @@ export class ProjectScope {
     const message = `there is no VM ${name.slice(0, 80)} in your projects`;
     return new MissingVm(message, { next: "See `blixard vm list`." }, { name, isForeign: this.isForeign(name) });
   }
+}
+
+/** A request that was refused to somebody outside the project of its VM has an event without a project. */
+export function isOfOutsider({ kind, vmUuid = "", project = "" }: EventFacts): boolean {
+  return kind === "access" && vmUuid !== "" && project === "";
 }
 
 export function leftProjects(name: string): UserError {

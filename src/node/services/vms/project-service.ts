@@ -71,6 +71,8 @@ function viewOf(machine: MachineState, name: string): ProjectView {
   const usage = machine.projectUsage.get(name) ?? noUsage;
   return {
     name,
+    id: limits.identity?.id ?? "",
+    createdMs: limits.identity?.createdMs ?? 0,
     ports: limits.ports ?? "",
     resources: resources.map((resource) => ({
       resource,

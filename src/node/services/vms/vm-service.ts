@@ -62,6 +62,7 @@ import { withKeptVariables } from "./new-vm-firmware.ts";
 import { withStopTimeout } from "./new-vm-stop-timeout.ts";
 import { clientEnvelope } from "../../requests/client-envelope.ts";
 import { localMoveOf } from "../disks/storage-move.ts";
+import { scheduleWarnings } from "../backups/schedule-warnings.ts";
 import { ProjectScope } from "../projects/project-scope.ts";
 import { derivedUuid } from "../../../system/derived-uuid.ts";
 
@@ -77,11 +78,12 @@ export async function changeVm(
     requireResources(context.caller, command.spec);
     refuseNodeClaims(knownNodes(parts), command.spec.name, command.spec);
   }
-  const { index } = await parts.requests.execute<VmAnswered>(
+  const { index, value } = await parts.requests.execute<VmAnswered>(
     hashedEnvelope(parts, asked, command, context),
     timeoutOf(context),
   );
-  return respond(parts, nameAfter(command), index, false);
+  const name = nameAfter(command);
+  return { ...respond(parts, name, index, false), warnings: scheduleWarnings(name, value) };
 }
 
 /** Returns the name of the VM after the command. */

@@ -36,6 +36,7 @@ import {
   settingValue,
   vmSettings,
 } from "../../../machine/model/vm-settings.ts";
+import { scheduleWarnings } from "../backups/schedule-warnings.ts";
 import { requireHostAccess, requireResources } from "../consoles/host-access.ts";
 import { programOf, programSpecOf, vmSpecOf } from "./requested-spec.ts";
 import { wantsSecondCopy } from "../../../machine/model/volume-record.ts";
@@ -93,7 +94,11 @@ export async function setVm(
     diskWaitsFor,
     settings: request.settings,
     nextStart: pendingSettings(vm),
-    notes: [...changeNotes(parts.replica.machine, before ?? vm, vm), ...ignoredValues(request)],
+    notes: [
+      ...changeNotes(parts.replica.machine, before ?? vm, vm),
+      ...ignoredValues(request),
+      ...scheduleWarnings(name, value).map((text) => `warning: ${text}`),
+    ],
   };
 }
 

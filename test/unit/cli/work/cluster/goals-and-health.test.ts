@@ -15,6 +15,7 @@ const vm = (part: Partial<VmView>): VmResponse => ({
   index: 10,
   freshness: null,
   dataNote: "",
+  warnings: [],
   vm: {
     name: "web",
     uuid: "u1",

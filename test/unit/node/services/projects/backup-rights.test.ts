@@ -8,7 +8,12 @@ import { create, MachineLog, name, spec, uuidFor, worker } from "../../../machin
 
 let log: MachineLog;
 let scope: ProjectScope;
-const saved = { uuid: uuidFor("db"), spec: spec("db", { driver: "qemu", project: "shop" }), clusterId: "ours" };
+const saved = {
+  uuid: uuidFor("db"),
+  spec: spec("db", { driver: "qemu", project: "shop" }),
+  clusterId: "ours",
+  takenMs: 0,
+};
 const order = { file: "f", name: "again", inPlace: false, start: false };
 const restore =
   (head: object, more: object = {}) =>
@@ -49,12 +54,9 @@ test("the file of a deleted VM is listed only for its project in its cluster", (
     { clusterId: "ours" },
     undefined,
   ];
-  expect(owners.map((owner) => mayListFile(scope, "ours", { ...file, owner }, ""))).toEqual([
-    true,
-    false,
-    false,
-    false,
-  ]);
+  expect(
+    owners.map((owner) => mayListFile(scope, "ours", { ...file, owner: owner && { ...owner, takenMs: 0 } }, "")),
+  ).toEqual([true, false, false, false]);
 });
 
 test("a list passes over pages that have nothing of the user", async () => {
