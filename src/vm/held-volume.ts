@@ -81,7 +81,7 @@ export function startedMeanwhile(): UserError {
 
 /**
  * Holds the volume of a running VM by a copy that shares its blocks. `atPoint` runs `hold` while the file systems in
- * the guest are frozen, if possible. Returns null if the file system of the worker cannot share blocks.
+ * the guest are frozen, if possible. Returns null if the file system of the worker cannot share the blocks of this file.
  */
 export async function holdSharedVolume(path: string, atPoint: AtPoint): Promise<HeldVolume | null> {
   if (!(await canShare(dirname(path)))) return null;
@@ -90,7 +90,9 @@ export async function holdSharedVolume(path: string, atPoint: AtPoint): Promise<
   // Before the file system copies the file, it writes what is in memory, and the guest waits. So little must be left.
   await syncVolume(path);
   try {
-    await atPoint(async () => void (await shareFile(path, copy)));
+    let isShared = false;
+    await atPoint(async () => void (isShared = await shareFile(path, copy)));
+    if (!isShared) return null;
     const file = await open(copy, "r");
     // The open file has no name, so nothing is left of it when this process ends.
     const content = `/proc/self/fd/${file.fd}`;

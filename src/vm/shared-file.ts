@@ -9,23 +9,28 @@ import { copyFile, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
 /** Errors of file systems that cannot share blocks, or not between these two places. */
-const unable: ReadonlySet<string> = new Set(["ENOTSUP", "EOPNOTSUPP", "EXDEV", "EINVAL", "ENOTTY", "ENOSYS", "EPERM"]);
+const unable = ["ENOTSUP", "EOPNOTSUPP", "EXDEV", "ENOTTY", "ENOSYS", "EPERM"];
+/**
+ * Errors for one file: Btrfs refuses if only one of both has checksums (`chattr +C`), and ZFS may refuse while the
+ * file has unsynced writes.
+ */
+const refused = ["EINVAL", "EAGAIN", "EBUSY", "ETXTBSY"];
 
 /**
  * Creates the file `to` with the content of `from` at one point in time, also while others write to it. Returns false
- * and creates nothing if the file system cannot share blocks.
+ * and creates nothing if the file system cannot share blocks, or refuses this file.
  */
 export async function shareFile(from: string, to: string): Promise<boolean> {
   try {
     await copyFile(from, to, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE_FORCE);
     return true;
   } catch (error) {
-    if (unable.has((error as NodeJS.ErrnoException).code ?? "")) return false;
+    if ([...unable, ...refused].includes((error as NodeJS.ErrnoException).code ?? "")) return false;
     throw error;
   }
 }
 
-/** Returns whether files in `directory` can share blocks. */
+/** Returns whether files in `directory` can share blocks. A particular file may still be refused. */
 export async function canShare(directory: string): Promise<boolean> {
   const trial = await mkdtemp(join(directory, "share-"));
   try {
