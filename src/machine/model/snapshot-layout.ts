@@ -15,6 +15,15 @@ export function layoutOf({ diskMib, disks, nvram }: Volume): Volume {
   return { diskMib, ...(disks && { disks }), ...(nvram && { nvram }) };
 }
 
+/**
+ * Returns the present disks that a snapshot of this size has. It serves if nothing else is known about the snapshot:
+ * a new disk always begins at the end of the volume.
+ */
+export function disksWithin(present: Volume, sizeMib: number): Volume {
+  const disks = disksOf(present).filter((disk) => disk.port === 0 || firstOffsetOf(disk) < sizeMib);
+  return { ...layoutOf(present), disks };
+}
+
 type DiskHistory = Pick<VmRecord, "revivals"> & { readonly spec: Volume };
 
 /** Identifies a disk of the VM or of one of its snapshots, also after it has grown or has come back. */

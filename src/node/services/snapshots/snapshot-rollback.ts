@@ -6,7 +6,13 @@ import { titleOf } from "../../../base/workload-name.ts";
 import type { Command } from "../../../machine/model/commands.ts";
 import { levelOf, patchLevel, revivalLevel } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
-import { disksOnlyIn, lackingDisks, originOf, withPresentNames } from "../../../machine/model/snapshot-layout.ts";
+import {
+  disksOnlyIn,
+  disksWithin,
+  lackingDisks,
+  originOf,
+  withPresentNames,
+} from "../../../machine/model/snapshot-layout.ts";
 import { disksOf, type Volume } from "../../../machine/model/volume-layout.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
@@ -23,11 +29,11 @@ import { jobClientOf } from "../vms/vm-jobs.ts";
 import type { VmServiceParts } from "../vms/vm-service-parts.ts";
 
 /**
- * Returns the disks of a snapshot, with their names after a rollback, if the rollback can use them. The lowest levels
- * cannot give a VM its former disks, and others know a disk that has come back only by its name.
+ * Returns the disks of a snapshot, with their names after a rollback. Without a description, and at the lowest levels,
+ * a VM cannot get its former disks back. Other levels know a disk that has come back only by its name.
  */
-function savedLayout(machine: MachineState, vm: VmRecord, { description }: VolumeSnapshot): Volume | undefined {
-  if (description === undefined || levelOf(machine) < patchLevel) return undefined;
+function savedLayout(machine: MachineState, vm: VmRecord, { description, bytes }: VolumeSnapshot): Volume {
+  if (description === undefined || levelOf(machine) < patchLevel) return disksWithin(vm.spec, bytes / 2 ** 20);
   return levelOf(machine) < revivalLevel ? description.layout : withPresentNames(vm, description.layout);
 }
 
@@ -38,7 +44,7 @@ export function rollbackEffects(
   snapshot: VolumeSnapshot,
 ): Pick<SnapshotView, "deletedDisks" | "restoredNames" | "newerDisks"> {
   const { spec } = vm;
-  const saved = savedLayout(machine, vm, snapshot) ?? spec;
+  const saved = savedLayout(machine, vm, snapshot);
   const deleted = disksOnlyIn(saved, spec);
   const original = disksOf(snapshot.description?.layout ?? spec);
   return {
@@ -69,7 +75,7 @@ export async function rollBack(
     saved,
     former,
     remote: new RemoteSnapshots(parts.dialNode),
-    addDisks: (now) => (saved === undefined ? Promise.resolve() : addDisks(parts, now, saved, context)),
+    addDisks: (now) => addDisks(parts, now, saved, context),
     onBytes,
     client: jobClientOf(context),
   });
