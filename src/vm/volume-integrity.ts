@@ -14,6 +14,7 @@ import { UserError } from "../base/errors.ts";
 import type { Damage } from "../machine/model/damage-record.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 import type { RunDir } from "./driver.ts";
+import { isKeptByFormerRelease, isSmallerSuccessor, type RecordedSize } from "./outdated-record.ts";
 import { makeRunDirectory, readJson, volumePath, writeJson } from "./run-directory.ts";
 import { confirmPool, volumeDirectory } from "./volume-directory.ts";
 import { completePatch, replacingVolume } from "./volume-patch.ts";
@@ -52,6 +53,7 @@ export async function inspectVolume(dir: RunDir, isWritten = false): Promise<Dam
     if (record === null) return null;
     if (record.cut?.ino === String(ino)) return truncation(path, record.cut.bytes, record.bytes);
     if (size >= record.bytes) return null;
+    if (!isWritten && (await isRolledBackByFormerRelease(dir))) return await removeSizeRecord(dir).then(() => null);
     const cut = { ino: String(ino), bytes: Number(size) };
     if (isWritten) await writeJson(dir, recordFile, { ...record, cut }, "durable").catch(() => undefined);
     return truncation(path, cut.bytes, record.bytes);
@@ -64,6 +66,24 @@ export async function inspectVolume(dir: RunDir, isWritten = false): Promise<Dam
     if (!unreadableCodes.has(code)) throw error;
     return { kind: "unreadable", detail: `the disk ${path} cannot be read: ${code}` };
   }
+}
+
+/** Returns whether a release without such records may have replaced the file (`outdated-record.ts`). */
+export async function mayRecordBeOutdated(dir: RunDir): Promise<boolean> {
+  const record = await recordedSize(dir);
+  return record !== null && isSmallerSuccessor(volumePath(dir), record);
+}
+
+async function isRolledBackByFormerRelease(dir: RunDir): Promise<boolean> {
+  const record = await recordedSize(dir);
+  const path = volumePath(dir);
+  return record !== null && (await isSmallerSuccessor(path, record)) && isKeptByFormerRelease(path, record);
+}
+
+async function recordedSize(dir: RunDir): Promise<RecordedSize | null> {
+  const record = await readRecord(dir);
+  const file = await stat(join(dir.path, recordFile)).catch(() => null);
+  return record && file && { bytes: record.bytes, writtenMs: file.mtimeMs };
 }
 
 async function probe(path: string): Promise<{ readonly size: bigint; readonly ino: bigint }> {

@@ -71,6 +71,8 @@ import {
   noteSize,
   placeVolume,
   truncation,
+  mayRecordBeOutdated,
+  removeSizeRecord,
 } from "../../vm/volume-integrity.ts";
 import { dropRestingMarks } from "../../vm/backup-marks.ts";
 import { canShare } from "../../vm/shared-file.ts";
@@ -484,6 +486,8 @@ export const draftMark = { isSet: hasDraftMark, set: setDraftMark, remove: remov
 /** The file of a volume or of a copy in the run directory of a VM. */
 export const volumeFiles = {
   inspect: inspectVolume,
+  mayRecordBeOutdated,
+  removeSizeRecord,
   hasSizeRecord,
   noteSize,
   truncation,

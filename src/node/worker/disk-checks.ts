@@ -8,7 +8,7 @@ import { stat } from "node:fs/promises";
 
 import { UserError, withAdvice } from "../../base/errors.ts";
 import { datedName } from "../../base/snapshot-name.ts";
-import { briefMs } from "../../base/time-limits.ts";
+import { briefMs, hangMs } from "../../base/time-limits.ts";
 import { type Damage, hasDamage } from "../../machine/model/damage-record.ts";
 import { damageLevel, levelOf } from "../../machine/model/level.ts";
 import type { VmRecord, VmSpec } from "../../machine/model/records.ts";
@@ -148,6 +148,11 @@ export class DiskChecks {
   async adopt(uuid: string): Promise<void> {
     const { runs, machine } = this.#options;
     const dir = runs.of(uuid);
+    if (await volumeFiles.mayRecordBeOutdated(dir).catch(() => false)) {
+      await this.#options.requests.linearize(hangMs);
+      // Release 0.3.0 runs only below this level.
+      if (levelOf(machine()) < damageLevel) await volumeFiles.removeSizeRecord(dir);
+    }
     if (!this.#users.isRunning(uuid)) await volumeFiles.inspect(dir, false).catch(() => null); // each use tries again
     const diskMib = getVmByUuid(machine(), uuid)?.spec.diskMib ?? 0;
     const found = diskMib === 0 ? undefined : await stat(runs.volumeOf(dir)).catch(() => undefined);
