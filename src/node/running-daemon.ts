@@ -161,6 +161,7 @@ export class RunningDaemon implements Daemon {
       this.#parts.notifier.maintain();
       executor.snapshotDuty.maintain();
       executor.poolDuty.maintain();
+      executor.deletedDisks.maintain();
       this.#parts.usage.maintain();
       this.#parts.historyKeeper.maintain();
       qemu.maintain();

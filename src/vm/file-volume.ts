@@ -5,7 +5,7 @@ import { access, open, rm, stat } from "node:fs/promises";
 import { assert } from "../base/assert.ts";
 import type { Damage } from "../machine/model/damage-record.ts";
 import type { PcSettings } from "../machine/model/pc-settings.ts";
-import { imageOffsetMib, type Volume } from "../machine/model/volume-layout.ts";
+import { gapsOf, imageOffsetMib, type Volume } from "../machine/model/volume-layout.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 import { dropRestingMarks, trackRestingVolume } from "./backup-marks.ts";
 import { type BlockDevice, fileDevice } from "./block-device.ts";
@@ -19,7 +19,7 @@ import { arrangeDisks } from "./rollback-layout.ts";
 import { makeRunDirectory, runDirectoryExists, volumeName, volumePath } from "./run-directory.ts";
 import { deleteLinked, linkTarget, unlessStalled, volumeDirectory } from "./volume-directory.ts";
 import { ensureVolume, volumeExists } from "./volume-file.ts";
-import { freeGaps } from "./volume-fitting.ts";
+import { freeGaps, punchGaps } from "./volume-fitting.ts";
 import { inspectVolume, placeVolume, removeSizeRecord, removeVolume } from "./volume-integrity.ts";
 import { forEachVersion } from "./volume-versions.ts";
 import {
@@ -84,8 +84,10 @@ export class FileVolume implements VolumeStore {
     return this.#use("r+", (device) => device.grow(bytes));
   }
 
-  freeUnused(layout: Volume, beforeChange: () => Promise<void>): Promise<void> {
-    return freeGaps(volumePath(this.#dir), layout, beforeChange);
+  /** It does not search for holes, because a guest writes the file. */
+  async freeUnused(layout: Volume, beforeChange: () => Promise<void>): Promise<void> {
+    await beforeChange();
+    await punchGaps(volumePath(this.#dir), gapsOf(layout, (await this.size()) / mebibyte));
   }
 
   async #use<T>(flags: "r" | "r+", work: (device: BlockDevice) => Promise<T>): Promise<T> {
@@ -150,6 +152,7 @@ export class FileVolume implements VolumeStore {
     return completeCopy(path, async () => {
       const present = rollback.present();
       const incomplete = saved === undefined ? [] : await arrangeDisks(dir, path, saved, present);
+      await freeGaps(path, present);
       await this.replace({ kind: "file", path }, rollback);
       return incomplete;
     });

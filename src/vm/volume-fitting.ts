@@ -5,7 +5,7 @@ import { open } from "node:fs/promises";
 import { promisify } from "node:util";
 
 import { isHoleOfFile } from "../system/holes.ts";
-import { gapsOf, type Relocation, relocationsOf, type Volume } from "../machine/model/volume-layout.ts";
+import { gapsOf, type Range, type Relocation, relocationsOf, type Volume } from "../machine/model/volume-layout.ts";
 import type { BlockDevice } from "./block-device.ts";
 import { isZero } from "./volume-transfer.ts";
 
@@ -63,20 +63,37 @@ export async function copyRange(
 }
 
 /**
- * Frees the room of ranges that no disk uses any more. Some file systems cannot do that. A range that is free is left
- * alone, because the time of the file would change (`equal-mark.ts`, `backup-marks.ts`).
+ * Frees the room of ranges that no disk uses any more. A range that is free is left alone, because the time of the file
+ * would change (`equal-mark.ts`, `backup-marks.ts`).
  */
-export async function freeGaps(
-  path: string,
-  volume: Volume,
-  beforeChange = async (): Promise<void> => {},
-): Promise<void> {
-  for (const { offsetMib, diskMib } of gapsOf(volume)) {
-    const file = await open(path, "r");
-    const isFree = isHoleOfFile(file, offsetMib * mebibyte, diskMib * mebibyte);
-    if (await isFree.finally(() => file.close())) continue;
-    await beforeChange();
-    const range = ["--offset", `${offsetMib}MiB`, "--length", `${diskMib}MiB`];
-    await promisify(execFile)("fallocate", ["--punch-hole", ...range, path]).catch(() => undefined);
+export async function freeGaps(path: string, volume: Volume): Promise<void> {
+  await punchGaps(path, await gapsWithData(path, volume));
+}
+
+export async function gapsWithData(path: string, volume: Volume): Promise<readonly Range[]> {
+  const found: Range[] = [];
+  if (gapsOf(volume).length === 0) return found;
+  const file = await open(path, "r");
+  try {
+    for (const gap of gapsOf(volume, (await file.stat()).size / mebibyte))
+      if (!(await isHoleOfFile(file, gap.offsetMib * mebibyte, gap.diskMib * mebibyte))) found.push(gap);
+    return found;
+  } finally {
+    await file.close();
+  }
+}
+
+/** Makes these ranges holes, durably. Returns false if the file system cannot do that. */
+export async function punchGaps(path: string, gaps: readonly Range[]): Promise<boolean> {
+  if (gaps.length === 0) return true;
+  try {
+    for (const { offsetMib, diskMib } of gaps) {
+      const range = ["--offset", `${offsetMib}MiB`, "--length", `${diskMib}MiB`];
+      // The program syncs the file.
+      await promisify(execFile)("fallocate", ["--punch-hole", ...range, path]);
+    }
+    return true;
+  } catch {
+    return false;
   }
 }

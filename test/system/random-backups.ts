@@ -5,7 +5,6 @@
 
 import { createHash } from "node:crypto";
 import * as fs from "node:fs";
-import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "vitest";
 import { directoryStore, type FileStore } from "../../src/backup/file-store.ts";
@@ -14,7 +13,6 @@ import { writeArchive } from "../../src/backup/vm-backup.ts";
 import { DaemonSession } from "../../src/client/session/daemon-session.ts";
 import { Progress } from "../../src/cli/terminal/progress.ts";
 import { Chance } from "../../src/sim/world/chance.ts";
-import { Holes, seekHoles } from "../../src/system/holes.ts";
 import type { Cluster } from "./cluster.ts";
 import { hasDirectVolume } from "./direct-files.ts";
 import { eventually } from "./eventually.ts";
@@ -86,17 +84,12 @@ export class BackupRuns {
     const plan = chosen ?? Array.from({ length: 3 }, () => this.#chance.pick(faults));
     for (const fault of plan) {
       await this.#write();
-      const target = await this.#target();
-      const freesRoom = fault === "live move" && (await this.#copyKeepsRoom(target));
       await this.#inject(fault);
-      if (freesRoom) await eventually(() => this.#isRoomFree(target), waitMs, "the new owner frees the room");
       await this.#write();
       read.push(await this.#backUp());
       const what = `seed ${seed}, after ${fault} in ${plan.join(", ")}`;
       await this.#check(what);
-      expect(read.at(-1)! < diskMib * mib, `only the changes are read: ${what}`).toBe(
-        harmless.has(fault) && !freesRoom,
-      );
+      expect(read.at(-1)! < diskMib * mib, `only the changes are read: ${what}`).toBe(harmless.has(fault));
     }
     return read;
   }
@@ -227,24 +220,6 @@ export class BackupRuns {
   async #target(): Promise<TestNode> {
     const owner = await this.#vm.owner();
     return this.#cluster.nodes.find((node) => node !== owner) ?? owner;
-  }
-
-  /** A second copy keeps the room of deleted disks until the VM runs there. Freeing it voids the marks. */
-  async #copyKeepsRoom(node: TestNode): Promise<boolean> {
-    await this.#settled();
-    const { secondCopy } = await this.#cluster.vm(this.#vm.name);
-    return secondCopy?.worker === node.name && !(await this.#isRoomFree(node));
-  }
-
-  async #isRoomFree({ dataDir }: TestNode): Promise<boolean> {
-    const file = await open(join(dataDir, "vms", this.#vm.uuid, "disk.raw"));
-    try {
-      const holes = new Holes((from) => seekHoles(file, from));
-      for (const atMib of this.#deletedAtMib) if (!(await holes.cover(atMib * mib, 2 * mib))) return false;
-      return true;
-    } finally {
-      await file.close();
-    }
   }
 
   async #writeOutside(): Promise<void> {

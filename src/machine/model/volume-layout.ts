@@ -73,11 +73,16 @@ export function relocationsOf(volume: Volume, sizeMib: number): readonly Relocat
     .sort((one, other) => one.untilMib - other.untilMib);
 }
 
-/** Returns the ranges that no disk uses. They are never used again, so what they contain can be deleted. */
-export function gapsOf(volume: Volume): readonly Range[] {
+/**
+ * Returns the ranges that no disk uses. They are never used again, so what they contain can be deleted. In a file of
+ * `sizeMib`, a disk still uses the former range from which it has not been copied.
+ */
+export function gapsOf(volume: Volume, sizeMib = Infinity): readonly Range[] {
+  const pending = relocationsOf(volume, sizeMib).map(({ fromMib, diskMib }) => ({ offsetMib: fromMib, diskMib }));
+  const used = [...rangesOf(volume), ...pending].sort((one, other) => one.offsetMib - other.offsetMib);
   const gaps = [];
   let end = 0;
-  for (const { offsetMib, diskMib } of [...rangesOf(volume)].sort((one, other) => one.offsetMib - other.offsetMib)) {
+  for (const { offsetMib, diskMib } of used) {
     if (offsetMib > end) gaps.push({ offsetMib: end, diskMib: offsetMib - end });
     end = offsetMib + diskMib;
   }

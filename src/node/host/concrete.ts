@@ -529,6 +529,8 @@ export { createSealKey, seal, unseal } from "../../transport/tls/sealed-key.ts";
 export { bridgeObstacle } from "../../vm/network/bridge-firewall.ts";
 export { findDamage, scrubChunks } from "../../vm/volume-scrub.ts";
 export { isFileError, listDataAt, syncVolume, unwritable } from "../../vm/volume-transfer.ts";
+export { freeDeletedRanges, hasDeletedData } from "../../vm/deleted-ranges.ts";
+export { guidedByMarks, withoutDeletedDisks } from "../../vm/held-reading.ts";
 export { presentBoot } from "../../vm/present-boot.ts";
 export { isUuid } from "../../vm/vm-name.ts";
 export { isSameSnapshot, type SnapshotSource, type VolumeSnapshot } from "../../vm/volume-snapshots.ts";

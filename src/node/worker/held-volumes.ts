@@ -18,7 +18,15 @@ import type { Freeze } from "../../vm/freeze-result.ts";
 import type { HeldVolume, WriteTracking } from "../../vm/held-volume.ts";
 import type { VolumeStore } from "../../vm/volume-store.ts";
 import { titleOf } from "../../base/workload-name.ts";
-import { canShare, FileVolume, readChunk, sectionOf, volumeOf } from "../host/concrete.ts";
+import {
+  canShare,
+  FileVolume,
+  guidedByMarks,
+  readChunk,
+  sectionOf,
+  volumeOf,
+  withoutDeletedDisks,
+} from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { heartbeat } from "./heartbeat.ts";
 import type { JobClient, LocalVms, VmGrant } from "./local-vms.ts";
@@ -90,7 +98,8 @@ export class HeldVolumes {
     try {
       const copy = new FileVolume(runs.of(vm.uuid));
       await this.#vms.disks.requireIntact(vm.uuid, copy);
-      yield* this.#serve(id, await this.#holdAtRest(vm.uuid, copy), described, client.signal, grant);
+      const held = withoutDeletedDisks(await this.#holdAtRest(vm.uuid, copy), vm.spec);
+      yield* this.#serve(id, held, described, client.signal, grant);
     } finally {
       grant.end();
     }
@@ -117,7 +126,8 @@ export class HeldVolumes {
       snapshot,
       spec: JSON.stringify(isUsable ? { ...withoutDisks, ...layout } : spec),
     };
-    yield* this.#serve(id, await volume.holdSnapshot(snapshot), described, signal);
+    const held = await volume.holdSnapshot(snapshot);
+    yield* this.#serve(id, isUsable ? withoutDeletedDisks(held, layout) : held, described, signal);
   }
 
   #holdAtRest(uuid: string, volume: VolumeStore, tracking?: WriteTracking): Promise<HeldVolume> {
@@ -177,7 +187,7 @@ export class HeldVolumes {
   async open(vm: VmRecord, grant: VmGrant<"backup">, tracking?: WriteTracking): Promise<HeldVolume & Partial<Freeze>> {
     const { disks } = this.#vms;
     await disks.requireIntact(vm.uuid);
-    const volume = await this.#openUnchecked(vm, grant, tracking);
+    const volume = withoutDeletedDisks(guidedByMarks(await this.#openUnchecked(vm, grant, tracking)), vm.spec);
     return {
       ...volume,
       async read(place, total) {

@@ -20,6 +20,7 @@ import type { JobsHere } from "./jobs-here.ts";
 import { moveLimits } from "./move-limits.ts";
 import type { TransferPacer } from "./transfer-pacer.ts";
 import { VolumeTransfers } from "./volume-transfers.ts";
+import { DeletedDisks } from "./deleted-disks.ts";
 import { HeldVolumes } from "./held-volumes.ts";
 import { IncomingVolumes } from "./incoming-volumes.ts";
 import { type GuestConsole, type JobClient, LocalVms, type WatchedVm } from "./local-vms.ts";
@@ -57,6 +58,7 @@ export class LocalExecutor {
   readonly incomingVolumes: IncomingVolumes;
   readonly snapshots: Snapshots;
   readonly snapshotDuty: SnapshotDuty;
+  readonly deletedDisks: DeletedDisks;
   readonly links: CopyLinks;
   readonly poolDuty: PoolDuty;
   readonly shutdown: VmShutdown;
@@ -86,6 +88,7 @@ export class LocalExecutor {
     this.snapshots = new Snapshots(options, this.#vms, this.heldVolumes, (uuid) => this.snapshotDuty.noteChange(uuid));
     this.snapshotDuty = new SnapshotDuty(options, this.snapshots);
     this.poolDuty = new PoolDuty(options, this.#mover, this.snapshotDuty, this.#vms.disks);
+    this.deletedDisks = new DeletedDisks(options, this.#vms);
     this.incomingVolumes = new IncomingVolumes(options, this.heldVolumes);
     this.memory = new MemoryTransfers(options, this.#vms, this.transfers, (event) => this.#executor.handle(event));
     this.#executor = this.#newExecutor();
@@ -183,7 +186,7 @@ export class LocalExecutor {
 
   /** Gives a guest the disks that its VM has when the job begins. A VM that does not run gets them when it starts. */
   async fitDisks(uuid: string, client: JobClient): Promise<WaitingDisks | null> {
-    if (!this.#vms.hasJob(uuid, "adopt", "start", "run")) return null;
+    if (!this.#vms.hasJob(uuid, "adopt", "start", "run")) return this.deletedDisks.free(uuid).then(() => null);
     const { handle, end } = await this.#vms.beginJob(uuid, "resize", client);
     try {
       const spec = getVmByUuid(this.#options.machine(), uuid)?.spec;

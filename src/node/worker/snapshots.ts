@@ -15,6 +15,7 @@ import type { Freeze } from "../../vm/freeze-result.ts";
 import type { ArrivedVolume, Replacement, VolumeStore } from "../../vm/volume-store.ts";
 import { FileVolume, snapshotFiles, volumeOf } from "../host/concrete.ts";
 import type { SnapshotSource, VolumePiece, VolumeSnapshot } from "../host/concrete.ts";
+import { freeDeletedDisks } from "./deleted-disks.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { HeldVolumes } from "./held-volumes.ts";
 import type { JobClient, LocalVms, VmGrant } from "./local-vms.ts";
@@ -26,8 +27,8 @@ export type OnBytes = (bytes: number, total: number) => void;
 export interface Rollback {
   /** It may be on another worker, where it stays. */
   readonly snapshot: PlacedSnapshot;
-  /** The disks of the snapshot. Without them, its file becomes the volume as it is. */
-  readonly saved: Volume | undefined;
+  /** The disks of the snapshot. */
+  readonly saved: Volume;
   /** The snapshot that gets the present content. */
   readonly former: string;
   readonly remote: RemoteSnapshots;
@@ -43,7 +44,7 @@ interface Restore extends Pick<Rollback, "former" | "onBytes"> {
   readonly prepare: () => Promise<VmRecord>;
 }
 
-type Options = ReplacementOptions & Pick<ExecutorOptions, "runs" | "cephPools">;
+type Options = ReplacementOptions & Pick<ExecutorOptions, "runs" | "cephPools" | "log">;
 
 /** A full pool still lists its snapshots. One that is down must be named before the caller gives up. */
 const troubledPoolMs = 2_000;
@@ -113,6 +114,8 @@ export class Snapshots {
   create(vm: VmRecord, name: string, onBytes: OnBytes, client: JobClient): Promise<Partial<Freeze>> {
     return this.#change(vm.uuid, "snapshot", client, async (grant, signal) => {
       const volume = volumeOf(this.#runs.of(vm.uuid));
+      // A snapshot of a shared volume is no copy, so it would keep what the hold hides.
+      if (volume.isShared && grant.handle === undefined) await freeDeletedDisks(this.#options, this.#vms, vm);
       const held = await this.#held.open(vm, grant);
       try {
         await volume.createSnapshot(name, held, { layout: layoutOf(vm.spec), onBytes, signal });
@@ -144,6 +147,8 @@ export class Snapshots {
 
   async #beginReplacement(vm: VmRecord, former: string, reason: string): Promise<Replacement> {
     const announce = await beginReplacement(this.#options, vm, reason);
+    // The present content becomes a snapshot. Its damage must not prevent the replacement.
+    await freeDeletedDisks(this.#options, this.#vms, vm).catch(() => undefined);
     return { former, layout: layoutOf(vm.spec), present: () => requireOwnVolume(this.#options, vm).spec, announce };
   }
 

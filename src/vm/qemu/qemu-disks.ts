@@ -74,7 +74,7 @@ export class QemuDisks {
     const unwanted = await this.#unplug(volume, devices, hasPorts);
     const isFree = (await this.#isLargeEnough(volume)) || (await this.#enlarge(volume));
     const small = await this.#tooSmall(volume);
-    if (unwanted.length + small.length === 0) await this.#removeNodes(volume);
+    if (unwanted.length === 0) await this.#removeNodes(volume);
     const missing = attachedDisks(volume).filter((disk) => !devices.has(deviceOf(disk)));
     const bus = hasPorts ? "pci" : devices.has(scsiController) ? "scsi" : null;
     const ready = bus === null ? [] : missing.filter(({ name }) => !small.includes(name));
@@ -202,7 +202,9 @@ export class QemuDisks {
 
   /** Removes the nodes of disks that were deleted, and frees their room. */
   async #removeNodes(volume: Volume): Promise<void> {
-    const kept = new Set(nodeRanges(volume).map(rangeNode));
+    // A disk that waits for a larger place still uses a former one.
+    const former = disksOf(volume).flatMap((disk) => disk.former ?? []);
+    const kept = new Set([...nodeRanges(volume), ...former].map(rangeNode));
     const unused = (rangesIn(await blockNodes(this.#qmp)) ?? []).filter((node) => !kept.has(node));
     await this.#volume.removeRanges(unused, volume, this.#beforeBypass);
   }

@@ -12,6 +12,7 @@ import { join } from "node:path";
 import { afterAll, beforeEach, describe, expect, test } from "vitest";
 import { copySnapshot, createSnapshot, replaceVolume } from "../../../src/vm/volume-snapshots.ts";
 import { type HeldVolume, holdSharedVolume, holdStillVolume } from "../../../src/vm/held-volume.ts";
+import { withoutDeletedDisks } from "../../../src/vm/held-reading.ts";
 import { IncomingVolume } from "../../../src/vm/incoming-volume.ts";
 import { runDirectory } from "../../../src/vm/run-directory.ts";
 import { canShare } from "../../../src/vm/shared-file.ts";
@@ -111,6 +112,14 @@ describe.skipIf(!isMounted)(`disks that share their blocks${why}`, () => {
     expect((await held.read(0, held.bytes)).equals(clone.subarray(0, mib))).toBe(true);
     await held.release();
     await file.close();
+  });
+
+  test("a clone shares no block of a deleted disk", async () => {
+    writeFileSync(disk, Buffer.alloc(2 * mib, 1));
+    const held = await holdStillVolume(disk, () => false);
+    const layout = { diskMib: 2, disks: [{ name: "root", port: 0, offsetMib: 0, diskMib: 1 }] };
+    const clone = await cloneOf(withoutDeletedDisks(held, layout)).finally(() => held.release());
+    expect(readFileSync(clone).equals(Buffer.concat([Buffer.alloc(mib, 1), Buffer.alloc(mib)]))).toBe(true);
   });
 
   test("the support for shared blocks is detected for each file system", async () => {

@@ -1,11 +1,11 @@
 /** A start leaves free gaps alone, because the marks of a volume at rest depend on the time of its file. */
 
-import { mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, statSync, truncateSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import type { Volume } from "../../../src/machine/model/volume-layout.ts";
-import { freeGaps } from "../../../src/vm/volume-fitting.ts";
+import { freeGaps, gapsWithData } from "../../../src/vm/volume-fitting.ts";
 
 const mib = 2 ** 20;
 
@@ -16,7 +16,9 @@ test("a small gap is freed once, and then left alone", async () => {
   writeFileSync(path, Buffer.alloc(2 * mib, 1));
   truncateSync(path, 3 * mib);
   const volume = { diskMib: 3, disks: [{ name: "root", port: 0, offsetMib: 0, diskMib: 1 }] } as Volume;
-  let changes = 0;
-  for (const _ of ["first", "second"]) await freeGaps(path, volume, async () => void (changes += 1));
-  expect(changes).toBe(1);
+  expect(await gapsWithData(path, volume)).toEqual([{ offsetMib: 1, diskMib: 2 }]);
+  await freeGaps(path, volume);
+  utimesSync(path, 1, 1);
+  await freeGaps(path, volume);
+  expect([await gapsWithData(path, volume), statSync(path).mtimeMs]).toEqual([[], 1_000]);
 });
