@@ -24,6 +24,7 @@ export const benchmarks: ReadonlyMap<string, Benchmark> = new Map([
   ["data-path", { file: "data-path.ts", about: "the block nodes of a VM, beside those of Proxmox VE" }],
   ["ceph", { file: "ceph.ts", about: "the disk of a guest on Ceph, beside that of plain QEMU" }],
   ["disk", { file: "disk-copies.ts", about: "copies of a disk" }],
+  ["holes", { file: "holes.ts", about: "copies of an almost empty disk of 2 TiB, beside those of one of 10 GiB" }],
   ["backup", { file: "backup-reads.ts", about: "how much a backup reads after a change" }],
   ["copy", { file: "second-copy.ts", about: "what a second copy of a disk costs a guest" }],
   ["events", { file: "event-costs.ts", about: "what a reboot, a restart, a move and a failover read and write" }],
