@@ -1,6 +1,6 @@
 /** Projects in the file of `apply`. Limits and ports that the file omits are removed. */
 
-import { projectFlags, projectSettingsOf, projectWords } from "../forms/project-flags.ts";
+import { noLimits, projectFlags, projectSettingsOf, projectWords } from "../forms/project-flags.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import type { ProjectView } from "../transport/messages.generated.ts";
 import { byNames, changeOf, type ResourceKind } from "./resource.ts";
@@ -12,9 +12,7 @@ async function listed(daemon: DaemonSession, consistent: boolean): Promise<reado
     .projects;
 }
 
-const noLimits = { cpus: "none", memory: "none", disk: "none", vms: "none", ports: "none" } as const;
-
-const wordsOf = ({ resources, ports }: ProjectView) => projectWords({ limits: resources, ports });
+const wordsOf = (view: ProjectView) => projectWords({ ...view, limits: view.resources });
 
 export const projects: ResourceKind = {
   flags: projectFlags,

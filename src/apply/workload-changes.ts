@@ -147,15 +147,19 @@ export async function makeChange(daemon: DaemonSession, change: Change): Promise
     return change;
   }
   const differs = (setting: string): boolean => differences.some((difference) => difference.setting === setting);
-  if (differs("name"))
-    await daemon.write((asked, id, options) =>
-      asked.vm.rename({ request: id, name: formerName, newName: name }, options),
-    );
+  const renamed = differs("name")
+    ? await daemon.write((asked, id, options) =>
+        asked.vm.rename({ request: id, name: formerName, newName: name }, options),
+      )
+    : null;
   const fields = setFieldsOf(change);
   const set = fields && (await sendSettings(daemon, { ...fields, name }));
   if (differs("start"))
     await daemon.write((asked, id, options) => asked.vm[start ? "start" : "stop"]({ request: id, name }, options));
-  return set === null ? change : { ...change, nextStart: waitingIn(set), diskWaitsFor: set.diskWaitsFor };
+  // The plan cannot know what follows for the schedules of backups.
+  const warnings = (renamed?.warnings ?? []).map((text) => `warning: ${text}`);
+  const made = { ...change, notes: [...new Set([...change.notes, ...warnings, ...(set?.notes ?? [])])] };
+  return set === null ? made : { ...made, nextStart: waitingIn(set), diskWaitsFor: set.diskWaitsFor };
 }
 
 /** Returns the fields for `vm set` that differ, or null. Where older daemons can make the change, it has their form. */

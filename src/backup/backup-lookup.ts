@@ -22,7 +22,15 @@ import {
   subjectText,
   tagNamed,
 } from "./backup-choice.ts";
-import { filesInTarget, type FoundBackup, searchBackups, type SearchFlags } from "./backup-search.ts";
+import {
+  filesInTarget,
+  type FoundBackup,
+  type ListedBackup,
+  type Search,
+  searchBackups,
+  type SearchFlags,
+} from "./backup-search.ts";
+import { type ClusterBackup, searchByCluster } from "./cluster-restore.ts";
 import { listBackups } from "../client/backups/backup-list.ts";
 import { headOf, tagOf } from "./schedule-folder.ts";
 import { chosenLine, doubtLines } from "./choice-notes.ts";
@@ -33,7 +41,9 @@ export interface LookupFlags extends SearchFlags {
 }
 
 /** `vm` is the name that was asked for, which may differ from that in the file. */
-type Chosen = Choice<FoundBackup> & { readonly vm: string };
+type Chosen<File> = Choice<File> & { readonly vm: string };
+
+type WithOrigins<File> = (files: readonly File[], cluster: ClusterIdentity) => Promise<readonly (File & Candidate)[]>;
 
 /** Number of heads that are read at a time. */
 const parallelReads = 16;
@@ -44,12 +54,32 @@ export async function lookUpVm(
   vm: string | undefined,
   flags: LookupFlags,
 ): Promise<FoundBackup> {
-  const { files, failures } = await searchBackups(() => daemon, flags, vm);
+  return chooseAmong(daemon, await searchBackups(() => daemon, flags, vm), vm, flags, withOrigins);
+}
+
+/** Like `lookUpVm`, but the workers read the targets. They list only what this cluster has written. */
+export async function lookUpByCluster(
+  daemon: DaemonSession,
+  vm: string | undefined,
+  flags: LookupFlags,
+): Promise<ClusterBackup> {
+  return chooseAmong(daemon, await searchByCluster(daemon, flags, vm), vm, flags, async (files, { clusterId, epoch }) =>
+    files.map((file) => ({ ...file, origin: { clusterId, epoch } })),
+  );
+}
+
+async function chooseAmong<File extends ListedBackup>(
+  daemon: DaemonSession,
+  { files, failures }: Search<File>,
+  vm: string | undefined,
+  flags: LookupFlags,
+  readOrigins: WithOrigins<File>,
+): Promise<File> {
   const { cluster, backups } = await readClusterIdentity(daemon);
   let refusal: unknown;
   for (const name of vm === undefined ? namesByChance(files, cluster) : [vm])
     try {
-      return announced({ vm: name, ...(await chooseOfVm(files, name, cluster, flags)) }, backups);
+      return announced({ vm: name, ...(await chooseOfVm(files, name, cluster, flags, readOrigins)) }, backups);
     } catch (error) {
       refusal ??= error;
     }
@@ -66,12 +96,13 @@ export async function lookUpState(flags: LookupFlags & { readonly from: string }
   return announced({ vm: "", ...chooseStateBackup(files) });
 }
 
-async function chooseOfVm(
-  files: readonly FoundBackup[],
+async function chooseOfVm<File extends ListedBackup>(
+  files: readonly File[],
   vm: string,
   cluster: ClusterIdentity,
   flags: LookupFlags,
-): Promise<Choice<FoundBackup>> {
+  readOrigins: WithOrigins<File>,
+): Promise<Choice<File>> {
   const present = tagNamed(cluster, vm);
   const named = files.filter((file) => file.vm === vm || (file.vm !== "" && file.tag === present));
   const early = newestFirst(upTo(named, flags));
@@ -81,11 +112,11 @@ async function chooseOfVm(
   if (wanted !== undefined) return { file };
   // One file of each VM in each folder shows who has written them.
   const newest = new Map(early.toReversed().map((one) => [`${dirname(one.file)} ${one.tag}`, one]));
-  return chooseVmBackup(await withOrigins([...newest.values()]), vm, cluster, flags.from !== undefined);
+  return chooseVmBackup(await readOrigins([...newest.values()], cluster), vm, cluster, flags.from !== undefined);
 }
 
 /** The VMs that exist come first, because the backups of deleted ones stay in the target. */
-function namesByChance(files: readonly FoundBackup[], { names }: ClusterIdentity): readonly string[] {
+function namesByChance(files: readonly ListedBackup[], { names }: ClusterIdentity): readonly string[] {
   const saved = files.filter(({ vm }) => vm !== "");
   const groups = [saved.flatMap(({ tag }) => names.get(tag) ?? []), saved.map(({ vm }) => vm)];
   return groups.flatMap((group) => {
@@ -95,7 +126,7 @@ function namesByChance(files: readonly FoundBackup[], { names }: ClusterIdentity
   });
 }
 
-function upTo(files: readonly FoundBackup[], { at }: LookupFlags): readonly FoundBackup[] {
+function upTo<File extends ListedBackup>(files: readonly File[], { at }: LookupFlags): readonly File[] {
   if (at === undefined) return files;
   const zones = [...new Set(files.map(({ zone }) => zone))];
   const lastMs = new Map(zones.map((zone) => [zone, at.lastMs(new TimeZone(zone), Date.now())]));
@@ -133,7 +164,10 @@ async function readClusterIdentity(
   return { cluster: { clusterId, epoch, names, scheduleIds: new Set(schedules.map(({ id }) => id)) }, backups };
 }
 
-function announced({ vm, file, note }: Chosen, backups: readonly BackupView[] = []): FoundBackup {
+function announced<File extends ListedBackup>(
+  { vm, file, note }: Chosen<File>,
+  backups: readonly BackupView[] = [],
+): File {
   notify(chosenLine(file));
   if (note !== undefined) notify(note);
   for (const line of doubtLines(file, backups)) notify(line);

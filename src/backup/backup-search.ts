@@ -15,12 +15,15 @@ import { type FileName, parseFileName, storeFor } from "./schedule-folder.ts";
 import { storedKey } from "./schedule-target.ts";
 import { listBackups } from "../client/backups/backup-list.ts";
 
-export interface FoundBackup extends FileName {
+export interface ListedBackup extends FileName {
   readonly file: string;
   readonly bytes: number;
-  readonly store: FileStore;
   /** The zone in which its time is shown and asked for. */
   readonly zone: string;
+}
+
+export interface FoundBackup extends ListedBackup {
+  readonly store: FileStore;
 }
 
 export interface SearchFlags extends TargetFlags {
@@ -31,8 +34,8 @@ export interface SearchFlags extends TargetFlags {
   readonly "key-file"?: BackupKey | undefined;
 }
 
-export interface Search {
-  readonly files: readonly FoundBackup[];
+export interface Search<File = FoundBackup> {
+  readonly files: readonly File[];
   /** Errors of targets that may have further files. */
   readonly failures: readonly unknown[];
 }

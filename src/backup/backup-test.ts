@@ -5,6 +5,8 @@ import { UserError } from "../base/errors.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
+import type { ProgressReport } from "../client/session/progress.ts";
+import type { ArchiveHead } from "./archive-format.ts";
 import type { FoundBackup } from "./backup-search.ts";
 import { VmArchive } from "./vm-archive.ts";
 import { restoreVm } from "./vm-restore.ts";
@@ -65,10 +67,20 @@ export interface TestSessions {
 
 export type TestedFile = Pick<FoundBackup, "vm" | "file" | "takenMs" | "store">;
 
+/** For a test that a daemon makes for a user. */
+export interface TestForUser {
+  /** The projects of the user. The copy is in one of them. */
+  readonly team?: readonly string[] | undefined;
+  /** Is called before the first change, and throws if the user may not create this copy. */
+  readonly permit?: (head: ArchiveHead, wanted: VmSpec) => Promise<void>;
+  readonly progress?: ProgressReport;
+}
+
 export async function testBackup(
   { daemon, waiting, cleaning }: TestSessions,
   found: TestedFile,
   copy = `backup-test-${randomUUID().slice(0, 8)}`,
+  { team, permit, progress }: TestForUser = {},
 ): Promise<TestedBackup> {
   const { vm, file, takenMs, store } = found;
   const archive = await VmArchive.open(file, store);
@@ -76,8 +88,9 @@ export async function testBackup(
     void deleteCopy(cleaning, copy).finally(() => process.kill(process.pid, signal));
   process.once("SIGINT", interrupted).once("SIGTERM", interrupted);
   try {
-    const options = { name: copy, node: "", start: true, adapt: isolatedSpec };
-    const { created } = await restoreVm(daemon, archive, options);
+    const options = { name: copy, node: "", start: true, adapt: isolatedSpec, isTest: true, team };
+    const permitCopy = async (wanted: VmSpec): Promise<void> => permit?.(archive.head, wanted);
+    const { created } = await restoreVm(daemon, archive, { ...options, permit: permitCopy }, progress);
     const startMs = performance.now();
     await waitForVm(waiting(startWaitMs(archive.head.spec.bootDeadlineMs)), copy, "running", created);
     return { vm, file, takenMs, copy, upAfterMs: Math.round(performance.now() - startMs) };

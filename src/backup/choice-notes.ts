@@ -3,17 +3,17 @@
 import { basename, dirname } from "node:path";
 import type { BackupView } from "../transport/messages.generated.ts";
 import { timeIn } from "../client/backups/schedule-values.ts";
-import type { FoundBackup } from "./backup-search.ts";
+import type { ListedBackup } from "./backup-search.ts";
 import { tagOf } from "./schedule-folder.ts";
 
 /** Says which backup a time has chosen. */
-export function chosenLine({ file, zone, takenMs }: FoundBackup): string {
+export function chosenLine({ file, zone, takenMs }: ListedBackup): string {
   return `taking the backup of ${timeIn(zone, takenMs)} in ${zone}: ${file}`;
 }
 
 /** Warns of a file that is newer than the last good backup of its schedule, which has reported a problem since. */
 export function doubtLines(
-  { file, tag, takenMs, zone }: FoundBackup,
+  { file, tag, takenMs, zone }: ListedBackup,
   backups: readonly BackupView[],
 ): readonly string[] {
   const backup = backups.find(({ schedule, uuid }) => schedule === basename(dirname(file)) && tagOf(uuid) === tag);

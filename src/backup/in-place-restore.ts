@@ -31,6 +31,7 @@ export async function restoreInPlace(
   name: string,
   confirm: () => Promise<void>,
   progress = daemon.newProgress(),
+  isForTeam = false,
 ): Promise<ReplacedDisks> {
   const { spec, uuid: savedUuid } = archive.head;
   const savedBytes = archive.fileOf("disk")?.bytes ?? 0;
@@ -47,7 +48,7 @@ export async function restoreInPlace(
   const dataBytes = places.length * pieceBytes;
   const { former } = await withSentVolume(
     daemon,
-    { node: nodeId, bytes: wanted.diskMib * pieceBytes, dataBytes, replaces: true, replacedVm: name },
+    { node: nodeId, bytes: wanted.diskMib * pieceBytes, dataBytes, replaces: true, replacedVm: name, isForTeam },
     async (send) => {
       for (const [done, place] of places.entries()) {
         progress.show("sending the disk", shareDone(done * pieceBytes, dataBytes));

@@ -5,7 +5,7 @@ import { UserError } from "../base/errors.ts";
 import { DaemonSession } from "../client/session/daemon-session.ts";
 import { notify } from "./program-output.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
-import { deleteCopy, testBackup, type TestedFile } from "./backup-test.ts";
+import { deleteCopy, testBackup, type TestedBackup, type TestedFile, type TestForUser } from "./backup-test.ts";
 import type { ProgressReport } from "../client/session/progress.ts";
 
 const aliveEveryMs = 10_000;
@@ -32,6 +32,17 @@ export async function testInTurn(
   file: TestedFile,
   progress: ProgressReport,
 ): Promise<void> {
+  await testForDaemon(daemon, file, copyNameOf(key), progress);
+}
+
+/** For a process whose daemon takes progress as a sign of life. */
+export async function testForDaemon(
+  daemon: DaemonSession,
+  file: TestedFile,
+  copy: string,
+  progress: ProgressReport,
+  forUser: TestForUser = {},
+): Promise<TestedBackup> {
   let session: DaemonSession | undefined;
   let alive: NodeJS.Timeout | undefined;
   const waiting = (timeoutMs: number): DaemonSession => {
@@ -40,7 +51,7 @@ export async function testInTurn(
     return (session ??= new DaemonSession({ address: daemon.address, timeoutMs, isDefaultLimit: true, notify }));
   };
   try {
-    await testBackup({ daemon, cleaning: daemon, waiting }, file, copyNameOf(key));
+    return await testBackup({ daemon, cleaning: daemon, waiting }, file, copy, forUser);
   } finally {
     clearInterval(alive);
     session?.close();

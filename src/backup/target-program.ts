@@ -31,7 +31,7 @@ const lines = input[Symbol.asyncIterator]();
 
 async function carryOut({ restore, presentTags, ...target }: TargetTask): Promise<TargetLine> {
   if (restore === undefined) return { kind: "files", files: await listTarget(target, presentTags) };
-  const notes = await restoreFromTarget(target, restore, {
+  const result = await restoreFromTarget(target, restore, {
     daemon: new DaemonSession({
       address: process.argv[2] ?? "",
       timeoutMs: null,
@@ -39,12 +39,13 @@ async function carryOut({ restore, presentTags, ...target }: TargetTask): Promis
       notify,
     }),
     progress: new SentProgress(notify),
-    async permit({ uuid, spec, schedule, owner, takenMs }) {
-      await send({ kind: "asks", uuid, spec, clusterId: schedule?.clusterId, projectId: owner?.projectId, takenMs });
+    async permit({ uuid, spec, schedule, owner, takenMs }, wanted) {
+      const origin = { clusterId: schedule?.clusterId, projectId: owner?.projectId, takenMs };
+      await send({ kind: "asks", uuid, spec, wanted, ...origin });
       if ((await lines.next()).done === true) throw new UserError("FAILED", "the daemon has not allowed the restore");
     },
   });
-  return { kind: "restored", notes };
+  return { kind: "restored", ...result };
 }
 
 function failureOf(thrown: unknown): TargetLine {

@@ -2,11 +2,13 @@
 
 import { UserError } from "../base/errors.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import type { RestoreOrder, TargetFile, TargetOfSchedule } from "../schedule/target-task.ts";
+import type { VmSpec } from "../machine/model/records.ts";
+import type { RestoreOrder, RestoreResult, TargetFile, TargetOfSchedule } from "../schedule/target-task.ts";
 import { isMissing } from "./file-store.ts";
 import { restoreInPlace } from "./in-place-restore.ts";
 import { parseFileName } from "./schedule-folder.ts";
 import { openTarget } from "./schedule-target.ts";
+import { testForDaemon } from "./scheduled-test.ts";
 import { VmArchive } from "./vm-archive.ts";
 import { restoreVm } from "./vm-restore.ts";
 import { copyNotes } from "./copy-notes.ts";
@@ -41,41 +43,54 @@ export interface RestoreParts {
   readonly daemon: DaemonSession;
   readonly progress: ProgressReport;
   /** Is called before the first change, and throws if the user may not restore this VM. */
-  readonly permit: (head: ArchiveHead) => Promise<void>;
+  readonly permit: (head: ArchiveHead, wanted?: VmSpec) => Promise<void>;
 }
 
-/** Returns what the user should know about the result. */
 export async function restoreFromTarget(
   target: TargetOfSchedule,
   order: RestoreOrder,
   parts: RestoreParts,
-): Promise<readonly string[]> {
-  const { file, name, start } = order;
+): Promise<RestoreResult> {
+  const { daemon, permit, progress } = parts;
+  const { name, start, team, wishes: { node = "", ...wishes } = {} } = order;
   // Such a name has no slash, so the file is in the folder.
-  if (!parseFileName(file)?.vm)
-    throw new UserError("INVALID_ARGUMENT", `${JSON.stringify(file.slice(0, 120))} is not the backup of a VM`, {
+  const { vm = "", takenMs = 0 } = parseFileName(order.file) ?? {};
+  if (vm === "")
+    throw new UserError("INVALID_ARGUMENT", `${JSON.stringify(order.file.slice(0, 120))} is not the backup of a VM`, {
       next: `Give the name of a file from the list of schedule ${target.schedule}, without its folder.`,
     });
-  const archive = await VmArchive.open(`${folderOf(target)}/${file}`, await openTarget(target));
+  const file = `${folderOf(target)}/${order.file}`;
+  const store = await openTarget(target);
+  if (order.isTest === true) {
+    const tested = await testForDaemon(daemon, { vm, file, takenMs, store }, name, progress, {
+      team,
+      permit,
+      progress,
+    });
+    return { notes: ["the copy was up, and is deleted"], upAfterMs: tested.upAfterMs };
+  }
+  const archive = await VmArchive.open(file, store);
   try {
     if (order.inPlace) return await replaceDisks(archive, order, parts);
-    await parts.permit(archive.head);
-    const copied = await restoreVm(parts.daemon, archive, { name, node: "", start }, parts.progress);
-    return copyNotes(copied).map((note) => ownText(note));
+    const options = { ...wishes, name, node, start, team, permit: (wanted: VmSpec) => permit(archive.head, wanted) };
+    const copied = await restoreVm(daemon, archive, options, progress);
+    return { notes: copyNotes(copied).map((note) => ownText(note)), leftOut: JSON.stringify(copied.leftOut) };
   } finally {
     await archive.close();
   }
 }
 
-async function replaceDisks(archive: VmArchive, { name, start }: RestoreOrder, parts: RestoreParts) {
+async function replaceDisks(archive: VmArchive, order: RestoreOrder, parts: RestoreParts): Promise<RestoreResult> {
   const { daemon, permit, progress } = parts;
-  const { former, notes } = await restoreInPlace(daemon, archive, name, () => permit(archive.head), progress);
+  const { name, start, team } = order;
+  const confirm = (): Promise<void> => permit(archive.head);
+  const { former, notes } = await restoreInPlace(daemon, archive, name, confirm, progress, team !== undefined);
   const all = [...notes, `the former content of its disks is in snapshot ${former}`];
-  if (!start) return all;
+  if (!start) return { notes: all, former };
   return daemon
     .write((asked, request, options) => asked.vm.start({ request, name }, options))
     .then(
-      () => all,
-      (error: unknown) => [...all, `it was not started: ${failureText(error)}`],
+      () => ({ notes: all, former }),
+      (error: unknown) => ({ notes: [...all, `it was not started: ${failureText(error)}`], former }),
     );
 }

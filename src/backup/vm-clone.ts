@@ -9,6 +9,7 @@ import { hashBytes, pieceBytes } from "./archive-format.ts";
 import { createVmWithVolume, placeRefusal, type SendPiece } from "../client/disks/volume-sending.ts";
 import { withoutOrigin } from "../machine/model/guest-identity.ts";
 import { poolOfCopy } from "./copy-pool.ts";
+import { copyInProject } from "./copy-project.ts";
 import { copyOf } from "./copy-settings.ts";
 import type { CopiedVm } from "./copy-notes.ts";
 
@@ -25,6 +26,8 @@ export interface CloneOptions {
   readonly node: string;
   /** The pool. Default: that of the original. */
   readonly storage?: string | undefined;
+  /** Default: that of the original. */
+  readonly project?: string | undefined;
   readonly publish: boolean | undefined;
   readonly runsUserData: boolean;
   readonly start: boolean;
@@ -49,12 +52,13 @@ export async function cloneVm(
         next: "Upgrade this daemon, and that of the worker with the snapshot.",
       });
     const { cloudInit, ...others } = JSON.parse(held.spec) as VmSpec;
-    const original = {
+    const same = {
       ...others,
       ...(cloudInit && { cloudInit: withoutOrigin(cloudInit) }),
       ...(storage && { storage }),
       name,
     } as VmSpec;
+    const { spec: original, leftOut: closed } = await copyInProject(daemon, same, options);
     const { isPoolShared = false } = await poolOfCopy(daemon, original);
     const { spec, leftOut } = await copyOf(original, {
       publish,
@@ -69,7 +73,7 @@ export async function cloneVm(
     const wanted = { spec, bytes: held.bytes, dataBytes: 0, node, start, isCopy: true, like: held, onCopied };
     try {
       const created = await createVmWithVolume(daemon, wanted, (send) => copyDisk(daemon, held, send, progress));
-      return { spec, leftOut, created, warning: held.warning };
+      return { spec, leftOut: [...closed, ...leftOut], created, warning: held.warning };
     } finally {
       progress.end();
     }

@@ -15,8 +15,9 @@ import { checkMs, uploadFile } from "../client/disks/image-import.ts";
 import { VmArchive } from "./vm-archive.ts";
 import { waitForVm } from "../client/vms/vm-wait.ts";
 import { poolOfCopy } from "./copy-pool.ts";
+import { copyInProject, type ProjectWishes } from "./copy-project.ts";
 
-interface RestoreOptions extends Wishes {
+interface RestoreOptions extends Wishes, ProjectWishes {
   readonly name: string;
   /** The worker. Empty: the cluster chooses it. */
   readonly node: string;
@@ -25,11 +26,14 @@ interface RestoreOptions extends Wishes {
   readonly start: boolean;
   /** Changes the settings of the new VM. */
   readonly adapt?: (spec: VmSpec) => VmSpec;
+  /** Is called before the first change, and throws if the user may not create this VM. */
+  readonly permit?: ((wanted: VmSpec) => Promise<void>) | undefined;
 }
 
 interface CreateFlags extends Wishes {
   readonly name?: string | undefined;
   readonly node?: string | undefined;
+  readonly project?: string | undefined;
   readonly storage?: string | undefined;
   readonly start: boolean;
   readonly wait: boolean;
@@ -40,13 +44,13 @@ export async function createFromArchive(
   daemon: DaemonSession,
   waiting: () => DaemonSession,
   path: string,
-  { name: chosen, node = "", storage, publish, address, start, wait }: CreateFlags,
+  { name: chosen, node = "", storage, project, publish, address, start, wait }: CreateFlags,
   store?: FileStore,
 ): Promise<CopiedVm> {
   const archive = await VmArchive.open(path, store);
   try {
     const name = chosen ?? archive.head.spec.name;
-    const copied = await restoreVm(daemon, archive, { name, node, storage, publish, address, start });
+    const copied = await restoreVm(daemon, archive, { name, node, storage, project, publish, address, start });
     if (!wait || !start) return copied;
     return { ...copied, created: await waitForVm(waiting(), name, "running", copied.created) };
   } finally {
@@ -65,14 +69,19 @@ export async function restoreVm(
   const { head } = archive;
   const { name, node, storage, publish, address, adapt = (spec) => spec } = options;
   const bytes = archive.fileOf("disk")?.bytes ?? 0;
-  const original: VmSpec = {
+  const saved = adapt({
     ...(bytes > 0 && (await hadSeed(daemon, head)) ? withIdentity(head.spec, head.uuid) : head.spec),
-    ...(head.image === undefined ? {} : await provideImage(daemon, archive, head.image, progress)),
     name: name as VmSpec["name"],
     ...(storage !== undefined && { storage: storage as VmSpec["name"] }),
+  });
+  const fitted = await copyInProject(daemon, saved, options, head);
+  await options.permit?.(fitted.spec);
+  const original: VmSpec = {
+    ...fitted.spec,
+    ...(head.image === undefined ? {} : await provideImage(daemon, archive, head.image, progress)),
   };
   const { lacksPool = false, isPoolShared = false } = await poolOfCopy(daemon, original);
-  const { spec, leftOut } = await copyOf(adapt(original), {
+  const { spec, leftOut } = await copyOf(original, {
     publish,
     address,
     isClone: false,
@@ -84,7 +93,15 @@ export async function restoreVm(
   });
   const places = [...archive.dataPlaces("disk")];
   const dataBytes = places.length * pieceBytes;
-  const wanted = { spec, bytes, dataBytes, node, start: options.start, isCopy: true };
+  const wanted = {
+    spec,
+    bytes,
+    dataBytes,
+    node,
+    start: options.start,
+    isCopy: true,
+    isForTeam: options.team !== undefined,
+  };
   const created = await createVmWithVolume(daemon, wanted, async (send) => {
     for (const [done, place] of places.entries()) {
       progress.show("sending the disk", shareDone(done * pieceBytes, dataBytes));
@@ -93,7 +110,7 @@ export async function restoreVm(
     }
     progress.end();
   });
-  return { spec, leftOut, created };
+  return { spec, leftOut: [...fitted.leftOut, ...leftOut], created };
 }
 
 /** Returns whether the VM of the archive has got settings for cloud-init. */

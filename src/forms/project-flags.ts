@@ -45,15 +45,47 @@ export const projectFlags = {
     description: "Ports that the users of the project may publish, such as 8000-8099,9000. Replaces the former ones.",
     helpValue: `PORTS|${none}`,
   }),
+  snapshots: size({ description: "Limit of the snapshots." }),
+  pools: Flags.custom<string>({ parse: async (text) => parsePools(text) })({
+    description: "Pools that the disks may be in, such as default,fast. Replaces the former ones; none: no limit.",
+    helpValue: `POOLS|${none}`,
+  }),
 };
+
+/** The flags that remove all limits and ports. */
+export const noLimits = {
+  cpus: none,
+  memory: none,
+  disk: none,
+  vms: none,
+  ports: none,
+  snapshots: none,
+  pools: none,
+} as const satisfies Record<keyof typeof projectFlags, typeof none>;
+
+function parsePools(text: string): string {
+  return [...new Set(text.split(",").map((pool) => parseName(pool.trim(), "pool")))].sort().join();
+}
 
 type Limits = Record<keyof typeof limitFlags, Limit | undefined>;
 
 /** What a request changes of a project, or what a project has. */
-export type ProjectSettings = Pick<Init<ProjectRequest>, "limits" | "ports">;
+export type ProjectSettings = Pick<Init<ProjectRequest>, "limits" | "ports" | "snapshots" | "pools">;
 
-export function projectSettingsOf(flags: Limits & { readonly ports?: string | undefined }): ProjectSettings {
-  return { limits: limitsOf(flags), ports: flags.ports === none ? "" : flags.ports };
+interface ProjectFlags extends Limits {
+  readonly ports?: string | undefined;
+  readonly snapshots?: Limit | undefined;
+  readonly pools?: string | undefined;
+}
+
+export function projectSettingsOf(flags: ProjectFlags): ProjectSettings {
+  const { ports, snapshots, pools } = flags;
+  return {
+    limits: limitsOf(flags),
+    ports: ports === none ? "" : ports,
+    ...(snapshots !== undefined && { snapshots: snapshots === none ? {} : { isLimited: true, limit: snapshots } }),
+    pools: pools === none ? "" : pools,
+  };
 }
 
 function limitsOf(flags: Limits): Init<ProjectResource>[] {
@@ -64,7 +96,7 @@ function limitsOf(flags: Limits): Init<ProjectResource>[] {
 }
 
 /** Returns the flags that give a project these settings. */
-export function projectWords({ limits = [], ports }: ProjectSettings): Words {
+export function projectWords({ limits = [], ports, snapshots, pools }: ProjectSettings): Words {
   const limitOf = (name: string) => limits.find(({ resource, isLimited }) => resource === name && isLimited)?.limit;
   const sizeOf = (name: string) => (limitOf(name) === undefined ? undefined : sizeText(limitOf(name) as number));
   return withoutEmpty({
@@ -73,5 +105,7 @@ export function projectWords({ limits = [], ports }: ProjectSettings): Words {
     disk: sizeOf("diskMib"),
     vms: limitOf("vms"),
     ports: ports || undefined,
+    snapshots: snapshots?.isLimited === true ? sizeText(snapshots.limit ?? 0) : undefined,
+    pools: pools || undefined,
   });
 }

@@ -7,6 +7,7 @@ import { UserError } from "../base/errors.ts";
 import { SerialQueues } from "../base/serial-queue.ts";
 import { isUrl } from "../client/values/image-reference.ts";
 import { fileNameIn, isPublicUrl, parseUrl, shownUrl } from "../client/values/url.ts";
+import { requireImageRights } from "../client/logins/early-refusal.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
 import { importImage, type ImportOptions } from "../client/disks/image-import.ts";
@@ -67,7 +68,10 @@ export function importUrl(
   settings: ImageSettings,
   work: ImportWork = {},
 ): Promise<ImageResponse> {
-  const run = (): Promise<ImageResponse> => downloadAndImport(daemon, source, settings, work);
+  const run = async (): Promise<ImageResponse> => {
+    await requireImageRights(daemon);
+    return downloadAndImport(daemon, source, settings, work);
+  };
   if (work.directory !== undefined) return run();
   return imports.run(source.url, run);
 }

@@ -5,6 +5,7 @@ import { existsSync } from "node:fs";
 import { UserError } from "../base/errors.ts";
 import { isCatalogueName, isUrl } from "../client/values/image-reference.ts";
 import { parseUrl } from "../client/values/url.ts";
+import { requireImageRights } from "../client/logins/early-refusal.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { type CatalogueRow, catalogueRow } from "./image-catalogue.ts";
 import { importImage } from "../client/disks/image-import.ts";
@@ -59,6 +60,7 @@ export async function importSource(
   const { memory: memoryMib = row?.memoryMib, ready, cmdline, "new-version": newVersion = false } = flags;
   const settings = { name, memoryMib, ready, newVersion };
   const { sha256, checksums } = (flags.sha256 ?? flags.checksums) === undefined && row !== undefined ? row : flags;
+  await requireImageRights(daemon);
   if (url !== undefined) {
     // An unreachable daemon is reported before the download.
     await daemon.read((asked, options) => asked.image.list({ onlyImported: true }, options));

@@ -35,7 +35,7 @@ export const projectResource: Resource = {
   async read(operation, state) {
     const found = await findProject(operation, state);
     return found
-      ? refreshed(limits, state, valuesOf(limits, projectWords({ limits: found.resources, ports: found.ports })))
+      ? refreshed(limits, state, valuesOf(limits, projectWords({ ...found, limits: found.resources })))
       : null;
   },
   update: (operation, planned) => change(operation, "setProject", planned),

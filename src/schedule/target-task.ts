@@ -18,6 +18,31 @@ export interface RestoreOrder {
   readonly name: string;
   readonly inPlace: boolean;
   readonly start: boolean;
+  /** As the flags of `vm restore`. */
+  readonly wishes?: RestoreWishes;
+  /** As `backup test`: the new VM is deleted when its guest is up. */
+  readonly isTest?: boolean;
+  /** The projects to which the user is limited. */
+  readonly team?: readonly string[] | undefined;
+}
+
+export interface RestoreWishes {
+  readonly node?: string | undefined;
+  readonly storage?: string | undefined;
+  readonly project?: string | undefined;
+  readonly publish?: boolean | undefined;
+  readonly address?: boolean | undefined;
+}
+
+export interface RestoreResult {
+  /** What the user should know. */
+  readonly notes: readonly string[];
+  /** The settings that a new VM lacks, as JSON. */
+  readonly leftOut?: string;
+  /** The snapshot with the content that was replaced. */
+  readonly former?: string;
+  /** Of a test. */
+  readonly upAfterMs?: number;
 }
 
 /** The first line on stdin. It is no argument, because it contains the keys. Without `restore`, it asks for a list. */
@@ -31,6 +56,8 @@ export interface TargetTask extends TargetOfSchedule {
 export interface SavedVmHead extends BackupOrigin {
   readonly uuid: string;
   readonly spec: VmSpec;
+  /** The settings of the new VM, if they differ. */
+  readonly wanted?: VmSpec | undefined;
   /** The cluster whose schedule has written the file. */
   readonly clusterId?: string | undefined;
 }
@@ -57,5 +84,5 @@ export type TargetLine =
   /** The process has changed nothing yet, and waits for a line on stdin. */
   | ({ readonly kind: "asks" } & SavedVmHead)
   | { readonly kind: "progress"; readonly text: string }
-  | { readonly kind: "restored"; readonly notes: readonly string[] }
+  | ({ readonly kind: "restored" } & RestoreResult)
   | { readonly kind: "failed"; readonly code: ErrorCode; readonly message: string; readonly next?: string | undefined };

@@ -95,6 +95,9 @@ export interface ProjectRow {
   readonly use: Readonly<Record<(typeof limitNames)[number], ResourceUse>>;
   /** The ports that its users may publish. */
   readonly ports: string;
+  /** As their flags take them; empty: no limit. */
+  readonly snapshots: string;
+  readonly pools: string;
 }
 
 export interface UserRow {

@@ -1,8 +1,13 @@
-/** No message tells its reader to delete data. The test reads every text in the source, whatever it is passed to. */
+/**
+ * No message tells its reader to delete data, or names a command or a flag that does not exist. The tests read every
+ * text in the source, whatever it is passed to.
+ */
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { registry } from "../../src/program/registry.ts";
+import { bareFlags, flagsOf, quotedCommands, unknownAdvice, unknownInQuotes } from "../advice-check.ts";
 import { childrenOf, nameIn, parseModule, type SyntaxNode } from "../syntax-tree.ts";
 
 const src = join(import.meta.dirname, "../../src");
@@ -71,10 +76,11 @@ const noAdvice: Readonly<Record<string, string>> = {
   "delete …": "What a user types on the web page to confirm the deletion of several VMs.",
 };
 
+const files = readdirSync(src, { recursive: true, encoding: "utf8" })
+  .filter((path) => /\.tsx?$/.test(path))
+  .map((path) => ({ path, texts: textsIn(path, readFileSync(join(src, path), "utf8")) }));
+
 test("no message advises to delete a VM, a disk, a snapshot, a backup or a data directory", () => {
-  const files = readdirSync(src, { recursive: true, encoding: "utf8" })
-    .filter((path) => /\.tsx?$/.test(path))
-    .map((path) => ({ path, texts: textsIn(path, readFileSync(join(src, path), "utf8")) }));
   expect(files.flatMap(({ texts }) => texts.filter((text) => text.includes(" "))).length).toBeGreaterThan(5_000);
   const found = files.flatMap(({ path, texts }) =>
     adviceToDelete(texts)
@@ -103,4 +109,46 @@ test.each([
   'fail("the VM was deleted; remove it from `secrets`");',
 ])("none is found in %s", (source) => {
   expect(adviceToDelete(textsIn("sample.ts", source))).toEqual([]);
+});
+
+/** A text of several lines without a quoted command is a script or a style sheet. */
+const sentences = files.flatMap(({ path, texts }) =>
+  texts
+    .filter((text) => text.includes(" ") && (!text.trim().includes("\n") || text.includes("`blixard ")))
+    .map((text) => ({ path, text })),
+);
+
+test("every command that a message quotes exists, with its flags", async () => {
+  expect(sentences.flatMap(({ text }) => quotedCommands(text)).length).toBeGreaterThan(400);
+  const found: string[] = [];
+  for (const { path, text } of sentences) found.push(...(await unknownInQuotes(text)).map((it) => `${path}: ${it}`));
+  expect(found).toEqual([]);
+});
+
+/** The command lines of other programs, and variables of CSS. */
+const ofOthers = /\b(?:apt-get|apt-cache|fallocate|setpriv|useradd)\b[^;]*|var\(--[\w-]+/g;
+
+/** The text says that the flag is one of another command. */
+const ofOtherCommands = ["backup:remove --key-file", "node:end-vms --stop-timeout"];
+
+test("every other flag in a message exists: in its own command, or else in some command", async () => {
+  const all = new Set((await Promise.all(Object.keys(registry).map(flagsOf))).flat());
+  const found: string[] = [];
+  for (const { path, text } of sentences) {
+    const id = path.replace(/^commands\/(.*)\.ts$/, "$1").replace("/", ":");
+    const known = id in registry && quotedCommands(text).length === 0 ? new Set(await flagsOf(id)) : all;
+    const isKnown = (flag: string): boolean => known.has(flag) || ofOtherCommands.includes(`${id} ${flag}`);
+    const unknown = bareFlags(text.replaceAll(ofOthers, "")).filter((flag) => !isKnown(flag));
+    found.push(...unknown.map((flag) => `${path}: ${flag}: ${text.slice(0, 140)}`));
+  }
+  expect(found).toEqual([]);
+});
+
+test.each([
+  ["vm:restore", "leave out --preempt", ["--preempt"]],
+  ["vm:import", "name it with --project, or --no-publish", []],
+  ["vm:list", "See `blixard vm lsit`, or `vm stop web --now`.", ["vm lsit", "vm:stop --now"]],
+  ["vm:list", "Run `blixard … stop`, or `blixard vm exec web -- ls --all`.", []],
+])("%s: the check of the advice %j finds %j", async (id, text, unknown) => {
+  expect(await unknownAdvice(id, text)).toEqual(unknown);
 });

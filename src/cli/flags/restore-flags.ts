@@ -12,6 +12,10 @@ export const restoreFlags = {
   }),
   node: nodeFlag({ description: "Worker to place it on, by name or id." }),
   storage: storageFlag("Pool for its disks. [default: that of the original, if the cluster has it]"),
+  project: Flags.custom<string>({ parse: async (text) => (text === "" ? text : parseName(text, "project")) })({
+    description: 'Project of the new VM; "" for none. [default: that of the original, or your only one]',
+    helpValue: "NAME",
+  }),
   publish: Flags.boolean({
     description:
       "Publish the same ports as before, or fail. [default: if the original exists, only those that are free]",

@@ -5,6 +5,7 @@ import type { GroupStatus, NodeStatusResponse, TraceCheck } from "../../transpor
 import type { Answer } from "../terminal/answer.ts";
 import { checkText } from "./check-view.ts";
 import { groupJson, leaderText } from "./cluster-view.ts";
+import { unlessHidden, withHiddenAsNull } from "./hidden-fields.ts";
 import { driverWithoutKvm, kvmFields } from "./kvm-view.ts";
 import { formatDuration } from "../../client/values/duration.ts";
 import { type Choice, chosenRows, type Listing, renderListing, withoutColumn } from "./listing.ts";
@@ -17,7 +18,7 @@ export function nodeStatus(status: NodeStatusResponse): Answer {
   const { groups, clusterId, commit, program, nextLevel, opened: _, ...rest } = status;
   const { least, most, level } = program ?? { least: 1, most: 1, level: 1 };
   return {
-    json: {
+    json: withHiddenAsNull(status, {
       ...rest,
       commit: commit || null,
       least,
@@ -27,7 +28,7 @@ export function nodeStatus(status: NodeStatusResponse): Answer {
       clusterId: clusterId || null,
       groups: groups.map(groupJson),
       drivers: status.drivers.map((driver) => ({ ...driver, withoutKvm: driverWithoutKvm(driver) })),
-    },
+    }),
     text: (paint) => renderFields(fieldsOf(status), paint),
   };
 }
@@ -62,15 +63,16 @@ export const nodeListing: Listing<ReachedNode> = {
     member: { cell: ({ memberRole }) => memberRole },
     role: { cell: ({ status }) => status?.groups[0]?.role || "unknown" },
     applied: { cell: ({ status }) => status?.groups[0]?.appliedIndex ?? null, right: true },
-    pid: { cell: ({ status }) => status?.pid ?? null, right: true },
+    pid: { cell: ({ status }) => status && unlessHidden(status, "pid", status.pid), right: true },
     up: {
-      cell: ({ status }) => (status === null ? null : formatDuration(status.uptimeSeconds * 1000)),
+      cell: ({ status }) =>
+        status && unlessHidden(status, "uptimeSeconds", formatDuration(status.uptimeSeconds * 1000)),
       sortBy: ({ status }) => status?.uptimeSeconds ?? null,
       right: true,
     },
     version: { cell: ({ status }) => (status === null ? null : buildText(status)) },
     database: {
-      cell: ({ status }) => (status === null ? null : formatBytes(status.databaseBytes)),
+      cell: ({ status }) => status && unlessHidden(status, "databaseBytes", formatBytes(status.databaseBytes)),
       sortBy: ({ status }) => status?.databaseBytes ?? null,
       right: true,
     },
@@ -113,7 +115,7 @@ export function nodeList(all: readonly ReachedNode[], choice: Choice = {}): Answ
 }
 
 function nodeJson({ id, name, address, memberRole, status, failure }: ReachedNode): Record<string, unknown> {
-  return {
+  return withHiddenAsNull(status ?? {}, {
     id,
     name,
     address,
@@ -126,7 +128,7 @@ function nodeJson({ id, name, address, memberRole, status, failure }: ReachedNod
     uptimeSeconds: status?.uptimeSeconds ?? null,
     version: status?.version ?? null,
     commit: status?.commit || null,
-  };
+  });
 }
 
 function traceCheckText(check: TraceCheck): Cell {
@@ -143,24 +145,29 @@ function keysText(group: GroupStatus): string {
 }
 
 function fieldsOf(status: NodeStatusResponse): readonly (readonly [string, Cell])[] {
+  const database = `${formatBytes(status.databaseBytes)}, WAL ${formatBytes(status.walBytes)}`;
+  const write = `p50 ${status.writeP50Ms.toFixed(2)} ms, p99 ${status.writeP99Ms.toFixed(2)} ms`;
   return [
     ["node", status.nodeId],
     ["name", status.name],
     ["address", status.address],
     ["cluster", status.clusterId || "none: `blixard cluster init` or `blixard cluster join`"],
     ...status.authorities.map((fingerprint) => ["authority", fingerprint] as const),
-    ["pid", status.pid],
-    ["up", `${formatDuration(status.uptimeSeconds * 1000)}, start ${status.incarnation}`],
+    ["pid", unlessHidden(status, "pid", status.pid)],
+    [
+      "up",
+      `${unlessHidden(status, "uptimeSeconds", formatDuration(status.uptimeSeconds * 1000))}, start ${status.incarnation}`,
+    ],
     ["version", buildText(status)],
     [
       "levels",
       status.program &&
         `supports ${status.program.least} to ${status.program.most}, the cluster is at ${status.program.level}`,
     ],
-    ["data", status.dataDir],
-    ["database", `${formatBytes(status.databaseBytes)}, WAL ${formatBytes(status.walBytes)}`],
-    ["write", `p50 ${status.writeP50Ms.toFixed(2)} ms, p99 ${status.writeP99Ms.toFixed(2)} ms`],
-    ["traces", status.traceCheck && traceCheckText(status.traceCheck)],
+    ["data", unlessHidden(status, "dataDir", status.dataDir)],
+    ["database", unlessHidden(status, "databaseBytes", database)],
+    ["write", unlessHidden(status, "writeP50Ms", write)],
+    ["traces", unlessHidden(status, "traceCheck", status.traceCheck && traceCheckText(status.traceCheck))],
     ...status.groups.map(
       (group) =>
         [

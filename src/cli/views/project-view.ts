@@ -25,6 +25,8 @@ export const projectListing: Listing<ProjectView> = {
     memory: { cell: (project) => useOf(project, "memoryMib"), right: true },
     disk: { cell: (project) => useOf(project, "diskMib"), right: true },
     ports: { cell: ({ ports }) => ports },
+    snapshots: { cell: ({ snapshots }) => (snapshots ? `at most ${formatMebibytes(snapshots.limit)}` : "no limit") },
+    pools: { cell: ({ pools }) => pools || "all" },
   },
   usual: (projects) => [
     "name",
@@ -33,17 +35,21 @@ export const projectListing: Listing<ProjectView> = {
     "memory",
     "disk",
     ...(projects.some(({ ports }) => ports) ? ["ports"] : []),
+    ...(projects.some(({ snapshots }) => snapshots) ? ["snapshots"] : []),
+    ...(projects.some(({ pools }) => pools) ? ["pools"] : []),
   ],
   filters: ["name"],
 };
 
-function projectJson({ name, id, resources, ports }: ProjectView) {
+function projectJson({ name, id, resources, ports, snapshots, pools }: ProjectView) {
   return {
     name,
     ...(id && { id }),
     limits: Object.fromEntries(resources.map(({ resource, isLimited, limit }) => [resource, isLimited ? limit : null])),
     used: Object.fromEntries(resources.map(({ resource, used }) => [resource, used])),
     ...(ports !== "" && { ports }),
+    ...(snapshots && { snapshotLimitMib: snapshots.limit }),
+    ...(pools && { pools: pools.split(",") }),
   };
 }
 

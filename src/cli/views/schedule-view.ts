@@ -14,7 +14,7 @@ import type { Answer } from "../terminal/answer.ts";
 import type { Paint } from "../terminal/paint.ts";
 import { keyFileNote } from "./archive-view.ts";
 import type { PrunedFile, Pruning } from "../../backup/backup-prune.ts";
-import type { FoundBackup } from "../../backup/backup-search.ts";
+import type { ListedBackup } from "../../backup/backup-search.ts";
 import type { TestedBackup } from "../../backup/backup-test.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { type Cell, renderTable } from "./table.ts";
@@ -198,13 +198,13 @@ function stateCell({ state, worker, problem }: BackupView): Cell {
   return problem !== "" ? { text: problem, tone: "bad" } : state === "done" ? { text: "good", tone: "good" } : state;
 }
 
-export function fileList(found: readonly FoundBackup[]): Answer {
+export function fileList(found: readonly ListedBackup[]): Answer {
   const files = found.toSorted((one, other) => one.vm.localeCompare(other.vm) || one.takenMs - other.takenMs);
   return {
     json: { files: files.map(({ vm, takenMs, bytes, file }) => ({ vm: vm || null, takenMs, bytes, file })) },
     notes: files.length === 0 ? ["there is no file of a schedule"] : [],
     text: (paint) =>
-      renderTable<FoundBackup>(
+      renderTable<ListedBackup>(
         [
           { heading: "VM", cell: ({ vm }) => vm || "(cluster)" },
           { heading: "TAKEN", cell: ({ zone, takenMs }) => timeIn(zone, takenMs) },

@@ -10,6 +10,7 @@ import type {
 } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
+import { unlessHidden, withHiddenAsNull } from "./hidden-fields.ts";
 import { kvmNotes, workerWithoutKvm } from "./kvm-view.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
 import { renderRoomTaken } from "./reservation-view.ts";
@@ -24,7 +25,7 @@ export const workerListing: Listing<WorkerView> = {
     name: { cell: ({ name }) => name },
     admin: { cell: ({ admin }) => admin },
     health: { cell: ({ health }) => health || "unknown" },
-    vms: { cell: ({ vms }) => vms, right: true },
+    vms: { cell: (worker) => unlessHidden(worker, "vms", worker.vms), right: true },
     cpus: { cell: ({ cpus, freeCpus }) => `${freeCpus}/${cpus} free`, sortBy: ({ freeCpus }) => freeCpus },
     memory: {
       cell: ({ memoryMib, freeMemoryMib }) => share(freeMemoryMib, memoryMib),
@@ -33,7 +34,7 @@ export const workerListing: Listing<WorkerView> = {
     disk: { cell: ({ diskMib, freeDiskMib }) => share(freeDiskMib, diskMib), sortBy: ({ freeDiskMib }) => freeDiskMib },
     drivers: { cell: ({ drivers }) => drivers.join(",") },
     labels: { cell: ({ labels }) => labels.join(",") || null },
-    bridges: { cell: ({ bridges }) => bridges.join(",") || null },
+    bridges: { cell: (worker) => unlessHidden(worker, "bridges", worker.bridges.join(",") || null) },
     qemu: { cell: ({ qemu }) => qemu?.version ?? null },
     processor: { cell: ({ qemu }) => qemu?.processor ?? null },
     silent: {
@@ -47,13 +48,15 @@ export const workerListing: Listing<WorkerView> = {
   filters: ["name", "admin", "health", "drivers", "labels", "bridges", "node"],
 };
 
+const workerJson = (worker: WorkerView): object => withHiddenAsNull(worker, worker);
+
 /** JSON contains all fields, whatever columns were chosen. */
 export function workerList({ workers, freshness }: WorkerListResponse, choice: Choice = {}): Answer {
   const shown = chosenRows(workerListing, workers, choice);
   const none =
     workers.length === 0 ? "there is no worker yet: `blixard worker register`" : "no worker matches the filters";
   return {
-    json: { workers: shown, freshness: freshnessJson(freshness) },
+    json: { workers: shown.map(workerJson), freshness: freshnessJson(freshness) },
     notes: [...freshnessNotes(freshness), ...(shown.length === 0 ? [none] : shown.flatMap(stayingNotes))],
     text: (paint) => renderListing(workerListing, shown, choice, paint),
   };
@@ -76,7 +79,7 @@ export function workerStatus(node: string, response: WorkerListResponse, taken: 
     ({ nodeId, toId }) => nodeId === worker.nodeId || toId === worker.nodeId,
   );
   return {
-    json: { ...worker, reservations, freshness: freshnessJson(freshness) },
+    json: { ...workerJson(worker), reservations, freshness: freshnessJson(freshness) },
     notes: freshnessNotes(freshness),
     text: (paint) =>
       [renderFields(fieldsOf(worker), paint), ...renderRoomTaken(worker.nodeId, reservations, paint)].join("\n"),
@@ -88,7 +91,7 @@ export function workerRegistered(response: WorkerResponse): Answer {
   const withoutKvm = workerWithoutKvm(response);
   if (worker === null) return { json: { worker: null, index, withoutKvm }, text: () => `registered, index ${index}` };
   return {
-    json: { worker, index, withoutKvm },
+    json: { worker: workerJson(worker), index, withoutKvm },
     notes: kvmNotes(worker.name, withoutKvm),
     text: () => {
       const { name, cpus, memoryMib, diskMib, drivers } = worker;
@@ -100,7 +103,11 @@ export function workerRegistered(response: WorkerResponse): Answer {
 /** `what` follows the name of the worker in the text. */
 export function workerChanged(node: string, what: string, { worker, index }: WorkerResponse): Answer {
   const notes = worker === null ? [] : stayingNotes(worker);
-  return { json: { worker, index }, notes, text: () => `worker ${worker?.name ?? node} ${what}` };
+  return {
+    json: { worker: worker && workerJson(worker), index },
+    notes,
+    text: () => `worker ${worker?.name ?? node} ${what}`,
+  };
 }
 
 function stayingNotes(worker: WorkerView): readonly string[] {

@@ -16,6 +16,8 @@ export interface NewVm {
   readonly start: boolean;
   /** The VM is a clone or is restored, so it keeps the stop timeout of its original. */
   readonly isCopy?: boolean;
+  /** A daemon creates it for a user of projects. */
+  readonly isForTeam?: boolean;
   /** A held volume with this content. If the new volume comes to its worker, that copies it, and nothing is sent. */
   readonly like?: Pick<HeldDisk, "id" | "nodeId">;
   /** Called with the number of bytes that the worker has copied. */
@@ -28,7 +30,7 @@ export type SendPiece = (place: number, sha256: Buffer, data: Buffer) => Promise
 /** `sendVolume` sends all pieces that contain data. If it fails, the worker deletes what it has received. */
 export function createVmWithVolume(
   daemon: DaemonSession,
-  { spec, bytes, dataBytes, node, start, isCopy = false, like, onCopied }: NewVm,
+  { spec, bytes, dataBytes, node, start, isCopy = false, isForTeam = false, like, onCopied }: NewVm,
   sendVolume: (send: SendPiece) => Promise<void>,
 ): Promise<VmResponse> {
   const asked = { spec: JSON.stringify(spec), bytes };
@@ -40,7 +42,7 @@ export function createVmWithVolume(
         options,
       ),
     );
-  return withSentVolume(daemon, { ...asked, ...original, dataBytes, node }, sendVolume, create, onCopied);
+  return withSentVolume(daemon, { ...asked, ...original, dataBytes, node, isForTeam }, sendVolume, create, onCopied);
 }
 
 interface SentVolume {

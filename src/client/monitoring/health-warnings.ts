@@ -5,6 +5,7 @@ import { backupWarnings } from "../backups/schedule-notes.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { diskWarnings } from "../disks/disk-warnings.ts";
 import { failureWarnings } from "./notify-warnings.ts";
+import { teamWarnings } from "./team-warnings.ts";
 import { keyWarnings } from "../kv/size-warnings.ts";
 import { webProblems } from "../logins/web-change.ts";
 import { expiryWarnings, type OwnCertificate, signingWarnings } from "../logins/certificate-expiry.ts";
@@ -18,6 +19,7 @@ import { presentShutdown, shutdownWarnings } from "../cluster/cluster-shutdown.t
 import { listedPools, poolWarnings } from "../disks/pool-warnings.ts";
 
 export type WarningTopic =
+  | "vms"
   | "certificates"
   | "redundancy"
   | "failover"
@@ -41,9 +43,19 @@ export async function healthWarnings(
   survey: ClusterSurvey,
   own: OwnCertificate | null,
 ): Promise<readonly HealthWarning[]> {
+  const isTeam = survey.nodes.some(({ status }) => (status?.caller?.projects.length ?? 0) > 0);
+  const texts = await (isTeam ? teamWarnings : clusterWarnings)(daemon, survey, own);
+  return Object.entries(texts).flatMap(([topic, all]) => all.map((text) => ({ topic: topic as WarningTopic, text })));
+}
+
+async function clusterWarnings(
+  daemon: DaemonSession,
+  survey: ClusterSurvey,
+  own: OwnCertificate | null,
+): Promise<Readonly<Record<Exclude<WarningTopic, "vms">, readonly string[]>>> {
   const { nodes } = survey;
   const leader = nodes.find(({ status }) => status?.groups[0]?.role === "leader")?.status;
-  const texts: Readonly<Record<WarningTopic, readonly string[]>> = {
+  return {
     certificates: [...signingWarnings(nodes), ...expiryWarnings(nodes, own, Date.now())],
     redundancy: redundancyWarnings(survey),
     failover: failoverWarnings(survey),
@@ -59,5 +71,4 @@ export async function healthWarnings(
       ...maintenanceWarnings(await daemon.read(lastRound)),
     ],
   };
-  return Object.entries(texts).flatMap(([topic, all]) => all.map((text) => ({ topic: topic as WarningTopic, text })));
 }

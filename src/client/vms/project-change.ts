@@ -2,6 +2,7 @@
 
 import type { ProjectRequest, ProjectResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
+import { requireProjectIdLevel } from "../logins/project-id-level.ts";
 import { requireProjectLevel } from "../logins/project-level.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 
@@ -11,5 +12,7 @@ export async function changeProject(
   project: Init<ProjectRequest>,
 ): Promise<ProjectResponse> {
   await requireProjectLevel(daemon, project.ports);
+  if (project.snapshots?.isLimited === true || Boolean(project.pools))
+    await requireProjectIdLevel(daemon, "projects can have limits for snapshots and pools");
   return daemon.write((asked, request, options) => asked.cluster[call]({ ...project, request }, options));
 }

@@ -4,12 +4,13 @@ import { fromFlags, scheduleFlag } from "../../forms/backup-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { backupList, fileList } from "../../cli/views/schedule-view.ts";
 import { findBackups, noSchedule } from "../../backup/backup-search.ts";
+import { searchByCluster, usesCluster } from "../../backup/cluster-restore.ts";
 import { listBackups } from "../../client/backups/backup-list.ts";
 
 export default class BackupList extends DaemonCommand {
   static override summary = "List the schedules, and the last good backup of each VM.";
   static override description =
-    "With --files, it lists all backups in the targets, which this machine must reach. With --from, it needs no cluster.";
+    "With --files, it lists all backups in the targets, which this machine must reach; for a user of projects, the workers read them. With --from, it needs no cluster.";
   static override examples = [
     "<%= config.bin %> backup list",
     "<%= config.bin %> backup list --files",
@@ -25,6 +26,11 @@ export default class BackupList extends DaemonCommand {
   override async run(): Promise<void> {
     const { flags } = await this.parse(BackupList);
     const { schedule, consistent } = flags;
+    if (flags.files && flags.from === undefined && (await usesCluster(this.daemon(flags), flags))) {
+      const { files, failures } = await searchByCluster(this.daemon(flags), flags);
+      if (failures.length > 0) throw failures[0];
+      return this.print(flags, fileList(files));
+    }
     if (flags.files || flags.from !== undefined)
       return this.print(flags, fileList(await findBackups(() => this.daemon(flags), flags)));
     const prefix = schedule === undefined ? "" : `${schedule}/`;

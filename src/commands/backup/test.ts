@@ -4,13 +4,14 @@ import { completes } from "../../forms/completes.ts";
 import { parseName } from "../../client/values/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { backupTested } from "../../cli/views/schedule-view.ts";
-import { lookUpVm } from "../../backup/backup-lookup.ts";
+import { restoreByCluster, usesCluster } from "../../backup/cluster-restore.ts";
+import { lookUpByCluster, lookUpVm } from "../../backup/backup-lookup.ts";
 import { testBackup } from "../../backup/backup-test.ts";
 
 export default class BackupTest extends DaemonCommand {
   static override summary = "Restore a VM from its latest backup, wait until it is up, and delete it.";
   static override description =
-    "The copy has another name, and no network, published port, shared folder or device. So it does not disturb the original. This machine must reach the target.";
+    "The copy has another name, and no network, published port, shared folder or device. So it does not disturb the original. This machine must reach the target. For a user of projects, a worker makes the test, and the copy counts against the project.";
   static override examples = ["<%= config.bin %> backup test", "<%= config.bin %> backup test db --at yesterday"];
   static override args = {
     vm: completes("vm", Args.string({ description: "Name of the VM. [default: a random one]" })),
@@ -21,6 +22,12 @@ export default class BackupTest extends DaemonCommand {
     const { args, flags } = await this.parse(BackupTest);
     const named = args.vm === undefined ? undefined : parseName(args.vm, "VM");
     const daemon = this.daemon(flags);
+    if (await usesCluster(daemon, flags)) {
+      const chosen = await lookUpByCluster(daemon, named, flags);
+      const { name: copy, upAfterMs } = await restoreByCluster(daemon, chosen, { isTest: true });
+      const { vm, file, takenMs } = chosen;
+      return this.print(flags, backupTested({ vm, file, takenMs, copy, upAfterMs }));
+    }
     const found = await lookUpVm(daemon, named, flags);
     const cleaning = this.connect(flags.addr);
     const sessions = { daemon, cleaning, waiting: (defaultMs: number) => this.waitingDaemon(flags, defaultMs) };

@@ -1,5 +1,6 @@
 import { Args, Flags } from "@oclif/core";
 import { parseWholeNumber } from "../../client/values/name.ts";
+import { requireShown } from "../../cli/views/hidden-fields.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
 import { shardsShown } from "../../cli/views/shard-view.ts";
@@ -46,8 +47,11 @@ export default class ClusterShards extends DaemonCommand {
     const { args, flags } = await this.parse(ClusterShards);
     const { depth, voters } = flags;
     const daemon = this.daemon(flags);
-    if ([args.count, depth, voters].every((given) => given === undefined))
-      return this.print(flags, shardsShown(await daemon.read(surveyShards)));
+    if ([args.count, depth, voters].every((given) => given === undefined)) {
+      const survey = await daemon.read(surveyShards);
+      requireShown(survey.cluster, "sharding", "the shards");
+      return this.print(flags, shardsShown(survey));
+    }
     const { sharding } = await daemon.read((node, options) =>
       node.cluster.clusterStatus({ read: { consistent: true } }, options),
     );

@@ -1,4 +1,5 @@
 import { Flags } from "@oclif/core";
+import { requireShown } from "../../cli/views/hidden-fields.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import type { DaemonSession } from "../../client/session/daemon-session.ts";
 import {
@@ -44,7 +45,9 @@ export default class ClusterVerify extends DaemonCommand {
       await this.print(flags, checkSwitched(on, changed));
       return exitStatus.ok;
     }
-    const { checkOn: on, acknowledgements } = await daemon.read((node, call) => node.cluster.clusterStatus({}, call));
+    const status = await daemon.read((node, call) => node.cluster.clusterStatus({}, call));
+    requireShown(status, "acknowledgements", "the check of traces");
+    const { checkOn: on, acknowledgements } = status;
     const members = await daemon.read((node, call) => surveyNodes(node, call));
     const nameOf = (node: string): string => members.find(({ id }) => id === node)?.name ?? node;
     const checks = checksOf(members);

@@ -1,5 +1,6 @@
 import { Args } from "@oclif/core";
 import { parseMebibytes } from "../../client/values/size.ts";
+import { requireShown } from "../../cli/views/hidden-fields.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { treeSizes } from "../../cli/views/tree-size-view.ts";
 import { surveyShards } from "../../client/cluster/shard-survey.ts";
@@ -21,6 +22,8 @@ export default class KvLimit extends DaemonCommand {
     const daemon = this.daemon(flags);
     if (limitMib !== undefined)
       await daemon.write((node, request, options) => node.cluster.setTreeLimit({ request, limitMib }, options));
-    await this.print(flags, treeSizes(await daemon.read(surveyShards)));
+    const survey = await daemon.read(surveyShards);
+    requireShown(survey.cluster, "tree", "the size of the keys");
+    await this.print(flags, treeSizes(survey));
   }
 }

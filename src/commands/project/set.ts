@@ -10,6 +10,7 @@ export default class ProjectSet extends DaemonCommand {
   static override examples = [
     "<%= config.bin %> project set web --memory 128GiB --vms none",
     "<%= config.bin %> project set web --ports 8000-8099",
+    "<%= config.bin %> project set web --snapshots 200GiB --pools default,fast",
   ];
   static override args = { name: projectArgument };
   static override flags = projectFlags;
@@ -17,9 +18,9 @@ export default class ProjectSet extends DaemonCommand {
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(ProjectSet);
     const asked = { name: args.name, ...projectSettingsOf(flags) };
-    if (asked.limits?.length === 0 && asked.ports === undefined)
+    if (asked.limits?.length === 0 && (asked.ports ?? asked.snapshots ?? asked.pools) === undefined)
       throw new UserError("INVALID_ARGUMENT", "no limit is named", {
-        next: "Give --cpus, --memory, --disk, --vms or --ports.",
+        next: "Give --cpus, --memory, --disk, --vms, --snapshots, --pools or --ports.",
       });
     const answer = await changeProject(this.daemon(flags), "setProject", asked);
     await this.print(flags, projectChanged(args.name, "changed", answer));

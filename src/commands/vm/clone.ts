@@ -42,8 +42,19 @@ export default class VmClone extends DaemonCommand {
   override async run(): Promise<void> {
     const { args, flags: given } = await this.parse(VmClone);
     const { vm, name } = args;
-    const { from = "", snapshot = "", node = "", storage, publish, start, wait } = given;
-    const options = { vm, name, from, snapshot, node, storage, publish, start, runsUserData: given["run-user-data"] };
+    const { from = "", snapshot = "", node = "", storage, project, publish, start, wait } = given;
+    const options = {
+      vm,
+      name,
+      from,
+      snapshot,
+      node,
+      storage,
+      project,
+      publish,
+      start,
+      runsUserData: given["run-user-data"],
+    };
     const { warning, created, ...copy } = await cloneVm(this.daemon(given), options);
     if (warning !== "") this.notify(`VM ${vm}: ${warning}`);
     const seen =

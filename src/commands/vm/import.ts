@@ -10,6 +10,10 @@ import { withUnpackedVm } from "../../importers/disk-image.ts";
 import { copyAnswer } from "../../cli/views/copy-view.ts";
 import { keyedDirectory } from "../../backup/encrypted-store.ts";
 import { decryptFlags } from "../../forms/backup-flags.ts";
+import { copyInProject } from "../../backup/copy-project.ts";
+import { directoryStore } from "../../backup/file-store.ts";
+import { headOf } from "../../backup/schedule-folder.ts";
+import { requireVmRights } from "../../client/logins/early-refusal.ts";
 import { createFromArchive } from "../../backup/vm-restore.ts";
 import { startWaitMs, waitForVm } from "../../client/vms/vm-wait.ts";
 import { UserError } from "../../base/errors.ts";
@@ -49,6 +53,7 @@ export default class VmImport extends DaemonCommand {
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(VmImport);
     const signal = flags.timeout === undefined ? undefined : this.daemon(flags).timeLimit();
+    if (!flags["dry-run"]) await requireProject(await requireVmRights(this.daemon(flags)), args.file, flags.project);
     const importIfForeign = async (unpacked: string | null): Promise<boolean> => {
       const description = unpacked ?? args.file;
       const foreign = await readForeignVm(description);
@@ -89,7 +94,9 @@ export default class VmImport extends DaemonCommand {
       for (const note of disks.flatMap(({ notes }) => notes)) this.notify(note);
       if (flags["dry-run"]) return this.print(flags, foreignPlan(mapped));
       for (const note of foreignNotes(mapped)) this.notify(note);
-      const spec = { ...mapped.spec, ...(flags.storage !== undefined && { storage: flags.storage as Name }) };
+      const stored = { ...mapped.spec, ...(flags.storage !== undefined && { storage: flags.storage as Name }) };
+      const { spec, leftOut } = await copyInProject(this.daemon(flags), stored, { project: flags.project });
+      for (const { text } of leftOut) this.notify(`left out ${text}`);
       const created = await sendForeign(this.daemon(flags), { ...mapped, spec }, disks, { node, start });
       const now =
         wait && start
@@ -98,4 +105,14 @@ export default class VmImport extends DaemonCommand {
       await this.print(flags, vmChanged(mapped.spec.name, "imported", now));
     });
   }
+}
+
+/** The cluster would refuse the project only after the disks are unpacked and converted. */
+async function requireProject(own: readonly string[], file: string, named: string | undefined): Promise<void> {
+  if (own.length === 0 || (named === undefined ? own.length === 1 : own.includes(named))) return;
+  // An archive may name its project, and needs no preparation.
+  if (named === undefined && (await headOf(directoryStore(), file)) !== null) return;
+  throw new UserError("FORBIDDEN", `the VM must be in one of your projects (${own.join(", ")})`, {
+    next: "Name it with --project.",
+  });
 }

@@ -4,19 +4,22 @@ import { parseName } from "../../client/values/name.ts";
 import { restoreFlags } from "../../cli/flags/restore-flags.ts";
 import { type CommonFlags, DaemonCommand } from "../../cli/session/command.ts";
 import { vmChanged } from "../../cli/views/vm-view.ts";
-import { lookUpVm } from "../../backup/backup-lookup.ts";
+import { restoreByCluster, usesCluster } from "../../backup/cluster-restore.ts";
+import { lookUpByCluster, lookUpVm } from "../../backup/backup-lookup.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
 import { copyAnswer } from "../../cli/views/copy-view.ts";
 import { keyedDirectory } from "../../backup/encrypted-store.ts";
 import { presentName, restoreInPlace } from "../../backup/in-place-restore.ts";
 import { VmArchive } from "../../backup/vm-archive.ts";
 import { createFromArchive } from "../../backup/vm-restore.ts";
-import { changeVm, startWaitMs } from "../../client/vms/vm-wait.ts";
+import { changeVm, startWaitMs, waitForVm } from "../../client/vms/vm-wait.ts";
+
+type RestoreFlags = CommonFlags & Interfaces.InferredFlags<typeof VmRestore.flags>;
 
 export default class VmRestore extends DaemonCommand {
   static override summary = "Create a VM from a backup, or restore the disks of a stopped VM.";
   static override description =
-    "The new VM has the settings and the disk of the backup, and its guest keeps its host name and SSH host keys. If the original exists, exclusive settings such as fixed addresses are left out; the command lists them. It does not start unless --start is given, so that it does not disturb the original. Its image must be in the cluster, unless a schedule has written the backup. An incremental backup needs the files on which it builds, in the same directory. With --at or --from, the argument is the name of a VM, and the command finds its scheduled backup; this machine must reach the target.";
+    "The new VM has the settings and the disk of the backup, and its guest keeps its host name and SSH host keys. If the original exists, exclusive settings such as fixed addresses are left out; the command lists them. It does not start unless --start is given, so that it does not disturb the original. Its image must be in the cluster, unless a schedule has written the backup. An incremental backup needs the files on which it builds, in the same directory. With --at or --from, the argument is the name of a VM, and the command finds its scheduled backup; this machine must reach the target, except for a user of projects, for whom a worker reads it.";
   static override examples = [
     "<%= config.bin %> vm restore db.vmbackup --name db-monday",
     "<%= config.bin %> vm restore db.vmbackup --name db-monday --no-publish --start --wait",
@@ -32,7 +35,7 @@ export default class VmRestore extends DaemonCommand {
     "in-place": Flags.boolean({
       description:
         "Replace the disks of the stopped VM of the backup, or of the VM that --name names. It keeps its settings, and its former content becomes a snapshot. Asks for confirmation at a terminal.",
-      exclusive: ["node", "storage", "publish", "address"],
+      exclusive: ["node", "storage", "project", "publish", "address"],
     }),
     yes: yesFlag,
     at: atFlag,
@@ -47,6 +50,7 @@ export default class VmRestore extends DaemonCommand {
     const waiting = () => this.waitingDaemon(flags, startWaitMs());
     const daemon = this.daemon(flags);
     const isSearch = (flags.at ?? flags.from ?? flags.schedule ?? flags.source ?? flags.endpoint) !== undefined;
+    if (isSearch && (await usesCluster(daemon, flags))) return this.#byCluster(parseName(args.file, "VM"), flags);
     const found = isSearch ? await lookUpVm(daemon, parseName(args.file, "VM"), flags) : undefined;
     const wanted = { ...flags, name: flags.name ?? found?.vm };
     const file = found?.file ?? args.file;
@@ -57,16 +61,40 @@ export default class VmRestore extends DaemonCommand {
     await this.#inPlace(archive, wanted).finally(() => archive.close());
   }
 
-  async #inPlace(
-    archive: VmArchive,
-    flags: CommonFlags & Interfaces.InferredFlags<typeof VmRestore.flags>,
-  ): Promise<void> {
+  async #byCluster(vm: string, flags: RestoreFlags): Promise<void> {
+    const daemon = this.daemon(flags);
+    const { "in-place": inPlace, node, storage, project, publish, address, start } = flags;
+    const found = await lookUpByCluster(daemon, vm, flags);
+    const name = flags.name ?? vm;
+    if (inPlace) {
+      await confirmAtTerminal(flags, name, `The disks of VM ${name} get the content of ${found.file}.`);
+      const { former, notes } = await restoreByCluster(daemon, found, { name, inPlace });
+      return this.#afterReplacement(name, former, notes, flags);
+    }
+    const wanted = { name, node, storage, project, publish, address, start };
+    const { notes, leftOut } = await restoreByCluster(daemon, found, wanted);
+    const created = await daemon.read((asked, options) => asked.vm.get({ name, read: { consistent: true } }, options));
+    const seen =
+      start && flags.wait
+        ? await waitForVm(this.waitingDaemon(flags, startWaitMs()), name, "running", created)
+        : created;
+    const { json, text } = vmChanged(name, "restored", seen);
+    await this.print(flags, { json: { ...(json as object), leftOut: JSON.parse(leftOut) as unknown }, text, notes });
+  }
+
+  async #inPlace(archive: VmArchive, flags: RestoreFlags): Promise<void> {
     const daemon = this.daemon(flags);
     const name = flags.name ?? (await presentName(daemon, archive.head));
     const confirm = () => confirmAtTerminal(flags, name, `The disks of VM ${name} get the content of ${archive.path}.`);
     const { former, notes } = await restoreInPlace(daemon, archive, name, confirm);
+    const all = [...notes, `the former content of its disks is in snapshot ${former}`];
+    await this.#afterReplacement(name, former, all, flags);
+  }
+
+  async #afterReplacement(name: string, former: string, notes: readonly string[], flags: RestoreFlags): Promise<void> {
+    const daemon = this.daemon(flags);
     // These lines come first, because the start can fail.
-    for (const note of [...notes, `the former content of its disks is in snapshot ${former}`]) this.notify(note);
+    for (const note of notes) this.notify(note);
     const seen = flags.start
       ? await changeVm(
           daemon,

@@ -2,7 +2,9 @@
 
 import type { Command, WorkerAnswered } from "../model/commands.ts";
 import { accept, refuse, type Decision, type Refused } from "../model/decision.ts";
-import { type ProjectCommand, type ProjectRecord, type Resource, resources, shareOf } from "../model/project-record.ts";
+import { storageOf } from "../model/pool-record.ts";
+import { type ProjectCommand, type ProjectRecord, type Resource, resources } from "../model/project-record.ts";
+import { shareOf, shareOfNew } from "../model/project-record.ts";
 import { levelOf, projectIdLevel } from "../model/level.ts";
 import type { Moment } from "../model/moment.ts";
 import type { VmSpec } from "../model/records.ts";
@@ -31,11 +33,14 @@ export function decideProject(state: MachineState, command: ProjectCommand, mome
     return holderRefusal(state, name) ?? written(name, null, "deleted");
   }
   const wanted = { ...before, ...command.limits };
-  const { ports = before?.ports ?? null } = command;
+  const { ports = before?.ports ?? null, pools = before?.pools ?? null } = command;
+  const { snapshotMib = before?.snapshotMib ?? null } = command;
   const identity = levelOf(state) < projectIdLevel ? undefined : (before?.identity ?? newIdentity(moment));
   const record: ProjectRecord = {
     ...Object.fromEntries(resources.flatMap((it) => (wanted[it] == null ? [] : [[it, wanted[it]]]))),
     ...(ports !== null && { ports }),
+    ...(snapshotMib !== null && { snapshotMib }),
+    ...(pools !== null && { pools: [...new Set(pools)].sort() }),
     ...(identity !== undefined && { identity }),
   };
   if (JSON.stringify(before) === JSON.stringify(record)) return accept({ changed: false } satisfies WorkerAnswered);
@@ -55,9 +60,13 @@ function holderRefusal(state: MachineState, project: string): Refused | null {
 }
 
 function written(name: string, record: ProjectRecord | null, what: string): Decision {
-  const { cpus = null, memoryMib = null, diskMib = null, vms = null, ports } = record ?? {};
+  const { cpus = null, memoryMib = null, diskMib = null, vms = null, ports, snapshotMib, pools } = record ?? {};
   const limits = record === null ? "" : phrase("project-limits", cpus, memoryMib, diskMib, vms);
-  const text = ports === undefined ? limits : phrase("project-ports", limits, ports);
+  const withPorts = ports === undefined ? limits : phrase("project-ports", limits, ports);
+  const text =
+    (snapshotMib ?? pools) === undefined
+      ? withPorts
+      : phrase("project-storage", withPorts, snapshotMib ?? null, pools?.join(", ") ?? null);
   const event = recordEvent({ kind: "project", what, subject: name, node: null, text });
   return accept({ changed: true } satisfies WorkerAnswered, { table: "project", key: name, record }, event);
 }
@@ -66,13 +75,14 @@ function written(name: string, record: ProjectRecord | null, what: string): Deci
 const growing: ReadonlySet<Command["kind"]> = new Set(["vm-create", "vm-set", "volume-add", "volume-grow"]);
 
 /** Returns a refusal instead of the decision if a project would use more of a resource, and more than its limit. */
-export function withinLimits(state: MachineState, { kind }: Command, decision: Decision): Decision {
-  if (!growing.has(kind) || !decision.accepted) return decision;
+export function withinLimits(state: MachineState, command: Command, decision: Decision): Decision {
+  const grows = growing.has(command.kind);
+  const namesPool = (command.kind === "vm-migrate" || command.kind === "vm-carry") && command.storage !== undefined;
+  if (!(grows || namesPool) || !decision.accepted) return decision;
   for (const write of decision.writes) {
-    const refusal =
-      write.table === "vm" && write.record !== null
-        ? quotaRefusal(state, write.record.spec, shareOf(write.record))
-        : null;
+    if (write.table !== "vm" || write.record === null) continue;
+    const { spec } = write.record;
+    const refusal = (grows ? quotaRefusal(state, spec, shareOf(write.record)) : null) ?? poolRefusal(state, spec);
     if (refusal !== null) return refusal;
   }
   return decision;
@@ -98,4 +108,16 @@ export function quotaRefusal(
       return refuse("NO_CAPACITY", "project-full", project, name, resource, more, used, limit);
   }
   return null;
+}
+
+/** Returns why the project may not have these disks in their pool, or null. Disks that are there already may stay. */
+export function poolRefusal(state: MachineState, spec: VmSpec): Refused | null {
+  const { name, project = "" } = spec;
+  const pool = storageOf(spec);
+  const { pools } = state.projects.get(project) ?? {};
+  if (pools === undefined || pools.includes(pool)) return null;
+  const before = state.vms.get(name)?.spec;
+  const hadMib = before?.project === project && storageOf(before) === pool ? shareOfNew(before).diskMib : 0;
+  if (shareOfNew(spec).diskMib <= hadMib) return null;
+  return refuse("NO_CAPACITY", "pool-closed", name, pool, project, pools.join(", "));
 }

@@ -320,7 +320,13 @@ export const levels: Readonly<Record<number, Level>> = {
   8: {
     summary: "traces show the members that each node uses, and refused attempts of users are events",
     commands: ["access-refused"],
-    fields: ["backup-schedule.settings.project"],
+    fields: [
+      "backup-schedule.settings.project",
+      "project-create.snapshotMib",
+      "project-set.snapshotMib",
+      "project-create.pools",
+      "project-set.pools",
+    ],
     tables: [],
     entryKinds: [],
   },
@@ -418,7 +424,7 @@ export function laterFields(level: number, kind: string): readonly string[] {
 /** From this level on, users, API tokens and groups can be limited to projects (`project-rights.ts`). */
 export const projectRightsLevel = 7;
 
-/** From this level on, projects have ids, and backups, events, rights and schedules go by them (`project-record.ts`). */
+/** From this level on, projects have ids, by which backups, events and schedules go (`project-record.ts`). */
 export const projectIdLevel = 8;
 
 /** From this level on, a deletion can name the uuid of its VM. */

@@ -2,7 +2,7 @@
 
 import { portRangesIn } from "../../base/port-ranges.ts";
 import { usedMib } from "./volume-layout.ts";
-import { isCount, isMessage, isName, isShape, orNull, shape, type Shape } from "./check-value.ts";
+import { isCount, isListOf, isMessage, isName, isShape, orNull, shape, type Shape } from "./check-value.ts";
 import type { Name, VmRecord, VmSpec } from "./records.ts";
 import { isOver, isTask } from "./task-state.ts";
 import { neededSize } from "./vm-size.ts";
@@ -16,6 +16,10 @@ export type Resource = (typeof resources)[number];
 export type ProjectRecord = { readonly [R in Resource]?: number } & {
   /** The ports that users of the project may publish (`base/port-ranges.ts`). Absent: none. */
   readonly ports?: string;
+  /** The limit of its snapshots. It is no resource, because only the workers know their size (`spare-space.ts`). */
+  readonly snapshotMib?: number;
+  /** The pools that its disks may be in, sorted. Absent: all. */
+  readonly pools?: readonly string[];
   /** From level 8 on. */
   readonly identity?: ProjectIdentity;
 };
@@ -36,18 +40,23 @@ export type ProjectCommand =
       readonly name: Name;
       readonly limits: { readonly [R in Resource]?: number | null };
       readonly ports?: string | null;
+      readonly snapshotMib?: number | null;
+      readonly pools?: readonly string[] | null;
     }
   | { readonly kind: "project-delete"; readonly name: Name };
 
-const limits = isShape(shape({}, Object.fromEntries(resources.map((name) => [name, orNull(isCount(0, 2 ** 40))]))));
+const isLimit = orNull(isCount(0, 2 ** 40));
+const limits = isShape(shape({}, Object.fromEntries(resources.map((name) => [name, isLimit]))));
 
 const ports = orNull((value) =>
   typeof value === "string" && portRangesIn(value) !== null ? null : "must be ports such as 8000-8099,9000",
 );
 
+const settings = { ports, snapshotMib: isLimit, pools: orNull(isListOf(isName, 64)) };
+
 export const projectShapes: ReadonlyMap<string, Shape> = new Map([
-  ["project-create", shape({ kind: isMessage, name: isName, limits }, { ports })],
-  ["project-set", shape({ kind: isMessage, name: isName, limits }, { ports })],
+  ["project-create", shape({ kind: isMessage, name: isName, limits }, settings)],
+  ["project-set", shape({ kind: isMessage, name: isName, limits }, settings)],
   ["project-delete", shape({ kind: isMessage, name: isName })],
 ]);
 

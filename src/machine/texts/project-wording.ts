@@ -28,6 +28,12 @@ export const projectWordings = {
       .flatMap(([resource, limit]) => (limit === null ? [] : [`at most ${amountOf(resource, limit)}`]))
       .join("; ") || "no limits",
   "project-ports": (limits: string, ports: string) => `${limits}; ports ${ports}`,
+  "project-storage": (limits: string, snapshotMib: Limit, pools: string | null) =>
+    [limits, snapshotMib !== null && `at most ${snapshotMib} MiB of snapshots`, pools !== null && `pools ${pools}`]
+      .filter(Boolean)
+      .join("; "),
+  "pool-closed": (vm: string, pool: string, project: string, pools: string) =>
+    `${titleOf(vm)} cannot get disk space in pool ${pool}: project ${project} may use only ${pools}; choose such a pool, or let an admin add it with \`blixard project set ${project} --pools\``,
   "project-with-user": (project: string, user: string) =>
     `user ${user} or one of its API tokens is limited to project ${project}; change or remove the user, or revoke the token`,
   "project-with-group": (project: string, group: string) =>
@@ -44,7 +50,7 @@ export const projectWordings = {
   "outside-of-projects": (vm: string, projects: string) =>
     `${titleOf(vm)} must be in one of your projects (${projects}); name it with --project`,
   "driver-closed": (vm: string, driver: string) =>
-    `${titleOf(vm)} cannot have the driver ${driver}, which runs programs on a worker; users of projects need --driver qemu`,
+    `${titleOf(vm)} cannot have the driver ${driver}, which runs programs on a worker; users of projects need the driver qemu`,
   "worker-resources-closed": (vm: string) =>
     `a user of projects cannot give ${titleOf(vm)} folders or devices of a worker; leave out --share and --device`,
   "preempt-closed": (vm: string) => `a user of projects cannot let ${titleOf(vm)} preempt others; leave out --preempt`,

@@ -452,6 +452,7 @@ export async function endOfConsole(dir: RunDir, characters: number): Promise<str
 }
 
 export { FileVolume } from "../../vm/file-volume.ts";
+export { volumePath };
 export { volumeOf } from "../../vm/volume-choice.ts";
 
 /** Snapshots in the run directory of a VM. */

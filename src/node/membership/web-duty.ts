@@ -43,7 +43,7 @@ interface Started {
 
 const lookEveryMs = 1_000;
 const restartPause = { firstMs: 1_000, lastMs: 30_000 };
-const none = { name: "", url: "", user: "", problem: "", restriction: "" };
+const none = { hidden: [], name: "", url: "", user: "", problem: "", restriction: "" };
 
 export class WebDuty {
   readonly #parts: WebDutyParts;

@@ -4,6 +4,7 @@ import { present } from "../../base/assert.ts";
 import { UserError, withAdvice } from "../../base/errors.ts";
 import type {
   RestoreOrder,
+  RestoreResult,
   SavedVmHead,
   TargetFile,
   TargetOfSchedule,
@@ -17,11 +18,15 @@ export interface Restore extends RestoreOrder {
   readonly id: string;
   readonly schedule: string;
   readonly by: string;
+  /** For a user of projects. Names of users and projects are used again. */
+  readonly requester?: { readonly number: number; readonly projectIds: readonly string[] } | undefined;
   readonly begunMs: number;
   state: "running" | "done" | "failed";
   /** The progress, or why it has failed. */
   text: string;
-  notes: readonly string[];
+  /** The code of the error. */
+  code?: string;
+  result: RestoreResult;
 }
 
 /** Together they bound the processes, also if a share hangs. */
@@ -69,11 +74,11 @@ export class TargetReadings {
    */
   restore(
     target: TargetOfSchedule,
-    asked: RestoreOrder & Pick<Restore, "id" | "by">,
+    asked: RestoreOrder & Pick<Restore, "id" | "by" | "requester">,
     permit: (saved: SavedVmHead) => Promise<void>,
     recheck: () => void = () => {},
   ): Promise<Restore> {
-    const { id, by, ...order } = asked;
+    const { id, by, requester, ...order } = asked;
     const begin = async (): Promise<Restore> => {
       const reader = this.#start({ ...target, restore: order });
       try {
@@ -84,8 +89,8 @@ export class TargetReadings {
         throw error;
       }
       reader.permit();
-      const facts = { ...order, id, by, schedule: target.schedule, begunMs: Date.now() };
-      const restore: Restore = { ...facts, state: "running", text: "", notes: [] };
+      const facts = { ...order, id, by, requester, schedule: target.schedule, begunMs: Date.now() };
+      const restore: Restore = { ...facts, state: "running", text: "", result: { notes: [] } };
       this.#keep(restore);
       void follow(reader, restore, recheck);
       return restore;
@@ -125,10 +130,11 @@ async function follow(reader: TargetProcess, restore: Restore, recheck: () => vo
       recheck();
       restore.text = line.text;
     }
-    const notes = present(line.kind === "restored" ? line.notes : undefined, "the end of a restore");
-    Object.assign(restore, { state: "done", text: "", notes });
+    const result = present(line.kind === "restored" ? line : undefined, "the end of a restore");
+    Object.assign(restore, { state: "done", text: "", result });
   } catch (error) {
-    Object.assign(restore, { state: "failed", text: withAdvice(error) });
+    const code = error instanceof UserError ? error.code : "FAILED";
+    Object.assign(restore, { state: "failed", text: withAdvice(error), code });
   } finally {
     reader.kill();
   }

@@ -103,11 +103,13 @@ export class JsonMapping {
     return result;
   }
 
-  /** Returns the JSON of a decoded message. It has all fields, except optional ones and messages that are absent. */
+  /** Returns the JSON of a decoded message. It lacks only hidden fields, and optional ones that are absent. */
   toJson(message: string, decoded: unknown): JsonObject {
     const values = decoded as JsonObject;
     const result: Record<string, unknown> = {};
+    const hidden: readonly unknown[] = Array.isArray(values["hidden"]) ? values["hidden"] : [];
     for (const field of this.fieldsOf(message)) {
+      if (hidden.includes(field.name)) continue;
       const value = field.oneof === undefined ? values[field.name] : chosen(field, values[field.oneof]);
       const convert = (one: unknown): unknown => {
         if (isMessage(field)) return this.toJson(field.typeName, one);

@@ -131,8 +131,9 @@ function schemasOf(mapping: JsonMapping, operations: readonly Operation[], comme
     const fields = mapping.fieldsOf(name).filter((field) => paging?.isInParts !== true || field.name !== "truncated");
     const properties = Object.fromEntries(fields.map((field) => [field.name, propertyOf(name, field, comments)]));
     const next = { type: "string", description: "The parameter `after` for the next page. The last page has none." };
-    // An answer always has these fields. A request may omit any.
-    const required = sent?.has(name) ? [] : fields.filter(isAlwaysPresent).map((field) => field.name);
+    // An answer always has these fields. A request may omit any, and so may an answer that names them as hidden.
+    const required =
+      sent?.has(name) || "hidden" in properties ? [] : fields.filter(isAlwaysPresent).map((field) => field.name);
     return {
       type: "object",
       ...described(comments.get(name)),

@@ -24,7 +24,14 @@ const columns = [
     cell: ({ use }: ProjectRow) => <Use {...use[name]} />,
   })),
   { title: "Ports", cell: ({ ports }: ProjectRow) => ports || <span class="quiet">none</span> },
+  { title: "Storage", cell: (project: ProjectRow) => storageText(project) || <span class="quiet">no limit</span> },
 ];
+
+function storageText({ snapshots, pools }: ProjectRow): string {
+  return [pools && `pools ${pools.replaceAll(",", ", ")}`, snapshots && `snapshots up to ${snapshots}`]
+    .filter(Boolean)
+    .join("; ");
+}
 
 function Use({ text, share }: ResourceUse) {
   if (share === null)
@@ -84,6 +91,8 @@ function ProjectDialog({ project }: { project?: ProjectRow }) {
   const before: Readonly<Record<string, string>> = {
     ...Object.fromEntries(limitNames.map((name) => [name, project?.use[name].limit ?? ""])),
     ports: project?.ports ?? "",
+    snapshots: project?.snapshots ?? "",
+    pools: project?.pools ?? "",
   };
   const [values, field] = useForm(before);
   const name = project?.name ?? values["name"] ?? "";
@@ -109,6 +118,10 @@ function ProjectDialog({ project }: { project?: ProjectRow }) {
       <div class="fields">
         <SizeField label="Memory" unit="GiB" {...field("memory")} />
         <SizeField label="Disk" unit="GiB" {...field("disk")} />
+      </div>
+      <div class="fields">
+        <SizeField label="Snapshots" unit="GiB" {...field("snapshots")} />
+        <Field label="Pools" {...field("pools")} />
       </div>
       <p class="quiet">
         An empty field means no limit. A disk with a second copy counts twice. A limit below the present use stops

@@ -37,13 +37,15 @@ export function networkFindings({ workers, findings }: NetworkStatusResponse): r
   return [verdict, ...found];
 }
 
-export function projectRow({ name, resources, ports }: ProjectView): ProjectRow {
+const exactSize = (mib: number): string => (mib % 1024 === 0 ? `${mib / 1024}GiB` : `${mib}MiB`);
+
+export function projectRow({ name, resources, ports, snapshots, pools }: ProjectView): ProjectRow {
   const useOf = (wanted: string): ResourceUse => {
     const { used = 0, limit = 0, isLimited = false } = resources.find(({ resource }) => resource === wanted) ?? {};
     const isSize = wanted.endsWith("Mib");
     const format = isSize ? formatMebibytes : digits;
     if (!isLimited) return { text: format(used), share: null, limit: "" };
-    const exact = !isSize ? String(limit) : limit % 1024 === 0 ? `${limit / 1024}GiB` : `${limit}MiB`;
+    const exact = isSize ? exactSize(limit) : String(limit);
     // A limit of 0 is reached from the start.
     const share = limit === 0 ? 1 + used : used / limit;
     return { text: `${format(used)} of ${format(limit)}`, share, limit: exact };
@@ -51,6 +53,8 @@ export function projectRow({ name, resources, ports }: ProjectView): ProjectRow 
   return {
     name,
     ports,
+    pools,
+    snapshots: snapshots ? exactSize(snapshots.limit) : "",
     use: { vms: useOf("vms"), cpus: useOf("cpus"), memory: useOf("memoryMib"), disk: useOf("diskMib") },
   };
 }

@@ -190,6 +190,8 @@ const project: Readonly<Record<string, Sample>> = {
   memory: { to: ["2GiB", "2048"], usual: ["none"] },
   disk: { to: ["1024GiB", "1TiB"], usual: ["none"] },
   vms: { to: [3] },
+  snapshots: { to: ["2GiB", "2048"], usual: ["none"] },
+  pools: { to: ["default,fast", "fast,default"], usual: ["none"] },
 };
 
 const s3 = { to: "s3://backups", endpoint: "$SERVER", access_key: "access", secret_key: "secret" };

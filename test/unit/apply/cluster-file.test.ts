@@ -30,7 +30,17 @@ test.each([
   [
     "project",
     (flags: never) => projectWords(projectSettingsOf(flags)),
-    [{ cpus: 0, memory: "1GiB", disk: "0MiB", vms: 3, ports: "80,8000-8099" }],
+    [
+      {
+        cpus: 0,
+        memory: "1GiB",
+        disk: "0MiB",
+        vms: 3,
+        ports: "80,8000-8099",
+        snapshots: "2GiB",
+        pools: "default,fast",
+      },
+    ],
   ],
   [
     "network",
@@ -43,6 +53,7 @@ test.each([
     [
       { vms: "all", ...times, to: "/mnt/backups", local: true, encrypt: true, ...limits },
       { vms: "db,web", cluster: true, ...times, to: "s3://b1/site", endpoint: "https://s3.example.org", region: "eu" },
+      { project: "shop", ...times, to: "/mnt/shop" },
     ],
   ],
 ] as const)("every flag of a %s is written as it is read", async (kind, wordsOf, samples) => {

@@ -26,7 +26,15 @@ test("a failed backup is the first of many, and a page behind the last one shows
 
 test("a project is over a limit only if it uses more, also if the limit is 0", () => {
   const shareOf = (used: number, limit: number) =>
-    projectRow({ name: "p", ports: "", resources: [{ resource: "vms", isLimited: true, used, limit }] }).use.vms.share;
+    projectRow({
+      name: "p",
+      id: "",
+      createdMs: 0,
+      ports: "",
+      pools: "",
+      snapshots: null,
+      resources: [{ resource: "vms", isLimited: true, used, limit }],
+    }).use.vms.share;
   expect([shareOf(0, 0), shareOf(1, 0), shareOf(1, 2), shareOf(3, 2)]).toEqual([1, 2, 0.5, 1.5]);
 });
 

@@ -29,6 +29,7 @@ import { recordAccess } from "../logins/access-record.ts";
 import { growthHandlers } from "../disks/disk-growth.ts";
 import { replaceDisk } from "./disk-replacement.ts";
 import { requireResources } from "../consoles/host-access.ts";
+import { SpareSpace } from "../projects/spare-space.ts";
 import { readAs, requireCluster, timeoutOf } from "../service-parts.ts";
 import { requireWholeSnapshot } from "../../host/concrete.ts";
 import { chooseSnapshot, searchSnapshots } from "../snapshots/snapshot-search.ts";
@@ -58,11 +59,12 @@ type ArchiveHandlers = Pick<
 type ChangeVm = (asked: VmRestoreRequest, command: VmCommand, context: CallContext) => Promise<Init<VmResponse>>;
 
 export function archiveHandlers(parts: VmServiceParts, changeVm: ChangeVm): ArchiveHandlers {
+  const spare = new SpareSpace(parts);
   return {
     ...growthHandlers(parts),
-    ...snapshotHandlers(parts),
+    ...snapshotHandlers(parts, spare),
     async *holdDisk(request, context) {
-      for await (const held of holdDisk(parts, request, context)) yield withOwner(parts, held);
+      for await (const held of holdDisk(parts, spare, request, context)) yield withOwner(parts, held);
     },
     async *readHeldDisk(request, context) {
       requireCluster(parts);
@@ -74,7 +76,7 @@ export function archiveHandlers(parts: VmServiceParts, changeVm: ChangeVm): Arch
         worker.close();
       }
     },
-    receiveDisk: (request, context) => receiveDisk(parts, request, context),
+    receiveDisk: (request, context) => receiveDisk(parts, spare, request, context),
     async writeDisk(chunk, context) {
       requireCluster(parts);
       if (chunk.nodeId === parts.self) await parts.incomingVolumes.write(chunk);
@@ -96,6 +98,7 @@ function withOwner(parts: VmServiceParts, held: Init<HeldDisk>): Init<HeldDisk> 
 
 async function* holdDisk(
   parts: VmServiceParts,
+  spare: SpareSpace,
   request: HoldDiskRequest,
   context: CallContext,
 ): AsyncGenerator<Init<HeldDisk>> {
@@ -106,7 +109,12 @@ async function* holdDisk(
   if (node !== vm.owner) return yield* holdCopy(parts, vm, node, context);
   if (vm.owner === parts.self) {
     await recordAccess(parts, context, "vm-read-disk", vm.spec.name);
-    yield* parts.heldVolumes.hold(vm, jobClientOf(context), request, levelOf(parts.replica.machine));
+    const release = await spare.forReading(vm, context);
+    try {
+      yield* parts.heldVolumes.hold(vm, jobClientOf(context), request, levelOf(parts.replica.machine));
+    } finally {
+      release();
+    }
   } else yield* askOwner(parts, vm, context, (owner, options) => owner.vm.holdDisk(request, options));
 }
 
@@ -158,6 +166,7 @@ async function* holdCopy(
 
 async function* receiveDisk(
   parts: VmServiceParts,
+  spare: SpareSpace,
   request: ReceiveDiskRequest,
   context: CallContext,
 ): AsyncGenerator<Init<IncomingDisk>> {
@@ -171,7 +180,13 @@ async function* receiveDisk(
     const replaced = request.replaces ? getVm(parts.replica.machine, request.replacedVm) : undefined;
     const wanted = request.replaces ? {} : specOf(parts, request.spec);
     const storage = replaced === undefined ? storageOf(wanted) : presentPoolOf(replaced);
-    return yield* parts.incomingVolumes.receive({ ...request, uuid: randomUUID(), storage }, context.signal);
+    const diskMib = Math.ceil(bytes / 2 ** 20);
+    const release = await spare.forArrival({ pool: storage, diskMib, replaced, isForTeam: request.isForTeam }, context);
+    try {
+      return yield* parts.incomingVolumes.receive({ ...request, uuid: randomUUID(), storage }, context.signal);
+    } finally {
+      release();
+    }
   }
   const worker = dialWorker(parts, node, context);
   try {

@@ -1,6 +1,5 @@
 /** Handlers with which workers list and restore the files of schedules. No request names a path. */
 
-import { createHash } from "node:crypto";
 import { UserError, withAdvice } from "../../../base/errors.ts";
 import { backupLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
@@ -12,18 +11,18 @@ import type {
   BackupFileView,
   ListBackupFilesRequest,
   ListBackupFilesResponse,
-  RestoreBackupRequest,
   RestoreView,
 } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { DialNode } from "../../host/concrete.ts";
-import { clientIdOf } from "../../requests/client-id.ts";
-import type { TargetReadings } from "../../worker/target-readings.ts";
+import type { Restore, TargetReadings } from "../../worker/target-readings.ts";
 import { recordAccess } from "../logins/access-record.ts";
 import { requireResources } from "../consoles/host-access.ts";
 import { readAs, requireCluster, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
-import { mayListFile, requireRestore } from "../projects/backup-rights.ts";
+import { isOwnFile, mayListFile, requireRestore } from "../projects/backup-rights.ts";
 import { ProjectScope } from "../projects/project-scope.ts";
+import { maySeeSchedule, missingSchedule } from "../projects/schedule-rights.ts";
+import { type IdentifiedOrder, orderOf } from "./restore-order.ts";
 
 export type RestoreHandlers = Pick<ServiceHandlers["cluster"], "listBackupFiles" | "restoreBackup" | "listRestores">;
 
@@ -43,22 +42,31 @@ export function restoreHandlers(parts: Parts): RestoreHandlers {
   return {
     async listBackupFiles(asked, context) {
       const target = await targetOf(parts, asked.schedule, context);
-      return asked.onlyHere ? ownFiles(parts, target, asked, context) : allFiles(parts, target, asked, context);
+      const listing = (asked.onlyHere ? ownFiles : allFiles)(parts, target, asked, context);
+      if (!isHidden(ProjectScope.of(parts.replica, context.caller), target.schedule)) return listing;
+      // A schedule that had a VM of the user may still have its files. All else about it stays hidden.
+      const { files = [], truncated = false } = (await listing.catch(ignoreUserError)) ?? {};
+      if (files.length === 0 && !asked.onlyHere) throw missingSchedule(target.schedule);
+      return { files, truncated };
     },
     async restoreBackup(asked, context) {
-      const target = await targetOf(parts, asked.schedule, context);
+      await readAs(parts, { consistent: true }, context);
       const node = parts.resolveNode(asked.worker);
       if (!parts.replica.machine.workers.has(node))
         throw new UserError("INVALID_ARGUMENT", `${asked.worker} is no worker`, {
           next: "Name the worker that has listed the file.",
         });
-      if (node === parts.self.id) return restoreHere(parts, target, asked, context);
+      const order = orderOf(parts, asked, context);
+      const target = await targetOf(parts, asked.schedule, context);
+      if (node === parts.self.id) return restoreHere(parts, target, order, context);
       return atWorker(parts, node, context, (worker) => worker.cluster.restoreBackup(asked));
     },
     async listRestores({ onlyHere }, context) {
       requireCluster(parts);
       const { machine } = parts.replica;
-      const own = parts.targetReadings.restores.map((restore) => ({ ...restore, worker: parts.self.name }));
+      const scope = ProjectScope.of(parts.replica, context.caller);
+      const visible = parts.targetReadings.restores.filter((restore) => scope === null || isOfUser(scope, restore));
+      const own = visible.map((restore) => restoreView(parts, scope, restore));
       if (onlyHere) return { restores: own };
       const isLocal = machine.schedules.keys().some((name) => machine.schedules.get(name)?.settings.local === true);
       const others = readersOf(machine, isLocal).filter((node) => node !== parts.self.id);
@@ -77,8 +85,7 @@ async function targetOf(parts: Parts, name: string, context: CallContext): Promi
   requireLevel(parts, backupLevel, "there are schedules of backups");
   const schedule = parseName(name, "schedule name");
   const record = parts.replica.machine.schedules.get(schedule);
-  if (record === undefined)
-    throw new UserError("NOT_FOUND", `there is no schedule ${schedule}`, { next: "See `blixard backup list`." });
+  if (record === undefined) throw missingSchedule(schedule);
   const { settings, encryption, isUsed = false } = record;
   return { schedule, settings, isUsed, ...(encryption && { encryption }) };
 }
@@ -175,21 +182,27 @@ async function allFiles(parts: Parts, target: TargetOfSchedule, asked: ListBacku
   return { ...pageOf(files, asked.after, hasMore), failures };
 }
 
+function isHidden(scope: ProjectScope | null, schedule: string): boolean {
+  return scope !== null && !maySeeSchedule(scope, schedule);
+}
+
+function ignoreUserError(error: unknown): undefined {
+  if (!(error instanceof UserError)) throw error;
+}
+
 /** The process has the rights of the daemon. So those of the caller are checked here, before it changes anything. */
-async function restoreHere(parts: Parts, target: TargetOfSchedule, asked: RestoreBackupRequest, context: CallContext) {
+async function restoreHere(parts: Parts, target: TargetOfSchedule, order: IdentifiedOrder, context: CallContext) {
   const { caller } = context;
-  const { request, file, inPlace, start } = asked;
-  const name = parseName(asked.name, "VM name");
-  if (request === null || request.client === "")
-    throw new UserError("INVALID_ARGUMENT", "the request has no id, so it could not be repeated safely", {
-      next: "Send `request` with a client id.",
-    });
-  const order = { file, name, inPlace, start };
+  const { name, inPlace } = order;
   const scope = ProjectScope.of(parts.replica, caller);
+  let isOwn = false;
   const permit = async (saved: SavedVmHead): Promise<void> => {
-    if (scope !== null) requireRestore(scope, parts.clusterId(), saved, order);
+    if (scope !== null) {
+      isOwn = isOwnFile(scope, parts.clusterId(), saved);
+      requireRestore(scope, parts.clusterId(), saved, order);
+    }
     const present = parts.replica.machine.vms.get(name);
-    requireResources(caller, saved.spec);
+    requireResources(caller, saved.wanted ?? saved.spec);
     if (present !== undefined && inPlace) requireResources(caller, present.spec);
     if (present !== undefined && !inPlace)
       throw new UserError("ALREADY_EXISTS", `VM ${name} exists already`, { next: "Give the new VM another name." });
@@ -197,10 +210,31 @@ async function restoreHere(parts: Parts, target: TargetOfSchedule, asked: Restor
       throw new UserError("CONFLICT", `VM ${name} is being restored already`, { next: "Wait for that restore." });
     await recordAccess(parts, context, "backup-restore", name);
   };
-  const recheck = (): void => (inPlace ? scope?.requireName(name) : undefined);
-  const same = JSON.stringify([clientIdOf(caller, request.client), request.sequence, target.schedule, order]);
-  const id = createHash("sha256").update(same).digest("hex").slice(0, 32);
+  const requester = scope === null ? undefined : { number: scope.user.number, projectIds: scope.projectIds };
+  const recheck = (): void => {
+    if (inPlace) scope?.requireName(name);
+    if (scope === null || isOfUser(scope, { requester })) return;
+    throw new UserError("FORBIDDEN", "a project of the user was deleted during the restore");
+  };
   const by = caller.kind === "user" ? caller.name : "@local";
-  const restore = await parts.targetReadings.restore(target, { ...order, id, by }, permit, recheck);
-  return { ...restore, worker: parts.self.name } satisfies RestoreView;
+  const asked = { ...order, team: scope?.projects, by, requester };
+  const restore = await parts.targetReadings.restore(target, asked, permit, recheck).catch((error: unknown) => {
+    throw isHidden(scope, target.schedule) && !isOwn ? missingSchedule(target.schedule) : error;
+  });
+  return restoreView(parts, scope, restore);
+}
+
+function isOfUser(scope: ProjectScope, { requester }: Pick<Restore, "requester">): boolean {
+  const { user, projectIds } = scope;
+  return requester?.number === user.number && requester.projectIds.every((id) => projectIds.includes(id));
+}
+
+function restoreView(parts: Parts, scope: ProjectScope | null, restore: Restore): RestoreView {
+  const { id, schedule, file, name, inPlace, isTest = false, by, begunMs, state, code = "" } = restore;
+  const { notes, leftOut = "", former = "", upAfterMs = 0 } = restore.result;
+  // The reason may name the target.
+  const isWithheld = state === "failed" && isHidden(scope, schedule);
+  const text = isWithheld ? "the reason is hidden; an operator of the whole cluster sees it" : restore.text;
+  const asked = { id, schedule, file, worker: parts.self.name, name, inPlace, isTest, by, begunMs };
+  return { ...asked, state, text, code, notes, leftOut, former, upAfterMs };
 }

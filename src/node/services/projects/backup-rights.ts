@@ -14,9 +14,19 @@ function foreignBackup(): UserError {
 }
 
 /** The VM must have been in a project of the user then, and must not have left the projects since. */
-export function requireOwnBackup(scope: ProjectScope, { uuid, spec }: Pick<SavedVmHead, "uuid" | "spec">): void {
+function namesOwnVm(scope: ProjectScope, { uuid, spec }: Pick<SavedVmHead, "uuid" | "spec">): boolean {
   const present = getVmByUuid(scope.machine, uuid);
-  if (!scope.hasProject(spec.project) || (present !== undefined && !scope.hasVm(present))) throw foreignBackup();
+  return scope.hasProject(spec.project) && (present === undefined || scope.hasVm(present));
+}
+
+/** For a file that the user sends, and so can read. */
+export function requireOwnBackup(scope: ProjectScope, saved: Pick<SavedVmHead, "uuid" | "spec">): void {
+  if (!namesOwnVm(scope, saved)) throw foreignBackup();
+}
+
+/** For a file in the target of a schedule. */
+export function isOwnFile(scope: ProjectScope, clusterId: string, saved: SavedVmHead): boolean {
+  return saved.clusterId === clusterId && scope.hasBackup(saved.spec.project, saved) && namesOwnVm(scope, saved);
 }
 
 /** `presentName` is that of the VM of the file; "" if the cluster does not have it. */
@@ -27,10 +37,9 @@ export function mayListFile(scope: ProjectScope, clusterId: string, file: Target
 
 /** Throws unless the user may restore the file with this head from the target of a schedule. */
 export function requireRestore(scope: ProjectScope, clusterId: string, saved: SavedVmHead, order: RestoreOrder): void {
-  if (saved.clusterId !== clusterId || !scope.hasBackup(saved.spec.project, saved)) throw foreignBackup();
-  requireOwnBackup(scope, saved);
+  if (!isOwnFile(scope, clusterId, saved)) throw foreignBackup();
   if (order.inPlace) return scope.requireName(order.name);
-  const spec = { ...saved.spec, name: order.name as typeof saved.spec.name };
+  const spec = { ...(saved.wanted ?? saved.spec), name: order.name as typeof saved.spec.name };
   requireSettings(scope, spec);
   requireQuota(scope, spec, 0);
   const { imageDigest } = spec;

@@ -4,6 +4,7 @@ import { UserError } from "../../../base/errors.ts";
 import type { GroupStatus, ListBackupsResponse } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { readAs } from "../service-parts.ts";
+import { ownRisks } from "./own-risks.ts";
 import { byHandler, firstVisiblePage, only, type Rules } from "./rule.ts";
 import { maySeeSchedule, missingSchedule, ownSchedule, unscheduledVms } from "./schedule-rights.ts";
 
@@ -41,6 +42,7 @@ const ofWorker = [
   "freeMemoryMib",
   "freeDiskMib",
 ] as const;
+const ofCluster = ["freshness", "clusterId", "epoch", "level", "wantedVoters", "votersHeld", "checkOn"] as const;
 const eventKinds = ["vm", "access", "backup"];
 
 const withoutKeys = (group: Init<GroupStatus>): Init<GroupStatus> => ({ ...group, tree: null });
@@ -50,16 +52,24 @@ export const clusterRules: Rules<"cluster"> = {
     const status = await pass({ ...request, keys: [] });
     const { groups = [], use, secondCopies = [] } = status;
     return {
-      ...only(status, ofNode),
+      ...only(status, [...ofNode, "groups", "use", "secondCopies"]),
       groups: groups.map(withoutKeys),
       use: use && { ...use, vms: use.vms?.filter(({ uuid }) => scope.hasUuid(uuid)) },
       secondCopies: secondCopies.filter(({ vm }) => scope.hasName(vm)),
     };
   },
-  async clusterStatus(request, { pass }) {
-    const status = await pass({ ...request, withCopies: false });
+  async clusterStatus(request, { pass, scope }) {
+    const status = await pass(request);
     const group = status.group && withoutKeys(status.group);
-    return { ...only(status, ["freshness", "clusterId", "epoch", "level", "wantedVoters"]), group };
+    const own = request.withCopies ? await ownRisks(scope, status.blockedFailovers) : {};
+    const reduced = { group, missingCopies: null, damagedDisks: null, blockedFailovers: null, ...own };
+    return only({ ...status, ...reduced }, [
+      ...ofCluster,
+      "group",
+      "missingCopies",
+      "damagedDisks",
+      "blockedFailovers",
+    ]);
   },
   async *events(request, { pass, scope }) {
     if (request.kinds.includes("key"))
@@ -85,7 +95,10 @@ export const clusterRules: Rules<"cluster"> = {
   async getWeb(request, { pass }) {
     const status = await pass(request);
     const servers = status.servers?.map((server) => only(server, ["name", "state", "url", "restriction"]));
-    return { ...only(status, ["isOn", "port", "loginSeconds", "urls", "authority", "authorityNames"]), servers };
+    return {
+      ...only(status, ["isOn", "port", "loginSeconds", "urls", "authority", "authorityNames", "servers"]),
+      servers,
+    };
   },
   async listBackups(request, { pass, scope }) {
     const pageOf = ({ backups = [], truncated }: Init<ListBackupsResponse>) => ({

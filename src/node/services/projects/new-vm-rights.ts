@@ -1,7 +1,7 @@
 /** Refuses early what the log would refuse to a user of projects: in a plan, and before a disk is sent. */
 
 import { UserError } from "../../../base/errors.ts";
-import { quotaRefusal } from "../../../machine/decisions/project.ts";
+import { poolRefusal, quotaRefusal } from "../../../machine/decisions/project.ts";
 import { settingsRefusal } from "../../../machine/decisions/project-rights.ts";
 import type { Refused } from "../../../machine/model/decision.ts";
 import { levelOf } from "../../../machine/model/level.ts";
@@ -19,6 +19,7 @@ function throwIfRefused({ machine }: ProjectScope, refusal: Refused | null): voi
 /** `before` is the VM, if it exists. */
 export function requireSettings(scope: ProjectScope, spec: VmSpec, before?: VmRecord): void {
   throwIfRefused(scope, settingsRefusal(scope.machine, spec, scope.projects, before));
+  throwIfRefused(scope, poolRefusal(scope.machine, spec));
 }
 
 /** Throws unless a disk of `bytes` fits into a quota. Without `spec`, the disk is for a VM that exists. */

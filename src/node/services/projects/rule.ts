@@ -31,9 +31,13 @@ export type Rules<Service extends keyof ServiceHandlers> = {
 export const byHandler = <Request, Answer>(request: Request, { pass }: RuleParts<Request, Answer>): Answer =>
   pass(request);
 
-/** Returns only these fields, so that a field that is added later is closed. */
-export function only<Message extends object>(message: Message, fields: readonly (keyof Message)[]): Message {
-  return Object.fromEntries(fields.map((field) => [field, message[field]])) as Message;
+/** Returns only these fields, so that a field that is added later is closed. `hidden` names the others. */
+export function only<Message extends { readonly hidden?: readonly string[] | undefined }>(
+  message: Message,
+  fields: readonly (keyof Message)[],
+): Message {
+  const hidden = Object.keys(message).filter((field) => field !== "hidden" && !fields.includes(field as keyof Message));
+  return Object.fromEntries([...fields.map((field) => [field, message[field]]), ["hidden", hidden]]) as Message;
 }
 
 interface Page<Item> {

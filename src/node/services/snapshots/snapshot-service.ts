@@ -19,6 +19,7 @@ import { titleOf } from "../../../base/workload-name.ts";
 import { reportUntil } from "../../worker/heartbeat.ts";
 import { hasVolumeHere } from "../../worker/held-volumes.ts";
 import { recordAccess } from "../logins/access-record.ts";
+import type { SpareSpace } from "../projects/spare-space.ts";
 import { readAs } from "../service-parts.ts";
 import { chooseSnapshot, copiesOf, searchSnapshots, withLabels } from "./snapshot-search.ts";
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
@@ -39,7 +40,7 @@ export type SnapshotCalls =
   | "readLocalSnapshot"
   | "deleteLocalSnapshot";
 
-export function snapshotHandlers(parts: VmServiceParts): Pick<ServiceHandlers["vm"], SnapshotCalls> {
+export function snapshotHandlers(parts: VmServiceParts, spare: SpareSpace): Pick<ServiceHandlers["vm"], SnapshotCalls> {
   return {
     listSnapshots: (request, context) => listSnapshots(parts, request, context),
     async *changeSnapshot(request, context) {
@@ -49,7 +50,7 @@ export function snapshotHandlers(parts: VmServiceParts): Pick<ServiceHandlers["v
       // The owner is not needed to delete a snapshot whose worker is named.
       if (vm.owner === parts.self || (action === "delete" && splitSnapshotName(snapshot).worker !== undefined)) {
         if (actions.includes(action)) await recordAccess(parts, context, `snapshot-${action}`, vm.spec.name);
-        yield* withProgress((onBytes) => change(parts, vm, request, onBytes, context));
+        yield* withProgress((onBytes) => change(parts, spare, vm, request, onBytes, context));
       } else yield* askOwner(parts, vm, context, (owner, options) => owner.vm.changeSnapshot(request, options));
     },
     async listLocalSnapshots(request) {
@@ -105,6 +106,7 @@ type OnBytes = (bytes: number, total: number) => void;
 
 async function change(
   parts: VmServiceParts,
+  spare: SpareSpace,
   vm: VmRecord,
   { snapshot, action }: SnapshotRequest,
   onBytes: OnBytes,
@@ -118,11 +120,19 @@ async function change(
   switch (action) {
     case "create": {
       await refuseNameElsewhere(parts, vm, name, context);
-      const { frozen = false, warning = "" } = await snapshots.create(vm, name, onBytes, jobClientOf(context));
+      const create = () => snapshots.create(vm, name, onBytes, jobClientOf(context));
+      const { frozen = false, warning = "" } = await spare.forSnapshot(vm, context, create);
+      await spare.confirmSnapshot(vm, context).catch(async (error: unknown) => {
+        // If the cluster cannot be asked, the check before the snapshot has to do.
+        if (!(error instanceof UserError)) throw error;
+        if (error.code !== "NO_CAPACITY") return;
+        await snapshots.remove(vm.uuid, name);
+        throw error;
+      });
       return { done: true, frozen, warning };
     }
     case "restore":
-      return rollBack(parts, vm, snapshot, onBytes, context);
+      return spare.forSnapshot(vm, context, () => rollBack(parts, vm, snapshot, onBytes, context));
     case "delete": {
       const search = await searchSnapshots(parts, vm, context);
       for (const copy of copiesOf(search.found, chooseSnapshot(search, vm, snapshot)))

@@ -3,7 +3,7 @@
 import { UserError } from "../../../base/errors.ts";
 import type { WorkerAnswered } from "../../../machine/model/commands.ts";
 import { cookieWarning, parsePortRanges } from "../../../base/port-ranges.ts";
-import { levelOf, projectLevel, projectRightsLevel } from "../../../machine/model/level.ts";
+import { levelOf, projectIdLevel, projectLevel, projectRightsLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import { type ProjectCommand, resources } from "../../../machine/model/project-record.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
@@ -25,7 +25,7 @@ export function projectHandlers(parts: ServiceParts): ProjectHandlers {
     const command =
       kind === "project-delete"
         ? { kind, name }
-        : { kind, name, limits: limitsOf(asked.limits), ...portsOf(parts, asked) };
+        : { kind, name, limits: limitsOf(asked.limits), ...portsOf(parts, asked), ...storageLimitsOf(parts, asked) };
     const envelope = hashedEnvelope(parts, asked, command, context);
     const { index, value } = await requests.execute<WorkerAnswered>(envelope, timeoutOf(context));
     const { machine } = replica;
@@ -66,6 +66,18 @@ function portsOf(parts: ServiceParts, { ports }: ProjectRequest): { readonly por
   return { ports: parsePortRanges(ports) };
 }
 
+/** Below the level of these limits, no project has any that could be removed. */
+function storageLimitsOf(parts: ServiceParts, { snapshots, pools }: ProjectRequest) {
+  if (snapshots?.isLimited === true || Boolean(pools))
+    requireLevel(parts, projectIdLevel, "projects can have limits for snapshots and pools");
+  if (levelOf(parts.replica.machine) < projectIdLevel) return {};
+  const names = pools ? pools.split(",").map((pool) => parseName(pool.trim(), "pool name")) : null;
+  return {
+    ...(snapshots !== null && { snapshotMib: snapshots.isLimited ? snapshots.limit : null }),
+    ...(pools !== null && { pools: names }),
+  };
+}
+
 function viewOf(machine: MachineState, name: string): ProjectView {
   const limits = machine.projects.get(name) ?? {};
   const usage = machine.projectUsage.get(name) ?? noUsage;
@@ -74,6 +86,11 @@ function viewOf(machine: MachineState, name: string): ProjectView {
     id: limits.identity?.id ?? "",
     createdMs: limits.identity?.createdMs ?? 0,
     ports: limits.ports ?? "",
+    pools: limits.pools?.join() ?? "",
+    snapshots:
+      limits.snapshotMib === undefined
+        ? null
+        : { resource: "snapshotMib", isLimited: true, limit: limits.snapshotMib, used: 0 },
     resources: resources.map((resource) => ({
       resource,
       used: usage[resource],

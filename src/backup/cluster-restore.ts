@@ -1,0 +1,119 @@
+/** Lets the cluster list, restore and test the files of schedules, for users who have no access to the targets. */
+
+import { basename } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { isErrorCode, UserError } from "../base/errors.ts";
+import { listBackups } from "../client/backups/backup-list.ts";
+import { projectIdLevel } from "../client/logins/project-id-level.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
+import { userErrorOf } from "../client/session/user-error.ts";
+import type {
+  ListBackupFilesRequest,
+  RestoreBackupRequest,
+  RestoreView,
+  ScheduleView,
+} from "../transport/messages.generated.ts";
+import type { Init } from "../transport/wire.ts";
+import { type ListedBackup, noSchedule, type Search, type SearchFlags } from "./backup-search.ts";
+import { notify } from "./program-output.ts";
+
+export interface ClusterBackup extends ListedBackup {
+  readonly schedule: string;
+  /** It has listed the file. */
+  readonly worker: string;
+  /** The name of its VM today; "" if that is deleted. */
+  readonly presentName: string;
+}
+
+/** Up to three workers are asked for a target, and each waits 20 s for it. */
+const targetMs = 75_000;
+const pauseMs = 500;
+/** A worker forgets its restores when its daemon restarts. Until then, it may only be slow. */
+const missingMs = 60_000;
+
+/** Users of projects get neither keys nor shares, unless they name their own. */
+export async function usesCluster(daemon: DaemonSession, flags: SearchFlags): Promise<boolean> {
+  if ((flags.from ?? flags.endpoint ?? flags["key-file"]) !== undefined) return false;
+  const { caller, program } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
+  return caller !== null && caller.projects.length > 0 && (program?.level ?? 1) >= projectIdLevel;
+}
+
+/** Continues with the other targets if one cannot be read. `vm` is the VM whose files are wanted. */
+export async function searchByCluster(
+  daemon: DaemonSession,
+  { schedule: only }: SearchFlags,
+  vm = "",
+): Promise<Search<ClusterBackup>> {
+  // No row of a backup has this prefix.
+  const { schedules } = await listBackups(daemon, { read: { consistent: true }, prefix: "/" });
+  const chosen = schedules.filter(({ name }) => name === (only ?? name));
+  if (chosen.length === 0) throw noSchedule(only);
+  const files: ClusterBackup[] = [];
+  const failures: unknown[] = [];
+  // A worker reads only a few targets at a time.
+  for (const schedule of chosen)
+    try {
+      files.push(...(await filesOf(daemon, schedule, vm)));
+    } catch (thrown) {
+      const error = userErrorOf(thrown);
+      if (error === null) throw thrown;
+      notify(`the target of schedule ${schedule.name} was not searched: ${error.message}`);
+      failures.push(error);
+    }
+  return { files, failures };
+}
+
+async function filesOf(daemon: DaemonSession, { name: schedule, to, zone }: ScheduleView, vm: string) {
+  const found: ClusterBackup[] = [];
+  for (let after: string | undefined = ""; after !== undefined;) {
+    const request: Init<ListBackupFilesRequest> = { schedule, vm, after };
+    const page = await daemon.once((asked, options) => asked.cluster.listBackupFiles(request, options), targetMs);
+    for (const failure of page.failures) notify(failure);
+    for (const { key: _, source: tag, file, ...rest } of page.files)
+      found.push({ ...rest, tag, file: `${to}/${schedule}/${file}`, schedule, zone });
+    after = page.truncated ? page.files.at(-1)?.key : undefined;
+  }
+  return found;
+}
+
+/** Returns when the restore is done, and throws if it has failed. */
+export async function restoreByCluster(
+  daemon: DaemonSession,
+  { schedule, file, worker }: ClusterBackup,
+  wanted: Init<RestoreBackupRequest>,
+): Promise<RestoreView> {
+  const fields = { ...wanted, schedule, worker, file: basename(file) };
+  const begun = await daemon.write(
+    (asked, request, options) => asked.cluster.restoreBackup({ ...fields, request }, options),
+    { defaultMs: targetMs },
+  );
+  const progress = daemon.newProgress();
+  const ended = await endOf(daemon, begun, (text) => progress.show(`worker ${worker}`, text)).finally(() =>
+    progress.end(),
+  );
+  if (ended.state === "done") return ended;
+  throw new UserError(isErrorCode(ended.code) ? ended.code : "FAILED", ended.text);
+}
+
+async function endOf(daemon: DaemonSession, begun: RestoreView, show: (text: string) => void): Promise<RestoreView> {
+  const { id, worker, name } = begun;
+  const next = `It may go on without this command. See \`blixard vm status ${name}\`.`;
+  for (let seenMs = performance.now(); performance.now() - seenMs < missingMs; await delay(pauseMs)) {
+    const { restores } = await daemon
+      .read((asked, options) => asked.cluster.listRestores({}, options))
+      .catch((thrown: unknown) => {
+        const error = userErrorOf(thrown);
+        throw error === null
+          ? thrown
+          : new UserError(error.code, `the restore has begun, but ${error.message}`, { next });
+      });
+    const restore = restores.find((one) => one.id === id);
+    if (restore === undefined) continue;
+    if (restore.state !== "running") return restore;
+    seenMs = performance.now();
+    if (restore.text !== "") show(restore.text);
+  }
+  throw new UserError("OUTCOME_UNKNOWN", `worker ${worker} does not report the restore of VM ${name} any more`, {
+    next,
+  });
+}

@@ -1,0 +1,46 @@
+/** Checks a request to restore a file of a schedule. */
+
+import { createHash } from "node:crypto";
+import { UserError } from "../../../base/errors.ts";
+import { projectIdLevel } from "../../../machine/model/level.ts";
+import { parseName } from "../../../machine/model/names.ts";
+import type { RestoreOrder, RestoreWishes } from "../../../schedule/target-task.ts";
+import type { RestoreBackupRequest } from "../../../transport/messages.generated.ts";
+import type { CallContext } from "../../../transport/service.ts";
+import { clientIdOf } from "../../requests/client-id.ts";
+import { requireLevel, type ServiceParts } from "../service-parts.ts";
+
+/** A repeated request has the same id. */
+export type IdentifiedOrder = RestoreOrder & { readonly id: string };
+
+export function orderOf(parts: ServiceParts, asked: RestoreBackupRequest, { caller }: CallContext): IdentifiedOrder {
+  const { request, schedule, file, inPlace, start, isTest } = asked;
+  const name = isTest ? "" : parseName(asked.name, "VM name");
+  if (request === null || request.client === "")
+    throw new UserError("INVALID_ARGUMENT", "the request has no id, so it could not be repeated safely", {
+      next: "Send `request` with a client id.",
+    });
+  const wishes = wishesOf(asked);
+  const hasWishes = Object.values(wishes).some((wish) => wish !== undefined);
+  if (hasWishes || isTest)
+    requireLevel(parts, projectIdLevel, "the cluster can test a backup, and change a restored VM");
+  if ([inPlace, isTest, hasWishes].filter(Boolean).length > 1)
+    throw new UserError("INVALID_ARGUMENT", "`inPlace`, `isTest` and the settings of a new VM exclude each other", {
+      next: "Send only one of them.",
+    });
+  const order = { file, name, inPlace, start, isTest, wishes };
+  const same = JSON.stringify([clientIdOf(caller, request.client), request.sequence, schedule, order]);
+  const id = createHash("sha256").update(same).digest("hex").slice(0, 32);
+  // A test ends with the deletion of the VM with this name, so no user may choose it.
+  return { ...order, id, ...(isTest && { name: `backup-test-${id.slice(0, 16)}` }) };
+}
+
+function wishesOf({ node, storage, project, publish, address }: RestoreBackupRequest): RestoreWishes {
+  return {
+    node: node || undefined,
+    storage: storage === "" ? undefined : parseName(storage, "pool name"),
+    project: project ? parseName(project, "project name") : (project ?? undefined),
+    publish: publish ?? undefined,
+    address: address ?? undefined,
+  };
+}
