@@ -21,6 +21,7 @@ import { founding } from "./week/founding.ts";
 import { missingForShares } from "./week/guests.ts";
 import { Inspection } from "./week/inspection.ts";
 import { Site } from "./week/site.ts";
+import { teamWork } from "./week/team-work.ts";
 import { vmWork } from "./week/vm-work.ts";
 import { idsNotInWeek } from "../command-rows.ts";
 
@@ -50,7 +51,7 @@ step("the machines are cabled", () => {
   inspection = new Inspection(site);
 });
 
-for (const one of [...founding, ...vmWork, ...cephWork, ...clusterWork, ...failures])
+for (const one of [...founding, ...teamWork, ...vmWork, ...cephWork, ...clusterWork, ...failures])
   step.skipIf(lacksCeph && cephWork.includes(one))(one.name, async () => {
     await one.run(site, inspection);
     await inspection.after(one);

@@ -1,7 +1,7 @@
 /**
  * The day of a team (row Y8): its user tina does what the manual allows, by commands and by HTTP, beside a second team.
- * Everything of that team has `hush` in its name, and no answer to tina may contain the word. The week runs these steps,
- * and so does `teams.test.ts`. They leave nothing behind in the cluster.
+ * Everything of that team has `hush` in its name, and no answer to tina may contain the word. The week runs these
+ * steps, and so does `teams.test.ts`. They leave nothing behind in the cluster.
  */
 
 import { mkdirSync, writeFileSync } from "node:fs";

@@ -9,6 +9,15 @@ import { within } from "../../system/eventually.ts";
 import { type Outcome, parseJson, programFile, programUnderTest } from "../../system/program.ts";
 import { stretched } from "./conditions.ts";
 
+interface HttpsCall {
+  readonly url: string;
+  /** The certificate that the client trusts, in PEM. */
+  readonly authority: string;
+  readonly token: string;
+  /** Without it, the method is GET. */
+  readonly body?: object | undefined;
+}
+
 export class Workstation {
   readonly #network: string;
   readonly #directory: string;
@@ -55,6 +64,13 @@ export class Workstation {
     const seconds = String(stretched(60));
     const wget = [this.#network, "busybox", "timeout", seconds, "busybox", "wget", "-q", "-O", "-", url];
     return (await promisify(execFile)("nsenter", wget)).stdout;
+  }
+
+  /** Calls the HTTP API. */
+  async https(call: HttpsCall): Promise<{ readonly status: number; readonly text: string }> {
+    const script = fileURLToPath(new URL("https-call.mjs", import.meta.url));
+    const args = [this.#network, process.execPath, script, JSON.stringify(call)];
+    return JSON.parse((await promisify(execFile)("nsenter", args, { timeout: stretched(200_000) })).stdout);
   }
 
   end(): void {
