@@ -174,6 +174,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     ...node,
     dataDir: config.dataDir,
     epoch: () => node.identity.epoch,
+    requests,
     writers: () => executor.writers,
     runDirectory: (uuid) => runs.of(uuid),
     runner: (pool) => cephPools.runner(pool),

@@ -76,6 +76,8 @@ export interface VolumeStore {
    * writes the first UEFI variables, and frees unused ranges. May end at any step and be repeated.
    */
   fit(layout: Volume & PcSettings): Promise<void>;
+  /** Only of a store that keeps its layout: throws unless it may be used with these disks. Also while a guest runs. */
+  requireLayout?(layout: Volume): Promise<void>;
   /** Reads a small range, such as the record of the TPM, also while a guest runs. Behind the end are zeros. */
   read(position: number, length: number): Promise<Buffer>;
   /** Writes a small range durably. */

@@ -72,7 +72,13 @@ function written(name: string, record: ProjectRecord | null, what: string): Deci
 }
 
 /** Only these commands make a workload larger, or bring it into a project. */
-const growing: ReadonlySet<Command["kind"]> = new Set(["vm-create", "vm-set", "volume-add", "volume-grow"]);
+const growing: ReadonlySet<Command["kind"]> = new Set([
+  "vm-create",
+  "vm-set",
+  "volume-add",
+  "volume-grow",
+  "shared-layout",
+]);
 
 /** Returns a refusal instead of the decision if a project would use more of a resource, and more than its limit. */
 export function withinLimits(state: MachineState, command: Command, decision: Decision): Decision {

@@ -15,6 +15,7 @@ import { getVmByUuid, workerName } from "../state/query.ts";
 import { isConfirmed, sharedVolumeOf } from "../state/shared-volumes.ts";
 import { clusterKey, type MachineState } from "../state/state.ts";
 import { phrase } from "../texts/wording.ts";
+import { decideLayout } from "./image-disks.ts";
 import { unassignedSharedMib } from "./pool-room.ts";
 import { accessRefusal, sharedWrite, turnRefusal } from "./writers.ts";
 
@@ -23,6 +24,7 @@ type TurnCommand = Extract<SharedVolumeCommand, { turn: number }>;
 
 export function decideSharedVolume(state: MachineState, command: SharedVolumeCommand, moment: Moment): Decision {
   if (command.kind === "shared-draft") return decideDraft(state, command, moment);
+  if (command.kind === "shared-layout") return decideLayout(state, command, moment.index);
   const { image, node } = command;
   const volume = state.sharedVolumes.get(image);
   if (!("turn" in command)) {

@@ -319,7 +319,7 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   8: {
     summary: "traces show the members that each node uses, and refused attempts of users are events",
-    commands: ["access-refused"],
+    commands: ["access-refused", "shared-layout"],
     fields: [
       "backup-schedule.settings.project",
       "project-create.snapshotMib",

@@ -10,8 +10,10 @@
  */
 
 import { type Check, isCount, isIdentifier, isListOf, isMessage, isName, isTrue } from "./check-value.ts";
-import { type Shape, shape } from "./check-value.ts";
+import { isShape, type Shape, shape } from "./check-value.ts";
 import type { Name, NodeId } from "./names.ts";
+import { disksProblem, isNvram, isVmDisks } from "./vm-disks.ts";
+import type { Volume } from "./volume-layout.ts";
 
 /** One connection to Ceph through which a process may write. */
 export interface Writer {
@@ -52,6 +54,18 @@ export interface SharedVolumeRecord {
 export interface ImageNotes {
   readonly addresses: readonly string[];
   readonly replacing?: string;
+}
+
+/** What Ceph says about an image before a turn. */
+export interface ImageSurvey extends ImageNotes {
+  /** The VM of this `changedIndex` does not have the disks of its image. */
+  readonly disks?: { readonly layout: Volume; readonly changedIndex: number };
+  /** The writers that the row lacks. They must be fenced, too. */
+  readonly strangers?: readonly string[];
+  /** Another cluster has used the image, so the metadata knows better whether a replacement is open. */
+  readonly isRowOutdated?: boolean;
+  /** To be noted when the image is taken over: the first turn after a `pool confirm`. */
+  readonly claimNote?: { readonly key: string; readonly value: string };
 }
 
 /** A decision that the holder of a turn commits. */
@@ -95,6 +109,8 @@ export type SharedVolumeCommand =
       readonly diskMib: number;
     }
   | (AboutImage & TurnStep & { readonly turn: number })
+  /** Gives the VM the disks of its image, unless it has changed since the entry `changedIndex`. */
+  | (AboutImage & { readonly kind: "shared-layout"; readonly layout: Volume; readonly changedIndex: number })
   /** The first command gives up a draft. With the second, a worker reports that it has deleted a dropped image. */
   | (AboutImage & { readonly kind: "shared-drop" | "shared-deleted" });
 
@@ -112,6 +128,11 @@ const isAddress: Check = (value) =>
     : "must be the address of a client of Ceph";
 const areAddresses = isListOf(isAddress, mostAddresses);
 const areAnyAddresses: Check = (value) => (Array.isArray(value) && value.length === 0 ? null : areAddresses(value));
+
+const areAnyDisks: Check = (value) => (Array.isArray(value) && value.length === 0 ? null : isVmDisks(value));
+const hasLayoutShape = isShape(shape({ diskMib: isCount(1, 2 ** 40) }, { disks: areAnyDisks, nvram: isNvram }));
+export const isVolumeLayout: Check = (value) =>
+  hasLayoutShape(value) ?? disksProblem({ ...(value as Volume), driver: "qemu" });
 
 const about = { kind: isMessage, image: isMessage, node: isIdentifier };
 const inTurn = { ...about, turn: isCount(1) };
@@ -132,6 +153,7 @@ export const sharedVolumeShapes: readonly (readonly [SharedVolumeCommand["kind"]
   ["shared-leave", shape({ ...inTurn, pool: isName })],
   ["shared-replace", shape({ ...inTurn, snapshot: isMessage })],
   ["shared-replaced", shape(inTurn)],
+  ["shared-layout", shape({ ...about, layout: isVolumeLayout, changedIndex: isCount(0) })],
   ["shared-drop", shape(about)],
   ["shared-deleted", shape(about)],
 ];

@@ -37,6 +37,14 @@ export const sharedWordings = {
   "disk-in-ceph": (vm: string, pool: string) =>
     `the disks of ${titleOf(vm)} are in the Ceph pool ${pool}, not on a worker, so no data needs to be given up; start it without --accept-data-loss`,
 
+  "disks-of-image": (disks: string) => `it gets the disks that its image in Ceph has: ${disks}`,
+  "disks-not-compared": (vm: string) =>
+    `the disks of ${titleOf(vm)} cannot change until a worker has compared them with their image in Ceph, which may be newer than this recovered cluster; try again, and see \`blixard vm status ${vm}\` after a start`,
+  "disks-need-level": (image: string) =>
+    `the volume ${image} in Ceph has newer disks than this recovered cluster knows; the VM gets them at level 8, see \`blixard cluster upgrade\``,
+  "disks-were-older": (image: string) =>
+    `the VM has just got the newer disks of its volume ${image} in Ceph; try again`,
+
   "image-unknown": (image: string) => `the cluster has no volume ${image} in Ceph`,
   "image-in-other-state": (image: string, state: string) =>
     `the volume ${image} in Ceph is ${state === "draft" ? "not complete" : state === "used" ? "in use" : "being deleted"}`,

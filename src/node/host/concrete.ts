@@ -91,6 +91,7 @@ import {
 } from "../../vm/run-directory.ts";
 import { defaultPool } from "../../machine/model/pool-record.ts";
 import { removeFormerServers } from "../../vm/ceph/image-server.ts";
+import { PoolObject } from "../../vm/ceph/pool-object.ts";
 import { RbdImage } from "../../vm/ceph/rbd-image.ts";
 import { RbdVolume } from "../../vm/ceph/rbd-volume.ts";
 import type { VolumeHome } from "../../vm/volume-choice.ts";
@@ -465,6 +466,7 @@ export const snapshotFiles = {
 
 /** Volumes in Ceph. */
 export const rbdVolumes = {
+  pool: (...parts: ConstructorParameters<typeof PoolObject>): PoolObject => new PoolObject(...parts),
   image: (...parts: ConstructorParameters<typeof RbdImage>): RbdImage => new RbdImage(...parts),
   open: (...parts: ConstructorParameters<typeof RbdVolume>): VolumeStore => new RbdVolume(...parts),
   removeFormerServers,

@@ -5,8 +5,11 @@
 
 import { UserError } from "../../base/errors.ts";
 import type { ErrorCode } from "../../base/errors.ts";
+import { diskChangeRefusal } from "../../machine/decisions/image-disks.ts";
 import { encodeEnvelope } from "../../machine/envelope.ts";
 import type { Envelope, Refusal, Reply } from "../../machine/model/commands.ts";
+import { levelOf } from "../../machine/model/level.ts";
+import { textOf } from "../../machine/texts/wording.ts";
 import type { ConfigurationChange } from "../../raft/event.ts";
 import type { GroupId, NodeId } from "../../raft/message.ts";
 import { isVmCommand } from "../../replica/traced.ts";
@@ -114,6 +117,9 @@ export class Requests {
     envelope: Envelope,
     timeoutMs: number,
   ): Promise<{ readonly index: number; readonly value: Value }> {
+    const { machine } = this.#replica;
+    const early = diskChangeRefusal(machine, envelope.command);
+    if (early !== null) throw this.#error(early.code, textOf(early.message, levelOf(machine)));
     const reply = await this.submit(envelope, timeoutMs);
     if (!reply.ok) throw this.#error(reply.code, reply.message);
     return { index: reply.index, value: reply.value as Value };

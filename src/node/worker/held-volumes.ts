@@ -188,6 +188,13 @@ export class HeldVolumes {
     const { disks } = this.#vms;
     await disks.requireIntact(vm.uuid);
     const volume = withoutDeletedDisks(guidedByMarks(await this.#openUnchecked(vm, grant, tracking)), vm.spec);
+    try {
+      // After a recovery, the VM may have got the newer disks of its image since the caller has read it.
+      await volumeOf(this.#options.runs.of(vm.uuid)).requireLayout?.(vm.spec);
+    } catch (error) {
+      await volume.release();
+      throw error;
+    }
     return {
       ...volume,
       async read(place, total) {

@@ -191,6 +191,7 @@ export class LocalExecutor {
     try {
       const spec = getVmByUuid(this.#options.machine(), uuid)?.spec;
       if (handle === undefined || spec === undefined) return null;
+      await this.#options.sharedVolumes.storeOf(uuid)?.requireLayout?.(spec);
       if (handle.fitDisks !== undefined) return await handle.fitDisks(spec);
       return { names: disksOf(spec).map(({ name }) => name), reason: `the driver ${spec.driver} cannot do that now` };
     } finally {
@@ -295,8 +296,12 @@ export class LocalExecutor {
       case "confirm-end":
       case "release-writers":
       case "read-notes":
+      case "note-claim":
       case "delete-image":
         return this.#shared.perform(request);
+      case "fit-disks":
+        await this.#options.sharedVolumes.storeOf(request.uuid)?.requireLayout?.(request.spec);
+        return this.#vms.perform(request);
       case "await-guest":
       case "resume":
       case "probe":

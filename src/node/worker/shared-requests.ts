@@ -4,9 +4,11 @@ import { UserError } from "../../base/errors.ts";
 import type { SharedVolumeRecord } from "../../machine/model/shared-volume-record.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import { sharedVolumeOf } from "../../machine/state/shared-volumes.ts";
+import { noteGuest, performOnImage } from "../../shell/ceph/image-requests.ts";
 import type { VmAdmission } from "../../vm/driver.ts";
 import type { Result, SharedRequest } from "../../worker/vms/event.ts";
 import { closedAddresses, findAddresses } from "../host/concrete.ts";
+import { promiseOf } from "../host/task-promise.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms } from "./local-vms.ts";
 
@@ -22,25 +24,22 @@ export class SharedRequests {
   }
 
   async perform(request: SharedRequest): Promise<Result> {
-    if (request.kind === "find-writers") return this.#find(request.uuid);
-    const image = this.#options.sharedVolumes.image(request.volume);
+    const { sharedVolumes } = this.#options;
     switch (request.kind) {
-      case "fence-writers":
-        return void (await image.fence(request.addresses));
+      case "find-writers":
+        return this.#find(request.uuid);
       case "let-write": {
         // Another process may take its place while Ceph is slow.
         const admission = this.#admissionOf(request.uuid);
-        await Promise.all(request.addresses.map((address) => image.noteWriter(address)));
+        await promiseOf(noteGuest(sharedVolumes.site(request.volume), request));
         return void (await admission.admit(request.addresses));
       }
       case "confirm-end":
         return this.#confirmEnd(request.volume, request.addresses);
-      case "release-writers":
-        return void (await image.release(request.addresses, !request.blocks));
-      case "read-notes":
-        return image.notedWork();
       case "delete-image":
-        return void (await image.remove());
+        return void (await sharedVolumes.image(request.volume).remove());
+      default:
+        return promiseOf(performOnImage(sharedVolumes.site(request.volume), request));
     }
   }
 

@@ -4,6 +4,7 @@ import { join } from "node:path";
 
 import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
+import { briefMs } from "../../base/time-limits.ts";
 import { accessRefusal } from "../../machine/decisions/writers.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import { defaultPool, storageOf } from "../../machine/model/pool-record.ts";
@@ -13,6 +14,7 @@ import { getVmByUuid } from "../../machine/state/query.ts";
 import { draftsOf, isConfirmed, sharedVolumeOf, wantsSharedPool } from "../../machine/state/shared-volumes.ts";
 import { clusterKey, type MachineState } from "../../machine/state/state.ts";
 import { phrase, textOf } from "../../machine/texts/wording.ts";
+import type { ImageSite } from "../../shell/ceph/ceph-port.ts";
 import type { Turn, VolumeWriters } from "../../shell/volume-writers.ts";
 import type { CephRunner } from "../../vm/ceph/ceph-runner.ts";
 import type { ImageRecord } from "../../vm/ceph/image-record.ts";
@@ -20,7 +22,9 @@ import type { ServerPlace } from "../../vm/ceph/image-server.ts";
 import type { RbdImage } from "../../vm/ceph/rbd-image.ts";
 import type { RunDir } from "../../vm/driver.ts";
 import type { VolumeStore } from "../../vm/volume-store.ts";
-import { rbdVolumes } from "../host/concrete.ts";
+import { monotonicClock, rbdVolumes, wallClock } from "../host/concrete.ts";
+import type { Requests } from "../requests/requests.ts";
+import { imageSteps } from "./image-steps.ts";
 
 export interface SharedVolumeOptions {
   readonly self: NodeId;
@@ -28,6 +32,7 @@ export interface SharedVolumeOptions {
   readonly machine: () => MachineState;
   /** Counts the recoveries of the cluster. */
   readonly epoch: () => number;
+  readonly requests: Pick<Requests, "linearize">;
   readonly writers: () => VolumeWriters;
   readonly runDirectory: (uuid: string) => RunDir;
   readonly runner: (pool: Name) => CephRunner;
@@ -47,6 +52,7 @@ export class SharedVolumes {
   readonly #place: ServerPlace;
   /** By name. Each has the key of its VM, which is expensive to fetch. */
   readonly #images = new Map<string, RbdImage>();
+  readonly #awaitedRenewals = new Map<string, number>();
 
   constructor(options: SharedVolumeOptions) {
     this.#options = options;
@@ -106,10 +112,32 @@ export class SharedVolumes {
     return opened;
   }
 
+  site(row: SharedVolumeRecord): ImageSite {
+    const { self, machine, epoch, requests } = this.#options;
+    return {
+      ceph: this.image(row),
+      image: row.image,
+      pool: row.pool,
+      self,
+      epoch: epoch(),
+      machine,
+      catchUp: () => requests.linearize(briefMs),
+      clock: monotonicClock,
+      wallClock,
+      awaitedRenewals: this.#awaitedRenewals,
+    };
+  }
+
   #open(first: SharedVolumeRecord, begin: ImageRecord["begin"]): VolumeStore {
     const { machine, epoch, runDirectory } = this.#options;
     const row = (): SharedVolumeRecord => rowOf(machine(), first.image);
+    const steps = imageSteps(this.site(first));
     const record: ImageRecord = {
+      ...steps,
+      keepLayout: async (layout) => {
+        record.requireRight();
+        await steps.keepLayout(layout);
+      },
       row,
       // A recovered cluster uses the indexes of lost entries again.
       stamp: () => `${first.namespace} ${epoch()} ${row().admittedIndex ?? 0}`,

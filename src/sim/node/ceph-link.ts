@@ -1,20 +1,28 @@
 /** The way from a simulated machine to Ceph. Requests and writes can arrive long after their sender has gone. */
 
 import { UserError } from "../../base/errors.ts";
+import type { Pending } from "../../shell/ports.ts";
 import { type Task, wait } from "../../shell/task.ts";
 import type { Client } from "../world/ceph.ts";
+import type { CephWay } from "./ceph-port.ts";
 import type { SimulatedNode } from "./node.ts";
 import { pending } from "./virtual-timers.ts";
 
-const usualMs = { least: 1, most: 30 };
+interface Pace {
+  readonly mostMs: number;
+  readonly slowChance: number;
+}
+
+const ofWrites: Pace = { mostMs: 30, slowChance: 0.03 };
+/** A start has a dozen requests. */
+const ofRequests: Pace = { mostMs: 15, slowChance: 0.01 };
 const slowMs = 2_500;
-const slowChance = 0.03;
 const retryMs = 100;
 const timeoutMs = 1_500;
 /** Of the requests that cannot reach Ceph, this share takes effect later. */
 const lateChance = 0.5;
 
-export class CephLink {
+export class CephLink implements CephWay {
   readonly #node: SimulatedNode;
 
   constructor(node: SimulatedNode) {
@@ -27,40 +35,43 @@ export class CephLink {
   }
 
   /** Calls `arrive` when a message reaches Ceph, whatever has become of the daemon. */
-  send(arrive: () => void, mayWait = true): void {
+  send(arrive: () => void, mayWait = true, pace = ofWrites): void {
     const { scheduler, ceph } = this.#node.world;
     const attempt = (): void => {
       if (this.isOpen) arrive();
       else if (mayWait || this.#node.host.isFrozen) scheduler.after(retryMs, attempt);
     };
-    const mostMs = ceph.chance.happens(slowChance) ? slowMs : usualMs.most;
-    scheduler.after(ceph.chance.between(usualMs.least, mostMs), attempt);
+    const mostMs = ceph.chance.happens(pace.slowChance) ? slowMs : pace.mostMs;
+    scheduler.after(ceph.chance.between(1, mostMs), attempt);
   }
 
   /** Runs a program of Ceph for the daemon. After a timeout, its outcome is unknown. */
-  *call<Value>(effect: () => Value): Task<Value> {
+  ask<Value>(effect: () => Value, mayBeLate = true): Pending<Value> {
     const node = this.#node;
     const { incarnation } = node;
-    const answer = pending<Value>(node, (done, failed) => {
+    return pending<Value>(node, (done, failed) => {
       node.later(timeoutMs, () => failed(new UserError("POOL_UNAVAILABLE", "Ceph does not answer")));
       const arrive = (): void => {
-        const value = effect();
-        node.runInIncarnation(incarnation, () => done(value));
+        try {
+          const value = effect();
+          node.runInIncarnation(incarnation, () => done(value));
+        } catch (error) {
+          if (!(error instanceof UserError)) throw error;
+          node.runInIncarnation(incarnation, () => failed(error));
+        }
       };
-      this.send(arrive, node.world.ceph.chance.happens(lateChance));
+      this.send(arrive, mayBeLate && node.world.ceph.chance.happens(lateChance), ofRequests);
     });
-    return yield* wait(answer);
   }
 
-  /** Like `call`, for a request that changes something. `what` is for the problem if it must not. */
-  change(what: string, effect: () => void): Task<void> {
+  change<Value>(what: string, effect: () => Value, mayBeLate = true): Pending<Value> {
     this.#node.world.ceph.noteChange(this.#node.member.name, what);
-    return this.call(effect);
+    return this.ask(effect, mayBeLate);
   }
 
   /** Writes and flushes. */
   *write(client: Client, content: string): Task<void> {
-    const isWritten = yield* this.call(() => this.#node.world.ceph.write(client, content));
+    const isWritten = yield* wait(this.ask(() => this.#node.world.ceph.write(client, content)));
     if (!isWritten) throw new UserError("POOL_UNAVAILABLE", "Ceph has blocked the process");
   }
 }

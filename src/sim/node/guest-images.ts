@@ -85,6 +85,7 @@ export class GuestImages {
     if (guest === undefined) return;
     if (mayClose && this.flush(uuid)) for (const address of guest.client.addresses) this.closed.add(address);
     this.#guests.delete(uuid);
+    guest.client.image.clients.delete(guest.client);
   }
 
   #writeLater(uuid: string, guest: Guest): void {
@@ -107,6 +108,7 @@ export class GuestImages {
     guest.inFlight = null;
     if (content === null) return;
     if (world.ceph.write(client, content)) client.image.promised = new Set([content]);
+    else if (world.ceph.doomed.has(client)) return;
     else if (this.#guests.get(uuid) === guest && host.processes.get(uuid)?.isOverdue === false)
       recordProblem(world, `Ceph blocks the guest of ${client.image.name} on ${client.host}, which has its lease`);
   }

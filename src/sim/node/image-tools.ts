@@ -5,16 +5,24 @@
 
 import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
+import type { SharedVolumeRecord } from "../../machine/model/shared-volume-record.ts";
+import type { ImageSite } from "../../shell/ceph/ceph-port.ts";
+import { noteCopy, noteDone, noteWriters } from "../../shell/ceph/claims.ts";
 import { type Task, tried, wait } from "../../shell/task.ts";
 import type { Turn, VolumeWriters } from "../../shell/volume-writers.ts";
 import { type Client, mixture } from "../world/ceph.ts";
 import type { CephLink } from "./ceph-link.ts";
+import { imagePort } from "./ceph-port.ts";
 import type { SimulatedNode } from "./node.ts";
+import { VirtualRequests } from "./virtual-requests.ts";
+
+const catchUpMs = 1_500;
 
 export class ImageTools {
   readonly #node: SimulatedNode;
   readonly #link: CephLink;
   readonly #writers: VolumeWriters;
+  readonly #awaitedRenewals = new Map<string, number>();
 
   constructor(node: SimulatedNode, writers: VolumeWriters) {
     this.#node = node;
@@ -22,10 +30,27 @@ export class ImageTools {
     this.#writers = writers;
   }
 
+  site({ image, pool }: SharedVolumeRecord): ImageSite {
+    const node = this.#node;
+    const { machine } = present(node.replica ?? undefined, "a worker has a replica");
+    return {
+      ceph: imagePort(node.world.ceph, image, this.#link),
+      image,
+      pool,
+      self: node.id,
+      epoch: node.trace.epoch,
+      machine: () => node.replica?.machine ?? machine,
+      catchUp: () => new VirtualRequests(node).linearize(catchUpMs),
+      clock: () => node.clock.localMs(),
+      wallClock: () => node.clock.wallMs(),
+      awaitedRenewals: this.#awaitedRenewals,
+    };
+  }
+
   /** Creates the image of a draft. `finish` may commit a step in the same turn. */
   *make(name: string, content: string, finish?: (turn: Turn) => Task<void>): Task<void> {
     const link = this.#link;
-    yield* link.change("creates an image", () => this.#node.world.ceph.create(name));
+    yield* wait(link.change("creates an image", () => this.#node.world.ceph.create(name)));
     yield* this.inTurn(name, function* (turn, client) {
       yield* link.write(client, content);
       client.image.promised = new Set([content]);
@@ -48,7 +73,7 @@ export class ImageTools {
     const { world, member } = this.#node;
     const turn = yield* wait(this.#writers.begin(name));
     try {
-      const image = yield* this.#link.call(() => world.ceph.images.get(name));
+      const image = yield* wait(this.#link.ask(() => world.ceph.images.get(name)));
       if (image === undefined) throw new UserError("NOT_FOUND", `Ceph has no image ${name}`);
       yield* this.#admitted(turn, world.ceph.connect(image, member.name, 1), steps);
     } finally {
@@ -61,11 +86,12 @@ export class ImageTools {
     let isOrderly = false;
     try {
       yield* wait(turn.admit(addresses));
-      yield* this.#link.change("notes a writer", () => addresses.forEach((one) => image.addresses.add(one)));
+      yield* noteWriters(this.site(turn.volume), addresses);
       this.#node.world.ceph.beginWriting(client);
       yield* steps(turn, client);
       isOrderly = true;
     } finally {
+      image.clients.delete(client);
       yield* tried(wait(turn.release(addresses, isOrderly)));
     }
   }
@@ -81,7 +107,7 @@ export class ImageTools {
     if (turn.volume.replacing !== undefined) return yield* this.#copyBack(turn, client);
     const { image } = client;
     const snapshot = `before-${client.addresses.join()}`;
-    yield* this.#link.change("takes a snapshot", () => image.snapshots.set(snapshot, image.content));
+    yield* wait(this.#link.change("takes a snapshot", () => image.snapshots.set(snapshot, image.content)));
     yield* wait(turn.commit({ kind: "shared-replace", snapshot }));
     // Until the entry that closes it, the replacement may count or not.
     image.promised.add(content);
@@ -91,10 +117,9 @@ export class ImageTools {
   }
 
   *#copy({ volume }: Turn, client: Client, before: string, content: string): Task<void> {
-    const note = { before, isDone: false };
-    yield* this.#link.change("notes a copy", () => client.image.copies.set(volume.turn, note));
+    const number = yield* noteCopy(this.site(volume), before);
     yield* this.#link.write(client, mixture);
     yield* this.#link.write(client, content);
-    yield* this.#link.change("notes a copy", () => void (note.isDone = true));
+    yield* noteDone(this.site(volume), number);
   }
 }

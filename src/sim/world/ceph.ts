@@ -1,9 +1,10 @@
 /**
  * A simulated Ceph, with the laws of `spec/SharedVolumes.tla`. It has no lock, because a lock is no fence: only the
  * blocklist stops a write. The content of an image is a text that names its last write.
+ * `test/system/drivers/ceph-contract.test.ts` compares it with a real Ceph.
  */
 
-import type { ImageNotes } from "../../machine/model/shared-volume-record.ts";
+import type { Blocklist } from "../../shell/ceph/ceph-port.ts";
 import type { Chance } from "./chance.ts";
 import type { Scheduler } from "./scheduler.ts";
 
@@ -12,14 +13,17 @@ export const mixture = "a mixture";
 
 /** An OSD learns of an entry of the blocklist within this time, or from a client that has a newer map. */
 const mapLagMs = 2_000;
+const dayMs = 86_400_000;
 
 export interface Image {
   readonly name: string;
   content: string;
   readonly snapshots: Map<string, string>;
-  /** The metadata: the addresses of writers, and the copies of replacements by their turns. */
-  readonly addresses: Set<string>;
-  readonly copies: Map<number, { readonly before: string; isDone: boolean }>;
+  readonly notes: Map<string, string>;
+  /** Disks have no places here, so it stays 0 unless a test sets it. */
+  bytes: number;
+  /** The processes that have it open. */
+  readonly clients: Set<Client>;
   /** Only the simulator knows these: the last client that could begin to write, and what a guest may find. */
   newest: Client | null;
   promised: Set<string>;
@@ -35,19 +39,25 @@ export interface Client {
 export class Ceph {
   readonly chance: Chance;
   readonly images = new Map<string, Image>();
+  readonly poolNotes = new Set<string>();
+  /** Whether the key of the pool may remove entries of the blocklist. */
+  mayUnblock = false;
   /** While it is down or full, requests and writes wait. */
   isDown = false;
   /** The names of the hosts that do not reach it. */
   readonly cutOff = new Set<string>();
-  /** The hosts of a recovered cluster, until an admin confirms the pool. */
+  /** The hosts of a recovered cluster until an admin confirms the pool, and those of the former one after that. */
   readonly unconfirmed = new Set<string>();
+  /** The clients that an admin has blocked. */
+  readonly doomed = new Set<Client>();
   readonly stats = { writes: 0, refusedWrites: 0 };
   readonly #blocklist = new Map<string, { enforcedFromMs: number; readonly untilMs: number }>();
-  readonly #scheduler: Scheduler;
+  readonly #scheduler: Pick<Scheduler, "nowMs">;
   readonly #report: (problem: string) => void;
   #lastNonce = 0;
+  #changedMs = 0;
 
-  constructor(scheduler: Scheduler, chance: Chance, report: (problem: string) => void) {
+  constructor(scheduler: Pick<Scheduler, "nowMs">, chance: Chance, report: (problem: string) => void) {
     this.#scheduler = scheduler;
     this.chance = chance;
     this.#report = report;
@@ -64,12 +74,13 @@ export class Ceph {
 
   create(name: string): void {
     const content = "zeros";
-    const notes = { addresses: new Set<string>(), copies: new Map() };
     this.images.set(name, {
       name,
       content,
       snapshots: new Map(),
-      ...notes,
+      notes: new Map(),
+      bytes: 0,
+      clients: new Set(),
       newest: null,
       promised: new Set([content]),
     });
@@ -78,14 +89,48 @@ export class Ceph {
   connect(image: Image, host: string, connections: number): Client {
     const { nowMs } = this.#scheduler;
     for (const entry of this.#blocklist.values()) entry.enforcedFromMs = Math.min(entry.enforcedFromMs, nowMs);
-    return { addresses: Array.from({ length: connections }, () => `${host}:0/${++this.#lastNonce}`), image, host };
+    const addresses = Array.from({ length: connections }, () => `${host}:0/${++this.#lastNonce}`);
+    const client = { addresses, image, host };
+    image.clients.add(client);
+    return client;
   }
 
-  /** A further entry for an address replaces the time of the former one. */
+  /** Ceph drops the watch of a client that it blocks. */
+  watchersOf(name: string): readonly string[] {
+    const addresses = [...(this.images.get(name)?.clients ?? [])].flatMap((client) => client.addresses);
+    return addresses.filter((address) => !this.#isListed(address));
+  }
+
+  /** Ceph keeps the first end of an entry. */
   block(address: string, forMs: number): void {
     const { nowMs } = this.#scheduler;
-    const enforcedFromMs = this.#blocklist.get(address)?.enforcedFromMs ?? nowMs + this.chance.between(0, mapLagMs);
-    this.#blocklist.set(address, { enforcedFromMs, untilMs: nowMs + forMs });
+    this.#changedMs = nowMs;
+    if (this.#isListed(address)) return;
+    this.#blocklist.set(address, { enforcedFromMs: nowMs + this.chance.between(0, mapLagMs), untilMs: nowMs + forMs });
+  }
+
+  unblock(address: string): true {
+    if (this.#blocklist.delete(address)) this.#changedMs = this.#scheduler.nowMs;
+    return true;
+  }
+
+  blocklist(): Blocklist {
+    const entries = [...this.#blocklist].filter(([address]) => this.#isListed(address));
+    return {
+      changedMs: this.#changedMs,
+      untilMs: new Map(entries.map(([address, { untilMs }]) => [address, untilMs])),
+    };
+  }
+
+  /** A process whose entry ends within a day can still write after that. */
+  #isFenced(address: string): boolean {
+    const { nowMs } = this.#scheduler;
+    const { enforcedFromMs = Infinity, untilMs = 0 } = this.#blocklist.get(address) ?? {};
+    return enforcedFromMs <= nowMs && untilMs > nowMs + dayMs;
+  }
+
+  #isListed(address: string): boolean {
+    return this.#scheduler.nowMs < (this.#blocklist.get(address)?.untilMs ?? -Infinity);
   }
 
   /** A process can write as long as one of its connections can. */
@@ -99,7 +144,7 @@ export class Ceph {
 
   /** From now on, no write of an earlier client may arrive. */
   beginWriting(client: Client): void {
-    if (!this.isBlocked(client)) client.image.newest = client;
+    if (!client.addresses.every((address) => this.#isFenced(address))) client.image.newest = client;
   }
 
   /** A guest begins to read the image. */
@@ -121,13 +166,5 @@ export class Ceph {
     image.content = content;
     this.stats.writes += 1;
     return true;
-  }
-
-  /** Only the last copy that has begun knows what the image has. */
-  notesOf(name: string): ImageNotes {
-    const image = this.images.get(name);
-    if (image === undefined) return { addresses: [] };
-    const last = image.copies.get(Math.max(...image.copies.keys()));
-    return { addresses: [...image.addresses], ...(last?.isDone === false && { replacing: last.before }) };
   }
 }

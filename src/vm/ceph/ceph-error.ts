@@ -30,6 +30,11 @@ export function ifRefused(...reasons: readonly Errno[]): (error: unknown) => und
   };
 }
 
+/** A handler for `catch`. A pool that Ceph does not know says nothing about its content: it may have been renamed. */
+export function ifAbsent(error: unknown): undefined {
+  if (!isRefusal(error, "ENOENT") || error.message.includes("opening pool")) throw error;
+}
+
 /** Ceph's programs exit with the number of the error. */
 export function errnoOfStatus(status: number): Errno | null {
   const names = Object.keys(constants.errno) as Errno[];

@@ -13,11 +13,11 @@ export interface CephAccess {
 }
 
 /** Ten years: how long a writer that may still live is blocklisted. */
-export const fenceSeconds = 10 * 365 * 24 * 3_600;
+const fenceSeconds = 10 * 365 * 24 * 3_600;
 
 /** Ceph's defaults name files in /etc/ceph, /var/log/ceph and /var/run/ceph, which belong to the machine. */
 const withoutMachineFiles = { log_file: "", admin_socket: "", crash_dir: "" };
-/** librbd blocklists the dead holder of a lock by itself. Its default of an hour would replace a longer entry. */
+/** librbd blocklists the dead holder of a lock by itself. Nothing could extend its default of an hour. */
 const lastingFence = { rbd_blocklist_expire_seconds: String(fenceSeconds) };
 /** By default, a client also accepts monitors that prove nothing. */
 const withCephx = { auth_client_required: "cephx" };

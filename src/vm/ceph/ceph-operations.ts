@@ -39,10 +39,23 @@ export function isClientAddress(address: string): boolean {
   return /^(?:[\d.]+|\[[\da-f:.]+\]):\d+\/[1-9]\d*$/.test(address);
 }
 
-/** Makes the OSDs refuse this client for `seconds` from now. A second call replaces the time. */
+/** Makes the OSDs refuse this client for `seconds` from now. If it has an entry, this succeeds and changes nothing. */
 export async function blocklist(ceph: CephRunner, address: string, seconds: number, options?: RunOptions) {
   assert(isClientAddress(address), "only the address of a single client is blocklisted");
   await ceph.ceph(["osd", "blocklist", "add", address, String(seconds)], options);
+}
+
+/** Returns false if the key lacks this right, which `profile rbd` does not include. */
+export async function unblock(ceph: CephRunner, address: string): Promise<boolean> {
+  assert(isClientAddress(address), "only the entry of a single client is removed");
+  return (await ceph.ceph(["osd", "blocklist", "rm", address]).catch(ifRefused("EACCES", "EPERM"))) !== undefined;
+}
+
+/** Unlike `osd blocklist ls`, the map of the OSDs has the time of the monitors, and is one JSON value. */
+export async function readBlocklist(ceph: CephRunner) {
+  const map = await ceph.cephJson<{ modified: string; blocklist: Record<string, string> }>(["osd", "dump"]);
+  const entries = Object.entries(map.blocklist).map(([address, until]) => [address, Date.parse(until)] as const);
+  return { changedMs: Date.parse(map.modified), untilMs: new Map(entries) };
 }
 
 /** A frozen client leaves this list after 30 s, although it can write again later. */
@@ -59,7 +72,7 @@ export function locksOf(ceph: CephRunner, image: ImageName, options?: RunOptions
   return ceph.rbdJson<ImageLock[]>(["lock", "ls", imageSpec(ceph, image)], options);
 }
 
-/** The caller has blocklisted the holder. `rbd` would do so again, and thereby shorten that entry to an hour. */
+/** The caller has blocklisted the holder, for the time that it needs. */
 export async function breakLock(ceph: CephRunner, image: ImageName, lock: ImageLock, options?: RunOptions) {
   const words = ["lock", "rm", "--rbd_blocklist_on_break_lock=false", imageSpec(ceph, image), lock.id, lock.locker];
   await ceph.rbd(words, options).catch(ifRefused("ENOENT"));

@@ -1,7 +1,10 @@
 /** Prepares an image for a guest. Most starts need no change, and then no writer is admitted. */
 
+import { UserError } from "../../base/errors.ts";
 import type { PcSettings } from "../../machine/model/pc-settings.ts";
-import { gapsOf, relocationsOf, type Volume } from "../../machine/model/volume-layout.ts";
+import { rangeIn } from "../../machine/model/snapshot-layout.ts";
+import { disksOf, gapsOf, type Range, relocationsOf, type Volume } from "../../machine/model/volume-layout.ts";
+import type { BlockDevice } from "../block-device.ts";
 import { chunkBytes } from "../chunk-reader.ts";
 import { findUnusedVariables, prepareVariables } from "../uefi-variables.ts";
 import { fitVolume } from "../volume-fitting.ts";
@@ -11,19 +14,23 @@ import { clearSegments } from "./content-copy.ts";
 import { ImageReader } from "./image-reader.ts";
 import { ImageWriter, type WriterSite } from "./image-writer.ts";
 
+type Reader = Pick<BlockDevice, "read">;
+
 /** No replacement is open. */
 export async function fitImage(site: WriterSite, layout: Volume & PcSettings): Promise<void> {
-  const { image, place } = site;
+  const { image, place, record } = site;
+  await record.keepLayout(layout);
   const bytes = await image.size();
   if (relocationsOf(layout, bytes / chunkBytes).length === 0) {
     if (bytes < layout.diskMib * chunkBytes) await image.grow(layout.diskMib * chunkBytes);
     const reader = new ImageReader(image, place);
     const needsWriter = async (): Promise<boolean> =>
       (await findUnusedVariables(reader, layout)) !== null ||
-      (gapsOf(layout).length > 0 && hasDataInGaps(reader, await image.chunks(), layout));
+      (gapsOf(layout).length > 0 && hasData(reader, await image.chunks(), gapsOf(layout)));
     if (!(await needsWriter().finally(() => reader.close()))) return;
   }
   await ImageWriter.use(site, async (device) => {
+    await requireRelocated(device, device.data, layout, bytes);
     await fitVolume(device, layout);
     await prepareVariables(device, layout);
     await clearSegments(
@@ -33,10 +40,23 @@ export async function fitImage(site: WriterSite, layout: Volume & PcSettings): P
   });
 }
 
-/** An object of Ceph that a gap shares with a disk stays, so its chunks are read. */
-async function hasDataInGaps(reader: ImageReader, data: ChunkSet, layout: Volume): Promise<boolean> {
+/** The size of the image says which disks were copied to their new places. After `rbd resize`, that is not true. */
+export async function requireRelocated(reader: Reader, data: ChunkSet, layout: Volume, bytes: number): Promise<void> {
+  for (const disk of disksOf(layout)) {
+    const left = (disk.former ?? []).filter(({ untilMib }) => untilMib * chunkBytes <= bytes);
+    if (!(await hasData(reader, data, left)) || (await hasData(reader, data, [rangeIn(disk, bytes / chunkBytes)])))
+      continue;
+    const message = `the disk ${disk.name} has its data only at its former place in the image, so the image is left alone`;
+    throw new UserError("CONFLICT", message, {
+      next: "Another program has enlarged the image in Ceph. Save it with `rbd export`, and import the disk as a new VM.",
+    });
+  }
+}
+
+/** An object of Ceph that a range shares with another one stays, so its chunks are read. */
+async function hasData(reader: Reader, data: ChunkSet, ranges: readonly Range[]): Promise<boolean> {
   const chunk = Buffer.alloc(chunkBytes);
-  for (const { offsetMib, diskMib } of gapsOf(layout))
+  for (const { offsetMib, diskMib } of ranges)
     for (let place = data.next(offsetMib); place < offsetMib + diskMib; place = data.next(place + 1)) {
       await reader.read(chunk, place * chunkBytes);
       if (!isZero(chunk)) return true;

@@ -1,6 +1,7 @@
-/** The row of an image in the replicated state, as the work on the image needs it. */
+/** What the cluster knows and notes about an image, as the work on the image needs it. */
 
 import type { SharedVolumeRecord, TurnStep } from "../../machine/model/shared-volume-record.ts";
+import type { Volume } from "../../machine/model/volume-layout.ts";
 
 /** A result that comes later, and can be awaited. */
 interface Pending<Value> {
@@ -15,7 +16,20 @@ export interface ImageTurn {
   end(): void;
 }
 
-export interface ImageRecord {
+/** The steps of `shell/ceph`. Each throws `CONFLICT` if another cluster has the pool. */
+export interface ImageSteps {
+  /** Also returns whether another cluster has used the image since the last turn of this one. */
+  requireClaim(): Promise<{ readonly isUsedByOther: boolean }>;
+  /** Precedes each use of the image with these disks. Also throws if it has others. */
+  keepLayout(layout: Volume): Promise<void>;
+  /** The last step before an admitted process may write. */
+  noteWriters(addresses: readonly string[]): Promise<void>;
+  /** Precedes the first write of a replacement. Returns the number for `noteDone`. */
+  noteCopy(before: string): Promise<number>;
+  noteDone(number: number): Promise<void>;
+}
+
+export interface ImageRecord extends ImageSteps {
   /** As this worker has applied it. Throws if the row is deleted. */
   row(): SharedVolumeRecord;
   /** Returns a text that changes with each admission of a writer, and never comes back. */

@@ -15,14 +15,13 @@ import { type CopyOptions, existingSnapshot } from "../volume-snapshots.ts";
 import type { Replacement } from "../volume-store.ts";
 import { type ContentSource, copySegments } from "./content-copy.ts";
 import { plainSegments, type Segment } from "./content-plan.ts";
-import type { ImageRecord } from "./image-record.ts";
+import { requireRelocated } from "./image-fitting.ts";
 import { ImageWriter, type WriterSite } from "./image-writer.ts";
 import type { RbdImage } from "./rbd-image.ts";
 import type { HeldImage, RbdSnapshots } from "./rbd-snapshots.ts";
 
 /** An image during a turn. */
 export interface ImageWork extends WriterSite {
-  readonly record: ImageRecord;
   readonly snapshots: RbdSnapshots;
 }
 
@@ -47,6 +46,8 @@ export async function replaceContent(
   const replace = async (writer: ImageWriter): Promise<void> => {
     // With all disks in their places, the size stays the same until the end. So the way back is a plain copy.
     const layout = layoutOf(replacement.present());
+    await work.record.keepLayout(layout);
+    await requireRelocated(writer, writer.data, layout, await writer.size());
     await fitVolume(writer, layout);
     const bytes = await writer.size();
     const source = await content.source();
@@ -92,9 +93,9 @@ export async function ownSnapshot(image: RbdImage, held: HeldImage, name: string
   return { ...(await held.source()), differing: await image.chunks({ since: name }) };
 }
 
-async function copyAndClose({ image, turn }: ImageWork, before: string, copy: () => Promise<void>): Promise<void> {
-  const number = await image.noteCopy(before);
+async function copyAndClose({ record, turn }: ImageWork, before: string, copy: () => Promise<void>): Promise<void> {
+  const number = await record.noteCopy(before);
   await copy();
-  await image.noteDone(number);
+  await record.noteDone(number);
   await turn.commit({ kind: "shared-replaced" });
 }

@@ -15,13 +15,14 @@ import type { NbdClient } from "../nbd-client.ts";
 import type { ChunkSet } from "./chunk-set.ts";
 import { findAddresses } from "./image-client.ts";
 import { readFrom } from "./image-reader.ts";
-import type { ImageTurn } from "./image-record.ts";
+import type { ImageRecord, ImageTurn } from "./image-record.ts";
 import { ImageServer, type ServerPlace } from "./image-server.ts";
 import type { RbdImage } from "./rbd-image.ts";
 
 export interface WriterSite {
   readonly image: RbdImage;
   readonly place: ServerPlace;
+  readonly record: ImageRecord;
   readonly turn: ImageTurn;
 }
 
@@ -120,13 +121,13 @@ export class ImageWriter implements BlockDevice {
 }
 
 async function admit(site: WriterSite): Promise<Admitted> {
-  const { image, place, turn } = site;
+  const { image, place, record, turn } = site;
   const server = await ImageServer.start(image, place, "write");
   let addresses: readonly string[] = [];
   try {
     addresses = await findAddresses(server.dir, image, 1);
     await turn.admit(addresses);
-    for (const address of addresses) await image.noteWriter(address);
+    await record.noteWriters(addresses);
     return { server, addresses };
   } catch (error) {
     await end(site, { server, addresses });

@@ -2,33 +2,29 @@
  * The image of one VM in Ceph, with its namespace, its key and its metadata. Nothing here changes its content; only an
  * admitted process does that (`image-writer.ts`). Each request may be repeated.
  *
- * A daemon may freeze and send a request an hour later. So each fact in the metadata has a key of its own:
+ * `shell/ceph/image-notes.ts` explains the metadata, whose keys begin with `blixard.`. These are not among them:
  *
- *     blixard.cluster           the id of the cluster that has made the image
- *     blixard.complete          its first content is durable
- *     blixard.writer.ADDRESS    a process that may write it
- *     blixard.copy.NUMBER       a writer replaces the content; the value names the snapshot with the former one
- *     blixard.done.NUMBER       that writer has finished
- *     blixard.snapshot.ID       time, size and disks of a snapshot (`rbd-snapshots.ts`)
+ *     cluster        the id of the cluster that has made the image
+ *     complete       its first content is durable
+ *     snapshot.ID    time, size and disks of a snapshot (`rbd-snapshots.ts`)
  */
 
 import { UserError } from "../../base/errors.ts";
-import type { ImageNotes } from "../../machine/model/shared-volume-record.ts";
-import { CephError, ifRefused, isRefusal } from "./ceph-error.ts";
-import { fenceSeconds } from "./ceph-files.ts";
+import { CephError, ifAbsent, ifRefused } from "./ceph-error.ts";
 import {
   blocklist,
   breakLock,
   type ImageName,
   imageSpec,
-  isClientAddress,
   locksOf,
   makeNamespace,
   metadataOf,
+  readBlocklist,
   removeMetadata,
   removeNamespace,
   removeVmKey,
   setMetadata,
+  unblock,
   type VmKey,
   vmKey,
   type Watcher,
@@ -36,12 +32,11 @@ import {
 } from "./ceph-operations.ts";
 import type { CephRunner } from "./ceph-runner.ts";
 import { ChunkSet } from "./chunk-set.ts";
+import { PoolObject } from "./pool-object.ts";
 
 const mebibyte = 1024 * 1024;
 const features = ["layering", "exclusive-lock", "object-map", "fast-diff", "deep-flatten"];
 const prefix = "blixard.";
-/** A process that has ended may still have writes in flight. One that is frozen may continue at any time. */
-const blocklistSeconds = { ended: 3_600, unknown: fenceSeconds } as const;
 /** For work that grows with the image. */
 const unlimited = { timeoutMs: Infinity } as const;
 
@@ -58,12 +53,14 @@ export interface RbdSnapshot {
 export class RbdImage {
   readonly ceph: CephRunner;
   readonly name: ImageName;
+  readonly pool: PoolObject;
   readonly #clusterId: string;
   #key: VmKey | null = null;
 
   constructor(ceph: CephRunner, name: ImageName, clusterId: string) {
     this.ceph = ceph;
     this.name = name;
+    this.pool = new PoolObject(ceph, clusterId);
     this.#clusterId = clusterId;
   }
 
@@ -80,7 +77,7 @@ export class RbdImage {
 
   /** Returns null if Ceph says that the image does not exist. */
   async notes(): Promise<Notes | null> {
-    const metadata = await metadataOf(this.ceph, this.name).catch(ifImageAbsent);
+    const metadata = await metadataOf(this.ceph, this.name).catch(ifAbsent);
     if (metadata === undefined) return null;
     const own = Object.entries(metadata).filter(([key]) => key.startsWith(prefix));
     return new Map(own.map(([key, value]) => [key.slice(prefix.length), value]));
@@ -96,7 +93,7 @@ export class RbdImage {
 
   /** Throws if the image is not of this cluster. */
   async state(): Promise<"absent" | "incomplete" | "complete"> {
-    const notes = await this.#ownNotes();
+    const notes = await this.ownNotes();
     return notes === null ? "absent" : notes.has("complete") ? "complete" : "incomplete";
   }
 
@@ -104,41 +101,16 @@ export class RbdImage {
     return this.note("complete", "yes");
   }
 
-  noteWriter(address: string): Promise<void> {
-    return this.note(`writer.${address}`, "yes");
-  }
-
-  /** Only an admitted writer calls this. Returns the number for `noteDone`. */
-  async noteCopy(before: string): Promise<number> {
-    // A recovered cluster uses the indexes of its log again, so they cannot order these notes.
-    const number = latestCopy(await this.notes()) + 1;
-    await this.note(`copy.${number}`, before);
-    return number;
-  }
-
-  noteDone(number: number): Promise<void> {
-    return this.note(`done.${number}`, "yes");
-  }
-
-  /** Returns the writers and the open replacement, also those of a cluster from which this one was recovered. */
-  async notedWork(): Promise<ImageNotes> {
-    const notes = await this.#ownNotes();
-    const latest = latestCopy(notes);
-    const replacing = notes?.has(`done.${latest}`) === true ? undefined : notes?.get(`copy.${latest}`);
-    const addresses = keysBelow(notes, "writer.").filter(isClientAddress).sort();
-    return { addresses, ...(replacing !== undefined && { replacing }) };
-  }
-
   /** Creates the image with the size 0, unless it exists. Throws if it is not of this cluster. */
   async create(): Promise<void> {
     await makeNamespace(this.ceph, this.name.namespace);
     const flags = features.flatMap((feature) => ["--image-feature", feature]);
     await this.ceph.rbd(["create", "--size", "0", ...flags, this.spec]).catch(ifRefused("EEXIST"));
-    if ((await this.#ownNotes())?.has("cluster") !== true) await this.note("cluster", this.#clusterId);
+    if ((await this.ownNotes())?.has("cluster") !== true) await this.note("cluster", this.#clusterId);
   }
 
   /** Like `notes`, but throws if the image is not of this cluster. */
-  async #ownNotes(): Promise<Notes | null> {
+  async ownNotes(): Promise<Notes | null> {
     const notes = await this.notes();
     if (notes !== null && !(await this.#isOwn(notes))) throw this.#foreign();
     return notes;
@@ -190,24 +162,33 @@ export class RbdImage {
   }
 
   async snapshots(): Promise<readonly RbdSnapshot[]> {
-    return (await this.ceph.rbdJson<RbdSnapshot[]>(["snap", "ls", this.spec]).catch(ifImageAbsent)) ?? [];
+    return (await this.ceph.rbdJson<RbdSnapshot[]>(["snap", "ls", this.spec]).catch(ifAbsent)) ?? [];
   }
 
   watchers(): Promise<readonly Watcher[]> {
     return watchersOf(this.ceph, this.name);
   }
 
-  /** Makes Ceph refuse these clients for `seconds`, and breaks their locks. The lock of any other client stays. */
-  async fence(addresses: readonly string[], seconds: number = blocklistSeconds.unknown): Promise<void> {
-    for (const address of addresses) await blocklist(this.ceph, address, seconds);
-    for (const lock of (await locksOf(this.ceph, this.name).catch(ifImageAbsent)) ?? [])
-      if (addresses.includes(lock.address)) await breakLock(this.ceph, this.name, lock);
+  async clients(): Promise<readonly string[]> {
+    return (await this.watchers().catch(ifAbsent))?.map(({ address }) => address) ?? [];
   }
 
-  /** For a process that has ended. `isOrderly`: it has closed the image, so no write of it is in flight. */
-  async release(addresses: readonly string[], isOrderly: boolean): Promise<void> {
-    if (!isOrderly) await this.fence(addresses, blocklistSeconds.ended);
-    for (const address of addresses) await this.forget(`writer.${address}`);
+  blocklist(): ReturnType<typeof readBlocklist> {
+    return readBlocklist(this.ceph);
+  }
+
+  block(address: string, seconds: number): Promise<void> {
+    return blocklist(this.ceph, address, seconds);
+  }
+
+  unblock(address: string): Promise<boolean> {
+    return unblock(this.ceph, address);
+  }
+
+  /** These clients are on the blocklist. The lock of any other client stays. */
+  async breakLocks(addresses: readonly string[]): Promise<void> {
+    for (const lock of (await locksOf(this.ceph, this.name).catch(ifAbsent)) ?? [])
+      if (addresses.includes(lock.address)) await breakLock(this.ceph, this.name, lock);
   }
 
   /**
@@ -215,25 +196,11 @@ export class RbdImage {
    * image is not of this cluster. A namespace in which somebody has put another image stays.
    */
   async remove(): Promise<void> {
-    if ((await this.#ownNotes()) !== null)
-      await this.ceph.rbd(["snap", "purge", "--no-progress", this.spec], unlimited);
+    if ((await this.ownNotes()) !== null) await this.ceph.rbd(["snap", "purge", "--no-progress", this.spec], unlimited);
     // An interrupted removal leaves an image that cannot be opened any more, and that this request completes.
-    await this.ceph.rbd(["rm", "--no-progress", this.spec], unlimited).catch(ifImageAbsent);
+    await this.ceph.rbd(["rm", "--no-progress", this.spec], unlimited).catch(ifAbsent);
     this.#key = null;
     await removeVmKey(this.ceph, this.name.namespace);
     await removeNamespace(this.ceph, this.name.namespace).catch(ifRefused("EBUSY"));
   }
-}
-
-function latestCopy(notes: Notes | null): number {
-  return Math.max(0, ...keysBelow(notes, "copy.").map(Number).filter(Number.isSafeInteger));
-}
-
-function keysBelow(notes: Notes | null, start: string): string[] {
-  return [...(notes?.keys() ?? [])].filter((key) => key.startsWith(start)).map((key) => key.slice(start.length));
-}
-
-/** A pool that Ceph does not know says nothing about an image: it may have been renamed. */
-function ifImageAbsent(error: unknown): undefined {
-  if (!isRefusal(error, "ENOENT") || error.message.includes("opening pool")) throw error;
 }

@@ -113,6 +113,10 @@ export class RbdVolume implements VolumeStore {
     });
   }
 
+  requireLayout(layout: Volume): Promise<void> {
+    return this.#record.keepLayout(layout);
+  }
+
   async read(position: number, length: number): Promise<Buffer> {
     const data = Buffer.alloc(length);
     const reader = new ImageReader(this.#image, this.#place);
@@ -125,7 +129,7 @@ export class RbdVolume implements VolumeStore {
   }
 
   async grow(bytes: number): Promise<void> {
-    this.#record.requireRight();
+    await this.#requireRight();
     await this.#image.grow(bytes);
   }
 
@@ -134,7 +138,7 @@ export class RbdVolume implements VolumeStore {
 
   async remove(): Promise<void> {
     assert(this.#record.row().state === "dropped", "only an entry lets a worker delete an image");
-    this.#record.requireRight();
+    await this.#requireRight();
     await this.#image.remove();
   }
 
@@ -166,7 +170,7 @@ export class RbdVolume implements VolumeStore {
   }
 
   async releaseFormerHolds(): Promise<void> {
-    this.#record.requireRight();
+    await this.#requireRight();
     await this.#snapshots.removeFormerHolds();
   }
 
@@ -177,6 +181,7 @@ export class RbdVolume implements VolumeStore {
   async createSnapshot(name: string, held: HeldVolume, options: CopyOptions & { readonly layout: Volume }) {
     const { layout, onBytes, signal } = options;
     assert(held.keepAs !== undefined, "a snapshot is made of a hold of the same volume");
+    await this.#record.keepLayout(layout);
     await held.check();
     signal?.throwIfAborted();
     await held.keepAs(name, { layout, bytes: held.bytes });
@@ -188,12 +193,12 @@ export class RbdVolume implements VolumeStore {
   }
 
   async removeSnapshot(name: string, createdMs?: number): Promise<void> {
-    this.#record.requireRight();
+    const { isUsedByOther } = await this.#requireRight();
     if (!name.startsWith(formerPrefix)) return this.#snapshots.remove(name, createdMs);
     await replacements.run(this.#image, async () => {
       const { replacing, isInDoubt } = this.#record.row();
       const remove = (): Promise<void> => this.#snapshots.remove(name, createdMs);
-      await (replacing === name || isInDoubt === true ? this.#inTurn(remove) : remove());
+      await (replacing === name || isInDoubt === true || isUsedByOther ? this.#inTurn(remove) : remove());
     });
   }
 
@@ -245,6 +250,7 @@ export class RbdVolume implements VolumeStore {
     return this.#inTurn(async (work) => {
       if (await this.exists()) throw new UserError("CONFLICT", `the image ${this.#image.spec} is not empty`);
       await this.#create();
+      await this.#record.keepLayout(layout);
       await this.#image.grow(layout.diskMib * chunkBytes);
       await ImageWriter.use(work, (writer) => this.#copyVersions(source, writer, layout, options), options.signal);
       await this.#image.noteComplete();
@@ -265,6 +271,12 @@ export class RbdVolume implements VolumeStore {
       const { name, createdMs, bytes, description } = snapshot;
       await this.#snapshots.take(name, { createdMs, bytes, description });
     });
+  }
+
+  /** For a change that needs no turn. */
+  #requireRight(): ReturnType<ImageRecord["requireClaim"]> {
+    this.#record.requireRight();
+    return this.#record.requireClaim();
   }
 
   /** Runs `run` while no other process can write the image, and it is no mixture of two contents. */

@@ -8,7 +8,7 @@ import type { DiskFault } from "../../machine/model/volume-record.ts";
 import type { RecordEffect } from "../record-effect.ts";
 import type { Refusal, WantedKind } from "./job-table.ts";
 import type { ErrorCode } from "../../base/errors.ts";
-import type { ImageNotes, SharedVolumeRecord, TurnStep } from "../../machine/model/shared-volume-record.ts";
+import type { ImageSurvey, SharedVolumeRecord, TurnStep } from "../../machine/model/shared-volume-record.ts";
 
 /** What an earlier daemon left in the directory of a VM. */
 export type FoundVm =
@@ -138,16 +138,26 @@ export type VmEvent =
 /** Whether a process waits for the memory of its guest. `in-place`: its volume is in Ceph, or the second copy here. */
 export type Waits = boolean | "in-place";
 
+/** The requests that `shell/ceph` carries out. They fail with `CONFLICT` if another cluster has the pool. */
+export type ImageRequest = { readonly volume: SharedVolumeRecord } & (
+  | /** Compare the row with Ceph. An image that does not exist has no notes. */ { readonly kind: "read-notes" }
+  /** Done when all are on the blocklist for years, and their locks are broken. `others` probably are already. */
+  | { readonly kind: "fence-writers"; readonly addresses: readonly string[]; readonly others: readonly string[] }
+  | { readonly kind: "note-claim"; readonly key: string; readonly value: string }
+  /** Remove the addresses from the metadata. Unless `isOrderly`, they first get an hour on the blocklist. */
+  | { readonly kind: "release-writers"; readonly addresses: readonly string[]; readonly isOrderly: boolean }
+);
+
 /** A request about a volume in Ceph. It fails with `POOL_UNAVAILABLE` if Ceph refuses or does not answer in time. */
 export type SharedRequest =
-  /** Put the addresses on the blocklist for ten years, and break their locks, but no other lock. */
-  | { readonly kind: "fence-writers"; readonly volume: SharedVolumeRecord; readonly addresses: readonly string[] }
+  | ImageRequest
   /** Returns the addresses of all connections of a held process. Fails if they are in doubt. */
   | { readonly kind: "find-writers"; readonly uuid: string }
   /** Note the addresses in the metadata. From then on, `resume` may continue the guest. May be repeated. */
   | {
       readonly kind: "let-write";
       readonly uuid: string;
+      readonly spec: VmSpec;
       readonly volume: SharedVolumeRecord;
       readonly addresses: readonly string[];
     }
@@ -156,18 +166,6 @@ export type SharedRequest =
    * these addresses exists. Returns those whose process has closed the image in order.
    */
   | { readonly kind: "confirm-end"; readonly volume: SharedVolumeRecord; readonly addresses: readonly string[] }
-  /**
-   * With `blocks`, let the addresses be on the blocklist for an hour from now, and break their locks. Remove them from
-   * the metadata; a failure of that alone is no failure of the request.
-   */
-  | {
-      readonly kind: "release-writers";
-      readonly volume: SharedVolumeRecord;
-      readonly addresses: readonly string[];
-      readonly blocks: boolean;
-    }
-  /** Read the metadata. An image that does not exist has no notes. */
-  | { readonly kind: "read-notes"; readonly volume: SharedVolumeRecord }
   /** Delete the image, its snapshots, its namespace and its key, as far as they exist and belong to this cluster. */
   | { readonly kind: "delete-image"; readonly volume: SharedVolumeRecord };
 
@@ -323,7 +321,7 @@ interface Results {
   readonly "find-volume": boolean;
   readonly "find-writers": readonly string[];
   readonly "confirm-end": readonly string[];
-  readonly "read-notes": ImageNotes;
+  readonly "read-notes": ImageSurvey;
   readonly "take-equal-mark": boolean;
   readonly "copy-volume": VolumeReceived;
   readonly "watch-link": string;

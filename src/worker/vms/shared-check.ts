@@ -46,8 +46,8 @@ export function checkSharedVolumes(worker: Worker): void {
   }
 }
 
-function holding(worker: Worker, image: string, steps: (worker: Worker, image: string) => Steps): Steps {
-  return holdingImage(worker, image, steps(worker, image));
+function* holding(worker: Worker, image: string, steps: (worker: Worker, image: string) => Steps<unknown>): Steps {
+  yield* holdingImage(worker, image, steps(worker, image));
 }
 
 function inBackground(worker: Worker, key: string, begin: () => Steps): void {

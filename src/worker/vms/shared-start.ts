@@ -10,6 +10,7 @@ import { draftsOf, isOnSharedPool, unsettledVolumes } from "../../machine/state/
 import { isSuperseded, latestOf } from "../../machine/state/vm-mismatch.ts";
 import { phrase } from "../../machine/texts/wording.ts";
 import { DiskDamaged } from "./damaged-start.ts";
+import type { Request } from "./event.ts";
 import { log, request, RequestFailed, sleep } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
 import { accessibleRow, beginTurn, commit, dropDraft, holdingImage, isAdmitted, makeDraft } from "./writers.ts";
@@ -130,7 +131,16 @@ export function* admitGuest(worker: Worker, vm: VmRecord, running: Process, isOv
   } catch (error) {
     throw error instanceof RequestFailed && !isOver() ? new NotAdmitted(error.message) : error;
   }
-  yield* patiently(request(worker, { kind: "let-write", uuid, volume, addresses }, isOver));
+  yield* patiently(letWrite(worker, { kind: "let-write", uuid, spec: vm.spec, volume, addresses }, isOver));
   running.held = null;
   worker.poolWaits.delete(uuid);
+}
+
+/** After a conflict with another cluster, only a new turn can admit a process. */
+function* letWrite(worker: Worker, what: Extract<Request, { kind: "let-write" }>, isOver: () => boolean): Steps {
+  try {
+    yield* request(worker, what, isOver);
+  } catch (error) {
+    throw error instanceof RequestFailed && error.code === "CONFLICT" ? new NotAdmitted(error.message) : error;
+  }
 }

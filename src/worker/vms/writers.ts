@@ -2,7 +2,7 @@
  * The steps by which a process becomes the only writer of an image in Ceph, and stops being one. Guests
  * (`shared-start.ts`) and the tools for volumes at rest (`writer-turns.ts`) take the same steps:
  *
- *     fence ──► start the process ──► commit its addresses ──► let it write ──► release
+ *     ask Ceph ──► fence ──► start the process ──► commit its addresses ──► let it write ──► release
  *
  * A daemon may freeze between any two of them. So each step reads its right and its addresses from one applied state,
  * and the log refuses what comes too late (`decisions/writers.ts`).
@@ -10,8 +10,8 @@
 
 import { accessRefusal, writersInTheWay } from "../../machine/decisions/writers.ts";
 import type { Acceptance } from "../../machine/model/commands.ts";
-import { levelOf } from "../../machine/model/level.ts";
-import type { SharedVolumeCommand, SharedVolumeRecord } from "../../machine/model/shared-volume-record.ts";
+import { isKnownAt, levelOf } from "../../machine/model/level.ts";
+import type { ImageSurvey, SharedVolumeCommand, SharedVolumeRecord } from "../../machine/model/shared-volume-record.ts";
 import { type DraftCreated, mostAddresses, type WriterCommand } from "../../machine/model/shared-volume-record.ts";
 import { isConfirmed } from "../../machine/state/shared-volumes.ts";
 import { phrase, textOf } from "../../machine/texts/wording.ts";
@@ -75,20 +75,33 @@ export function ownAddresses({ options }: Worker, { writers }: SharedVolumeRecor
   return writers.filter(({ node }) => node === options.self).map(({ address }) => address);
 }
 
-/** After a recovery, puts into the row what only the metadata of the image knows. */
-export function* resolveDoubt(worker: Worker, image: string, isOver?: () => boolean): Steps {
-  const volume = accessibleRow(worker, image);
-  if (volume.isInDoubt !== true) return;
-  const { addresses, replacing } = yield* request(worker, { kind: "read-notes", volume }, isOver);
-  if (addresses.length > mostAddresses)
+/** Reads what Ceph knows of the image, and gives the VM its disks. Fails if this cluster must leave the image alone. */
+function* survey(worker: Worker, image: string, isOver?: () => boolean): Steps<ImageSurvey> {
+  const found = yield* request(worker, { kind: "read-notes", volume: accessibleRow(worker, image) }, isOver);
+  if (found.addresses.length > mostAddresses)
     throw new RequestFailed(`the metadata of the volume ${image} names more than ${mostAddresses} writers`);
+  if (found.disks === undefined) return found;
+  if (!isKnownAt(levelOf(worker.machine), "shared-layout"))
+    throw refusal(worker, "CONFLICT", phrase("disks-need-level", image));
+  yield* commit(worker, { kind: "shared-layout", image, node: worker.options.self, ...found.disks });
+  return found;
+}
+
+/** After a recovery, puts into the row what only the metadata knows. Returns true if the image has other disks. */
+export function* resolveDoubt(worker: Worker, image: string, isOver?: () => boolean): Steps<boolean> {
+  if (accessibleRow(worker, image).isInDoubt !== true) return false;
+  const { addresses, replacing, disks } = yield* survey(worker, image, isOver);
   const open = replacing === undefined ? {} : { replacing };
   yield* commit(worker, { kind: "writer-found", image, node: worker.options.self, addresses, ...open });
+  return disks !== undefined;
 }
 
 /** Fences all writers but the source of a live migration, and returns the new turn. The caller holds the image. */
 export function* beginTurn(worker: Worker, image: string, isOver?: () => boolean): Steps<number> {
-  yield* resolveDoubt(worker, image, isOver);
+  const hadOtherDisks = yield* resolveDoubt(worker, image, isOver);
+  const found = yield* survey(worker, image, isOver);
+  // The caller has read the former disks.
+  if (hadOtherDisks || found.disks !== undefined) throw refusal(worker, "CONFLICT", phrase("disks-were-older", image));
   try {
     yield* releaseEnded(worker, image, isOver);
   } catch (error) {
@@ -98,27 +111,46 @@ export function* beginTurn(worker: Worker, image: string, isOver?: () => boolean
       error: error.message,
     });
   }
+  const turn = yield* fenceAll(worker, image, found.strangers ?? [], isOver);
+  if (found.isRowOutdated === true) yield* takeReplacement(worker, image, turn, found.replacing);
+  if (found.claimNote !== undefined)
+    yield* request(worker, { kind: "note-claim", volume: accessibleRow(worker, image), ...found.claimNote }, isOver);
+  return turn;
+}
+
+function* fenceAll(worker: Worker, image: string, strangers: readonly string[], isOver?: () => boolean): Steps<number> {
   for (;;) {
     const volume = accessibleRow(worker, image);
     const addresses = writersInTheWay(worker.machine, volume).map(({ address }) => address);
-    const turn = yield* fence(worker, volume, addresses, isOver);
+    // An admin may have removed an entry since, and 0.4.0 has not read them back.
+    const fenced = volume.writers.filter(({ isFenced }) => isFenced === true).map(({ address }) => address);
+    const turn = yield* fence(worker, volume, addresses, [...fenced, ...strangers], isOver);
     // An admission that an earlier daemon has submitted may have been committed meanwhile.
     if (writersInTheWay(worker.machine, accessibleRow(worker, image)).length === 0) return turn;
   }
 }
 
-/** Returns the index of the entry that records the fence. */
+/** Makes the row agree with the metadata. Another cluster may have begun a replacement, or undone that of this one. */
+function* takeReplacement(worker: Worker, image: string, turn: number, snapshot: string | undefined): Steps {
+  const { replacing, state } = rowOf(worker, image);
+  if (state !== "used" || replacing === snapshot) return;
+  const about = { image, node: worker.options.self, turn };
+  if (replacing !== undefined) yield* commit(worker, { kind: "shared-replaced", ...about });
+  if (snapshot !== undefined) yield* commit(worker, { kind: "shared-replace", ...about, snapshot });
+}
+
+/** Returns the index of the entry that records the fence of `addresses`. That of `others` needs no entry. */
 export function* fence(
   worker: Worker,
   volume: SharedVolumeRecord,
   addresses: readonly string[],
+  others: readonly string[] = [],
   isOver?: () => boolean,
 ): Steps<number> {
-  if (addresses.length > 0) {
-    traceImage(worker, volume, { event: "FenceWriters", addresses });
-    yield* request(worker, { kind: "fence-writers", volume, addresses }, isOver);
-    traceImage(worker, volume, { event: "WritersFenced", addresses });
-  }
+  if (addresses.length > 0) traceImage(worker, volume, { event: "FenceWriters", addresses });
+  if (addresses.length + others.length > 0)
+    yield* request(worker, { kind: "fence-writers", volume, addresses, others }, isOver);
+  if (addresses.length > 0) traceImage(worker, volume, { event: "WritersFenced", addresses });
   const { image } = volume;
   return (yield* commit(worker, { kind: "writer-fence", image, node: worker.options.self, addresses })).index;
 }
@@ -155,7 +187,7 @@ export function* releaseEnded(worker: Worker, image: string, isOver?: () => bool
 
 /**
  * Takes the addresses of a process that has ended from the row. Unless the process has closed the image in order,
- * writes may be in flight, so they get an hour on the blocklist first. That also shortens the time of a fence.
+ * writes may be in flight, so they get an hour on the blocklist first.
  */
 export function* release(
   worker: Worker,
@@ -168,9 +200,8 @@ export function* release(
   const volume = rowOf(worker, image);
   if (!isConfirmed(worker.machine, volume.pool))
     throw refusal(worker, "POOL_UNAVAILABLE", phrase("pool-unconfirmed", volume.pool));
-  const blocks = !isOrderly || addresses.some((address) => !isAdmitted(worker, volume, address));
   if (!isOrderly) traceImage(worker, volume, { event: "FenceWriters", addresses });
-  yield* request(worker, { kind: "release-writers", volume, addresses, blocks }, isOver);
+  yield* request(worker, { kind: "release-writers", volume, addresses, isOrderly }, isOver);
   if (!isOrderly) traceImage(worker, volume, { event: "WritersFenced", addresses });
   for (const address of addresses) traceImage(worker, volume, { event: "WriterEnded", address, orderly: isOrderly });
   yield* commit(worker, { kind: "writer-end", image, node: worker.options.self, addresses });

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { nvramOffsets } from "../../../src/base/nvram-format.ts";
 import { layoutOf } from "../../../src/machine/model/snapshot-layout.ts";
-import { withNvramFirst } from "../../../src/machine/model/volume-layout.ts";
+import { type Volume, withNvramFirst } from "../../../src/machine/model/volume-layout.ts";
 import { FileVolume } from "../../../src/vm/file-volume.ts";
 import { makeRunDirectory, runDirectory } from "../../../src/vm/run-directory.ts";
 import { firmwareFiles } from "../../../src/vm/uefi-variables.ts";
@@ -58,10 +58,11 @@ export function volumeContract(subject: VolumeSubject): void {
     return { path, sha256: createHash("sha256").update(content).digest("hex") };
   }
 
-  async function filled(diskMib: number, marks: Marks, store?: VolumeStore): Promise<VolumeStore> {
+  async function filled(disks: number | Volume, marks: Marks, store?: VolumeStore): Promise<VolumeStore> {
+    const layout = typeof disks === "number" ? sized(disks) : disks;
     const target = store ?? (await subject.forVm());
-    await target.fit(sized(diskMib));
-    await target.write(0, contentOf(diskMib, marks));
+    await target.fit(layout);
+    await target.write(0, contentOf(layout.diskMib, marks));
     if (store === undefined) await subject.use(target);
     return target;
   }
@@ -95,7 +96,7 @@ export function volumeContract(subject: VolumeSubject): void {
 
   test("disks keep their content when they grow, and unused ranges are freed", async () => {
     const first = withDisk(withDisk(sized(2), "data", 3), "logs", 1);
-    const store = await filled(6, { 0: "root", 1: "root end", 2: "data", 4: "data end", 5: "logs" });
+    const store = await filled(first, { 0: "root", 1: "root end", 2: "data", 4: "data end", 5: "logs" });
     const later = withLarger(withLarger(withoutDisk(first, "logs"), "root", 4), "data", 5);
     await store.fit(later);
     expect(await marksOf(store)).toEqual({ 6: "root", 7: "root end", 10: "data", 12: "data end" });
@@ -133,7 +134,7 @@ export function volumeContract(subject: VolumeSubject): void {
 
   test("a rollback gives each disk its former content in its present place, and newer disks keep theirs", async () => {
     const saved = withDisk(withDisk(sized(2), "data", 2), "logs", 1);
-    const store = await filled(5, { 0: "root", 3: "data", 4: "logs" });
+    const store = await filled(saved, { 0: "root", 3: "data", 4: "logs" });
     await takeSnapshot(store, "early", saved);
     // root moves to 5 to 8; new is 9 and 10; logs is deleted, and comes back as 11.
     const changed = withDisk(withLarger(withoutDisk(saved, "logs"), "root", 4), "new", 2);

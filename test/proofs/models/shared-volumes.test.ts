@@ -8,17 +8,12 @@ import { exploreInstance, violationOf } from "./seeded-raft.ts";
 
 type Mistakes = Readonly<Record<string, readonly [from: string, to: string, law: string]>>;
 
-const blocks = "blocklist' = blocklist \\cup addresses";
+const readsBack = 'IsAt(p, "record") /\\ \\A q \\in process[p].former : IsFenced(q)';
 const former = "LET addresses == process[p].former";
-const mayAct = "IF c = Living THEN ~confirmed ELSE confirmed";
 
 const ofGuests: Mistakes = {
-  "only the lock is broken": [blocks, "blocklist' = blocklist", "OneWriter"],
-  "a process writes before its address is committed": [
-    'IsAt(p, "open") /\\ GoTo(p, "commit")',
-    'IsAt(p, "open") /\\ GoTo(p, "admit")',
-    "OneWriter",
-  ],
+  "only the lock is broken": [readsBack, 'IsAt(p, "fence")', "OneWriter"],
+  "a process writes before its address is committed": ['![p].at = "commit"', '![p].at = "admit"', "OneWriter"],
   "a process goes on although the log has refused its address": [
     "ELSE r.turn = p /\\ r.writers = {}",
     "ELSE TRUE",
@@ -30,12 +25,7 @@ const ofGuests: Mistakes = {
     "enforced' = enforced\n",
     "OneWriter",
   ],
-  "a late entry calls all writers fenced": ["@ \\ process[p].former]", "{}]", "OneWriter"],
-  "an entry of the blocklist lasts for the default hour": [
-    "expiring \\ addresses",
-    "expiring \\cup addresses",
-    "OneWriter",
-  ],
+  "a late entry calls all writers fenced": ["@ \\ process[p].former, !.open", "{}, !.open", "OneWriter"],
   "a killed process leaves the row without a fence": [
     'IsAt(p, "runs") /\\ GoTo(p, "over")',
     'IsAt(p, "runs") /\\ GoTo(p, "killed")',
@@ -48,6 +38,17 @@ const ofGuests: Mistakes = {
   ],
   "a stale daemon fences from the metadata": [former, "LET addresses == metadata.writers", "OwnerIsNotFenced"],
   "a stale daemon fences from a newer row": [former, "LET addresses == RowOf(p).writers", "OwnerIsNotFenced"],
+};
+
+const ofShortEntries: Mistakes = {
+  "an entry is not read back": [" /\\ ~IsShort(q) /\\ ", " /\\ ", "OneWriter"],
+  "a renewal that was killed after the removal counts as a fence": ["== q \\in blocklist /\\ ", "== ", "OneWriter"],
+  "a fence counts while a frozen daemon may still remove its entry": [" /\\ ~IsRenewed(q)", "", "OneWriter"],
+  "a lasting entry is renewed, too": [
+    'IsAt(p, "record")\n    /\\ \\E q \\in process[p].former : IsShort(q)',
+    'IsAt(p, "record")\n    /\\ \\E q \\in process[p].former : TRUE',
+    "OneWriter",
+  ],
 };
 
 const ofMigrations: Mistakes = {
@@ -83,8 +84,18 @@ const ofCopiers: Mistakes = {
 };
 
 const ofRestoredGuests: Mistakes = {
-  "an unconfirmed cluster acts": [mayAct, "c = Restored \\/ ~confirmed", "UnconfirmedPoolRests"],
-  "the writers in the metadata are not fenced": ["!.writers = metadata.writers", "!.writers = {}", "OneWriter"],
+  "an unconfirmed cluster acts": ["MayAct(c) /\\ HasPool(c) /\\ ~r.inherited", "TRUE", "UnconfirmedPoolRests"],
+  "the writers in the metadata are not fenced": ["[metadata EXCEPT !.writers = @ \\cup {p}]", "metadata", "OneWriter"],
+  "a former machine starts without reading the claim": [
+    " /\\ HasPool(c) /\\ ~r.inherited",
+    " /\\ ~r.inherited",
+    "OwnerIsNotFenced",
+  ],
+  "the claim is not read again after the note": [
+    'IsAt(p, "check") /\\ HasImage(process[p].cluster)',
+    'IsAt(p, "check")',
+    "OneWriter",
+  ],
   "a process writes before its address is in the metadata": [
     'IsAt(p, "commit") /\\ GoTo(p, "note")',
     'IsAt(p, "commit") /\\ GoTo(p, "admit")',
@@ -115,15 +126,49 @@ const ofRestoredCopiers: Mistakes = {
   ],
 };
 
+const ofTakeovers: Mistakes = {
+  "only a row in doubt is compared with the metadata": [") \\cup strangers,", "),", "OneWriter"],
+  "a process from before the other cluster's turn is admitted": [
+    "HasPool(c) /\\ c = ClusterOf(metadata.claim)",
+    "HasPool(c)",
+    "OneWriter",
+  ],
+};
+
+const ofTakenReplacements: Mistakes = {
+  "the row is believed after the other cluster has used the image": [
+    "THEN -1 ELSE OpenByMetadata",
+    "THEN -1 ELSE -1",
+    "NoMixtureStarts|FlushedWritesStay",
+  ],
+};
+
+const guests = { Kinds: '{"guest"}', Confirms: "0" };
+const copiers = { Kinds: '{"guest", "copier"}', Confirms: "0" };
+const withAdmin = { HasAdmin: "TRUE" };
+const besideFormer = { Confirms: "1", BothGoOn: "TRUE" };
+const takenBack = { Processes: "2", Confirms: "2", BothGoOn: "TRUE" };
+
 describe.each([
-  ["guests", ofGuests, '{"guest"}', "FALSE"],
-  ["live migrations", ofMigrations, '{"guest", "target"}', "FALSE"],
-  ["volumes at rest", ofCopiers, '{"guest", "copier"}', "FALSE"],
-  ["guests of a restored cluster", ofRestoredGuests, '{"guest"}', "TRUE"],
-  ["replacements in a restored cluster", ofRestoredCopiers, '{"guest", "copier"}', "TRUE"],
-])("%s", (_topic, mistakes, Kinds, MayConfirm) => {
+  ["guests", ofGuests, guests],
+  ["short entries of the blocklist", ofShortEntries, { ...guests, ...withAdmin }],
+  ["live migrations", ofMigrations, { ...guests, Kinds: '{"guest", "target"}' }],
+  ["volumes at rest", ofCopiers, copiers],
+  ["guests of a restored cluster", ofRestoredGuests, { ...guests, ...besideFormer }],
+  ["replacements in a restored cluster", ofRestoredCopiers, { ...copiers, Confirms: "1" }],
+  ["guests of a cluster that takes the pool back", ofTakeovers, { ...guests, ...takenBack }],
+  ["replacements in a cluster that takes the pool back", ofTakenReplacements, { ...copiers, ...takenBack }],
+])("%s", (_topic, mistakes, constants) => {
   test.each(Object.entries(mistakes))("%s", { timeout: 900_000 }, (_what, [from, to, law]) => {
-    const result = exploreInstance("MCSharedVolumes", { file: "SharedVolumes", from, to }, { Kinds, MayConfirm });
+    const result = exploreInstance("MCSharedVolumes", { file: "SharedVolumes", from, to }, constants);
     expect(violationOf(result)).toMatch(new RegExp(`^(${law})$`));
   });
+});
+
+test.each([
+  ["an admin breaks locks", { ...guests, ...withAdmin }],
+  ["the daemons of the former cluster go on", { ...guests, ...besideFormer }],
+  ["the first cluster takes the pool back", { ...takenBack, ...withAdmin }],
+])("without a mistake, nothing is violated if %s", { timeout: 900_000 }, (_what, constants) => {
+  expect(exploreInstance("MCSharedVolumes", undefined, constants)).toMatchObject({ complete: true });
 });

@@ -6,6 +6,8 @@ import type { SourceMistake } from "./planted-sources.ts";
 interface CephMistake extends SourceMistake {
   /** The first seed that shows it. */
   readonly seed: number;
+  /** It shows in the runs of `ceph-short-entry.ts`, and only rarely in the random ones. */
+  readonly needsShortEntry?: true;
 }
 
 const steps = "worker/vms/writers.ts";
@@ -16,15 +18,15 @@ const isUnconfirmed = "!isConfirmed(state, volume.pool)";
 export const cephMistakes: Readonly<Record<string, CephMistake>> = {
   "a new owner fences nobody": {
     file: steps,
-    right: "if (addresses.length > 0) {",
-    wrong: "if (false) {",
+    right: "yield* fence(worker, volume, addresses, [...fenced, ...strangers], isOver);",
+    wrong: '(yield* commit(worker, { kind: "writer-fence", image, node: worker.options.self, addresses })).index;',
     caughtBy: ["OneWriter"],
     seed: 1,
   },
   "a fence is traced, but not sent to Ceph": {
     file: steps,
-    right: 'yield* request(worker, { kind: "fence-writers", volume, addresses }, isOver);',
-    wrong: "",
+    right: 'yield* request(worker, { kind: "fence-writers", volume, addresses, others }, isOver);',
+    wrong: ";",
     caughtBy: ["has two writers"],
     seed: 13,
   },
@@ -33,7 +35,7 @@ export const cephMistakes: Readonly<Record<string, CephMistake>> = {
     right: "killed, false, isOver",
     wrong: "killed, true, isOver",
     caughtBy: ["has two writers"],
-    seed: 14,
+    seed: 85,
   },
   "a guest writes without an admission": {
     file: "worker/vms/vm-launch.ts",
@@ -61,7 +63,7 @@ export const cephMistakes: Readonly<Record<string, CephMistake>> = {
     right: "turn !== volume.turn ||",
     wrong: "",
     caughtBy: ["OneWriter"],
-    seed: 36,
+    seed: 113,
   },
   "a fence closes an open replacement": {
     file: decisions,
@@ -113,10 +115,25 @@ export const cephMistakes: Readonly<Record<string, CephMistake>> = {
     seed: 1,
   },
   "the writers in the metadata are not fenced": {
-    file: decisions,
-    right: ', ...found.map((address) => ({ address, node: "" }))',
-    wrong: "",
+    file: "shell/ceph/image-notes.ts",
+    right: 'return found.map(([, address = ""]) => address).sort();',
+    wrong: "return [];",
     caughtBy: ["has two writers"],
     seed: 19,
+  },
+  "a former machine does not read the claim": {
+    file: "shell/ceph/claims.ts",
+    right: "if (claim !== null && claim.epoch !== site.epoch) throw displaced(site);",
+    wrong: "",
+    caughtBy: ["in a pool that is not confirmed"],
+    seed: 1,
+  },
+  "an entry of the blocklist is not read back, as in 0.4.0": {
+    file: "shell/ceph/fence.ts",
+    right: "all.filter((address) => !isEnough(list, pool, notes, address))",
+    wrong: "[]",
+    caughtBy: ["has two writers"],
+    seed: 1,
+    needsShortEntry: true,
   },
 };

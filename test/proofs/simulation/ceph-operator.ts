@@ -5,6 +5,7 @@ import type { Name, VmSpec } from "../../../src/machine/model/records.ts";
 import type { SharedVolumeRecord } from "../../../src/machine/model/shared-volume-record.ts";
 import { sharedVolumeOf } from "../../../src/machine/state/shared-volumes.ts";
 import type { MachineState } from "../../../src/machine/state/state.ts";
+import { claimNote } from "../../../src/shell/ceph/pool-notes.ts";
 import { run, type Task, wait } from "../../../src/shell/task.ts";
 import type { NodeParts } from "../../../src/sim/node/node-parts.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
@@ -117,7 +118,10 @@ export class CephOperator extends BondOperator {
   }
 
   confirm(): void {
-    this.world.ceph.unconfirmed.clear();
+    const { ceph, nodes, scheduler } = this.world;
+    const epoch = Math.max(...[...nodes.values()].map(({ trace }) => trace.epoch));
+    ceph.unconfirmed.clear();
+    ceph.poolNotes.add(claimNote({ number: Math.floor(scheduler.nowMs), epoch }));
     this.give({ kind: "pool-confirm", name: pool });
   }
 
@@ -134,6 +138,14 @@ export class CephOperator extends BondOperator {
       node.host.isFrozen = false;
       node.resume();
     };
+  }
+
+  /** As `rbd lock rm`, it blocks the guest on this node for a time. */
+  breakLock({ host }: SimulatedNode, forMs: number): void {
+    const client = host.images.clientOf(uuid);
+    if (client === undefined) return;
+    this.world.ceph.doomed.add(client);
+    for (const address of client.addresses) this.world.ceph.block(address, forMs);
   }
 
   /** Begins a rollback of the stopped VM. */

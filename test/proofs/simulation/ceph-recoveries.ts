@@ -21,6 +21,19 @@ export function* restoreBeside(operator: CephOperator, lots: Chance, backup: Sto
   const thaws = formers.map((former) => operator.giveUp(former));
   yield awayMs;
   yield* takeOver(operator, thaws);
+  yield* bootAgain(operator, formers);
+}
+
+/** The former machines form their cluster again, which has the VM, too. It must change nothing in Ceph. */
+function* bootAgain(operator: CephOperator, formers: readonly SimulatedNode[]): Steps {
+  for (const node of formers) {
+    operator.world.ceph.unconfirmed.add(node.member.name);
+    node.host.losePower();
+    node.state = "down";
+    node.start();
+  }
+  yield awayMs;
+  for (const node of formers) operator.giveUp(node);
 }
 
 /** The cluster is recovered from one member, which may have the guest. */

@@ -23,6 +23,10 @@ function cutOffFromCeph({ world }: CephOperator, { member }: SimulatedNode): () 
 
 const faults: Readonly<Record<string, Fault>> = {
   machineFreezes: (operator, node) => operator.freeze(node),
+  machineFreezesAndAdminBreaksLock(operator, node) {
+    operator.breakLock(node, operator.world.ceph.chance.pick([2_000, 6_000, 10_000]));
+    return operator.freeze(node);
+  },
   daemonFreezes(_operator, node) {
     node.pause();
     return () => node.resume();
@@ -116,9 +120,12 @@ function* episode(operator: CephOperator, lots: Chance, counts: CephCounts, wish
   yield* operator.untilWriting(lots.pick([100, 600, 5_000, 5_000]));
 }
 
+/** Of ten seconds each. An interrupted renewal of an entry of the blocklist costs a minute. */
+const mostTries = 10;
+
 /** When all faults have ended, the guest writes again, and only its process is left as a writer. */
 function* requireProgress(operator: CephOperator): Steps {
-  for (let tries = 0; tries < 4; tries++) {
+  for (let tries = 0; tries < mostTries; tries++) {
     operator.give({ kind: "vm-start", name });
     if (!(yield* operator.untilWriting(10_000))) continue;
     if (yield* operator.until(() => operator.hasOneWriter, 10_000)) return;
@@ -132,7 +139,7 @@ function* requireDeletion(operator: CephOperator, image: string): Steps {
   const { world } = operator;
   const row = () => operator.machine?.sharedVolumes.get(image);
   const isGone = (): boolean => operator.machine !== undefined && row() === undefined && !world.ceph.images.has(image);
-  for (let tries = 0; tries < 4; tries++) {
+  for (let tries = 0; tries < mostTries; tries++) {
     operator.give({ kind: "vm-delete", name });
     if (yield* operator.until(isGone, 10_000)) return;
   }
@@ -202,6 +209,7 @@ export function cephBySeed(seed: number, untilMs = 40_000): { result: Simulation
     const ending = (["deletion", "restore", "recovery"] as const)[seed % 3]!;
     const plan = { isLocal: seed % 4 === 0, ending, endMs: parts.world.scheduler.nowMs + untilMs };
     operator = new CephOperator(parts);
+    parts.world.ceph.mayUnblock = seed % 2 === 0;
     function* steps(): Steps {
       yield* life(operator, plan, counts);
       isOver = true;

@@ -5,6 +5,7 @@ import { lawTable } from "../../../src/verify/law-table.ts";
 import { filesOf, lawBrokenBy } from "../verify/changed-run.ts";
 import { cephMistakes } from "./ceph-mistakes.ts";
 import { cephBySeed } from "./ceph-runs.ts";
+import { shortEntryBySeed } from "./ceph-short-entry.ts";
 import { bundled } from "./planted-sources.ts";
 import { expectValidResult } from "./valid-result.ts";
 
@@ -19,16 +20,25 @@ test("runs with failovers, recoveries and deletions are valid", { timeout }, asy
   expect(runs.some(({ counts }) => counts.failovers > 0)).toBe(true);
 });
 
+test.each([
+  ["waits for its end", 1],
+  ["renews it, if its key may", 2],
+])("after an admin's short entry of the blocklist, the next owner %s", { timeout }, async (_what, seed) => {
+  await expectValidResult(shortEntryBySeed(seed).result);
+});
+
 test.each(Object.entries(cephMistakes))("%s", { timeout }, async (title, mistake) => {
-  const planted = await bundled<{ cephBySeed: typeof cephBySeed }>("test/proofs/simulation/ceph-runs.ts", mistake);
+  const [file, right] =
+    mistake.needsShortEntry === true ? ["ceph-short-entry", shortEntryBySeed] : ["ceph-runs", cephBySeed];
+  const planted = await bundled<Record<string, typeof right>>(`test/proofs/simulation/${file}.ts`, mistake);
   const showsInTrace = mistake.caughtBy.some((check) => lawTable.has(check));
   const expected = new RegExp(mistake.caughtBy.join("|"));
   for (let seed = mistake.seed; seed < mistake.seed + mostSeeds; seed++) {
-    const { result } = planted.cephBySeed(seed, shortMs);
+    const { result } = planted[right.name]!(seed, shortMs);
     if (!expected.test(showsInTrace ? await lawBrokenBy(filesOf(result)) : result.problems.join())) continue;
     if (seed > mistake.seed) console.log(`"${title}" shows first with seed ${seed}`);
     // The same run is valid without the mistake.
-    return await expectValidResult(cephBySeed(seed, shortMs).result);
+    return await expectValidResult(right(seed, shortMs).result);
   }
   expect.fail("no seed shows the mistake");
 });

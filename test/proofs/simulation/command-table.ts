@@ -151,7 +151,7 @@ export const commands: Readonly<Record<string, Variants | string>> = {
   ...row(byCluster, "shared-draft", "shared-use", "shared-leave", "shared-replace", "shared-replaced", "shared-drop"),
   ...row(byCluster, "shared-deleted", "writer-fence", "writer-admit", "writer-end", "writer-found"),
   ...row("it changes no VM, and is refused if one needs the pool", "pool-set", "pool-remove", "pool-confirm"),
-  ...row(byCluster, "shutdown-step", "boot-report"),
+  ...row(byCluster, "shared-layout", "shutdown-step", "boot-report"),
   ...row("it changes no VM; the leader follows it with vm-stop or vm-start", "cluster-shutdown", "cluster-startup"),
   ...row("it changes no VM; the drains that follow are those of worker-admin", "maintenance-begin", "maintenance-stop"),
   ...row(notAboutVms, "kv-put", "kv-put-if-absent", "kv-cas", "kv-delete", "kv-batch", "voters-set"),

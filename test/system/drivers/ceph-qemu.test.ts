@@ -126,7 +126,8 @@ describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("QEMU on Ceph",
     const vm = await Vm.start(pc, journalDisk());
     const addresses = await vm.run();
     if (!isWatched) vm.handle.close();
-    await vm.image.fence(addresses);
+    for (const address of addresses) await vm.image.block(address, 3_600);
+    await vm.image.breakLocks(addresses);
     await eventually(() => eventsIn(vm.dir.path).includes("BLOCK_IO_ERROR"), waitMs, "Ceph refuses a write");
     if (!isWatched) await vm.adopt();
     const resumed = vm.handle.resume(waitMs).catch(() => undefined);

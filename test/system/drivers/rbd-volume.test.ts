@@ -4,43 +4,59 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 
 import { unfencedWriters } from "../../../src/machine/model/shared-volume-record.ts";
+import { promiseOf } from "../../../src/node/host/task-promise.ts";
+import { imageSteps } from "../../../src/node/worker/image-steps.ts";
+import type { ImageSite } from "../../../src/shell/ceph/ceph-port.ts";
+import { releaseWriters } from "../../../src/shell/ceph/fence.ts";
 import type { ImageRecord, ImageTurn } from "../../../src/vm/ceph/image-record.ts";
 import { RbdImage } from "../../../src/vm/ceph/rbd-image.ts";
 import { RbdVolume } from "../../../src/vm/ceph/rbd-volume.ts";
 import type { VolumeStore } from "../../../src/vm/volume-store.ts";
 import { newFileVolume, volumeContract } from "../../conformance/vm/volume-contract.ts";
-import { mebibyte, sized } from "../../conformance/vm/volume-steps.ts";
+import {
+  contentOf,
+  marksOf,
+  mebibyte,
+  sized,
+  takeSnapshot,
+  withDisk,
+  withLarger,
+} from "../../conformance/vm/volume-steps.ts";
 import { createDb, db, SharedCluster } from "../../unit/machine/decisions/shared-cluster.ts";
+import { siteAt } from "../../unit/shell/ceph/ceph-bench.ts";
 import { missingForCeph, TestCeph } from "../ceph.ts";
 
 const node = "n1";
 let ceph: TestCeph;
 
 /** Takes the steps of the worker, in a cluster of its own. */
-class LoggedImage implements ImageRecord {
+class LoggedImage {
   readonly store: VolumeStore;
   readonly #cluster = new SharedCluster();
   readonly #name: string;
-  readonly #image: RbdImage;
+  readonly image: RbdImage;
+  readonly #site: ImageSite;
 
   constructor() {
     this.#cluster.log.accept(createDb({ start: false }));
     this.#name = this.#cluster.draft();
     const namespace = `blixard-${crypto.randomUUID()}`;
-    this.#image = new RbdImage(ceph.runner(), { namespace, image: this.#name }, "cluster");
+    this.image = new RbdImage(ceph.runner(), { namespace, image: this.#name }, "cluster");
     const place = { directory: join(ceph.directory, "servers") };
-    this.store = new RbdVolume({ path: join(ceph.directory, namespace) }, this.#image, this, place);
+    this.#site = siteAt(this.image, this.#cluster.log.state, this.#name);
+    const record: ImageRecord = {
+      ...imageSteps(this.#site),
+      row: () => this.row(),
+      stamp: () => String(this.row().admittedIndex),
+      requireRight() {},
+      begin: () => this.begin(),
+    };
+    this.store = new RbdVolume({ path: join(ceph.directory, namespace) }, this.image, record, place);
   }
 
   row() {
     return this.#cluster.row(this.#name)!;
   }
-
-  stamp(): string {
-    return String(this.row().admittedIndex);
-  }
-
-  requireRight(): void {}
 
   async begin(): Promise<ImageTurn> {
     const { log } = this.#cluster;
@@ -50,7 +66,7 @@ class LoggedImage implements ImageRecord {
     return {
       admit: async (addresses) => void log.accept({ kind: "writer-admit", ...about, addresses, turn }),
       release: async (addresses, isOrderly) => {
-        await this.#image.release(addresses, isOrderly);
+        await promiseOf(releaseWriters(this.#site, addresses, isOrderly));
         log.accept({ kind: "writer-end", ...about, addresses });
       },
       commit: async (step) => void log.accept({ ...step, ...about, turn }),
@@ -85,6 +101,22 @@ describe.skipIf(missingForCeph() !== null)("a volume in Ceph", () => {
     forDraft: newStore,
     use: async (store) => images.get(store)!.use(),
     remove: (store) => images.get(store)!.remove(),
+  });
+
+  test("an image is not changed for disks that it does not have", async () => {
+    const store = await newStore();
+    const { image } = images.get(store)!;
+    const first = withDisk(sized(4), "data", 4);
+    await store.fit(first);
+    await store.write(0, contentOf(8, { 0: "root", 4: "data" }));
+    images.get(store)!.use();
+    await ceph.admin("rbd", "resize", "--no-progress", "--size", "16M", image.spec);
+    await expect(store.fit(first)).rejects.toThrow(/has 16 MiB, which does not fit/);
+    // With this size, the image looks as if the disk had been copied.
+    const later = withLarger(first, "root", 8);
+    await expect(store.fit(later)).rejects.toThrow(/root has its data only at its former place/);
+    await expect(takeSnapshot(store, "one", first)).rejects.toThrow(/has other disks/);
+    expect(await marksOf(store)).toEqual({ 0: "root", 4: "data" });
   });
 
   test("other work of the daemon goes on while the holes of a large disk move into Ceph and back", async () => {

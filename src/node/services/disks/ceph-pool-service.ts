@@ -8,14 +8,23 @@ import { UserError } from "../../../base/errors.ts";
 import { isExpired } from "../../../machine/decisions/lease.ts";
 import type { Command } from "../../../machine/model/commands.ts";
 import type { Name, NodeId, WorkerRecord } from "../../../machine/model/records.ts";
-import { listWorkers } from "../../../machine/state/query.ts";
+import { listWorkers, workerName } from "../../../machine/state/query.ts";
 import { listSharedVolumes, reachesPool } from "../../../machine/state/shared-volumes.ts";
+import { claimPool } from "../../../shell/ceph/claims.ts";
 import type { AddPoolRequest, CephSource, PoolResponse } from "../../../transport/messages.generated.ts";
 import type { TryCephRequest, TryCephResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import type { CephAccess } from "../../../vm/ceph/ceph-files.ts";
-import { accessProblem, type DialNode, examineCeph, monotonicClock } from "../../host/concrete.ts";
+import {
+  accessProblem,
+  type DialNode,
+  examineCeph,
+  monotonicClock,
+  rbdVolumes,
+  wallClock,
+} from "../../host/concrete.ts";
+import { promiseOf } from "../../host/task-promise.ts";
 import { clientEnvelope } from "../../requests/client-envelope.ts";
 import type { PoolDuty } from "../../worker/pool-duty.ts";
 import { type ServiceParts, timeoutOf } from "../service-parts.ts";
@@ -32,6 +41,7 @@ const trialMs = 25_000;
 /** The answer waits so long for the reports of the workers, so that the next command can place a VM. */
 const reportsMs = 15_000;
 const pollMs = 100;
+const mostClaimants = 3;
 
 interface Trial {
   readonly worker: WorkerRecord;
@@ -51,7 +61,7 @@ export async function addCephPool(
   const endMs = monotonicClock() + timeoutOf(context);
   const leftMs = (): number => Math.max(1, endMs - monotonicClock());
   const { cephPool, user, key, config } = checkedAccess(name, asked.ceph);
-  const request = { name, ceph: asked.ceph, examines: false };
+  const request = { name, ceph: asked.ceph, examines: false, claims: false };
   const trials = await Promise.all(
     listWorkers(parts.replica.machine).map(async ({ worker }) => {
       const { problem = "" } = await tryAt(parts, worker.node, request, Math.min(trialMs, leftMs()));
@@ -85,9 +95,40 @@ export async function changeCephPool(
   const endMs = monotonicClock() + timeoutOf(context);
   if (command.kind === "pool-remove" && command.leavesImages !== true)
     await waitUntil(() => !awaitsDeletions(parts, command.name), timeoutOf(context) / 2);
+  if (command.kind === "pool-confirm" && before !== null) await claimAnywhere(parts, command.name, endMs);
   await submit(parts, command, context, Math.max(1, endMs - monotonicClock()));
   const { machine } = parts.replica;
   return { index: machine.lastIndex, pool: sharedPoolView(machine, command.name) ?? before };
+}
+
+/** Only Ceph can tell which of two clusters has confirmed last. The claim precedes the entry that lets workers act. */
+async function claimAnywhere(parts: CephParts, name: Name, endMs: number): Promise<void> {
+  const { machine } = parts.replica;
+  const others = [...machine.workers.keys()].filter((node) => node !== parts.self.id && !isExpired(machine, node));
+  const reaching = others.filter((node) => reachesPool(machine, node, name));
+  const { self } = parts;
+  const nodes = reachesPool(machine, self.id, name) ? [self.id, ...reaching] : [...reaching, self.id];
+  const problems: string[] = [];
+  for (const node of nodes.slice(0, mostClaimants)) {
+    const timeoutMs = Math.max(1, Math.min(trialMs, endMs - monotonicClock()));
+    const { problem = "" } = await tryAt(parts, node, { name, ceph: null, examines: false, claims: true }, timeoutMs);
+    if (problem === "") return;
+    problems.push(`on ${node === self.id ? self.name : workerName(machine, node)}, it ${problem}`);
+  }
+  throw new UserError("POOL_UNAVAILABLE", `pool ${name} must be confirmed in Ceph, too: ${problems.join("; ")}`, {
+    next: "Run the command again when a worker reaches Ceph, and Ceph has room.",
+  });
+}
+
+async function claimHere(parts: CephParts, name: string): Promise<Init<TryCephResponse>> {
+  const pool = rbdVolumes.pool(parts.poolDuty.cephPools.runner(name), parts.clusterId());
+  try {
+    await promiseOf(claimPool(pool, parts.epoch(), wallClock()));
+    return {};
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error;
+    return { problem: `cannot be written: ${error.message}` };
+  }
 }
 
 /** Returns whether the pool has only images that a worker is deleting. That takes longer than `vm delete --wait`. */
@@ -104,6 +145,7 @@ async function waitUntil(holds: () => boolean, longestMs: number): Promise<void>
 
 /** Tries the settings on this worker. */
 export function tryCeph(parts: CephParts, asked: TryCephRequest): Promise<Init<TryCephResponse>> {
+  if (asked.claims) return claimHere(parts, asked.name);
   return parts.poolDuty.cephPools.withTrial(checkedAccess(asked.name, asked.ceph), async (ceph) => {
     if (!asked.examines) return { problem: (await accessProblem(ceph)) ?? "" };
     // A cluster that may be a trial beside the living one changes nothing in Ceph.

@@ -1,6 +1,7 @@
 /** The steps of a worker for volumes in Ceph (row D7). */
 
 import { describe, expect, test } from "vitest";
+import type { ImageSurvey } from "../../../../src/machine/model/shared-volume-record.ts";
 import type { FoundVm, WriterAsk } from "../../../../src/worker/vms/event.ts";
 import { big, createDb, db, SharedCluster, uuid } from "../../machine/decisions/shared-cluster.ts";
 import { create } from "../../machine/machine-log.ts";
@@ -10,13 +11,15 @@ const down = "pool big does not answer";
 
 class SharedScenario extends Scenario {
   readonly cluster: SharedCluster;
+  lastLines: readonly string[] = [];
   #lastAsk = 0;
 
-  constructor(self = "n1") {
-    super(self, 7);
+  constructor(self = "n1", level = 7) {
+    super(self, level);
     this.cluster = new SharedCluster(this.log);
     this.results.set("find-writers", ["own:0/1"]);
     this.results.set("confirm-end", []);
+    this.results.set("read-notes", { addresses: [] });
     this.results.set("fetch-memory", { stillMs: 1, bytes: 1 });
   }
 
@@ -65,8 +68,10 @@ describe("a start", () => {
       "submit shared-draft",
       "trace MakeImage",
       "make-volume",
+      "read-notes",
       "submit writer-fence",
       "submit shared-use",
+      "read-notes",
       "submit writer-fence",
       "trace OpenImage",
       "trace LaunchVm 1",
@@ -87,7 +92,7 @@ describe("a start", () => {
       scenario.fail("fence-writers", down, "POOL_UNAVAILABLE");
       expect(scenario.worker.poolWaits.get(uuid)).toBe(down);
       expect(scenario.pass(499)).toEqual([]);
-      expect(requests(scenario.pass(10_000))).toEqual(["await-pool", "fence-writers"]);
+      expect(requests(scenario.pass(10_000))).toEqual(["await-pool", "read-notes", "fence-writers"]);
     }
     expect(scenario.submitted).toEqual([]);
     const lines = scenario.succeed("fence-writers");
@@ -104,16 +109,19 @@ describe("a start", () => {
     expect(scenario.ask({ kind: "vm-stop", name: db, force: false })).toContain("submit vm-report stopped");
   });
 
-  test.each(["await-pool", "check-volume", "launch", "let-write"] as const)("does not fail with %s", (kind) => {
-    const scenario = new SharedScenario().withVolume();
-    scenario.held.add(kind);
-    scenario.start();
-    expect(scenario.fail(kind, down, "POOL_UNAVAILABLE")).not.toContain("resume");
-    expect(scenario.worker.poolWaits.get(uuid)).toBe(down);
-    scenario.held.clear();
-    scenario.pass(500);
-    expect(scenario.cluster.vm).toMatchObject({ observed: "running", failure: null });
-  });
+  test.each(["await-pool", "read-notes", "check-volume", "launch", "let-write"] as const)(
+    "does not fail with %s",
+    (kind) => {
+      const scenario = new SharedScenario().withVolume();
+      scenario.held.add(kind);
+      scenario.start();
+      expect(scenario.fail(kind, down, "POOL_UNAVAILABLE")).not.toContain("resume");
+      expect(scenario.worker.poolWaits.get(uuid)).toBe(down);
+      scenario.held.clear();
+      scenario.pass(500);
+      expect(scenario.cluster.vm).toMatchObject({ observed: "running", failure: null });
+    },
+  );
 
   test("fails for a cause that is not Ceph, and drops the image that it has begun", () => {
     const scenario = new SharedScenario();
@@ -273,7 +281,8 @@ describe("the target of a live migration", () => {
   test("is admitted before the memory comes, and fences the source only if that is lost", () => {
     const scenario = new SharedScenario("n2").withGuestOnN1();
     const lines = requests(scenario.ask({ kind: "vm-carry", name: db, to: "n2", disk: true }));
-    expect(lines.slice(0, 8)).toEqual([
+    expect(lines.slice(0, 9)).toEqual([
+      "read-notes",
       "submit writer-fence",
       "launch",
       ...requests(admission),
@@ -299,7 +308,7 @@ describe("the target of a live migration", () => {
 
 describe("an image", () => {
   test.each([
-    ["n2", [...fence, "trace DeleteImage", "delete-image", "submit shared-deleted"]],
+    ["n2", ["read-notes", ...fence, "trace DeleteImage", "delete-image", "submit shared-deleted"]],
     ["n3", []],
   ])("of a lost worker is fenced and deleted by the first other one: %s", (self, lines) => {
     const scenario = new SharedScenario(self).withGuestOnN1();
@@ -358,6 +367,71 @@ describe("after a recovery", () => {
       expect.objectContaining({ event: "WritersFenced", addresses: ["other:0/9"] }),
     );
     expect(scenario.cluster.vm.observed).toBe("running");
+  });
+});
+
+describe("what Ceph says before a turn", () => {
+  const layout = { diskMib: 70, disks: [{ name: "root", port: 0, offsetMib: 0, diskMib: 70 }] };
+
+  function startedWith(survey: Partial<ImageSurvey>, level = 8): SharedScenario {
+    const scenario = new SharedScenario("n1", level).withVolume();
+    scenario.held.add("read-notes");
+    scenario.start();
+    const { changedIndex } = scenario.cluster.vm;
+    scenario.held.clear();
+    const disks = survey.disks && { disks: { ...survey.disks, changedIndex } };
+    scenario.lastLines = scenario.succeed("read-notes", { addresses: [], ...survey, ...disks });
+    return scenario;
+  }
+
+  test("other disks become those of the VM before a process starts", () => {
+    const scenario = startedWith({ disks: { layout, changedIndex: 0 } });
+    expect(scenario.lastLines).not.toContain("launch");
+    expect(scenario.pass(500)).toContain("launch");
+    expect(scenario.cluster.vm).toMatchObject({ observed: "running", spec: layout });
+  });
+
+  test("below level 8, the VM waits for these disks", () => {
+    const scenario = startedWith({ disks: { layout, changedIndex: 0 } }, 7);
+    expect(scenario.submitted).toEqual([]);
+    expect(scenario.worker.poolWaits.get(uuid)).toContain("blixard cluster upgrade");
+  });
+
+  test("the writers of another cluster are fenced, and its replacement is opened, before the claim is noted", () => {
+    const claimNote = { key: "claim.1.1", value: "0" };
+    const { lastLines } = startedWith({ strangers: ["b:0/1"], isRowOutdated: true, replacing: "before-1", claimNote });
+    expect(lastLines.slice(0, 4)).toEqual([
+      "fence-writers",
+      "submit writer-fence",
+      "submit shared-replace",
+      "note-claim",
+    ]);
+    expect(lastLines).not.toContain("launch");
+  });
+
+  test("a replacement that another cluster has undone is not undone again", () => {
+    const scenario = new SharedScenario().withVolume();
+    const { image, turn } = scenario.cluster.volume;
+    scenario.log.accept({ kind: "shared-replace", image, node: "n1", turn, snapshot: "before-1" });
+    scenario.results.set("read-notes", { addresses: [], isRowOutdated: true });
+    scenario.askForTool({ kind: "begin", image });
+    expect(scenario.cluster.volume.replacing).toBeUndefined();
+  });
+
+  test("the entry of a writer that was fenced earlier is read back again", () => {
+    const scenario = new SharedScenario("n2").withGuestOnN1();
+    scenario.cluster.failOver();
+    scenario.cluster.fence("n2", ["n1:0/1"]);
+    scenario.held.add("fence-writers");
+    expect(requests(scenario.changed())).toEqual(["await-pool", "read-notes", "fence-writers"]);
+  });
+
+  test("a process whose cluster has lost the pool since is ended, and the VM says why", () => {
+    const scenario = new SharedScenario().withVolume();
+    scenario.held.add("let-write");
+    scenario.start();
+    expect(scenario.fail("let-write", "another cluster", "CONFLICT")).toContain("stop by force");
+    expect(scenario.worker.poolWaits.get(uuid)).toBe("another cluster");
   });
 });
 

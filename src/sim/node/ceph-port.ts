@@ -1,0 +1,39 @@
+/** The simulated Ceph, as `shell/ceph` asks it. */
+
+import { UserError } from "../../base/errors.ts";
+import type { ImagePort } from "../../shell/ceph/ceph-port.ts";
+import type { Pending } from "../../shell/ports.ts";
+import type { Ceph, Image } from "../world/ceph.ts";
+
+/** Takes requests to Ceph. An effect may throw a `UserError`. */
+export interface CephWay {
+  ask<Value>(effect: () => Value): Pending<Value>;
+  /** `what` is for the problem if the sender must change nothing. Without `mayBeLate`, a timeout ends the request. */
+  change<Value>(what: string, effect: () => Value, mayBeLate?: boolean): Pending<Value>;
+}
+
+export function imagePort(ceph: Ceph, name: string, way: CephWay): ImagePort {
+  const found = (): Image | undefined => ceph.images.get(name);
+  const existing = (): Image => {
+    const image = found();
+    if (image === undefined) throw new UserError("POOL_UNAVAILABLE", `Ceph has no image ${name}`);
+    return image;
+  };
+  return {
+    spec: name,
+    pool: {
+      list: () => way.ask(() => [...ceph.poolNotes].sort()),
+      add: (note) => way.change("notes something", () => void ceph.poolNotes.add(note)),
+      remove: (note) => way.change("forgets a note", () => void ceph.poolNotes.delete(note)),
+    },
+    ownNotes: () => way.ask(() => (found() === undefined ? null : new Map(existing().notes))),
+    note: (key, value) => way.change(`notes ${key}`, () => void existing().notes.set(key, value)),
+    forget: (key) => way.change(`forgets ${key}`, () => void found()?.notes.delete(key)),
+    size: () => way.ask(() => existing().bytes),
+    clients: () => way.ask(() => ceph.watchersOf(name)),
+    blocklist: () => way.ask(() => ceph.blocklist()),
+    block: (address, seconds) => way.change("blocks a writer", () => ceph.block(address, seconds * 1_000)),
+    unblock: (address) => way.change("unblocks a writer", () => ceph.mayUnblock && ceph.unblock(address), false),
+    breakLocks: () => way.change("breaks locks", () => undefined),
+  };
+}
