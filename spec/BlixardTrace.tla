@@ -331,6 +331,13 @@ HasSeenEnd(i, e) ==
         /\ IF vm.move.live THEN Still(i, e.uuid, e.since, "got", vm.generation) \in standing \/ Resumed(i)
            ELSE vm.desired = "stopped" /\ IsOver(vm)
 
+(* A guest that arrives with its memory continues the run of its stamps.   *)
+HeedsStamps(i, e) ==
+    CASE "runs" \in DOMAIN e   -> StartHeedsStamp(i, e.uuid, e.runs)
+      [] "found" \in DOMAIN e  -> ResyncHeedsStamp(i, e.uuid, e.to, e.found)
+      [] e.event = "OpenDisk" -> IsStamped(i, e.uuid) => StandingAt(i, e.uuid) # {} \/ HasProcess(i, e.uuid)
+      [] OTHER                -> TRUE
+
 DiskAction(i, e) ==
     /\ NameAsTold(i, e)
     /\ CASE e.event = "MakeDisk"    -> MakeDisk(i, e.uuid, e.since)
@@ -340,6 +347,7 @@ DiskAction(i, e) ==
          [] e.event = "UnlinkCopy"  -> UnlinkCopy(i, e.uuid)
          [] e.event = "ReplaceDisk" -> ReplaceDisk(i, e.uuid, e.since)
          [] e.event = "DeleteDisk"  -> DeleteDisk(i, e.vm, e.uuid)
+    /\ HeedsStamps(i, e)
 
 -----------------------------------------------------------------------------
 (* Reads.                                                                  *)

@@ -45,6 +45,18 @@ HasAllData(disk, w) ==
 (* The copy at v is known to have been in sync as late as that at w.       *)
 IsAsNew(disk, v, w) == SyncedAt(disk, w) # 0 /\ SyncedAt(disk, v) >= SyncedAt(disk, w)
 
+(* From level 8 on, `stamps` has the stamp that each worker's file has     *)
+(* reached: a `run`, and a `tick` in it.  If the disk has left that run,   *)
+(* the tick is its `last`, and the file differs from it by at most one.    *)
+(* Run 0: nothing is recorded, or a file has no stamp of this VM.          *)
+Stamps(disk) == IF "stamps" \in DOMAIN disk THEN {disk.stamps[n] : n \in 1..Len(disk.stamps)} ELSE {}
+StampAt(disk, w) ==
+    IF \E x \in Stamps(disk) : x.node = w THEN CHOOSE x \in Stamps(disk) : x.node = w
+    ELSE [node |-> w, run |-> 0, tick |-> 0, last |-> FALSE]
+
+WentBack(found, x) == found.run < x.run \/ (found.run = x.run /\ found.tick + (IF x.last THEN 1 ELSE 0) < x.tick)
+WentOn(found, x)   == x.last /\ found.run = x.run /\ found.tick > x.tick + 1
+
 (* Keys of `filled`.  Worker w has a complete copy for the present move.   *)
 (* The plain key would not do: the owner may fill the same file after an   *)
 (* abort, and no message orders the two lines.                             *)
@@ -160,6 +172,24 @@ Exclude(s) ==
         /\ s.node = s.before.home
         /\ OnlyCopies(s, Others(s.before, {c.node}) \cup {Copy(c.node, IF c.state = "empty" THEN "empty" ELSE "behind", s.index)})
 
+(* A file does not match its stamp.  Either of the two workers may say so. *)
+Distrust(s) ==
+    \E c \in SecondOf(s.before) :
+        /\ c.state = "in-sync" /\ s.node \in {s.before.home, c.node}
+        /\ OnlyCopies(s, Others(s.before, {c.node}) \cup {Copy(c.node, "behind", s.index)})
+
+OnlyStamps(s) == SameHome(s) /\ SameMove(s) /\ SameCopies(s)
+
+(* No stamp goes back, and only a worker without a file loses its stamp.   *)
+KeepsStamps(s) ==
+    \/ s.before.state = "none" \/ s.after.state = "none"
+    \/ Stamps(s.after) = Stamps(s.before)
+    \/ /\ s.op \in {"volume-stamp", "volume-exclude", "volume-in-sync", "volume-dropped"}
+       /\ \A x \in Stamps(s.before) :
+             \/ StampAt(s.after, x.node).run >= x.run
+             \/ x.node \notin {s.after.home, s.after.target} /\ CopyAt(s.after, x.node).state = "none"
+             \/ s.op = "volume-dropped" /\ x.node = s.node
+
 (* The home is about to replace the disk, as a rollback does.  No move has *)
 (* begun, and no copy stays in sync: either would bring the former content *)
 (* back.  Without a second copy, the record stays as it is.                *)
@@ -192,12 +222,15 @@ LeaveCeph(s) == s.before.state = "none" /\ s.after.home = s.node /\ s.after.stat
 
 IsDiskChange(s) ==
     /\ IsDisk(s.before) /\ IsDisk(s.after) /\ (s.before # s.after \/ s.op = "volume-replace")
+    /\ KeepsStamps(s)
     /\ CASE s.op = "volume-made"    -> Made(s)
          [] s.op = "volume-copied"  -> Arrive(s)
          [] s.op = "volume-give-up" -> GiveUp(s)
          [] s.op = "volume-place"   -> s.node = s.before.home /\ SameHome(s) /\ SameMove(s) /\ Place(s)
          [] s.op = "volume-in-sync" -> Include(s)
-         [] s.op = "volume-exclude" -> Exclude(s)
+         [] s.op = "volume-exclude" -> IF SecondOf(s.before) = {} THEN OnlyStamps(s) ELSE Exclude(s)
+         [] s.op = "volume-damage"  -> Distrust(s)
+         [] s.op = "volume-stamp"   -> OnlyStamps(s)
          [] s.op = "volume-replace" -> Replace(s)
          [] s.op = "volume-found"   -> Found(s)
          [] s.op = "volume-forget"  -> ForgetCopy(s)
@@ -232,7 +265,7 @@ KeepsCopyOrder(s) ==
 
 VolumeOps == {"volume-made", "volume-copied", "volume-give-up", "volume-place", "volume-in-sync", "volume-exclude",
               "volume-found", "volume-forget", "volume-dropped", "volume-add", "volume-replace",
-              "shared-use", "shared-leave"}
+              "volume-damage", "volume-stamp", "shared-use", "shared-leave"}
 
 (* Lines do not list the commands about disks alone.                       *)
 FitsEntry(s, entry) ==
@@ -360,6 +393,24 @@ MaySync(i, uuid, w, since) ==
 SyncCopy(i, uuid, w, since) ==
     /\ Knows(i, uuid) => MaySync(i, uuid, w, since)
     /\ SetFilled(Put(Without(filled, KillKey(uuid, i)), <<uuid, w>>, since))
+
+(* A resync has `found` this stamp on the copy at w.  Only the recorded    *)
+(* file may get just the latest changes, and a newer one must be kept.     *)
+ResyncHeedsStamp(i, uuid, w, found) ==
+    Knows(i, uuid) =>
+        LET x == StampAt(View(i, uuid), w)
+        IN  /\ WentBack(found, x) \/ WentOn(found, x) => found.whole
+            /\ WentOn(found, x) \/ (found.run = 0 /\ x.run # 0) => found.kept
+
+IsStamped(i, uuid) == Knows(i, uuid) /\ StampAt(View(i, uuid), i).run # 0
+
+(* A start has `found` the recorded run, and the log has the `next` one.   *)
+StartHeedsStamp(i, uuid, runs) ==
+    /\ runs.found <= runs.next
+    /\ Knows(i, uuid) /\ View(i, uuid).home = i =>
+          /\ StampAt(View(i, uuid), i).run >= runs.next
+          /\ \A n \in 1..Len(disks[uuid].changes) :
+                LET had == StampAt(disks[uuid].changes[n].before, i).run IN had < runs.next => had <= runs.found
 
 (* No copy is in sync, and no report that one is can be accepted any more. *)
 MayWriteAlone(i, uuid) ==

@@ -400,7 +400,7 @@ type OtherCommand =
   | Extract<Command, { kind: "lease-off" | "survivor-report" }>;
 
 function decideOther(state: MachineState, command: OtherCommand, moment: Moment): Decision {
-  if (isFormerCommand(command)) return decideFormer(state, command, moment.index);
+  if (isFormerCommand(command)) return decideFormer(state, command, moment);
   switch (command.kind) {
     case "volume-damage":
     case "volume-acknowledge":

@@ -58,6 +58,7 @@ import {
 } from "./decisions/vm-spec.ts";
 import { backupShapes } from "./model/schedule-record.ts";
 import { damageShapes } from "./model/damage-record.ts";
+import { isStampReport } from "./model/stamp-record.ts";
 import { formerShapes } from "./model/former-record.ts";
 import { notifyShapes } from "./model/incident-record.ts";
 import { projectShapes } from "./model/project-record.ts";
@@ -308,8 +309,9 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ["volume-delete", shape({ kind: isKind, name: isName, disk: isDiskName })],
   ["volume-found", shape({ kind: isKind, name: isName, uuid: isIdentifier, node: isIdentifier })],
   ["volume-place", shape({ ...ownerFields, since: isCount(0) })],
-  ["volume-in-sync", shape({ ...ownerFields, since: isCount(1) })],
-  ["volume-exclude", shape({ ...ownerFields, reason: isMessage })],
+  ["volume-in-sync", shape({ ...ownerFields, since: isCount(1) }, { stamps: isStampReport })],
+  ["volume-exclude", shape({ ...ownerFields, reason: isMessage }, { stamps: isStampReport })],
+  ["volume-stamp", shape({ kind: isKind, uuid: isIdentifier, node: isIdentifier, stamps: isStampReport })],
   ["volume-replace", shape({ ...ownerFields, reason: isMessage })],
   ...damageShapes,
   ...formerShapes,

@@ -176,6 +176,7 @@ const ownCommands: ReadonlySet<string> = new Set<Command["kind"] | Question["kin
   "volume-exclude",
   "volume-replace",
   "volume-damage",
+  "volume-stamp",
   ...[...sharedVolumeShapes, ...writerShapes].map(([kind]) => kind),
   "former-disks",
   "former-joined",

@@ -18,6 +18,20 @@ export interface TracedDisk {
   }[];
   /** From level 7 on: the entry until which each copy had all data, if that is known. Absent if it is for none. */
   readonly synced?: readonly { readonly node: string; readonly index: number }[];
+  /** From level 8 on: the stamp that each worker's file has reached. `last`: that tick has ended the run. */
+  readonly stamps?: readonly (TracedStamp & { readonly node: string; readonly last: boolean })[];
+}
+
+/** Run 0 stands for a file without a stamp, or with that of another VM. */
+export interface TracedStamp {
+  readonly run: number;
+  readonly tick: number;
+}
+
+/** The stamp that a resync has found on a copy; whether it has compared or sent all of it, and has kept the file. */
+export interface TracedResync extends TracedStamp {
+  readonly whole: boolean;
+  readonly kept: boolean;
 }
 
 /** The effect of an applied entry on a disk. */
@@ -42,9 +56,14 @@ export type TracedDiskStep = { readonly vm: string; readonly uuid: string } &
     /** The home is about to give the disk other content, as entry `since` allows. From level 7 on. */
     | { readonly event: "ReplaceDisk"; readonly since: number }
     /** The second copy on worker `to` is equal to the disk, and durable. A running guest writes both from now on. */
-    | { readonly event: "SyncCopy"; readonly to: string; readonly since: number }
+    | { readonly event: "SyncCopy"; readonly to: string; readonly since: number; readonly found?: TracedResync }
     /** The worker is about to let a guest use the disk; with `linkedSince`, only together with that copy in sync. */
-    | { readonly event: "OpenDisk"; readonly linkedSince?: number }
+    | {
+        readonly event: "OpenDisk";
+        readonly linkedSince?: number;
+        /** From level 8 on, for a start: the run of the stamp that the file had, and of the one that it has got. */
+        readonly runs?: { readonly found: number; readonly next: number };
+      }
     /** The worker is about to let the guest write without the second copy; to delete its file. */
     | { readonly event: "UnlinkCopy" | "DeleteDisk" }
   );

@@ -8,6 +8,7 @@ import type { BrokenLaw } from "./verdict.ts";
 export function brokenDiskLaw(line: TraceLine, conjunct: string): BrokenLaw | undefined {
   if (line.event === "Apply")
     return line.diskChanges?.map((one) => lostByChange(one) ?? exposedByChange(one)).find((law) => law !== undefined);
+  if (/Stamp|WentBack|WentOn|found\b|StandingAt/.test(conjunct)) return ignoredStamp(line);
   if (!("vm" in line) || !/View\(|MayWrite|c\.state|c\.since/.test(conjunct)) return undefined;
   const { node } = line;
   const disk = `the disk of \`${line.vm}\``;
@@ -26,6 +27,16 @@ export function brokenDiskLaw(line: TraceLine, conjunct: string): BrokenLaw | un
     default:
       return undefined;
   }
+}
+
+function ignoredStamp(line: TraceLine): BrokenLaw | undefined {
+  if (line.event === "OpenDisk")
+    return { law: "NoStaleStart", facts: `${line.node} opens the disk of \`${line.vm}\` without its recorded stamp` };
+  if (line.event !== "SyncCopy") return undefined;
+  const copy = `a copy of the disk of \`${line.vm}\` that lacks its recorded stamp`;
+  return line.found?.whole === true
+    ? { law: "NoFillOfNewer", facts: `${line.node} overwrites ${copy}, and may be newer` }
+    : { law: "InSyncHasFlushed", facts: `${line.node} sends only the latest changes to ${copy}` };
 }
 
 function lostByChange({ index, op, since, before, after }: TracedDiskChange): BrokenLaw | undefined {

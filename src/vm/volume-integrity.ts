@@ -16,6 +16,7 @@ import { syncDirectory } from "../system/own-directory.ts";
 import type { RunDir } from "./driver.ts";
 import { isKeptByFormerRelease, isSmallerSuccessor, type RecordedSize } from "./outdated-record.ts";
 import { makeRunDirectory, readJson, volumePath, writeJson } from "./run-directory.ts";
+import { keepingStamp } from "./stamp-file.ts";
 import { confirmPool, volumeDirectory } from "./volume-directory.ts";
 import { completePatch, replacingVolume } from "./volume-patch.ts";
 
@@ -155,7 +156,9 @@ async function removeDurably(path: string): Promise<void> {
 export async function placeVolume(dir: RunDir, file: string): Promise<void> {
   const [record, { size }] = await Promise.all([readRecord(dir), stat(file)]);
   if (record !== null && size < record.bytes) await writeJson(dir, recordFile, { ...record, bytes: size }, "durable");
-  await replacingVolume(volumePath(dir), () => rename(file, volumePath(dir)));
-  await syncDirectory(volumeDirectory(dir));
+  await keepingStamp(dir, async () => {
+    await replacingVolume(volumePath(dir), () => rename(file, volumePath(dir)));
+    await syncDirectory(volumeDirectory(dir));
+  });
   await writeJson(dir, recordFile, { bytes: size }).catch(() => undefined); // a full disk
 }

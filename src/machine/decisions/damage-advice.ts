@@ -22,17 +22,19 @@ export function damageAdvice(state: MachineState, vm: VmRecord, { kind }: Damage
   const start = `\`blixard vm start ${vm.spec.name} --accept-data-loss\``;
   const rescue = {
     missing: `If you have the file, put it back. ${start} starts the VM with an empty disk.`,
+    outdated: `If you have the newer disk, put it back. ${start} starts the VM with the older one.`,
+    foreign: `If you have the disk, put it back, with the file disk.raw.stamp.json beside it. ${start} starts the VM with the file that is there.`,
     unreadable: "Check the disk and the permissions of the file, and put a readable file in its place.",
   }[kind as string];
   return [
-    ...copyAdvice(state, vm),
+    ...copyAdvice(state, vm, kind === "outdated" || kind === "foreign" ? "another, possibly newer" : "an older"),
     snapshotAdvice(state, vm),
     backupAdvice(state, vm, "`blixard vm restore FILE --in-place`"),
     rescue ?? `${start} starts the VM with what is left of the file.`,
   ].join(" ");
 }
 
-function copyAdvice(state: MachineState, { uuid, spec: { name } }: VmRecord): readonly string[] {
+function copyAdvice(state: MachineState, { uuid, spec: { name } }: VmRecord, age = "an older"): readonly string[] {
   return listCopies(state, uuid)
     .filter(holdsData)
     .slice(0, namedLimit)
@@ -40,7 +42,7 @@ function copyAdvice(state: MachineState, { uuid, spec: { name } }: VmRecord): re
       const worker = workerName(state, node);
       return copyState === "in-sync"
         ? `Its second copy on ${worker} cannot take over now; \`blixard vm migrate ${name} --to ${worker} --wait\` says why.`
-        : `Worker ${worker} has an older copy: \`blixard vm clone ${name} NEW-NAME --from ${worker}\`.`;
+        : `Worker ${worker} has ${age} copy: \`blixard vm clone ${name} NEW-NAME --from ${worker}\`.`;
     });
 }
 

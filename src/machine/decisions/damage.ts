@@ -9,6 +9,7 @@ import { recordVmEvent } from "../state/events.ts";
 import { getVmByUuid, listCopies, secondCopyOf, workerName } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import { phrase } from "../texts/wording.ts";
+import { exclude } from "./second-copy.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 
 export function decideDamage(state: MachineState, command: DamageCommand, moment: Moment): Decision {
@@ -20,7 +21,7 @@ export function decideDamage(state: MachineState, command: DamageCommand, moment
 function decideReport(state: MachineState, vm: VmRecord, report: DamageReport, moment: Moment): Decision {
   const { name, uuid, node, damage } = report;
   if (vm.uuid !== uuid) return refuse("CONFLICT", "report-uuid-differs", name, vm.uuid, uuid);
-  const kept = report.keepsCopies === true ? keptCopies(state, uuid, moment.index) : [];
+  const kept = copyWrites(state, vm, report, moment.index);
   if (hasDamage(vm.damages, node, damage)) return accept(answerFor(vm, kept.length > 0), ...kept);
   const found = { kind: damage.kind, detail: damage.detail, node, timeMs: moment.dateMs };
   const record: VmRecord = { ...vm, damages: [...(vm.damages ?? []), found].slice(-keptDamages) };
@@ -29,10 +30,15 @@ function decideReport(state: MachineState, vm: VmRecord, report: DamageReport, m
   return accept(answerFor(record, true), { table: "vm", key: name, record }, event, ...kept);
 }
 
-function keptCopies(state: MachineState, uuid: string, keptIndex: number): readonly Write[] {
-  return listCopies(state, uuid)
-    .filter(holdsData)
-    .map((copy) => ({ table: "copy", key: copyKey(uuid, copy.node), record: { ...copy, keptIndex } }));
+function copyWrites(state: MachineState, vm: VmRecord, report: DamageReport, index: number): readonly Write[] {
+  const { uuid, node, keepsCopies, excludes } = report;
+  return listCopies(state, uuid).flatMap((copy): readonly Write[] => {
+    const isKept = keepsCopies === true && holdsData(copy);
+    const record = isKept ? { ...copy, keptIndex: index } : copy;
+    if (excludes === true && copy.state === "in-sync" && [vm.owner, copy.node].includes(node))
+      return exclude(state, vm, record, "a file does not match its stamp", index);
+    return isKept ? [{ table: "copy", key: copyKey(uuid, copy.node), record }] : [];
+  });
 }
 
 function decideAcknowledgement(state: MachineState, vm: VmRecord): Decision {

@@ -3,19 +3,25 @@
 import type { WorkerAnswered } from "../model/commands.ts";
 import { accept, type Decision, refuse, type Write } from "../model/decision.ts";
 import type { DiskReport, DiskView, FormerCommand, FormerDiskRecord } from "../model/former-record.ts";
+import type { Moment } from "../model/moment.ts";
 import type { Name, VmRecord } from "../model/records.ts";
 import { recordEvent } from "../state/events.ts";
 import { formerDiskOf, ofOtherEpoch, viewOf } from "../state/former-disks.ts";
-import { getVmByUuid } from "../state/query.ts";
+import { getVmByUuid, workerName } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
+import { newerDiskDamage } from "../texts/stamp-wording.ts";
 import { phrase } from "../texts/wording.ts";
+import { broughtSource, newerBroughtDisk } from "./brought-disk.ts";
+import { decideDamage } from "./damage.ts";
 
 type Of<Kind extends FormerCommand["kind"]> = Extract<FormerCommand, { kind: Kind }>;
 
 const written = (writes: readonly Write[]): Decision =>
   accept({ changed: writes.length > 0 } satisfies WorkerAnswered, ...writes);
 
-export function decideFormer(state: MachineState, command: FormerCommand, index: number): Decision {
+export function decideFormer(state: MachineState, command: FormerCommand, moment: Moment): Decision {
+  const { index } = moment;
+  if (command.kind === "former-settle") return decideSettlement(state, command, moment);
   if (command.kind === "former-dead") return decideDead(state, command);
   const former = command.kind === "former-disks" ? command.former : command.former.node;
   if (isPresent(state, former)) return refuse("WRONG_STATE", "former-is-member", former);
@@ -36,7 +42,8 @@ function diskRows(state: MachineState, command: Of<"former-disks">, report: Disk
   const { former, epoch } = command;
   const vm = getVmByUuid(state, report.uuid);
   if (vm === undefined) return [];
-  const record = formerDiskOf(state, vm) ?? (epoch === undefined ? afterRemoval(state, vm, index) : undefined);
+  const record =
+    formerDiskOf(state, vm) ?? (epoch === undefined ? afterRemoval(state, vm, index) : afterStart(state, vm));
   if (record === undefined) return [];
   // The present log has all that a node of the present epoch knows.
   const view = epoch === undefined || record.isRecovered !== true ? undefined : report.view;
@@ -44,6 +51,11 @@ function diskRows(state: MachineState, command: Of<"former-disks">, report: Disk
   const views = view === undefined ? record.views : withView(record.views, isComparable ? view : ofOtherEpoch(view));
   const brought = report.isBrought === true ? [...new Set([...record.brought, former])] : record.brought;
   return [{ table: "former-disk", key: vm.uuid, record: { ...record, views, brought } }];
+}
+
+function afterStart(state: MachineState, { uuid }: VmRecord): FormerDiskRecord | undefined {
+  const record = state.formerDisks.get(uuid);
+  return record?.startedFrom === undefined ? undefined : record;
 }
 
 function afterRemoval(state: MachineState, vm: VmRecord, index: number): FormerDiskRecord | undefined {
@@ -100,7 +112,7 @@ function furtherWorkers(state: MachineState, { former, workers = [] }: Of<"forme
 function obsoleteRows(state: MachineState): readonly Write[] {
   const isObsolete = (uuid: string): boolean => {
     const vm = getVmByUuid(state, uuid);
-    return vm === undefined || formerDiskOf(state, vm) === undefined;
+    return vm === undefined || (formerDiskOf(state, vm) ?? afterStart(state, vm)) === undefined;
   };
   return state.formerDisks
     .keys()
@@ -115,4 +127,22 @@ function decideDead(state: MachineState, { former, isConfirmed }: Of<"former-dea
   if (dead === record.dead) return written([]);
   const event = recordEvent({ kind: "worker", what: "declared-dead", subject: record.name, node: former, text: "" });
   return written([{ table: "former-worker", key: former, record: { ...record, dead } }, event]);
+}
+
+function decideSettlement(state: MachineState, { uuid, isAccepted }: Of<"former-settle">, moment: Moment): Decision {
+  const vm = getVmByUuid(state, uuid);
+  const record = state.formerDisks.get(uuid);
+  if (vm === undefined || record === undefined) return written([]);
+  const isFree = isAccepted === true || broughtSource(state, vm)?.kind === "own";
+  if (record.isOwn === true && record.startedFrom === undefined)
+    return written(
+      isFree ? [{ table: "former-disk", key: uuid, record: { ...record, startedFrom: record.owner } }] : [],
+    );
+  const node = record.isReported === true ? undefined : newerBroughtDisk(state, vm);
+  if (node === undefined) return written([]);
+  const { name } = vm.spec;
+  const damage = newerDiskDamage(name, workerName(state, node));
+  const reported = decideDamage(state, { kind: "volume-damage", name, uuid, node, damage }, moment);
+  if (!reported.accepted) return reported;
+  return written([...reported.writes, { table: "former-disk", key: uuid, record: { ...record, isReported: true } }]);
 }

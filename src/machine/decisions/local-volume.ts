@@ -9,7 +9,9 @@ import { isEmptied } from "../model/drain-record.ts";
 import type { VmRecord } from "../model/records.ts";
 import type { MachineState } from "../state/state.ts";
 import { kindOf } from "../../base/workload-name.ts";
+import { isHeldBack } from "../state/former-disks.ts";
 import { copyInSync } from "../state/query.ts";
+import { requiredAction } from "../state/required-actions.ts";
 
 /**
  * Returns whether the owner may have data of the VM. This is the case if the VM has a volume and the owner was ever
@@ -44,6 +46,8 @@ export function hasRun({ observed, exit }: VmRecord): boolean {
 /** Returns what a VM waits for because of its volume, or null. The text follows "waits for". */
 export function volumeWait(state: MachineState, vm: VmRecord): string | null {
   const worker = `worker ${state.workers.get(vm.owner)?.name ?? vm.owner}`;
+  if (isHeldBack(state, vm) && requiredAction(vm) === "start" && !isExpired(state, vm.owner))
+    return `the newest disk, which ${worker} may not have after the recovery`;
   if (!mayHaveData(vm)) return isBound(vm) && isGivingWay(vm) ? `room on ${worker}, to which it is bound` : null;
   if (isGivingWay(vm)) return `room on ${worker}, which holds its disk`;
   const isToRun = vm.desired === "running" || (vm.migration?.disk?.state === "copying" && vm.migration.restart);

@@ -11,6 +11,7 @@ import { failoverRiskLevel, levelOf, takeoverLevel } from "../model/level.ts";
 import { portsKept, portsTaken } from "../state/ports.ts";
 import { listCopies, copyInSync } from "../state/query.ts";
 import type { NodeId, Placement, Rejection, VmRecord, VmSpec, WorkerRecord } from "../model/records.ts";
+import { isHeldBack } from "../state/former-disks.ts";
 import type { MachineState } from "../state/state.ts";
 import { firmwareMissing, machineMissing } from "./processor.ts";
 import { compareAble, labelMissing, Ranking, turnAfter, type Able } from "./strategy.ts";
@@ -143,7 +144,9 @@ export function placeNew(state: MachineState, spec: VmSpec, node?: NodeId): Plac
 
 /** Places a VM on another worker: the named one, or that of its copy in sync, or the best one. */
 export function placeElsewhere(state: MachineState, vm: VmRecord, to?: NodeId): Placed {
-  const copy = copyInSync(state, vm);
+  // A VM that leaves the recovered node for a brought disk needs no room for another one.
+  const brought = isHeldBack(state, vm) ? state.copies.get(copyKey(vm.uuid, vm.source ?? "")) : undefined;
+  const copy = brought ?? copyInSync(state, vm);
   if (copy !== undefined && (to ?? copy.node) === copy.node) {
     const beside = placeBeside(state, vm, copy);
     if (to !== undefined || !("accepted" in beside)) return beside;

@@ -17,6 +17,7 @@ import type { MachineState } from "../state/state.ts";
 import { phrase } from "../texts/wording.ts";
 import { isExpired } from "./lease.ts";
 import { freeOn, placeSecondCopy } from "./placement.ts";
+import { stampWrites } from "./stamps.ts";
 import { noSuchVm } from "./vm-answer.ts";
 
 export function decideSecondCopy(state: MachineState, command: SecondCopyCommand, index: number): Decision {
@@ -28,12 +29,15 @@ export function decideSecondCopy(state: MachineState, command: SecondCopyCommand
   // The guest has ended with the lease. A late exclusion would only keep the copy from taking over.
   if (isExpired(state, node) && !isBound(vm)) return refuse("WRONG_STATE", "lease-expired", node);
   const copy = secondCopyOf(state, uuid);
+  const stamped = command.kind === "volume-place" ? [] : stampWrites(state, vm, node, command.stamps);
   if (command.kind === "volume-exclude")
-    return written(copy === undefined ? [] : exclude(state, vm, copy, command.reason, index));
+    return written([...(copy === undefined ? [] : exclude(state, vm, copy, command.reason, index)), ...stamped]);
   if (!wantsSecondCopy(vm.spec) || (copy?.sinceIndex ?? 0) !== command.since)
     return refuse("CONFLICT", "copy-changed", name, command.since);
   if (command.kind === "volume-in-sync")
-    return written(copy === undefined || copy.state === "in-sync" ? [] : include(state, vm, copy));
+    return written(
+      copy === undefined || copy.state === "in-sync" ? stamped : [...include(state, vm, copy), ...stamped],
+    );
   // A released copy may be deleted, and with it the volume that a move has brought there.
   if (copy !== undefined && copy.node === vm.migration?.disk?.to && levelOf(state) >= takeoverLevel)
     return refuse("CONFLICT", "copy-in-use", name, copy.node);

@@ -5,7 +5,7 @@ import type { VolumeCommand, WorkerAnswered } from "../model/commands.ts";
 import { accept, refuse, type Accepted, type Decision, type Refused, type Write } from "../model/decision.ts";
 import { recordVmEvent } from "../state/events.ts";
 import { bondProblem } from "./bond.ts";
-import { broughtSource } from "./brought-disk.ts";
+import { broughtSource, isIdleOnFounder, startedFromWrites } from "./brought-disk.ts";
 import { isExpired } from "./lease.ts";
 import { hasRun, mayHaveData } from "./local-volume.ts";
 import { isMigratingLive } from "./live-migration.ts";
@@ -21,10 +21,11 @@ import { copyKey, hasVolume, isVolumeMade, type CopyRecord } from "../model/volu
 import { phrase } from "../texts/wording.ts";
 import { usedMib } from "../model/volume-layout.ts";
 import { copyOrderLevel, levelOf } from "../model/level.ts";
-import { copyInSync, isAlive, workerName } from "../state/query.ts";
+import { copyInSync, getVmByUuid, isAlive, workerName } from "../state/query.ts";
 import { copyRefusal } from "./copy-guard.ts";
 import { chooseSource } from "./data-loss.ts";
 import { decideSecondCopy, exclude, withCopyRoom } from "./second-copy.ts";
+import { droppedStampWrites, stampWrites } from "./stamps.ts";
 import { presentPoolOf } from "../model/pool-record.ts";
 
 type Of<K extends VolumeCommand["kind"]> = Extract<VolumeCommand, { kind: K }>;
@@ -51,6 +52,8 @@ export function decideVolume(state: MachineState, command: VolumeCommand, index:
       return decideForget(state, command);
     case "volume-dropped":
       return decideDropped(state, command);
+    case "volume-stamp":
+      return decideStamp(state, command);
     case "volume-replace":
       return decideReplacement(state, command, index);
     case "volume-place":
@@ -120,7 +123,9 @@ function decideGiveUp(state: MachineState, command: Of<"volume-give-up">, index:
   if (vm === undefined) return noSuchVm(name);
   if (vm.disk === "shared") return refuse("WRONG_STATE", "disk-in-ceph", name, presentPoolOf(vm));
   if (!hasVolumeToGiveUp(state, vm)) return accept(answerFor(vm, false));
-  if (!isExpired(state, vm.owner)) return refuse("WRONG_STATE", "disk-worker-answers", name, vm.owner);
+  const leavesFounder = from !== undefined && isIdleOnFounder(state, vm);
+  if (!isExpired(state, vm.owner) && !leavesFounder)
+    return refuse("WRONG_STATE", "disk-worker-answers", name, vm.owner);
   const bond = bondProblem(state, vm);
   if (bond !== null) return bond;
   if (vm.migration?.disk?.state === "complete") return refuse("CONFLICT", "vm-moving", name);
@@ -137,7 +142,8 @@ function decideGiveUp(state: MachineState, command: Of<"volume-give-up">, index:
       : phrase("disk-given-up-for", worker, workerName(state, source));
   const lost = copyInSync(state, vm);
   const excluded = lost === undefined ? [] : exclude(state, vm, lost, "it is given up with the disk", index);
-  return accept(decision.value, ...decision.writes, recordVmEvent(state, vm, "disk-given-up", text), ...excluded);
+  const event = recordVmEvent(state, vm, "disk-given-up", text);
+  return accept(decision.value, ...decision.writes, event, ...excluded, ...startedFromWrites(state, vm, source));
 }
 
 /** The leader lets a VM go on with the disk that a successor of its worker has brought. No operator has chosen it. */
@@ -152,7 +158,7 @@ function decideBrought(state: MachineState, vm: VmRecord, from: NodeId | undefin
   const text = phrase(brought.isCopy ? "copy-brought" : "disk-brought", worker);
   const lost = copyInSync(state, vm);
   const excluded = lost === undefined ? [] : exclude(state, vm, lost, "its worker has left the cluster", index);
-  const done: Write = { table: "former-disk", key: vm.uuid, record: null };
+  const done: Write = startedFromWrites(state, vm, from)[0] ?? { table: "former-disk", key: vm.uuid, record: null };
   return accept(value, ...writes, recordVmEvent(state, vm, "disk-brought", text), ...excluded, done);
 }
 
@@ -215,7 +221,17 @@ function decideDropped(state: MachineState, { uuid, node }: Of<"volume-dropped">
   const copy = state.copies.get(key);
   if (copy === undefined) return changed(false);
   if (copy.isForgotten !== true) return refuse("WRONG_STATE", "copy-kept", copy.vm, node);
-  return accept({ changed: true } satisfies WorkerAnswered, { table: "copy", key, record: null });
+  return accept(
+    { changed: true } satisfies WorkerAnswered,
+    { table: "copy", key, record: null },
+    ...droppedStampWrites(state, uuid, node),
+  );
+}
+
+function decideStamp(state: MachineState, { uuid, node, stamps }: Of<"volume-stamp">): Decision {
+  const vm = getVmByUuid(state, uuid);
+  const writes = vm === undefined ? [] : stampWrites(state, vm, node, stamps);
+  return accept({ changed: writes.length > 0 } satisfies WorkerAnswered, ...writes);
 }
 
 function changed(isChanged: boolean): Decision {

@@ -36,6 +36,7 @@ import type { SettingCommand } from "./cluster-settings.ts";
 import type { BatchRow, BatchStep, Vote } from "./batch-record.ts";
 import type { ShardCommand } from "./shard-record.ts";
 import type { Phrase } from "../texts/phrase.ts";
+import type { StampCommand, StampReport } from "./stamp-record.ts";
 import type { Rescue } from "./volume-record.ts";
 import type { WorkerSnapshots } from "./snapshot-record.ts";
 import type { StopCommand, StopReport } from "./stop-timeout.ts";
@@ -223,13 +224,14 @@ export interface AddressReport {
 /** What the owner `node` says about the second copy. `since` is its `sinceIndex`, or 0 if there is none. */
 export type SecondCopyCommand = { readonly name: Name; readonly uuid: string; readonly node: NodeId } & (
   | { readonly kind: "volume-place"; readonly since: number }
-  | { readonly kind: "volume-in-sync"; readonly since: number }
-  | { readonly kind: "volume-exclude"; readonly reason: string }
+  | { readonly kind: "volume-in-sync"; readonly since: number; readonly stamps?: StampReport }
+  | { readonly kind: "volume-exclude"; readonly reason: string; readonly stamps?: StampReport }
 );
 
 export type VolumeCommand =
   | SecondCopyCommand
   | ReplaceCommand
+  | StampCommand
   /** Reports that the owner has created the volume, or whether a volume from before level 4 exists. */
   | {
       readonly kind: "volume-made";

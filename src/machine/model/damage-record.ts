@@ -9,8 +9,20 @@ import type { Name, NodeId } from "./names.ts";
 /**
  * `changed`: another program has written the file of a stopped VM. `differs`: a scrub has found that the two copies
  * differ. In both cases only a person can tell which version is right.
+ *
+ * Stamps show the others, from level 8 on. `outdated`: the file went back in time. `foreign`: it is another one.
+ * `diverged`: it is newer than the moment from which the VM or the log has gone on.
  */
-const damageKinds = ["missing", "truncated", "unreadable", "changed", "differs"] as const;
+const damageKinds = [
+  "missing",
+  "truncated",
+  "unreadable",
+  "changed",
+  "differs",
+  "outdated",
+  "foreign",
+  "diverged",
+] as const;
 
 export interface Damage {
   readonly kind: (typeof damageKinds)[number];
@@ -27,14 +39,19 @@ export interface DamageRecord extends Damage {
 /** A VM keeps the latest records. `events` has the others. */
 export const keptDamages = 8;
 
-export interface DamageReport {
+export interface DamageEffects {
+  /** The VM goes on with the damaged file, so each other copy becomes a snapshot before it is overwritten. */
+  readonly keepsCopies?: true;
+  /** The second copy is not in sync any more. Only the owner and the worker of that copy can say so. */
+  readonly excludes?: true;
+}
+
+export interface DamageReport extends DamageEffects {
   readonly kind: "volume-damage";
   readonly name: Name;
   readonly uuid: string;
   readonly node: NodeId;
   readonly damage: Damage;
-  /** The VM goes on with the damaged file, so each other copy becomes a snapshot before it is overwritten. */
-  readonly keepsCopies?: true;
 }
 
 export type DamageCommand = DamageReport | { readonly kind: "volume-acknowledge"; readonly name: Name };
@@ -52,7 +69,7 @@ const isDamage = isShape(shape({ kind: isOneOf(...damageKinds), detail: isMessag
 const reportFields = { kind: isMessage, name: isName, uuid: isIdentifier, node: isIdentifier, damage: isDamage };
 
 export const damageShapes: readonly (readonly [string, Shape])[] = [
-  ["volume-damage", shape(reportFields, { keepsCopies: isTrue })],
+  ["volume-damage", shape(reportFields, { keepsCopies: isTrue, excludes: isTrue })],
   ["volume-acknowledge", shape({ kind: isMessage, name: isName })],
 ];
 

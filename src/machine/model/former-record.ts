@@ -41,7 +41,7 @@ export interface DiskView {
   readonly copy?: { readonly node: NodeId; readonly sinceIndex: number };
 }
 
-/** By the uuid of a VM that waits for a former worker. */
+/** By the uuid of a VM that waits for a former worker. From level 8 on, a record of a recovery outlasts the wait. */
 export interface FormerDiskRecord {
   /** The record is obsolete when the VM has another owner. */
   readonly owner: NodeId;
@@ -50,6 +50,12 @@ export interface FormerDiskRecord {
   readonly views: readonly DiskView[];
   /** The former workers whose successors have an intact file that was not rolled back. */
   readonly brought: readonly NodeId[];
+  /** `owner` is the recovered node. Its disk may be older than a lost move or failover, so its VM waits, too. */
+  readonly isOwn?: true;
+  /** The wait is over: the VM goes on with the file of this former worker or of the recovered node; "" for none. */
+  readonly startedFrom?: NodeId;
+  /** The VM has the damage that a brought disk is newer than that one, or had it. */
+  readonly isReported?: true;
 }
 
 export interface DiskReport {
@@ -80,7 +86,12 @@ export type FormerCommand =
       readonly workers?: readonly FormerWorker[];
       readonly unknown?: readonly UnknownDisk[];
     }
-  | { readonly kind: "former-dead"; readonly former: NodeId; readonly isConfirmed?: true };
+  | { readonly kind: "former-dead"; readonly former: NodeId; readonly isConfirmed?: true }
+  /**
+   * Lets a VM of the recovered node start if its disk is the newest, or with `isAccepted` in any case. Records a
+   * brought disk that is newer than the one with which a VM has gone on.
+   */
+  | { readonly kind: "former-settle"; readonly name: Name; readonly uuid: string; readonly isAccepted?: true };
 
 export function isFormerCommand(command: { readonly kind: string }): command is FormerCommand {
   return command.kind.startsWith("former-");
@@ -109,4 +120,5 @@ export const formerShapes: readonly (readonly [string, Shape])[] = [
     ),
   ],
   ["former-dead", shape({ kind, former: isIdentifier }, { isConfirmed: isTrue })],
+  ["former-settle", shape({ kind, name: isName, uuid: isIdentifier }, { isAccepted: isTrue })],
 ];

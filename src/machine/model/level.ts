@@ -318,14 +318,18 @@ export const levels: Readonly<Record<number, Level>> = {
     entryKinds: [],
   },
   8: {
-    summary: "traces show the members that each node uses, and refused attempts of users are events",
-    commands: ["access-refused", "shared-layout"],
+    summary:
+      "the files of disks have stamps that show when they go back in time, traces show the members that each node uses, and refused attempts of users are events",
+    commands: ["access-refused", "shared-layout", "volume-stamp", "former-settle"],
     fields: [
       "backup-schedule.settings.project",
       "project-create.snapshotMib",
       "project-set.snapshotMib",
       "project-create.pools",
       "project-set.pools",
+      "volume-exclude.stamps",
+      "volume-in-sync.stamps",
+      "volume-damage.excludes",
     ],
     tables: [],
     entryKinds: [],
@@ -525,6 +529,12 @@ export const eventCauseLevel = 8;
 
 /** From this level on, the processes of VMs run without root. A former release could not control them. */
 export const confinementLevel = 7;
+
+/** From this level on, the files of volumes have stamps, which the state records (`stamp-record.ts`). */
+export const stampLevel = 8;
+
+/** From this level on, the VMs of a recovered node wait for the former workers, too (`former-record.ts`). */
+export const ownDiskLevel = 8;
 
 /** From this level on, traces have the level, and evidence of what each node really does (`spec/Levels.tla`). */
 export const evidenceTraceLevel = 8;

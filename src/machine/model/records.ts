@@ -10,6 +10,7 @@ import type { StoredIn, WorkerPool } from "./pool-record.ts";
 import type { WorkerQemu } from "./qemu-record.ts";
 import type { Name, NodeId } from "./names.ts";
 import type { WorkerSnapshots } from "./snapshot-record.ts";
+import type { StampRecord } from "./stamp-record.ts";
 import type { PcSettings } from "./pc-settings.ts";
 import type { ShutdownRecord } from "./shutdown-record.ts";
 
@@ -291,6 +292,10 @@ export interface VmRecord {
   readonly source?: NodeId;
   /** Damage of its volume or of a copy that no operator has acknowledged, the oldest first. */
   readonly damages?: readonly DamageRecord[];
+  /** The stamps that the files of its volume have reached, sorted by worker. */
+  readonly stamps?: readonly StampRecord[];
+  /** With this run of the stamps, the VM has gone on from an outdated file. Earlier runs may have other data. */
+  readonly forkedRun?: number;
   /** Disks that a rollback has created again: their new and their first offsets (`snapshot-layout.ts`). */
   readonly revivals?: readonly { readonly offsetMib: number; readonly originMib: number }[];
   /**

@@ -2,6 +2,7 @@
 
 import type { Write } from "../model/decision.ts";
 import type { DiskView, FormerDiskRecord, FormerWorkerRecord } from "../model/former-record.ts";
+import { levelOf, ownDiskLevel } from "../model/level.ts";
 import type { NodeId, VmRecord } from "../model/records.ts";
 import { copyInSync, listVms, listWorkers } from "./query.ts";
 import type { MachineState } from "./state.ts";
@@ -35,7 +36,15 @@ export function listFormerWorkers({ formerWorkers }: MachineState): readonly For
 /** Returns the record of a VM that has not been started elsewhere since its worker left the cluster. */
 export function formerDiskOf(state: MachineState, vm: VmRecord): FormerDiskRecord | undefined {
   const record = state.formerDisks.get(vm.uuid);
-  return record?.owner === vm.owner && vm.disk === "made" ? record : undefined;
+  if (record === undefined || record.startedFrom !== undefined || vm.disk !== "made") return undefined;
+  // A move takes the disk of the recovered node along, and makes it no newer.
+  return record.owner === vm.owner || record.isOwn === true ? record : undefined;
+}
+
+/** Returns whether a VM of the recovered node must not start on its owner, because another disk may be newer. */
+export function isHeldBack({ formerDisks }: MachineState, { uuid, disk }: VmRecord): boolean {
+  const record = formerDisks.get(uuid);
+  return record?.isOwn === true && (record.startedFrom === undefined || disk === "given-up");
 }
 
 /** Returns the rows with which a recovery gives up all workers but `founder`. `epoch` is the one that is lost. */
@@ -44,11 +53,22 @@ export function lostWorkerRows(state: MachineState, founder: NodeId, epoch: numb
     .map(({ worker }) => worker)
     .filter(({ node }) => node !== founder && !state.formerWorkers.has(node))
     .map(({ node, name }): Write => ({ table: "former-worker", key: node, record: { node, name, isLost: true } }));
-  const waiting = listVms(state).filter(({ owner, disk }) => owner !== founder && disk === "made");
+  const hasLostWorkers = workers.length > 0 || state.formerWorkers.size > 0;
+  const includesOwn = hasLostWorkers && levelOf(state) >= ownDiskLevel;
+  const waiting = listVms(state).filter(({ owner, disk }) => (owner !== founder || includesOwn) && disk === "made");
   const disks = waiting.map((vm): Write => {
     const earlier = formerDiskOf(state, vm)?.views.map(ofOtherEpoch) ?? [];
     const views = [...earlier, viewOf(state, vm, end)];
-    return { table: "former-disk", key: vm.uuid, record: { owner: vm.owner, isRecovered: true, views, brought: [] } };
+    const record: FormerDiskRecord = { owner: vm.owner, isRecovered: true, views, brought: [] };
+    return { table: "former-disk", key: vm.uuid, record: vm.owner === founder ? { ...record, isOwn: true } : record };
   });
   return [{ table: "mark", key: "lostEpoch", record: epoch }, ...workers, ...disks];
+}
+
+/** The recovered log may lack stamps, so a file that is ahead of it proves nothing. Its stamps still hold. */
+export function recoveredStampRows(state: MachineState): readonly Write[] {
+  return listVms(state).flatMap((vm): readonly Write[] => {
+    const stamps = vm.stamps?.map((stamp) => ({ ...stamp, isRecovered: true as const }));
+    return stamps === undefined ? [] : [{ table: "vm", key: vm.spec.name, record: { ...vm, stamps } }];
+  });
 }

@@ -3,7 +3,7 @@
 import { assert, present } from "../../base/assert.ts";
 import { advance, momentOf } from "./clock.ts";
 import { keepEvents } from "./events.ts";
-import { lostWorkerRows } from "./former-disks.ts";
+import { lostWorkerRows, recoveredStampRows } from "./former-disks.ts";
 import { formerDiskLevel, levelOf } from "../model/level.ts";
 import { nodeSubject } from "../model/credential-record.ts";
 import { drainOf } from "../model/drain-record.ts";
@@ -127,8 +127,8 @@ function setCephAside(store: Store): readonly RowChange[] {
 function recordLostWorkers(store: Store, founder: NodeId, lost: LostEpoch, lastIndex: number): readonly RowChange[] {
   if (levelOf(store) < formerDiskLevel) return [];
   const changes: RowChange[] = [];
-  for (const write of lostWorkerRows(store, founder, lost.epoch, { lastIndex, appliedIndex: lost.appliedIndex }))
-    carryOut(store, write, changes);
+  const rows = lostWorkerRows(store, founder, lost.epoch, { lastIndex, appliedIndex: lost.appliedIndex });
+  for (const write of [...rows, ...recoveredStampRows(store)]) carryOut(store, write, changes);
   return changes;
 }
 

@@ -20,6 +20,12 @@ interface VolumePlaces {
     readonly since: number;
   }[];
   readonly synced?: readonly { readonly node: NodeId; readonly index: number }[];
+  readonly stamps?: readonly {
+    readonly node: NodeId;
+    readonly run: number;
+    readonly tick: number;
+    readonly last: boolean;
+  }[];
 }
 
 /** See `TracedDiskChange`. */
@@ -74,6 +80,7 @@ function placesOf(state: MachineState, uuid: string): VolumePlaces {
   const move = vm?.migration?.disk;
   const copies = listCopies(state, uuid);
   const synced = copies.flatMap(({ node, syncedIndex: index }) => (index === undefined ? [] : [{ node, index }]));
+  const stamps = vm?.stamps?.map(({ node, run, tick, isLast }) => ({ node, run, tick, last: isLast === true }));
   return {
     home: vm?.owner ?? "",
     state: disk === "shared" ? "none" : disk,
@@ -81,6 +88,7 @@ function placesOf(state: MachineState, uuid: string): VolumePlaces {
     arrived: move?.state === "complete",
     copies: copies.map((copy) => ({ node: copy.node, state: stateOf(copy), since: copy.sinceIndex })),
     ...(synced.length === 0 ? {} : { synced }),
+    ...(stamps && { stamps }),
   };
 }
 

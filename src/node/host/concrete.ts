@@ -53,7 +53,7 @@ import { findProgramUser } from "../../vm/program-user.ts";
 import { qemuDriver, type QemuDriverOptions } from "../../vm/qemu/qemu-driver.ts";
 import { runnerDriver } from "../../vm/runner-driver.ts";
 import { startedMs } from "../../vm/vm-process.ts";
-import { readChunk, readSection, receiveVolume, sectionOf } from "../../vm/volume-transfer.ts";
+import { hashesAt, readChunk, readSection, receiveVolume, sectionOf } from "../../vm/volume-transfer.ts";
 import {
   findData,
   hadVolume,
@@ -75,6 +75,7 @@ import {
   removeSizeRecord,
 } from "../../vm/volume-integrity.ts";
 import { dropRestingMarks } from "../../vm/backup-marks.ts";
+import { readStamped, writeStampNote } from "../../vm/stamp-file.ts";
 import { canShare } from "../../vm/shared-file.ts";
 import { removeIncomingVolumes } from "../../vm/incoming-volume.ts";
 import { connectBoth } from "../../vm/qemu/disk-mirror.ts";
@@ -502,6 +503,9 @@ export const volumeFiles = {
   isWrittenSinceMark,
   removeEqualMark,
 };
+
+/** The note beside that file, and the hashes with which a doubt about it is resolved. */
+export const stampFiles = { read: readStamped, write: writeStampNote, hashesAt };
 
 export { markReported, readUnreported } from "../../vm/last-sighting.ts";
 export { noteScrubProgress, readScrubProgress } from "../../vm/scrub-progress.ts";

@@ -33,6 +33,7 @@ import type { OwnIdentity } from "../host/own-identity.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { Requests } from "../requests/requests.ts";
 import type { LocalImages } from "./local-images.ts";
+import { isMismatchOf } from "./local-stamps.ts";
 
 export interface BroughtParts {
   readonly self: NodeId;
@@ -141,7 +142,8 @@ export class BroughtDisks {
       const vm = getVmByUuid(replica.machine, uuid);
       if (vm === undefined || !hasVolume(vm.spec)) continue;
       await this.#execute({ kind: "volume-found", name: vm.spec.name, uuid, node });
-      if (!isOld && (await volumeFiles.inspect(runs.of(uuid), false)) === null) intact.add(uuid);
+      const isIntact = !isOld && (await volumeFiles.inspect(runs.of(uuid), false)) === null;
+      if (isIntact && !(await isMismatchOf(runs.of(uuid), vm, former.node))) intact.add(uuid);
     }
     if (clusterId !== identity.clusterId) return;
     const reports = [...new Set([...Object.keys(views), ...intact])]

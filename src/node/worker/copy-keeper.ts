@@ -15,6 +15,7 @@ import type { ReceiveOptions, SectionRequest } from "../../vm/volume-transfer.ts
 import { joinedVm, mayFill, mayReopen } from "../../worker/vms/second-copy.ts";
 import { dropRestingMarks, isFileError, listDataAt, scrubChunks, unwritable } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
+import { digestFrom, parseGiven, parseQuestion, promised } from "./local-stamps.ts";
 import type { LocalVms } from "./local-vms.ts";
 import { whileAdvancing } from "./progress-limit.ts";
 import { volumePieces } from "./volume-pieces.ts";
@@ -22,7 +23,7 @@ import { volumePieces } from "./volume-pieces.ts";
 const pollMs = 10;
 const moveCheckMs = 1_000;
 /** These steps rely on the content of the copy. */
-const usingSteps: ReadonlySet<string> = new Set(["inspect", "sync", "hash", "reopen", "grow", "join"]);
+const usingSteps: ReadonlySet<string> = new Set(["inspect", "digest", "sync", "hash", "reopen", "grow", "join"]);
 /** These steps give the copy the content of the volume. */
 const fillingSteps: ReadonlySet<string> = new Set(["open", "fill", "apply", "apply-last"]);
 
@@ -57,6 +58,8 @@ export class CopyKeeper {
     const server = runs.copyServer(runs.of(uuid));
     if (usingSteps.has(step)) await this.#requireIntact(uuid);
     if (step === "inspect") return { bytes: (await stat(runs.volumeOf(runs.of(uuid)))).size };
+    if (step === "stamp") return this.#answer(request);
+    if (step === "digest") return { hashes: await digestFrom(this.#options, uuid, request.places[0] ?? 0) };
     if (step === "keep") {
       await server.sync(request.link);
       return { snapshot: (await this.#vms.disks.keep(vm, "scrub")) ?? "" };
@@ -81,20 +84,46 @@ export class CopyKeeper {
     const done = this.#vms.asJob(uuid, "resync", async () => {
       const isAllowed = step === "reopen" || step === "grow" ? mayReopen : mayFill;
       if (!isAllowed(this.#options.machine(), this.#options.self, request)) throw this.#refusal();
+      if (step === "reopen") await this.#takeStamp(request);
       if (step === "reopen") return { link, ...(await server.reopen({ link, bytes, ...copyPlace })) };
       if (step === "grow")
         return { link, ...(await server.prepareNext({ link, bytes, ...copyPlace }, request.link, true)) };
-      if (step === "complete") return server.complete(request.link, base).then(() => ({}));
+      if (step === "complete") return server.complete(request.link, base).then(() => this.#stampFilled(request));
       if (!fillingSteps.has(step))
         throw new UserError("INVALID_ARGUMENT", `a copy has no step ${JSON.stringify(step)}`);
       await this.#vms.disks.findInCopy(uuid); // the fill repairs it
       await this.#beforeFill(uuid);
-      if (step === "fill") return this.#fill(request, fetch).then(() => ({}));
-      if (step === "open") return this.#open(request, link, fetch, over);
+      if (step === "fill" || step === "open") {
+        const found = await promised(
+          this.#vms.disks.stamps.copies.beforeFill(uuid, parseGiven(request.stamp)?.confirmed),
+        );
+        const answer =
+          step === "open" ? await this.#open(request, link, fetch, over) : await this.#fill(request, fetch);
+        return { ...answer, stamp: found === null ? "" : JSON.stringify(found) };
+      }
       await server.applyPatch(request.link, base, request.changedBytes);
+      await this.#stampFilled(request);
       return step === "apply" ? {} : { link, ...(await server.openPatched({ link, bytes, ...copyPlace })) };
     });
     return whileAdvancing(done, async () => pieces + (await server.progress()), stalled);
+  }
+
+  async #answer({ uuid, owner, stamp }: LinkCopyRequest): Answer {
+    return { stamp: JSON.stringify(await promised(this.#vms.disks.stamps.answer(uuid, owner, parseQuestion(stamp)))) };
+  }
+
+  /** The copy gets the stamp of a run before its first write. */
+  async #takeStamp({ uuid, owner, stamp }: LinkCopyRequest): Promise<void> {
+    const given = parseGiven(stamp);
+    const answer = given && (await promised(this.#vms.disks.stamps.copies.take(uuid, owner, given)));
+    if (answer !== undefined && answer.verdict !== "matches")
+      throw new UserError("CONFLICT", "its file does not match its stamp, and must be compared");
+  }
+
+  async #stampFilled({ uuid, stamp }: LinkCopyRequest): Answer {
+    const given = parseGiven(stamp);
+    if (given !== undefined) await promised(this.#vms.disks.stamps.copies.afterFill(uuid, given.stamp));
+    return {};
   }
 
   #mayPatch(request: LinkCopyRequest): boolean {
@@ -102,7 +131,7 @@ export class CopyKeeper {
   }
 
   /** Fetches the volume of a stopped VM. */
-  async #fill(request: LinkCopyRequest, fetch: ReceiveOptions["ask"]): Promise<void> {
+  async #fill(request: LinkCopyRequest, fetch: ReceiveOptions["ask"]): Answer {
     const { runs } = this.#options;
     const { uuid, bytes, usedBytes } = request;
     const server = runs.copyServer(runs.of(uuid));
@@ -110,6 +139,7 @@ export class CopyKeeper {
     await this.#withRoom(request, async () => {
       if (!this.#mayPatch(request) || !(await server.fillByPatch(order))) await server.fill(fetch);
     });
+    return this.#stampFilled(request);
   }
 
   /** Starts a server for one round of a resync, or for a new file. */
@@ -159,7 +189,7 @@ export class CopyKeeper {
   }
 
   async #requireIntact(uuid: string): Promise<void> {
-    const damage = await this.#vms.disks.findInCopy(uuid);
+    const damage = await this.#vms.disks.findInUsedCopy(uuid);
     if (damage !== null) throw new UserError("DISK_FAILED", damage.detail);
   }
 

@@ -4,6 +4,7 @@
  */
 
 import { stat } from "node:fs/promises";
+import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError, withAdvice } from "../../base/errors.ts";
 import { SerialQueues } from "../../base/serial-queue.ts";
@@ -11,16 +12,20 @@ import { hangMs } from "../../base/time-limits.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { DiskFault } from "../../machine/model/volume-record.ts";
 import { levelOf, liveCopyLevel, resyncLevel } from "../../machine/model/level.ts";
-import { listCopies } from "../../machine/state/query.ts";
+import { copyInSync, listCopies } from "../../machine/state/query.ts";
+import { type FoundCopy, tracedResync } from "../../shell/copy-stamps.ts";
+import { tickEveryMs } from "../../shell/own-stamps.ts";
+import type { GivenStamp } from "../../shell/stamp-ports.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { CopyTarget, OnProgress, VmLink, VolumeGrowth } from "../../vm/driver.ts";
-import type { Request, VmEvent } from "../../worker/vms/event.ts";
+import type { CopyFilled, Request, VmEvent } from "../../worker/vms/event.ts";
 import { knock, poolFiles } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { watchLink } from "./link-watch.ts";
+import { encodeGiven, promised } from "./local-stamps.ts";
 import type { LocalVms } from "./local-vms.ts";
 import { isLastRound, lastPatchMs } from "./resync-rounds.ts";
 import { keepUp, type LinkedCopy } from "./link-upkeep.ts";
@@ -60,13 +65,13 @@ export class CopyLinks {
   perform(request: LinkRequest | Extract<Request, { kind: "unlink-copy" }>, signal: AbortSignal) {
     const link = this.#vms.handleOf(request.uuid)?.link;
     if (link === undefined) throw new UserError("WRONG_STATE", "the VM does not run here any more");
-    const work = async (): Promise<string | undefined> => {
+    const work = async (): Promise<string | CopyFilled | undefined> => {
       if (request.kind === "unlink-copy") return void (await link.detach());
       const peer = this.#options.dialNode(request.to, hangMs);
       try {
         if (request.kind === "watch-link") return await this.#watch(link, peer, request, signal);
         if (request.kind === "join-copy") return void (await this.#join(link, peer, request, signal));
-        return void (await this.#link(link, peer, request, signal));
+        return await this.#link(link, peer, request, signal);
       } finally {
         peer?.close();
       }
@@ -92,7 +97,10 @@ export class CopyLinks {
   }
 
   /** Lets the other worker fetch the volume of a stopped VM. */
-  async fillStopped({ uuid, to, since }: Extract<Request, { kind: "fill-copy" }>, signal: AbortSignal): Promise<void> {
+  async fillStopped(
+    { uuid, to, since }: Extract<Request, { kind: "fill-copy" }>,
+    signal: AbortSignal,
+  ): Promise<CopyFilled> {
     const { runs, self: owner, dialNode } = this.#options;
     signal.throwIfAborted();
     const peer = dialNode(to, hangMs);
@@ -101,27 +109,52 @@ export class CopyLinks {
     try {
       await this.#vms.disks.requireIntact(uuid);
       const { size: bytes, blocks } = await stat(runs.volumeOf(runs.of(uuid)));
-      const step = { step: "fill", uuid, owner, since, bytes, usedBytes: blocks * 512, mayPatch: this.#mayPatch };
-      await runs.markEqual(runs.of(uuid), since, () => longStep(peer, step, signal));
+      const stamp = encodeGiven(await this.#offer(uuid, false));
+      const step = {
+        step: "fill",
+        uuid,
+        owner,
+        since,
+        bytes,
+        usedBytes: blocks * 512,
+        mayPatch: this.#mayPatch,
+        stamp,
+      };
+      let found: CopyFilled["found"];
+      await runs.markEqual(
+        runs.of(uuid),
+        since,
+        async () => (found = foundBy(await longStep(peer, step, signal), true)),
+      );
+      return { found, stamps: await this.#vms.disks.advanceStamp(uuid, "filled", signal) };
     } finally {
       peer.close();
     }
   }
 
-  async #link(link: VmLink, peer: Connection | null, request: LinkRequest, signal: AbortSignal): Promise<void> {
+  #offer(uuid: string, isRound: boolean): Promise<GivenStamp | undefined> {
+    return promised(this.#vms.disks.stamps.own.offer(uuid, isRound));
+  }
+
+  async #link(link: VmLink, peer: Connection | null, request: LinkRequest, signal: AbortSignal): Promise<CopyFilled> {
     const worker = this.#nameOf(request.to);
     const show = (text: string): void => void this.#doing.set(link, `its copy on ${worker} ${text}`);
     try {
       if (peer === null) throw new UserError("UNREACHABLE", "this node is no member of the cluster");
-      await this.#fill(link, peer, request, signal, show);
+      const found = await this.#fill(link, peer, request, signal, show);
+      const stamps = await this.#vms.disks.advanceStamp(request.uuid, "linked", signal);
       this.#doing.delete(link);
+      return { found, stamps };
     } catch (error) {
       show(`cannot be filled: ${withAdvice(error)}`);
       throw error;
     }
   }
 
-  /** Sends rounds of changes until the guest is linked. The other worker may ask for a new file instead. */
+  /**
+   * Sends rounds of changes until the guest is linked. The other worker may ask for a new file instead. Returns what it
+   * has found in the place of the copy.
+   */
   async #fill(link: VmLink, peer: Connection, request: LinkRequest, signal: AbortSignal, show: (text: string) => void) {
     const { runs, self: owner, pacer } = this.#options;
     const { uuid, since } = request;
@@ -129,19 +162,24 @@ export class CopyLinks {
     const mayPatch = this.#mayPatch;
     const onProgress: OnProgress = ({ bytes, total }) =>
       show(`is being filled, ${Math.floor((bytes / Math.max(1, total)) * 100)} %`);
+    let first: LinkCopyResponse | undefined;
+    let isWhole = false;
     await pacer.resync(request.to, async (pace) => {
       for (const rounds: number[] = []; ;) {
         await disks.requireIntact(uuid);
         const { size: bytes, blocks } = await stat(runs.volumeOf(runs.of(uuid)));
         const known = { ...(await link.base()), changedBytes: await link.changedBytes() };
-        const asked = { uuid, owner, since, bytes };
+        const given = await this.#offer(uuid, true);
+        const asked = { uuid, owner, since, bytes, stamp: encodeGiven(given) };
         if (rounds.length === 0) show(known.isNew ? "is being compared" : "is being prepared");
         const open = { step: "open", ...asked, usedBytes: blocks * 512, mayPatch, ...known };
         const opened = await longStep(peer, open, signal);
+        first ??= opened;
         if (opened.needsComparison && !known.isNew) {
           await link.distrust();
           continue;
         }
+        isWhole ||= known.isNew || opened.base === "";
         const reach = ({ link: name, port, key, base }: LinkCopyResponse): Promise<CopyTarget> =>
           reachServer(peer, { link: name, port, key, bytes, base, since, pace, forgetsFormerLinks: mayPatch });
         const target = await reach(opened);
@@ -159,14 +197,17 @@ export class CopyLinks {
           const apply = (sentBytes: number) => finish("apply-last", sentBytes, lastPatchMs(sentBytes)).then(reach);
           return link.sendLastPatch(target, { watched, apply });
         }
-        const apply = (sentBytes: number): Promise<unknown> => {
+        const apply = async (sentBytes: number): Promise<void> => {
           show("is applying the changes");
-          return finish("apply", sentBytes);
+          await finish("apply", sentBytes);
+          if (given !== undefined)
+            await promised(disks.stamps.own.noteFilled(uuid, { ...given.stamp, node: request.to }));
         };
         await link.sendPatch(target, { watched, apply }, onProgress);
         rounds.push(known.isNew ? Infinity : known.changedBytes);
       }
     });
+    return first && foundBy(first, isWhole);
   }
 
   get #mayPatch(): boolean {
@@ -177,7 +218,7 @@ export class CopyLinks {
   async #reopen(link: VmLink, peer: Connection, { uuid, since }: LinkRequest, signal: AbortSignal): Promise<void> {
     const { runs, self: owner } = this.#options;
     const { size: bytes } = await stat(runs.volumeOf(runs.of(uuid)));
-    const reopen = { step: "reopen", uuid, owner, since, bytes };
+    const reopen = { step: "reopen", uuid, owner, since, bytes, stamp: encodeGiven(await this.#offer(uuid, false)) };
     const { link: name, port, key, base } = await peer.vm.linkCopy(reopen, { timeoutMs: reopenMs });
     const server = { link: name, port, key, bytes, base, since, isEqual: true };
     await this.#attach(link, peer, uuid, server, signal, (target) => link.attach(target, () => undefined));
@@ -186,6 +227,10 @@ export class CopyLinks {
   /** Connects a process that waits for its memory with the file that is the second copy after the move. */
   async #join(link: VmLink, peer: Connection | null, { uuid, since }: LinkRequest, signal: AbortSignal): Promise<void> {
     if (peer === null) throw new UserError("UNREACHABLE", "the worker of its second copy is no member of the cluster");
+    // After a move to the second copy, the guest goes on with the file here.
+    const isHere = copyInSync(this.#options.machine(), { uuid })?.node === this.#options.self;
+    const damage = isHere ? await this.#vms.disks.findInUsedCopy(uuid) : null;
+    if (damage !== null) throw new UserError("DISK_FAILED", damage.detail);
     const step = { step: "join", uuid, owner: this.#options.self, since };
     const { link: name, port, key, base } = await peer.vm.linkCopy(step);
     const server = { link: name, port, key, bytes: 0, base, since };
@@ -256,6 +301,7 @@ export class CopyLinks {
     const damage = keepUp(this.#options, this.#vms.disks, copy, over.signal);
     const watching = AbortSignal.any([signal, over.signal]);
     this.#watchOwnDisk(uuid, watching);
+    void this.#tickStamps(uuid, watching);
     const failure = watchLink(link, this.#checkOf(peer, uuid, name), watching);
     let relinked: Promise<void> | undefined;
     link.onGrowth = async (growth) => {
@@ -283,6 +329,13 @@ export class CopyLinks {
     return this.#attach(copy.link, copy.peer, copy.uuid, server, signal, (target) => growth.relink(target));
   }
 
+  async #tickStamps(uuid: string, over: AbortSignal): Promise<void> {
+    let hasWritten = false;
+    while (await delay(tickEveryMs, true, { signal: over, ref: false }).catch(() => false))
+      // The watches of the link and of the disk report what fails.
+      hasWritten = await promised(this.#vms.disks.stamps.own.tick(uuid, hasWritten)).catch(() => true);
+  }
+
   #watchOwnDisk(uuid: string, over: AbortSignal): void {
     const handle = this.#vms.handleOf(uuid);
     let reported: DiskFault | null = null;
@@ -305,6 +358,10 @@ export class CopyLinks {
   #nameOf(node: NodeId): string {
     return this.#options.machine().workers.get(node)?.name ?? node;
   }
+}
+
+function foundBy({ stamp }: LinkCopyResponse, whole: boolean): CopyFilled["found"] {
+  return stamp === "" ? undefined : tracedResync(JSON.parse(stamp) as FoundCopy, whole);
 }
 
 /** Throws if the server accepts no connection, because QEMU would stand still while it tries to connect. */

@@ -95,7 +95,8 @@ export async function freeDeletedDisks({ self, runs, log }: Options, vms: LocalV
   if (!(await hasDeletedData(dir, spec))) return true;
   // A damaged file stays as it is. The change would also hide that another program has written the file.
   if ((await (vm.owner === self ? vms.disks.findBeforeUse(uuid) : vms.disks.findInCopy(uuid))) !== null) return true;
-  const outcome = await freeDeletedRanges(dir, spec, () => vms.hasJob(uuid, "read"));
+  const isRead = (): boolean => vms.hasJob(uuid, "read");
+  const outcome = await vms.disks.whileChanging(uuid, () => freeDeletedRanges(dir, spec, isRead));
   if (outcome === "impossible") log.warn("the file system cannot free a deleted disk", { vm: spec.name, uuid });
   return outcome !== "deferred";
 }

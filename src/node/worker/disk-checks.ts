@@ -9,15 +9,20 @@ import { stat } from "node:fs/promises";
 import { UserError, withAdvice } from "../../base/errors.ts";
 import { datedName } from "../../base/snapshot-name.ts";
 import { briefMs, hangMs } from "../../base/time-limits.ts";
-import { type Damage, hasDamage } from "../../machine/model/damage-record.ts";
+import { type Damage, type DamageEffects, hasDamage } from "../../machine/model/damage-record.ts";
 import { damageLevel, levelOf } from "../../machine/model/level.ts";
 import type { VmRecord, VmSpec } from "../../machine/model/records.ts";
 import { clientOfNode } from "../../machine/model/requester.ts";
 import { layoutOf } from "../../machine/model/snapshot-layout.ts";
+import { recordedStamp, type StampReport } from "../../machine/model/stamp-record.ts";
 import { copyInSync, getVmByUuid } from "../../machine/state/query.ts";
+import type { StampOccasion } from "../../shell/own-stamps.ts";
+import { Stamps } from "../../shell/stamps.ts";
+import { type Task, wait } from "../../shell/task.ts";
 import type { VolumeStore } from "../../vm/volume-store.ts";
 import { volumeFiles, volumeOf } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
+import { localStampPorts, promised } from "./local-stamps.ts";
 
 export type DiskCheckOptions = Pick<ExecutorOptions, "self" | "runs" | "machine" | "requests" | "dialNode" | "log">;
 
@@ -30,6 +35,7 @@ export interface DiskUsers {
 }
 
 export class DiskChecks {
+  readonly stamps: Stamps;
   readonly #options: DiskCheckOptions;
   readonly #users: DiskUsers;
   /** The last damage in the log of the daemon, by uuid. */
@@ -38,6 +44,12 @@ export class DiskChecks {
   constructor(options: DiskCheckOptions, users: DiskUsers) {
     this.#options = options;
     this.#users = users;
+    const keep = async (uuid: string, prefix: string): Promise<unknown> => {
+      const vm = getVmByUuid(options.machine(), uuid);
+      return vm && this.keep(vm, prefix);
+    };
+    const report = (uuid: string, damage: Damage, effects: DamageEffects) => this.report(uuid, damage, effects);
+    this.stamps = new Stamps(localStampPorts(options, { isRunning: users.isRunning, keep, report }));
   }
 
   /**
@@ -45,6 +57,12 @@ export class DiskChecks {
    * for each worker, so that of a shared volume is not reported.
    */
   async find(uuid: string, volume = this.#volumeOf(uuid)): Promise<Damage | null> {
+    const damage = await this.#inspect(uuid, volume);
+    const isWritten = !volume.isShared && this.#users.isRunning(uuid) && this.stamps.isOwner(uuid);
+    return damage ?? (isWritten ? promised(this.stamps.own.check(uuid)) : null);
+  }
+
+  async #inspect(uuid: string, volume: VolumeStore): Promise<Damage | null> {
     const damage = await volume.inspect(this.#users.isRunning(uuid));
     if (damage !== null && !volume.isShared) await this.#handle(uuid, damage);
     return damage;
@@ -56,6 +74,30 @@ export class DiskChecks {
     const damage = (await volumeFiles.hasSizeRecord(dir)) ? await volumeFiles.inspect(dir, false) : null;
     if (damage !== null) await this.#handle(uuid, damage);
     return damage;
+  }
+
+  /** Like `findInCopy`, for a file whose content is about to count as that of the volume. */
+  async findInUsedCopy(uuid: string): Promise<Damage | null> {
+    const { own, copies } = this.stamps;
+    return (await this.findInCopy(uuid)) ?? promised(this.stamps.isOwner(uuid) ? own.check(uuid) : copies.check(uuid));
+  }
+
+  /** Runs `change`, with which this worker itself writes a file that no guest may have open. */
+  whileChanging<T>(uuid: string, change: () => Promise<T>): Promise<T> {
+    function* task(): Task<T> {
+      return yield* wait(change());
+    }
+    return promised(this.stamps.own.whileChanging(uuid, task()));
+  }
+
+  /** Protects the other copies if they may be newer than the file that an operator is about to replace. */
+  async beforeReplacement(uuid: string): Promise<void> {
+    await promised(this.stamps.own.check(uuid));
+  }
+
+  /** Stamps a file that an operator has replaced or accepted. */
+  async noteReplaced(uuid: string): Promise<void> {
+    if (!this.#volumeOf(uuid).isShared) await promised(this.stamps.own.renew(uuid, "placed"));
   }
 
   async requireIntact(uuid: string, volume = this.#volumeOf(uuid)): Promise<void> {
@@ -77,28 +119,37 @@ export class DiskChecks {
       await this.#tryReport(uuid, { kind: "unreadable", detail: error.message });
   }
 
-  /** Prepares the volume for a guest. Returns its damage instead, and then leaves the file as it is. */
-  async prepare(uuid: string, spec: VmSpec, hasRun: boolean): Promise<Damage | undefined> {
+  /** Prepares the volume for a guest, and stamps it. Returns its damage instead, and then leaves the file as it is. */
+  async prepare(uuid: string, spec: VmSpec, hasRun: boolean): Promise<Damage | StampReport | undefined> {
     const { runs } = this.#options;
     const dir = runs.of(uuid);
     if (spec.diskMib === 0 || (!hasRun && !(await runs.hadVolume(dir)))) return undefined;
-    const damage = await this.findBeforeUse(uuid);
+    const damage = await this.findBeforeUse(uuid, this.#volumeOf(uuid), true);
     if (damage !== null) return damage;
+    const stamps = await this.advanceStamp(uuid, "start");
     await volumeFiles.separate(dir);
     await runs.requireVolume(dir, spec);
     // What this worker has just written must not look like the work of another program.
     if (await this.#isWrittenAtRest(uuid)) await volumeFiles.removeEqualMark(dir);
-    return undefined;
+    return stamps;
+  }
+
+  advanceStamp(uuid: string, occasion: StampOccasion, over?: AbortSignal): Promise<StampReport | undefined> {
+    return promised(this.stamps.own.advance(uuid, occasion, () => over?.aborted === true));
   }
 
   /** Like `find`, for a stopped VM that is about to start or move, after which its second copy may be overwritten. */
-  async findBeforeUse(uuid: string, volume = this.#volumeOf(uuid)): Promise<Damage | null> {
+  async findBeforeUse(uuid: string, volume = this.#volumeOf(uuid), withCopy = false): Promise<Damage | null> {
     if (volume.isShared) return this.find(uuid, volume);
-    const damage = (await this.find(uuid, volume)) ?? (await this.#compareWithCopy(uuid));
-    if (damage !== null || !(await this.#isWrittenAtRest(uuid))) return damage;
-    const { runs } = this.#options;
+    const damage = (await this.#inspect(uuid, volume)) ?? (await this.#compareWithCopy(uuid));
+    if (damage !== null) return damage;
+    const { runs, machine, self } = this.#options;
+    const isStamped = recordedStamp(getVmByUuid(machine(), uuid), self) !== undefined;
+    // An operator may clone any file that is not the VM's own, whatever its stamp says.
+    if (isStamped) return this.stamps.isOwner(uuid) ? promised(this.stamps.own.check(uuid, withCopy)) : null;
+    if (!(await this.#isWrittenAtRest(uuid))) return null;
     const detail = `another program has changed the disk ${runs.volumeOf(runs.of(uuid))} while the VM was stopped; the second copy becomes a snapshot before its resync`;
-    await this.report(uuid, { kind: "changed", detail }, true);
+    await this.report(uuid, { kind: "changed", detail }, { keepsCopies: true });
     await volumeFiles.removeEqualMark(runs.of(uuid));
     return null;
   }
@@ -177,16 +228,16 @@ export class DiskChecks {
   }
 
   /** Resolves when the log has the damage. Below level 7, only the log of the daemon gets it. */
-  async report(uuid: string, damage: Damage, keepsCopies = false): Promise<void> {
+  async report(uuid: string, damage: Damage, effects: DamageEffects = {}): Promise<void> {
     const { machine, self: node, requests, log } = this.#options;
     const vm = getVmByUuid(machine(), uuid);
     if (vm === undefined) return;
     if (damage.kind === "differs") this.#users.onDifference?.(uuid);
     if (this.#logged.get(uuid) !== damage.detail) log.error("a disk is damaged", { vm: vm.spec.name, ...damage });
     this.#logged.set(uuid, damage.detail);
-    if (levelOf(machine()) < damageLevel || (!keepsCopies && hasDamage(vm.damages, node, damage))) return;
-    const report = { kind: "volume-damage", name: vm.spec.name, uuid, node, damage } as const;
-    const command = keepsCopies ? { ...report, keepsCopies } : report;
+    const hasEffects = Object.keys(effects).length > 0;
+    if (levelOf(machine()) < damageLevel || (!hasEffects && hasDamage(vm.damages, node, damage))) return;
+    const command = { kind: "volume-damage", name: vm.spec.name, uuid, node, damage, ...effects } as const;
     await requests.execute({ client: clientOfNode(randomUUID()), sequence: 1, acknowledged: 1, command }, briefMs);
   }
 

@@ -27,11 +27,16 @@ export function salvageVolume(
       return `VM ${spec.name} loses nothing: ${damage.detail}, but its second copy is in sync`;
     requireSalvageable(options.machine(), vm, damage);
     // The exclusion follows the report, so no worker accepts a resync before it knows that it must keep its copy.
-    await vms.disks.report(uuid, damage, true);
+    await vms.disks.report(uuid, damage, { keepsCopies: true });
     const announce = await beginReplacement(options, vm, "the VM starts with a damaged disk");
-    const kept = await vms.disks.keep(vm, "damaged");
+    // An earlier moment of the disk is whole, and the guest only goes on from it.
+    const kept = damage.kind === "outdated" ? null : await vms.disks.keep(vm, "damaged");
     announce();
     await volumeFiles.accept(options.runs.of(uuid));
+    await vms.disks.noteReplaced(uuid);
+    if (damage.kind === "outdated") return `VM ${spec.name} starts with an earlier state: ${damage.detail}`;
+    if (damage.kind === "foreign")
+      return `VM ${spec.name} starts with the file that is there: ${damage.detail}; snapshot ${kept} keeps that file`;
     return kept === null
       ? `VM ${spec.name} starts with an empty disk: ${damage.detail}`
       : `VM ${spec.name} starts with zeros in place of the lost data: ${damage.detail}; snapshot ${kept} keeps that file`;

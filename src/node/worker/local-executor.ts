@@ -9,7 +9,7 @@ import { getVmByUuid } from "../../machine/state/query.ts";
 import { within } from "../../base/time-limits.ts";
 import { Executor, type MachineRequest } from "../../shell/executor.ts";
 import type { LeasedVms } from "../../shell/lease-loop.ts";
-import type { MemoryQuestion, Result } from "../../worker/vms/event.ts";
+import type { MemoryQuestion, Request, Result } from "../../worker/vms/event.ts";
 import type { WaitingDisks } from "../../vm/driver.ts";
 import { isUuid, leaseClock, poolFiles } from "../host/concrete.ts";
 import { timers } from "../host/timers.ts";
@@ -35,6 +35,8 @@ import type { LinkCopyRequest } from "../../transport/messages.generated.ts";
 import { CephOutages } from "./ceph-outages.ts";
 import { SharedRequests } from "./shared-requests.ts";
 import { PoolDuty } from "./pool-duty.ts";
+import { promised } from "./local-stamps.ts";
+import { patrolStamps } from "./stamp-patrol.ts";
 import { VolumeMover } from "./volume-mover.ts";
 
 /** How long a daemon that stops waits for launches. Meanwhile, the lease of the other VMs runs out. */
@@ -51,6 +53,7 @@ export class LocalExecutor {
   readonly #outages: CephOutages;
   /** The uuids of the VMs whose volumes a live migration is sending. */
   readonly #mirroring = new Set<string>();
+  readonly #stopped = new AbortController();
   readonly pacer: TransferPacer;
   readonly memory: MemoryTransfers;
   readonly transfers: VolumeTransfers;
@@ -129,6 +132,7 @@ export class LocalExecutor {
   async start(): Promise<void> {
     await Promise.all([this.#options.runs.removeIncoming(), this.poolDuty.start()]);
     this.#executor.start(await this.#vms.directories());
+    void patrolStamps(this.#options, this.#vms.disks.stamps, this.#stopped.signal);
   }
 
   /** Must be called when the applied state has changed. */
@@ -141,6 +145,7 @@ export class LocalExecutor {
   /** Detaches from the VMs. They continue to run, and no further launch begins. */
   stop(): void {
     this.#executor.stop();
+    this.#stopped.abort();
     this.snapshotDuty.stop();
     this.#mover.stop();
     this.#options.cephPools.stop();
@@ -274,12 +279,13 @@ export class LocalExecutor {
         return void (await this.#images.keep(request.image, signal));
       case "fetch-memory":
         await this.#keepPassedOver(request.question.uuid);
-        return this.memory.fetch(request, signal);
+        return request.diskMib > 0 ? this.#fetchWithVolume(request, signal) : this.memory.fetch(request, signal);
       case "copy-volume":
-        await this.#keepPassedOver(request.uuid);
-        return this.transfers.fetch(request, signal);
+        return this.#copyVolume(request, signal);
+      case "advance-stamp":
+        return this.#vms.disks.advanceStamp(request.uuid, request.occasion, signal);
       case "fill-copy":
-        return void (await this.links.fillStopped(request, signal));
+        return this.links.fillStopped(request, signal);
       case "link-copy":
       case "join-copy":
       case "watch-link":
@@ -309,6 +315,26 @@ export class LocalExecutor {
       default:
         return this.#vms.perform(request);
     }
+  }
+
+  async #fetchWithVolume(request: Extract<Request, { kind: "fetch-memory" }>, signal: AbortSignal): Promise<Result> {
+    const { own, copies } = this.#vms.disks.stamps;
+    await promised(copies.beforeFill(request.question.uuid));
+    const fetched = await this.memory.fetch(request, signal);
+    await promised(own.afterArrival(request.question.uuid));
+    return fetched;
+  }
+
+  async #copyVolume(request: Extract<Request, { kind: "copy-volume" }>, signal: AbortSignal): Promise<Result> {
+    const { uuid } = request;
+    const { disks } = this.#vms;
+    const isInSync = (await promised(disks.stamps.copies.beforeMove(uuid))) && request.isInSync;
+    if (request.isInSync && !isInSync) await disks.find(uuid); // reports a damaged copy
+    await this.#keepPassedOver(uuid);
+    if (!isInSync) await promised(disks.stamps.copies.beforeFill(uuid));
+    const received = await this.transfers.fetch({ ...request, isInSync }, signal);
+    if (received.kind !== "complete" || isInSync) return received;
+    return { ...received, stamps: await disks.advanceStamp(uuid, "placed", signal) };
   }
 
   /** Precedes each resync and each move to this worker. The file here may have data that their source lacks. */

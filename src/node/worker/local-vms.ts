@@ -51,7 +51,7 @@ type LocalRequest = Exclude<
   Request,
   | { kind: "catch-up" | "submit" | "bring-image" | "fetch-memory" | "send-memory" | "mirror-volume" | "copy-volume" }
   | { kind: "link-copy" | "join-copy" | "fill-copy" | "watch-link" | "unlink-copy" | "keep-image" | "bring-cd" }
-  | { kind: "await-pool" }
+  | { kind: "await-pool" | "advance-stamp" }
   | SharedRequest
 >;
 
@@ -229,7 +229,8 @@ export class LocalVms {
       case "check-volume":
         return this.disks.prepare(request.uuid, request.spec, request.hasRun);
       case "make-volume":
-        return void (await this.#driver(request.spec.driver).makeVolume(request.spec, runs.of(request.uuid)));
+        await this.#driver(request.spec.driver).makeVolume(request.spec, runs.of(request.uuid));
+        return this.disks.advanceStamp(request.uuid, "start");
       case "take-equal-mark":
         return runs.takeEqualMark(runs.of(request.uuid), request.since);
       case "find-volume":

@@ -141,12 +141,16 @@ export class Snapshots {
       const isOwn =
         snapshot.node === this.#self && (await this.storeOf(vm.uuid, snapshot.name)).isShared === volume.isShared;
       const lend = <T>(use: (source: SnapshotSource) => Promise<T>): Promise<T> => remote.read(snapshot, signal, use);
-      return volume.rollBack({ ...replacement, snapshot: isOwn ? snapshot.name : lend, saved, onBytes, signal });
+      const source = isOwn ? snapshot.name : lend;
+      const incomplete = await volume.rollBack({ ...replacement, snapshot: source, saved, onBytes, signal });
+      await this.#vms.disks.noteReplaced(vm.uuid);
+      return incomplete;
     });
   }
 
   async #beginReplacement(vm: VmRecord, former: string, reason: string): Promise<Replacement> {
     const announce = await beginReplacement(this.#options, vm, reason);
+    await this.#vms.disks.beforeReplacement(vm.uuid);
     // The present content becomes a snapshot. Its damage must not prevent the replacement.
     await freeDeletedDisks(this.#options, this.#vms, vm).catch(() => undefined);
     return { former, layout: layoutOf(vm.spec), present: () => requireOwnVolume(this.#options, vm).spec, announce };
@@ -179,6 +183,7 @@ export class Snapshots {
         grant.noteProgress(bytes, total);
         onBytes(bytes, total);
       });
+      await this.#vms.disks.noteReplaced(uuid);
     });
   }
 

@@ -4,6 +4,7 @@ import type { Request } from "../../worker/vms/event.ts";
 import { joinedVm, mayFill, mayReopen, usesVolume } from "../../worker/vms/second-copy.ts";
 import type { Waiting } from "./virtual-vms.ts";
 import type { GuestVolume } from "./guest-volumes.ts";
+import { LinkStamps, type OnFilled } from "./link-stamps.ts";
 import type { SimulatedNode } from "./node.ts";
 
 const fillMs = { least: 20, most: 600 };
@@ -34,10 +35,14 @@ export class CopyLinks {
   }
 
   perform(request: LinkRequest, waiting: Waiting): void {
-    if (request.kind === "link-copy") return this.#link(request, waiting);
-    if (request.kind === "join-copy") return this.#join(request, waiting);
-    if (request.kind === "fill-copy") return this.#fill(request, waiting);
-    if (request.kind === "watch-link") return this.#watch(request, waiting);
+    const stamps = new LinkStamps(this.#node, request.uuid, waiting);
+    if (request.kind === "link-copy") return stamps.aroundFill(request, (done) => this.#link(request, waiting, done));
+    if (request.kind === "join-copy") return stamps.beforeJoin(request, () => this.#join(request, waiting));
+    if (request.kind === "fill-copy") return stamps.aroundFill(request, (done) => this.#fill(request, waiting, done));
+    if (request.kind === "watch-link") {
+      stamps.keepTicking();
+      return this.#watch(request, waiting);
+    }
     if (request.kind === "take-equal-mark") return waiting.done(this.#takeMark(request.uuid) === request.since);
     this.unlink(request.uuid);
     waiting.done();
@@ -134,20 +139,22 @@ export class CopyLinks {
   }
 
   /** Fills a file, links it, and lets the other daemon make it durable. Each step takes time, and may fail. */
-  #link(request: FillRequest, waiting: Waiting): void {
+  #link(request: FillRequest, waiting: Waiting, done: OnFilled): void {
     const { uuid } = request;
     const { host, world } = this.#node;
     const process = host.processes.get(uuid);
     const step = (then: FillStep): void => this.#step(request, waiting, () => process?.exit === null, then);
     step((other, volume) => {
-      const link = this.#connect(request, volume, other, this.#filled(uuid, volume, other));
+      const isWhole = volume.marked === undefined || volume.marked.file !== other.host.volumes.bases.get(uuid);
+      const link = this.#connect(request, volume, other, this.#filled(uuid, volume, isWhole ? undefined : other));
       step(() => {
         if (link.isBroken) return waiting.failed("the link is broken");
         host.volumes.advance(uuid);
         if (world.planted?.links !== "not-synced") link.file.durable = link.file.records;
         other.host.volumes.place(uuid, link.file);
+        other.host.volumes.bases.set(uuid, link.file);
         volume.marked = { file: link.file, after: link.file.durable };
-        waiting.done();
+        done(isWhole);
       });
     });
   }
@@ -162,13 +169,14 @@ export class CopyLinks {
       if (!isAwaited() || file === undefined) return waiting.failed("it is gone");
       const link = { file, since, isBroken: false };
       this.#joined.set(uuid, link);
+      other.host.volumes.bases.set(uuid, file);
       this.#serve(uuid, link, other);
       waiting.done();
     });
   }
 
   /** Reads the file of a stopped VM, and stores it on the other host a while later. */
-  #fill(request: FillRequest, waiting: Waiting): void {
+  #fill(request: FillRequest, waiting: Waiting, done: OnFilled): void {
     const { uuid } = request;
     const { host } = this.#node;
     const step = (then: FillStep): void => this.#step(request, waiting, () => !host.processes.has(uuid), then);
@@ -176,9 +184,9 @@ export class CopyLinks {
       other.host.links.endServer(uuid);
       const records = host.volumes.sync(uuid);
       step((_, volume) => {
-        other.host.volumes.place(uuid, { records, durable: records, sinceMs: null });
+        other.host.volumes.place(uuid, { records, durable: records, sinceMs: null, origin: volume.origin });
         volume.equalSince = request.since;
-        waiting.done();
+        done(true);
       });
     });
   }
@@ -204,14 +212,18 @@ export class CopyLinks {
     });
   }
 
-  /** Returns a new file for the copy. */
-  #filled(uuid: string, volume: GuestVolume, other: SimulatedNode): GuestVolume {
+  /** Returns a new file for the copy. The copy on the host `repaired` gets only the marked records. */
+  #filled(uuid: string, volume: GuestVolume, repaired: SimulatedNode | undefined): GuestVolume {
     this.#node.host.volumes.advance(uuid);
-    const { marked } = volume;
-    // A repair sends only the marked records. If the former copy lacks earlier ones, it has a gap.
-    const hasGap =
-      marked !== undefined && marked.file === other.host.volumes.fileOf(uuid) && marked.file.records < marked.after;
-    return { records: hasGap ? marked.file.records : volume.records, durable: 0, sinceMs: null };
+    const former = repaired?.host.volumes.fileOf(uuid);
+    // If the former copy lacks earlier records, it has a gap.
+    const hasGap = former !== undefined && former.records < (volume.marked?.after ?? 0);
+    return {
+      records: hasGap ? former.records : volume.records,
+      durable: 0,
+      sinceMs: null,
+      origin: (former ?? volume).origin,
+    };
   }
 
   #connect({ uuid, since }: FillRequest, volume: GuestVolume, other: SimulatedNode, file: GuestVolume): Link {
@@ -264,12 +276,16 @@ export class CopyLinks {
     const { uuid } = request;
     const isAwaited = (): boolean => this.#node.host.volumes.fileOf(uuid)?.link === awaited;
     const failed: Waiting["failed"] = (reason) => (isAwaited() ? waiting.done(String(reason)) : waiting.failed(reason));
-    this.#step(request, { ...waiting, failed }, isAwaited, (other, volume) => {
+    const reopening = { ...waiting, failed };
+    const reopen: FillStep = (other, volume) => {
       const file = other.host.volumes.fileOf(uuid);
       if (file === undefined) return failed("its file is missing");
       this.#connect(request, volume, other, file);
+      other.host.volumes.bases.set(uuid, file);
       volume.marked = { file, after: file.durable };
       this.#watch(request, waiting);
-    });
+    };
+    const stamps = new LinkStamps(this.#node, uuid, reopening);
+    stamps.beforeReopen(request.to, () => this.#step(request, reopening, isAwaited, reopen));
   }
 }

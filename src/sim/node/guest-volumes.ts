@@ -3,6 +3,7 @@
  * power cut loses what is not durable. Only the simulator knows how many records a disk must have.
  */
 
+import { type FileFacts, type StampedFile, type StampNote, unsealed } from "../../machine/model/stamp-note.ts";
 import type { DiskFault } from "../../machine/model/volume-record.ts";
 import { recordProblem } from "../world/world.ts";
 import type { World } from "../world/world.ts";
@@ -14,6 +15,10 @@ export interface GuestVolume {
   records: number;
   /** The number of records that survive a power cut. */
   durable: number;
+  /** Set if the records are not those that the guest has written, as in the disk of another VM. */
+  origin?: string | undefined;
+  /** When the file was last written. */
+  modifiedMs?: number;
   /** Since when the guest writes, or null if it does not. */
   sinceMs: number | null;
   /** The second copy, which gets every record. While the link is broken, the guest waits. */
@@ -31,6 +36,15 @@ export class GuestVolumes {
   readonly #host: string;
   /** By uuid of the VM. */
   readonly #volumes = new Map<string, GuestVolume>();
+  readonly #inodes = new WeakMap<GuestVolume, string>();
+  #files = 0;
+  #boot = { count: 0, atMs: 0 };
+  /** The notes beside the files. */
+  readonly notes = new Map<string, StampNote>();
+  /** The file to which the marked writes of an owner refer. This lies in the data directory, and not in the pool. */
+  readonly bases = new Map<string, GuestVolume>();
+  /** The files that have become snapshots. */
+  readonly kept: (Pick<GuestVolume, "records" | "origin"> & { readonly uuid: string })[] = [];
 
   constructor(world: World, host: string) {
     this.#world = world;
@@ -59,16 +73,17 @@ export class GuestVolumes {
   }
 
   /** Stores a complete copy. */
-  receive(uuid: string, records: number): void {
+  receive(uuid: string, records: number, origin?: string): void {
     const { planted } = this.#world;
     const come = planted?.disks === "reported-too-early" ? Math.floor(records / 2) : records;
-    this.#volumes.set(uuid, { records: come, durable: planted?.disks === "not-synced" ? 0 : come, sinceMs: null });
+    this.place(uuid, { records: come, durable: planted?.disks === "not-synced" ? 0 : come, sinceMs: null, origin });
   }
 
   /** Deletes a copy. Unless the VM was deleted, another host must have all that its guest has flushed. */
   drop(uuid: string): void {
     const { nodes, written } = this.#world;
     const flushed = written.get(uuid)?.flushed;
+    this.notes.delete(uuid);
     if (!this.#volumes.delete(uuid) || flushed === undefined) return;
     const isElsewhere = [...nodes.values()].some(({ host }) => host.volumes.#hasDurable(uuid, flushed));
     if (!isElsewhere) recordProblem(this.#world, `VM ${uuid} has lost data: ${this.#host} has deleted its last copy`);
@@ -79,6 +94,7 @@ export class GuestVolumes {
   }
 
   remove(uuid: string): void {
+    this.notes.delete(uuid);
     if (this.#volumes.delete(uuid)) this.#world.written.delete(uuid);
   }
 
@@ -113,12 +129,14 @@ export class GuestVolumes {
     if (link?.isBroken === true || disk.fault !== undefined) return;
     const before = disk.records;
     disk.records += more;
+    if (more > 0) disk.modifiedMs = disk.sinceMs;
     const flushed = disk.records - (disk.records % recordsPerFlush);
     disk.durable = Math.max(disk.durable, flushed);
     this.#world.written.set(uuid, { records: disk.records, flushed });
     // A copy that has lost records has a gap.
     if (link === undefined || link.file.records !== before) return;
     link.file.records = disk.records;
+    if (more > 0) link.file.modifiedMs = Math.max(link.file.modifiedMs ?? 0, disk.sinceMs);
     if (flushed > before) link.file.durable = flushed;
   }
 
@@ -136,9 +154,38 @@ export class GuestVolumes {
     return this.#volumes.get(uuid);
   }
 
-  /** Puts a filled copy in the place of the former one. */
+  /** Puts a filled copy in the place of the former one, whose stamp it gets. */
   place(uuid: string, file: GuestVolume): void {
     this.#volumes.set(uuid, file);
+    this.bases.delete(uuid);
+    const note = this.notes.get(uuid);
+    if (note !== undefined) this.notes.set(uuid, unsealed(note, this.#factsOf(file)));
+  }
+
+  /** Puts a file in the place of the volume, as another program or a rollback of the storage does. */
+  swap(uuid: string, file: GuestVolume, inode?: string): void {
+    this.#volumes.set(uuid, file);
+    if (inode !== undefined) this.#inodes.set(file, inode);
+  }
+
+  stamped(uuid: string, isOpen: boolean): StampedFile | null {
+    const file = this.#volumes.get(uuid);
+    this.advance(uuid);
+    if (file === undefined) return null;
+    return { note: this.notes.get(uuid) ?? null, facts: this.#factsOf(file), bootedMs: this.#boot.atMs, isOpen };
+  }
+
+  #factsOf(file: GuestVolume): FileFacts {
+    const inode = this.#inodes.get(file) ?? String(++this.#files);
+    this.#inodes.set(file, inode);
+    // A whole second would pass for a rounded time.
+    return { inode, birth: "", modifiedMs: Math.floor(file.modifiedMs ?? 0) + 0.5, boot: String(this.#boot.count) };
+  }
+
+  /** Makes the file a snapshot. */
+  keep(uuid: string): void {
+    const file = this.#volumes.get(uuid);
+    if (file !== undefined) this.kept.push({ uuid, records: file.records, origin: file.origin });
   }
 
   /** Simulates a power cut. From the latest copy, it may take what the guest has not flushed. */
@@ -147,6 +194,7 @@ export class GuestVolumes {
       this.end(uuid);
       this.#loseUnflushed(uuid, disk);
     }
+    this.#boot = { count: this.#boot.count + 1, atMs: this.#world.scheduler.nowMs + 1 };
   }
 
   #loseUnflushed(uuid: string, disk: GuestVolume): void {

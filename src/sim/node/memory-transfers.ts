@@ -17,7 +17,9 @@ const silentMs = 2_000;
 const lastRecords = 10;
 
 /** `memory` identifies the complete memory of the guest, and `records` is the number of records on its disk. */
-type Answer = { readonly memory: string; readonly records: number } | { readonly refused: string };
+type Answer =
+  | { readonly memory: string; readonly records: number; readonly origin: string | undefined }
+  | { readonly refused: string };
 type Reply = (answer: Answer, clock: number) => void;
 
 interface Transfer {
@@ -77,7 +79,7 @@ export class MemoryTransfers {
     if ("refused" in answer) return waiting.failed(answer.refused);
     if (host.trouble.receive === "fails") return waiting.failed("the driver cannot take the memory");
     process.memory = answer.memory;
-    if (diskMib > 0) host.volumes.receive(uuid, answer.records);
+    if (diskMib > 0) host.volumes.receive(uuid, answer.records, answer.origin);
     waiting.done({ stillMs: 0, bytes: answer.memory.length });
   }
 
@@ -124,7 +126,8 @@ export class MemoryTransfers {
     const memory = host.processes.get(question.uuid)?.memory ?? "";
     const omitted = world.planted?.disks === "last-part-omitted" ? lastRecords : 0;
     const records = Math.max(0, host.volumes.sync(question.uuid) - omitted);
-    transfer.answer = effect.kind === "refuse-memory" ? { refused: effect.reason } : { memory, records };
+    const origin = host.volumes.fileOf(question.uuid)?.origin;
+    transfer.answer = effect.kind === "refuse-memory" ? { refused: effect.reason } : { memory, records, origin };
     transfer.reply(transfer.answer, this.#node.traceClock);
   }
 }

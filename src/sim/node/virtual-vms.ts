@@ -5,7 +5,8 @@ import type { DriverName } from "../../machine/model/records.ts";
 import type { Replica } from "../../replica/replica.ts";
 import { Executor, type MachineRequest, type MachineVms } from "../../shell/executor.ts";
 import type { Pending } from "../../shell/ports.ts";
-import { run } from "../../shell/task.ts";
+import type { Stamps } from "../../shell/stamps.ts";
+import { run, type Task } from "../../shell/task.ts";
 import type { Result } from "../../worker/vms/event.ts";
 import { step } from "../../worker/vms/step.ts";
 import { isCephRequest, performInCeph } from "./ceph-requests.ts";
@@ -16,6 +17,7 @@ import { MemoryTransfers } from "./memory-transfers.ts";
 import { mayCrashInLaunch } from "./node-faults.ts";
 import type { SimulatedNode } from "./node.ts";
 import { shellPorts } from "./shell-ports.ts";
+import { beforeFill, requireMatch, runFor, virtualStamps } from "./virtual-stamps.ts";
 import { pending } from "./virtual-timers.ts";
 
 const times = { bootDeadlineMs: 5_000, stopGraceMs: 2_000, moves: { advanceWithinMs: 4_000, handOverWithinMs: 1_500 } };
@@ -35,10 +37,12 @@ export class VirtualVms implements MachineVms {
   readonly executor: Executor;
   readonly memory: MemoryTransfers;
   readonly tools: ImageTools;
+  readonly stamps: Stamps;
   readonly #node: SimulatedNode;
 
   constructor(node: SimulatedNode, replica: Replica) {
     this.#node = node;
+    this.stamps = virtualStamps(node, replica);
     this.memory = new MemoryTransfers(node, (event) => this.executor.handle(event));
     const { planted } = node.world;
     this.executor = new Executor({
@@ -106,6 +110,7 @@ export class VirtualVms implements MachineVms {
   #perform(request: MachineRequest, waiting: Waiting): void {
     const { done } = waiting;
     const { host } = this.#node;
+    const { own } = this.stamps;
     if (isCephRequest(request))
       return run(performInCeph(this.#node, this.tools, request), done, (error) => {
         if (!(error instanceof UserError)) throw error;
@@ -122,14 +127,34 @@ export class VirtualVms implements MachineVms {
         return done(host.findVm(request.uuid));
       case "list-directories":
         return done(host.directories());
+      case "check-volume":
+      case "make-volume":
+        return host.perform(request, {
+          ...waiting,
+          done: (damage) => (damage === undefined ? runFor(waiting, this.#stampStart(request), done) : done(damage)),
+        });
+      case "advance-stamp":
+        return runFor(
+          waiting,
+          own.advance(request.uuid, request.occasion, () => !waiting.isOpen()),
+          done,
+        );
       case "copy-volume":
-        return fetchVolume(this.#node, request, waiting);
+        return fetchVolume(this.#node, this.stamps, request, waiting);
       case "fetch-memory":
-        return this.memory.fetch(request, waiting);
+        if (request.diskMib === 0) return this.memory.fetch(request, waiting);
+        return runFor(waiting, beforeFill(this.#node, request.question.uuid), () =>
+          this.memory.fetch(request, {
+            ...waiting,
+            done: (result) => runFor(waiting, own.afterArrival(request.question.uuid), () => done(result)),
+          }),
+        );
       case "mirror-volume":
         return this.memory.mirror(request.question, waiting);
       case "send-memory":
-        return this.memory.send(request, waiting);
+        return runFor(waiting, requireMatch(own.check(request.question.uuid)), () =>
+          this.memory.send(request, waiting),
+        );
       case "await-pool":
         return done();
       case "read-end-reason":
@@ -139,5 +164,10 @@ export class VirtualVms implements MachineVms {
       default:
         return host.perform(request, waiting);
     }
+  }
+
+  *#stampStart({ kind, uuid }: Extract<MachineRequest, { kind: "check-volume" | "make-volume" }>): Task<Result> {
+    const { own } = this.stamps;
+    return (kind === "check-volume" ? yield* own.check(uuid, true) : null) ?? (yield* own.advance(uuid, "start"));
   }
 }

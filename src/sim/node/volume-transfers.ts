@@ -2,7 +2,10 @@
 
 import { isFree } from "../../machine/decisions/migration.ts";
 import { getVm } from "../../machine/state/query.ts";
+import type { Stamps } from "../../shell/stamps.ts";
+import { run, type Task } from "../../shell/task.ts";
 import type { VolumeReceived, Request } from "../../worker/vms/event.ts";
+import { beforeFill, runFor } from "./virtual-stamps.ts";
 import type { Waiting } from "./virtual-vms.ts";
 import type { SimulatedNode } from "./node.ts";
 
@@ -11,14 +14,36 @@ const copyMs = { least: 20, most: 800 };
 const fullChance = 0.03;
 
 type CopyRequest = Extract<Request, { kind: "copy-volume" }>;
+type Sent = { readonly records: number; readonly origin: string | undefined } | VolumeReceived;
 
 /** Copies the disk to this host, or reports why that failed. */
-export function fetchVolume(node: SimulatedNode, request: CopyRequest, waiting: Waiting): void {
+export function fetchVolume(node: SimulatedNode, stamps: Stamps, request: CopyRequest, waiting: Waiting): void {
+  const { uuid } = request;
+  function* prepare(): Task<boolean> {
+    const isInSync = (yield* stamps.copies.beforeMove(uuid)) && request.isInSync;
+    if (!isInSync) yield* beforeFill(node, uuid);
+    return isInSync;
+  }
+  runFor(waiting, prepare(), (isInSync) => {
+    let isOpen = true;
+    const done = (received: VolumeReceived): void => {
+      if (!isOpen || !waiting.isOpen()) return;
+      isOpen = false;
+      if (received.kind !== "complete" || isInSync) return waiting.done(received);
+      runFor(waiting, stamps.own.advance(uuid, "placed"), (report) => waiting.done({ ...received, stamps: report }));
+    };
+    transfer(node, { ...request, isInSync }, () => isOpen && waiting.isOpen(), done);
+  });
+}
+
+function transfer(
+  node: SimulatedNode,
+  request: CopyRequest,
+  isOpen: () => boolean,
+  done: (received: VolumeReceived) => void,
+): void {
   const { network, nodes } = node.world;
   const { incarnation, chance } = node;
-  const done = (received: VolumeReceived): void => {
-    if (waiting.isOpen()) waiting.done(received);
-  };
   if (request.isInSync && node.host.volumes.has(request.uuid)) {
     node.host.links.endServer(request.uuid);
     node.host.volumes.sync(request.uuid);
@@ -26,33 +51,45 @@ export function fetchVolume(node: SimulatedNode, request: CopyRequest, waiting: 
   }
   node.later(answerWithinMs, () => done({ kind: "interrupted", reason: "no answer", hasAdvanced: false }));
   if (chance.happens(fullChance)) return done({ kind: "impossible", reason: "the disk here is full" });
+  const receive = (sent: Sent): void => {
+    if (!isOpen()) return;
+    if ("kind" in sent) return done(sent);
+    node.host.volumes.receive(request.uuid, sent.records, sent.origin);
+    node.world.stats.diskCopies += 1;
+    done({ kind: "complete" });
+  };
+  const answer = (source: SimulatedNode, sent: Sent): void => {
+    const clock = source.traceClock;
+    source.later(chance.between(copyMs.least, copyMs.most), () =>
+      network.carry(request.from, node.id, () =>
+        node.runInIncarnation(incarnation, () => {
+          node.observe(clock);
+          receive(sent);
+        }),
+      ),
+    );
+  };
   network.carry(node.id, request.from, () => {
     const source = nodes.get(request.from);
-    source?.enter(() => {
-      const records = send(source, request);
-      const clock = source.traceClock;
-      source.later(chance.between(copyMs.least, copyMs.most), () =>
-        network.carry(request.from, node.id, () =>
-          node.runInIncarnation(incarnation, () => {
-            node.observe(clock);
-            if (!waiting.isOpen()) return;
-            if (records === null) return done({ kind: "interrupted", reason: "refused", hasAdvanced: false });
-            node.host.volumes.receive(request.uuid, records);
-            node.world.stats.diskCopies += 1;
-            done({ kind: "complete" });
-          }),
-        ),
-      );
-    });
+    source?.enter(() => run(send(source, request), (sent) => answer(source, sent), throwError));
   });
 }
 
-/** Returns the records of a disk that is not in use. Null if it cannot be sent now. */
-function send({ id, host, parts, world }: SimulatedNode, { name, uuid, move }: CopyRequest): number | null {
-  const vm = parts === null ? undefined : getVm(parts.replica.machine, name);
-  const isOpen = vm?.uuid === uuid && vm.owner === id && vm.migration?.sinceIndex === move && isFree(vm);
-  if (!isOpen || host.processes.has(uuid) || !host.volumes.has(uuid)) return null;
-  const records = host.volumes.sync(uuid);
+function throwError(error: unknown): never {
+  throw error;
+}
+
+/** Returns the content of a disk that is not in use, or why it cannot be sent. */
+function* send({ id, host, parts, world }: SimulatedNode, { name, uuid, move }: CopyRequest): Task<Sent> {
+  const isSendable = (): boolean => {
+    const vm = parts === null ? undefined : getVm(parts.replica.machine, name);
+    const isOpen = vm?.uuid === uuid && vm.owner === id && vm.migration?.sinceIndex === move && isFree(vm);
+    return isOpen && !host.processes.has(uuid) && host.volumes.has(uuid);
+  };
+  const damage = parts !== null && isSendable() ? yield* parts.vms.stamps.own.check(uuid) : null;
+  if (damage !== null) return { kind: "impossible", reason: damage.detail };
+  if (!isSendable()) return { kind: "interrupted", reason: "refused", hasAdvanced: false };
+  const sent = { records: host.volumes.sync(uuid), origin: host.volumes.fileOf(uuid)?.origin };
   if (world.planted?.disks === "deleted-when-sent") host.volumes.drop(uuid);
-  return records;
+  return sent;
 }

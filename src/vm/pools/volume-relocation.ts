@@ -18,6 +18,7 @@ import type { RunDir } from "../driver.ts";
 import { removeEqualMark } from "../equal-mark.ts";
 import { copyHeldVolume, type OnBytes } from "../held-copy.ts";
 import { holdStillVolume } from "../held-volume.ts";
+import { stampFile } from "../stamp-file.ts";
 import { confirmPool, deleteLinked, linkTarget, otherLinks, poolLink } from "../volume-directory.ts";
 import { snapshotFolderName, unusedPath, volumeDirectory, volumeFile } from "../volume-directory.ts";
 import { freeAt, isDiskFull, sparedBytes } from "../volume-transfer.ts";
@@ -81,13 +82,13 @@ export async function endRelocation(dir: RunDir): Promise<void> {
   await rm(join(dir.path, markFile));
 }
 
-/** Returns the volume, and the snapshots with their descriptions. All other files are drafts. */
+/** Returns the volume with its stamp, and the snapshots with their descriptions. All other files are drafts. */
 async function filesOf(dir: RunDir): Promise<readonly MovedFile[]> {
   const directory = volumeDirectory(dir);
   const snapshots = (await readdir(join(directory, snapshotFolderName)).catch(ifAbsent)) ?? [];
   const names = snapshots.filter((name) => /\.(raw|json)$/.test(name)).map((name) => join(snapshotFolderName, name));
   const files: MovedFile[] = [];
-  for (const name of [volumeFile, ...names.sort()]) {
+  for (const name of [volumeFile, stampFile, ...names.sort()]) {
     const found = await stat(join(directory, name)).catch(ifAbsent);
     if (found === undefined) continue;
     files.push({ name, ino: found.ino, bytes: found.size, usedBytes: found.blocks * 512, mtimeMs: found.mtimeMs });
@@ -108,7 +109,7 @@ async function makeDraft(dir: RunDir, pool: string | null): Promise<string> {
 
 async function copyFiles(dir: RunDir, draft: string, files: readonly MovedFile[], options: RelocationOptions) {
   const total = files.reduce((sum, { bytes }) => sum + bytes, 0);
-  const hasSnapshots = files.some(({ name }) => name !== volumeFile);
+  const hasSnapshots = files.some(({ name }) => name.startsWith(snapshotFolderName));
   if (hasSnapshots) await mkdir(join(draft, snapshotFolderName), { mode: 0o700 });
   let done = 0;
   for (const file of files) {

@@ -221,6 +221,15 @@ export class CopyServer {
     return (await textOf(this.#base)).split("\n").filter(Boolean);
   }
 
+  /** The next resync compares the copy. */
+  async forgetBase(): Promise<void> {
+    await rm(this.#base, { force: true });
+  }
+
+  async isServing(): Promise<boolean> {
+    return existsSync(this.#own) && (await this.#serverOf("")) !== undefined;
+  }
+
   /** Returns whether the copy lacks only the changes that the owner knows. */
   async #fits({ base, bytes }: CopyOrder): Promise<boolean> {
     const isKnown = base !== "" && (await this.#bases()).includes(base);

@@ -4,7 +4,9 @@ import type { Command, Reply } from "../../machine/model/commands.ts";
 import type { Damage } from "../../machine/model/damage-record.ts";
 import type { ImageRecord } from "../../machine/model/image-record.ts";
 import type { HealthProbe, NodeId, VmExit, VmRecord, VmSpec } from "../../machine/model/records.ts";
+import type { StampReport } from "../../machine/model/stamp-record.ts";
 import type { DiskFault } from "../../machine/model/volume-record.ts";
+import type { TracedResync } from "../../trace/traced-disk.ts";
 import type { RecordEffect } from "../record-effect.ts";
 import type { Refusal, WantedKind } from "./job-table.ts";
 import type { ErrorCode } from "../../base/errors.ts";
@@ -182,7 +184,7 @@ export type Request =
   | { readonly kind: "bring-cd"; readonly spec: VmSpec }
   /** Fetch all of an image, and enter this worker as one of its holders. */
   | { readonly kind: "keep-image"; readonly image: ImageRecord }
-  /** Prepare the disks of a VM for its start. Returns their damage instead; a VM that has run must have them. */
+  /** Prepare and stamp the disks of a VM for its start. Returns their damage instead; a VM that has run has them. */
   | {
       readonly kind: "check-volume";
       readonly uuid: string;
@@ -193,6 +195,8 @@ export type Request =
     }
   /** Create and sync the volume of a VM. An existing volume is not changed. `volume`: make this draft in Ceph. */
   | { readonly kind: "make-volume"; readonly uuid: string; readonly spec: VmSpec; readonly volume?: SharedVolumeRecord }
+  /** Give the volume its next stamp (`shell/own-stamps.ts`). */
+  | { readonly kind: "advance-stamp"; readonly uuid: string; readonly occasion: "exclusion" | "rest" | "handover" }
   /** Returns whether a VM has a volume here, or ran here and therefore had one. */
   | { readonly kind: "find-volume"; readonly uuid: string }
   /** Copy the volume of a VM from its owner, for the move that began at entry `move`. */
@@ -305,11 +309,18 @@ export type Request =
 
 export type VolumeReceived =
   /** The copy is verified and durable. */
-  | { readonly kind: "complete" }
+  | { readonly kind: "complete"; readonly stamps?: StampReport | undefined }
   /** Another attempt continues the copy. `hasAdvanced`: this one has received data. */
   | { readonly kind: "interrupted"; readonly reason: string; readonly hasAdvanced: boolean }
   /** Another attempt would fail, too. */
   | { readonly kind: "impossible"; readonly reason: string };
+
+/** The end of a resync, from level 8 on. */
+export interface CopyFilled {
+  readonly stamps: StampReport | undefined;
+  /** Absent if there was no file, or no stamp is recorded for it. */
+  readonly found: TracedResync | undefined;
+}
 
 /** The results of requests. Requests that are not listed have none. */
 interface Results {
@@ -317,7 +328,11 @@ interface Results {
   readonly launch: { readonly launchedMs: number };
   readonly sight: Sighting | null;
   readonly "ask-guest": boolean;
-  readonly "check-volume": Damage | undefined;
+  readonly "check-volume": Damage | StampReport | undefined;
+  readonly "make-volume": StampReport | undefined;
+  readonly "advance-stamp": StampReport | undefined;
+  readonly "link-copy": CopyFilled | undefined;
+  readonly "fill-copy": CopyFilled | undefined;
   readonly "find-volume": boolean;
   readonly "find-writers": readonly string[];
   readonly "confirm-end": readonly string[];

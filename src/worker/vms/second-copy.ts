@@ -17,12 +17,13 @@ import type { NodeId, VmRecord } from "../../machine/model/records.ts";
 import { wantsSecondCopy, type CopyRecord } from "../../machine/model/volume-record.ts";
 import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";
 import { hasJob } from "./jobs.ts";
+import { advanceStamp } from "./stamps.ts";
 import { report, traceDisk } from "./volume.ts";
 import { log, request, RequestFailed, sleep, wakeAt, watchOnce } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
 import { latestOf } from "../../machine/state/vm-mismatch.ts";
 import type { MachineState } from "../../machine/state/state.ts";
-import type { Request } from "./event.ts";
+import type { CopyFilled, Request } from "./event.ts";
 import { isLeaving } from "../../machine/decisions/copy-drain.ts";
 import { lastingLack } from "../../machine/decisions/takeover.ts";
 
@@ -92,13 +93,16 @@ export function* prepareCopy(worker: Worker, vm: VmRecord): Steps<number | undef
   return undefined;
 }
 
-function exclude(worker: Worker, { spec: { name }, uuid }: VmRecord, reason: string): Steps {
-  return report(worker, {
+/** The stamp advances first, so that no write which the copy lacks has a stamp of the copy. */
+function* exclude(worker: Worker, { spec: { name }, uuid }: VmRecord, reason: string): Steps {
+  const stamps = yield* advanceStamp(worker, uuid, "exclusion");
+  yield* report(worker, {
     kind: "volume-exclude",
     name,
     uuid,
     node: worker.options.self,
     reason: reason.slice(0, 500),
+    ...(stamps && { stamps }),
   });
 }
 
@@ -181,21 +185,32 @@ function* link(worker: Worker, vm: VmRecord, running: Process, copy: CopyRecord)
   const isOver = (): boolean =>
     ownVm(worker, running) === undefined || secondCopyOf(worker.machine, uuid)?.sinceIndex !== since;
   running.mayBeLinked = true;
+  let filled: CopyFilled | undefined;
   try {
-    yield* request(worker, { kind: "link-copy", uuid, to, since }, () => isOver() || leavesAlone(worker, running));
+    filled = yield* request(
+      worker,
+      { kind: "link-copy", uuid, to, since },
+      () => isOver() || leavesAlone(worker, running),
+    );
   } catch (error) {
     // No report says that the copy is in sync, so none must be withdrawn.
     if (error instanceof RequestFailed) yield* unlink(worker, running);
     throw error;
   }
-  if (!isOver()) yield* include(worker, vm, copy);
+  if (!isOver()) yield* include(worker, vm, copy, filled);
 }
 
 /** Reports that the copy is in sync. */
-export function include(worker: Worker, { spec: { name }, uuid, owner }: VmRecord, copy: CopyRecord): Steps {
+export function include(
+  worker: Worker,
+  { spec: { name }, uuid, owner }: VmRecord,
+  copy: CopyRecord,
+  filled: CopyFilled | undefined,
+): Steps {
   const { node: to, sinceIndex: since } = copy;
-  traceDisk(worker, { uuid, name }, { event: "SyncCopy", to, since });
-  return report(worker, { kind: "volume-in-sync", name, uuid, node: owner, since });
+  const { found, stamps } = filled ?? {};
+  traceDisk(worker, { uuid, name }, { event: "SyncCopy", to, since, ...(found && { found }) });
+  return report(worker, { kind: "volume-in-sync", name, uuid, node: owner, since, ...(stamps && { stamps }) });
 }
 
 /** A link whose copy is not in sync is excluded all the same: an earlier daemon may have sent a report. */

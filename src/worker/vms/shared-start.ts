@@ -72,7 +72,7 @@ export function* prepareSharedVolume(worker: Worker, vm: VmRecord, isOver: () =>
   yield* patiently(resolveDoubt(worker, sharedImage, isOver));
   const volume = accessibleRow(worker, sharedImage);
   const damage = yield* request(worker, { kind: "check-volume", uuid, spec, hasRun: true, volume }, isOver);
-  if (damage !== undefined) throw new DiskDamaged(damage);
+  if (damage !== undefined && "kind" in damage) throw new DiskDamaged(damage);
 }
 
 /** Each attempt has an image of its own, because the process of a former one may still create or write its image. */

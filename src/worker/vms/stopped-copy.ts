@@ -8,6 +8,7 @@ import { isExpired } from "../../machine/decisions/lease.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { type CopyRecord, isVolumeAtRest } from "../../machine/model/volume-record.ts";
 import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";
+import type { CopyFilled } from "./event.ts";
 import { include, mustMove, pause, place } from "./second-copy.ts";
 import { log, request, RequestFailed, sleep, watchOnce } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
@@ -64,10 +65,11 @@ function* fill(worker: Worker, { vm, copy }: Lack, isOver: () => boolean): Steps
   while (worker.isFillingCopy && !isLost()) yield;
   if (isLost()) return;
   worker.isFillingCopy = true;
+  let filled: CopyFilled | undefined;
   try {
-    yield* request(worker, { kind: "fill-copy", uuid, to, since }, isLost);
+    filled = yield* request(worker, { kind: "fill-copy", uuid, to, since }, isLost);
   } finally {
     worker.isFillingCopy = false;
   }
-  if (!isOver()) yield* include(worker, vm, copy);
+  if (!isOver()) yield* include(worker, vm, copy, filled);
 }

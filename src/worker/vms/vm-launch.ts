@@ -3,6 +3,7 @@
 import { type LiveMigratingVm, movesToCopy } from "../../machine/decisions/live-migration.ts";
 import { bondOf } from "../../machine/model/bond.ts";
 import { noDeadlineMs } from "../../base/no-deadline.ts";
+import { isHeldBack } from "../../machine/state/former-disks.ts";
 import { isSuperseded, latestOf } from "../../machine/state/vm-mismatch.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { withNextSettings } from "../../machine/model/vm-size.ts";
@@ -19,6 +20,7 @@ import { noteRenewal } from "./overdue.ts";
 import { prepareCopy } from "./second-copy.ts";
 import { defaultPool, storageOf } from "../../machine/model/pool-record.ts";
 import type { SharedVolumeRecord } from "../../machine/model/shared-volume-record.ts";
+import type { StampReport } from "../../machine/model/stamp-record.ts";
 import { admitGuest, startHeld } from "./shared-start.ts";
 import { traceImage } from "./writers.ts";
 
@@ -30,6 +32,10 @@ export function* launch(worker: Worker, present: VmRecord): Steps<Process> {
   const vm = withNextSettings(present);
   const isOver = (): boolean => isSuperseded(worker.machine, vm);
   yield* request(worker, { kind: "bring-image", vm }, isOver);
+  while (isHeldBack(worker.machine, latestOf(worker.machine, vm))) {
+    if (isOver()) throw new RequestFailed("the VM has a newer request");
+    yield;
+  }
   const usesPool = storageOf(vm.spec) !== defaultPool || vm.storedIn !== undefined;
   if (usesPool) yield* request(worker, { kind: "await-pool", vm }, isOver);
   yield* deleteFormerFiles(worker, vm);
@@ -37,11 +43,11 @@ export function* launch(worker: Worker, present: VmRecord): Steps<Process> {
 }
 
 function* boot(worker: Worker, vm: VmRecord, isOver: () => boolean): Steps<Process> {
-  yield* prepareVolume(worker, vm);
+  const stamps = yield* prepareVolume(worker, vm);
   const { sharedImage } = latestOf(worker.machine, vm);
   if (sharedImage === undefined) {
     const linkedSince = yield* prepareCopy(worker, vm);
-    return yield* startGuest(worker, vm, isOver, linkedSince === undefined ? {} : { linkedSince });
+    return yield* startGuest(worker, vm, isOver, linkedSince === undefined ? {} : { linkedSince }, stamps);
   }
   const running = yield* startHeld(worker, sharedImage, isOver, (volume) => startGuest(worker, vm, isOver, { volume }));
   yield* runHeld(worker, vm, running);
@@ -63,7 +69,13 @@ interface Storage {
   readonly volume?: SharedVolumeRecord;
 }
 
-function* startGuest(worker: Worker, vm: VmRecord, isOver: () => boolean, storage: Storage): Steps<Process> {
+function* startGuest(
+  worker: Worker,
+  vm: VmRecord,
+  isOver: () => boolean,
+  storage: Storage,
+  stamps?: StampReport,
+): Steps<Process> {
   const { uuid, generation, spec } = vm;
   const { linkedSince } = storage;
   // The VM may have been stopped while its image was fetched or its volume was checked.
@@ -74,7 +86,7 @@ function* startGuest(worker: Worker, vm: VmRecord, isOver: () => boolean, storag
   const once = startsOnce(worker, vm) ? { once: true as const } : {};
   const linked = linkedSince === undefined ? {} : { linkedSince };
   const line = { event: "LaunchVm", vm: spec.name, uuid, generation, ...at, ...once, ...linked } as const;
-  const running = yield* startProcess(worker, vm, line, generation, false, storage);
+  const running = yield* startProcess(worker, vm, line, generation, false, storage, stamps);
   if (linkedSince !== undefined) {
     running.mayBeLinked = true;
     worker.isDue = true;
@@ -110,6 +122,7 @@ function* startProcess(
   generation: number,
   waits: Waits,
   storage: Storage,
+  stamps?: StampReport,
 ): Steps<Process> {
   const { volume, ...linked } = storage;
   const { options, mayRun, machine } = worker;
@@ -117,7 +130,9 @@ function* startProcess(
   if (!options.drivers.has(spec.driver)) throw new RequestFailed(`this node has no driver ${spec.driver}`);
   if (!mayRun) throw new RequestFailed("this worker does not hold its lease");
   if (!waits) worker.launched.set(uuid, generation);
-  if (!waits && isOnWorker(machine, vm)) traceDisk(worker, { uuid, name: spec.name }, { event: "OpenDisk", ...linked });
+  const runs = stamps && { runs: { found: stamps.found?.run ?? 0, next: stamps.stamp.run } };
+  if (!waits && isOnWorker(machine, vm))
+    traceDisk(worker, { uuid, name: spec.name }, { event: "OpenDisk", ...linked, ...runs });
   if (volume !== undefined) traceImage(worker, volume, { event: "OpenImage" });
   trace(worker, line);
   const isFree = !waits && bondOf(latestOf(machine, vm)) === "never";

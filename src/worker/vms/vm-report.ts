@@ -4,6 +4,7 @@ import type { AddressReport, Command, Reply } from "../../machine/model/commands
 import { levelOf } from "../../machine/model/level.ts";
 import { ownEnd } from "../../machine/model/own-end.ts";
 import type { VmExit, VmRecord } from "../../machine/model/records.ts";
+import { renewStamp } from "./stamps.ts";
 import { backOffIfRepeated, log, presentName, request, trace } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
 
@@ -21,7 +22,10 @@ export function* reportVm(
   const name = presentName(worker, uuid, spec.name);
   const timedOut = observed === "failed" && exit?.how === "timed-out" ? { timedOut: true as const } : {};
   trace(worker, { event: "ReportVm", vm: name, uuid, generation, observed, ...timedOut, ...leaseOf(worker) });
-  const hasOutput = spec.timeoutMs !== undefined && (observed === "stopped" || observed === "failed");
+  const hasEnded = observed === "stopped" || observed === "failed";
+  // Once the log has the end, anyone may use the disk.
+  if (hasEnded) yield* renewStamp(worker, uuid, "rest");
+  const hasOutput = spec.timeoutMs !== undefined && hasEnded;
   const output = hasOutput ? { output: yield* request(worker, { kind: "read-output", uuid }) } : {};
   const { self: node } = worker.options;
   yield* submitReport(worker, {

@@ -10,9 +10,10 @@ import { hasRebooted } from "./guest-reboot.ts";
 import { continueVm, giveUpMigration } from "./live-migration.ts";
 import { endAsRequested, endVm } from "./vm-end.ts";
 import { isResumed, isUsedUp, startsOnce } from "./single-start.ts";
+import { renewStamp } from "./stamps.ts";
 import { launch, runHeld, StartUsedUp } from "./vm-launch.ts";
 import { reportInterruption, reportOwnEnd, reportVm } from "./vm-report.ts";
-import { cancel, log, request, RequestFailed, send, trace } from "./work.ts";
+import { cancel, log, request, RequestFailed, send, trace, workBeside } from "./work.ts";
 import type { EndedProcess, Process, Steps, Worker } from "./worker.ts";
 import { delayStart, isDelay, NotAdmitted } from "./shared-start.ts";
 
@@ -82,6 +83,8 @@ function* continueWithMemory(worker: Worker, vm: VmRecord, running: Process | un
   if (running === undefined) throw new RequestFailed("its memory was lost on its way here");
   if (!running.isSuspended) return running;
   yield* continueVm(worker, vm, running);
+  // The run goes on, so the guest does not wait for this.
+  workBeside(worker, renewStamp(worker, vm.uuid, "handover"));
   const stillMs = Math.round(worker.nowMs - (running.stillSinceMs ?? worker.nowMs));
   log(worker, "info", "a VM continues here with its memory", { vm: vm.spec.name, stillMs });
   return running;

@@ -9,13 +9,17 @@ import { hasRun } from "../../machine/decisions/local-volume.ts";
 import { isFree } from "../../machine/decisions/migration.ts";
 import { levelOf, volumeLevel, volumeTraceLevel } from "../../machine/model/level.ts";
 import type { Migration, VmRecord } from "../../machine/model/records.ts";
+import type { StampReport } from "../../machine/model/stamp-record.ts";
 import { copyKey, hasVolume, type CopyRecord } from "../../machine/model/volume-record.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { getVm, listCopies, copyInSync } from "../../machine/state/query.ts";
 import { latestOf, isSuperseded } from "../../machine/state/vm-mismatch.ts";
 import type { VolumeCommand } from "../../machine/model/commands.ts";
+import type { FormerCommand } from "../../machine/model/former-record.ts";
+import { isHeldBack } from "../../machine/state/former-disks.ts";
 import { DiskDamaged } from "./damaged-start.ts";
 import { asJob } from "./jobs.ts";
+import { recordStamp } from "./stamps.ts";
 import { CommandRefused, log, request, RequestFailed, sleep, workOn, trace } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
 import type { VolumeTransfer } from "../../machine/model/placement-record.ts";
@@ -49,25 +53,28 @@ export function traceDisk(worker: Worker, { uuid, name }: { uuid: string; name: 
   trace(worker, { ...step, vm: name, uuid });
 }
 
-/** Creates the volume of a VM before its first start. Later it must exist. */
-export function* prepareVolume(worker: Worker, read: VmRecord): Steps {
+/** Creates the volume of a VM before its first start. Later it must exist. Returns the stamps of the start. */
+export function* prepareVolume(worker: Worker, read: VmRecord): Steps<StampReport | undefined> {
   const { uuid, spec } = read;
   if (isTracked(worker.machine, read) && read.disk === undefined) yield* reportFormerVolume(worker, read);
   if (latestOf(worker.machine, read).disk === "made") yield* dropOwnDrafts(worker, read);
   const vm = latestOf(worker.machine, read);
   if (isOnSharedPool(worker.machine, vm))
-    return yield* prepareSharedVolume(worker, read, () => isSuperseded(worker.machine, read));
+    return void (yield* prepareSharedVolume(worker, read, () => isSuperseded(worker.machine, read)));
   const isMade = vm.disk === "made";
   if (!isTracked(worker.machine, vm) || isMade) {
-    const damage = yield* request(worker, { kind: "check-volume", uuid, spec, hasRun: isMade || hasRun(vm) });
-    if (damage !== undefined) throw new DiskDamaged(damage);
-    return;
+    const checked = yield* request(worker, { kind: "check-volume", uuid, spec, hasRun: isMade || hasRun(vm) });
+    if (checked !== undefined && "kind" in checked) throw new DiskDamaged(checked);
+    yield* recordStamp(worker, uuid, checked);
+    return checked;
   }
   if (isSuperseded(worker.machine, read)) throw new RequestFailed("the VM has a newer request");
   traceDisk(worker, { uuid, name: spec.name }, { event: "MakeDisk", since: vm.createdIndex });
-  yield* request(worker, { kind: "make-volume", uuid, spec });
+  const stamps = yield* request(worker, { kind: "make-volume", uuid, spec });
+  yield* recordStamp(worker, uuid, stamps);
   // Without this report, the cluster would not know of the volume and could leave it behind.
   yield* report(worker, { kind: "volume-made", name: spec.name, uuid, node: worker.options.self, made: true });
+  return stamps;
 }
 
 /** The volume may have been made before the cluster was raised to level 4. */
@@ -76,7 +83,7 @@ function* reportFormerVolume(worker: Worker, { uuid, spec }: VmRecord): Steps {
   yield* report(worker, { kind: "volume-made", name: spec.name, uuid, node: worker.options.self, made });
 }
 
-export function* report(worker: Worker, command: VolumeCommand): Steps {
+export function* report(worker: Worker, command: VolumeCommand | FormerCommand): Steps {
   const reply = yield* request(worker, { kind: "submit", command });
   if (!reply.ok) throw new CommandRefused(reply.message);
 }
@@ -87,6 +94,9 @@ export function checkVolumes(worker: Worker, own: readonly VmRecord[]): void {
   if (levelOf(machine) < volumeLevel) return;
   for (const vm of own)
     if (vm.disk === undefined && hasVolume(vm.spec)) workOn(worker, vm.spec.name, () => reportFormerVolume(worker, vm));
+  for (const vm of own)
+    if (vm.disk === "made" && isHeldBack(machine, vm) && processes.get(vm.uuid)?.isSuspended === false)
+      workOn(worker, vm.spec.name, () => reportSurvivor(worker, vm));
   for (const name of [...machine.migrating].sort()) {
     const vm = getVm(machine, name);
     if (vm !== undefined && mustCopy(worker, vm)) workOn(worker, name, () => receiveVolume(worker, vm));
@@ -94,6 +104,11 @@ export function checkVolumes(worker: Worker, own: readonly VmRecord[]): void {
   for (const copy of listCopies(machine))
     if (copy.node === options.self && copy.isForgotten === true && !processes.has(copy.uuid))
       workOn(worker, copy.vm, () => deleteCopy(worker, copy));
+}
+
+/** A guest that has run through a recovery has never left this worker, so no other disk is newer. */
+function* reportSurvivor(worker: Worker, { uuid, spec: { name } }: VmRecord): Steps {
+  yield* report(worker, { kind: "former-settle", name, uuid, isAccepted: true });
 }
 
 function mustCopy({ machine, options }: Worker, vm: VmRecord): vm is Moving {
@@ -121,6 +136,7 @@ function* receiveVolume(worker: Worker, vm: Moving): Steps {
     const isInSync = copyInSync(worker.machine, vm)?.node === worker.options.self;
     const received = yield* request(worker, { kind: "copy-volume", from, name, uuid, move, isInSync }, isOver);
     if (received.kind === "complete") {
+      if (!isOver()) yield* recordStamp(worker, uuid, received.stamps);
       if (isOver()) return;
       traceDisk(worker, { uuid, name }, { event: "ReceiveDisk", since: move });
       return yield* reportResult(null);

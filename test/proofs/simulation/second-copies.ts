@@ -193,6 +193,8 @@ function secondCopies(parts: SimulationParts, counts: CopyCounts, plan: CopyPlan
     yield 3_000;
     yield* commands(operator, 500, replicas(2), { kind: "vm-start", name });
     counts.endsInSync = yield* operator.untilInSync();
+    // No crash may make a file look as if it went back in time.
+    for (const { detail } of operator.vm(name)?.damages ?? []) recordProblem(parts.world, `a false alarm: ${detail}`);
   }
   operator.run(steps());
   return operator;

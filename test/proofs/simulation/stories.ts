@@ -196,6 +196,18 @@ function* copies(it: Narrator): Steps {
   yield 500;
 }
 
+/** A copy loses its link, and is repaired. Then its VM starts again. */
+function* stamps(it: Narrator): Steps {
+  yield* it.start({ diskMib: 64, replicas: 2 });
+  const copy = () => copyInSync(it.machine, { uuid });
+  yield* it.until(() => copy() !== undefined);
+  yield 2_200;
+  it.parts.world.nodes.get(copy()!.node)!.host.links.endServer(uuid);
+  yield* it.until(() => copy() === undefined);
+  yield* it.until(() => copy() !== undefined);
+  yield* it.order({ kind: "vm-restart", name, force: false }, "running");
+}
+
 /** A bound VM in a project and a network gets other settings. Then the cluster loses its quorum. */
 function* recovery(it: Narrator): Steps {
   const [project, network] = ["red", "lan"] as [Name, Name];
@@ -261,6 +273,7 @@ export const stories = {
   "long-lease": { steps: longLease, options: { level: 6, raft: { keepEntries: 2 } } },
   "live-migrations": { steps: liveMigrations },
   copies: { steps: copies },
+  stamps: { steps: stamps },
   recovery: { steps: recovery, options: { networkShare: 1 } },
   "ceph-writers": { steps: cephWriters },
   "ceph-recovery": { steps: cephRecovery },

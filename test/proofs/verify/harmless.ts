@@ -270,6 +270,18 @@ export const reasons: Readonly<Record<string, string>> = {
   ...because(unusedField, ...each("all field diskChanges[]", "node", "since")),
   "all field diskChanges[].op": askedFor,
   ...because(
+    "cannot be seen: a worker chooses the stamp, no line has its command, and no later start or resync rests on it",
+    ...each("all field diskChanges[].after.stamps[]", "node", "run", "tick", "last"),
+    ...each("all field diskChanges[].before.stamps[]", "node", "run", "tick", "last"),
+    ...["after", "before"].flatMap((side) => each(`all omit diskChanges[].${side}`, "stamps", "stamps[]")),
+  ),
+  ...because(
+    "cannot be seen: the line says what a worker has found in a file, and the record allows this, too; a copy may be missing, and a start uses a run again that the log did not get",
+    ...each("field OpenDisk.runs", "found", "next"),
+    ...each("field SyncCopy.found", "run", "tick", "whole", "kept"),
+    "omit SyncCopy.found",
+  ),
+  ...because(
     ofProjects,
     "all omit Apply.quotaChanges",
     "all omit quotaChanges[]",

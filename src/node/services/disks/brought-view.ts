@@ -16,6 +16,8 @@ export function formerWorkerAdvice(machine: MachineState, vm: VmRecord): string 
   switch (source?.kind) {
     case "found":
       return `it starts by itself from the disk on ${workerName(machine, source.node)}, when that node is a worker with room for it`;
+    case "own":
+      return "it starts by itself from its own disk, which is the newest";
     case "waiting": {
       const names = source.workers.slice(0, mostNamed).map((one) => unambiguousName(machine, one));
       const more = source.workers.length > mostNamed ? ` and ${source.workers.length - mostNamed} more` : "";

@@ -5,10 +5,12 @@ import { UserError } from "../../../base/errors.ts";
 import { chooseSource } from "../../../machine/decisions/data-loss.ts";
 import { isExpired } from "../../../machine/decisions/lease.ts";
 import { placeAtCopy } from "../../../machine/decisions/placement.ts";
+import type { Command } from "../../../machine/model/commands.ts";
 import { copyOrderLevel, levelOf } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
 import { presentPoolOf } from "../../../machine/model/pool-record.ts";
 import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
+import { isHeldBack } from "../../../machine/state/former-disks.ts";
 import { copyInSync, getVm, isAlive, workerName } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { textOf } from "../../../machine/texts/wording.ts";
@@ -36,6 +38,7 @@ export async function giveUpVolume(
   const { name } = vm.spec;
   const inSync = copyInSync(machine, vm)?.node;
   const isLost = isExpired(machine, vm.owner);
+  if (!isLost && isHeldBack(machine, vm)) return chooseAfterRecovery(parts, vm, request.from, context);
   const salvaged = isLost || request.from !== "" ? "" : await salvageAtOwner(parts, vm, context);
   if (salvaged !== "") return salvaged;
   if (inSync !== undefined && (!isLost || isAlive(machine, inSync)))
@@ -44,11 +47,33 @@ export async function giveUpVolume(
   const from = isLost ? sourceOf(machine, vm, request.from === "" ? undefined : parts.resolveNode(request.from)) : null;
   if (from !== null) await requireAnswer(parts, vm, from, context);
   const named = from !== null && levelOf(machine) >= copyOrderLevel ? { from } : {};
-  const id = { client: randomUUID(), sequence: 1, acknowledged: 1, opened: null };
-  const envelope = hashedEnvelope(parts, { request: id }, { kind: "volume-give-up", name, ...named }, context);
-  await parts.requests.execute(envelope, timeoutOf(context));
+  await execute(parts, { kind: "volume-give-up", name, ...named }, context);
   const source = from === null ? "with an empty disk" : `from the copy on ${workerName(machine, from)}`;
   return `VM ${name} starts ${source}; its disk on ${workerName(machine, vm.owner)} is kept`;
+}
+
+/** Ends the wait of a VM on the recovered node: with the disk there, or with the one on the worker `named`. */
+async function chooseAfterRecovery(
+  parts: VmServiceParts,
+  vm: VmRecord,
+  named: string,
+  context: CallContext,
+): Promise<string> {
+  const { machine } = parts.replica;
+  const { name } = vm.spec;
+  const worker = workerName(machine, vm.owner);
+  const from = named === "" ? (vm.source ?? vm.owner) : parts.resolveNode(named);
+  if (from === vm.owner && vm.disk === "made") {
+    await execute(parts, { kind: "former-settle", name, uuid: vm.uuid, isAccepted: true }, context);
+    return `VM ${name} starts with its disk on ${worker}, although a former worker may have a newer one`;
+  }
+  await execute(parts, { kind: "volume-give-up", name, from }, context);
+  return `VM ${name} starts from the copy on ${workerName(machine, from)}; its disk on ${worker} is kept`;
+}
+
+async function execute(parts: VmServiceParts, command: Command, context: CallContext): Promise<void> {
+  const request = { client: randomUUID(), sequence: 1, acknowledged: 1, opened: null };
+  await parts.requests.execute(hashedEnvelope(parts, { request }, command, context), timeoutOf(context));
 }
 
 /** Returns the worker of the copy from which the VM starts, or null for an empty disk. Throws if it cannot start. */

@@ -1,7 +1,7 @@
 /** Tells users where the data of a VM is if the VM does not run with it, and what they can do. */
 
 import { mayRunUnseen } from "../../../machine/decisions/bond.ts";
-import { broughtSource } from "../../../machine/decisions/brought-disk.ts";
+import { type BroughtSource, broughtSource, newerBroughtDisk } from "../../../machine/decisions/brought-disk.ts";
 import { isExpired } from "../../../machine/decisions/lease.ts";
 import { volumeWait } from "../../../machine/decisions/local-volume.ts";
 import { chooseSource, placeWithoutVolume } from "../../../machine/decisions/data-loss.ts";
@@ -10,6 +10,7 @@ import { decideRescue, rescueOf } from "../../../machine/decisions/rescue.ts";
 import { levelOf, rescueLevel, volumeLevel } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
 import { type DiskFault, hasVolume, wantsSecondCopy } from "../../../machine/model/volume-record.ts";
+import { isHeldBack } from "../../../machine/state/former-disks.ts";
 import { copyInSync, isAlive, listCopies, workerName } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { textOf } from "../../../machine/texts/wording.ts";
@@ -18,6 +19,8 @@ import { formerWorkerAdvice } from "./brought-view.ts";
 /** Returns "" if the VM has all its data, or can get it by itself. */
 export function volumeAdvice(machine: MachineState, vm: VmRecord): string {
   const brought = broughtSource(machine, vm)?.kind;
+  if (brought !== undefined && isHeldBack(machine, vm) && isAlive(machine, vm.owner))
+    return adviceOnFounder(machine, vm, brought);
   if (brought === "waiting" || brought === "found") return formerWorkerAdvice(machine, vm);
   if (mayRunUnseen(machine, vm) && vm.desired !== "stopped") return adviceForBond(machine, vm);
   if (levelOf(machine) < volumeLevel || !hasVolume(vm.spec)) return "";
@@ -53,6 +56,14 @@ export function faultAdvice(machine: MachineState, vm: VmRecord, fault: DiskFaul
   return `${why}look for the cause in the kernel log of ${worker}, and correct it. If the guest still waits, a flush has failed, which QEMU never repeats: \`blixard vm restart ${name} --force\` starts it with all that it had flushed before`;
 }
 
+function adviceOnFounder(machine: MachineState, vm: VmRecord, brought: BroughtSource["kind"]): string {
+  const advice = formerWorkerAdvice(machine, vm);
+  if (brought === "own" || brought === "found") return advice;
+  const start = `\`blixard vm start ${vm.spec.name} --accept-data-loss\``;
+  const worker = workerName(machine, vm.owner);
+  return `${advice}. ${start} starts it now with the disk on ${worker}, or with that of --from WORKER`;
+}
+
 function adviceForBond(machine: MachineState, { owner }: VmRecord): string {
   const worker = workerName(machine, owner);
   const back = machine.former.has(owner)
@@ -77,13 +88,16 @@ function adviceForLostWorker(machine: MachineState, vm: VmRecord): string {
 }
 
 /** The VM has started without these volumes, which may therefore have data that its present volume lacks. */
-function adviceForOtherVolumes(machine: MachineState, { spec: { name }, uuid }: VmRecord): string {
-  return listCopies(machine, uuid)
+function adviceForOtherVolumes(machine: MachineState, vm: VmRecord): string {
+  const { name } = vm.spec;
+  const newer = newerBroughtDisk(machine, vm);
+  return listCopies(machine, vm.uuid)
     .filter(({ isOnly, isForgotten }) => isOnly === true && isForgotten !== true)
     .map(({ node }) => {
       const worker = workerName(machine, node);
       const use = `\`blixard vm clone ${name} NEW-NAME --from ${worker}\` creates a VM with it`;
-      return `worker ${worker} keeps a disk of ${name} that may have data which this one lacks: ${use}`;
+      const age = node === newer ? "is newer than the one with which it went on" : "may have data which this one lacks";
+      return `worker ${worker} keeps a disk of ${name} that ${age}: ${use}`;
     })
     .join("; ");
 }

@@ -2,10 +2,14 @@
 
 import { describe, expect, test } from "vitest";
 import { broughtSource, pendingReturns } from "../../../../src/machine/decisions/brought-disk.ts";
-import { viewOf } from "../../../../src/machine/state/former-disks.ts";
+import { pendingMigrations } from "../../../../src/machine/decisions/migration.ts";
+import type { Command } from "../../../../src/machine/model/commands.ts";
+import { isHeldBack, viewOf } from "../../../../src/machine/state/former-disks.ts";
 import { applyMembers, applyRecovery } from "../../../../src/machine/state/group-events.ts";
+import { requiredAction } from "../../../../src/machine/state/required-actions.ts";
 import { digest, rowsOf, stateFromRows } from "../../../../src/machine/state/state.ts";
-import { name } from "../machine-log.ts";
+import { volumeAdvice } from "../../../../src/node/services/disks/volume-advice.ts";
+import { name, report } from "../machine-log.ts";
 import { CopyStory, db, uuid } from "./copy-story.ts";
 
 const nodes = ["n1", "n2", "n3", "n4"];
@@ -191,4 +195,106 @@ test("after a removal, the present log is enough", () => {
   const { log } = cluster;
   applyMembers(log.state, { index: ++log.index, timeMs: log.timeMs }, members, members.slice(1));
   expect(cluster.join("n1", { epoch: 0 }).settle()).toBe("s1");
+});
+
+describe("a VM of the recovered node", () => {
+  /** `db` ran on n1, on which the cluster is recovered. n4 is dead. */
+  function recovered(level = 8): Recovered {
+    const cluster = Object.assign(Object.create(Recovered.prototype) as Recovered, {
+      story: storyAfter(undefined, level),
+    });
+    const { log } = cluster;
+    const lost = { epoch: 1, appliedIndex: log.index };
+    applyRecovery(log.state, { index: ++log.index, timeMs: log.timeMs }, 2, members, members[0]!, lost);
+    for (const node of nodes.slice(1)) cluster.expire(node);
+    const end = { exit: { how: "lease-expired", code: null, signal: null }, failure: "it has lost its lease" };
+    log.accept({ ...report("db", "failed", 1, { node: "n1" }), ...end, interrupted: true } as Command);
+    return cluster.dead("n4");
+  }
+
+  /** Carries out what the leader and the worker do. Returns where the VM may start, or null if it must wait. */
+  function startsOn({ log, story }: Recovered): string | null {
+    for (let round = 0; round < 4; round++) {
+      for (const command of [...pendingReturns(log.state), ...pendingMigrations(log.state)]) log.accept(command);
+      if (requiredAction(story.vm) === "stop") log.accept(report("db", "stopped", story.vm.generation, { node: "n1" }));
+    }
+    expect(pendingReturns(log.state)).toEqual([]);
+    return isHeldBack(log.state, story.vm) ? null : story.vm.owner;
+  }
+
+  const afterFailover = { view: viewAfter(failOver) };
+  const accept = { kind: "former-settle", name: db, uuid, isAccepted: true } as const;
+
+  test("waits for the former workers, and then starts from its own disk if that is the newest", () => {
+    const cluster = recovered().join("n2");
+    cluster.log.accept({ kind: "former-settle", name: db, uuid });
+    expect(startsOn(cluster)).toBeNull();
+    expect(volumeAdvice(cluster.log.state, cluster.story.vm)).toMatch(/former workers.*: n3\..*--accept-data-loss/);
+    expect([startsOn(cluster.dead("n3")), cluster.story.vm.damages]).toEqual(["n1", undefined]);
+  });
+
+  test("starts from the disk to which it had failed over, and its own one is kept", () => {
+    const cluster = recovered().join("n2", afterFailover).dead("n3");
+    expect(startsOn(cluster)).toBe("s2");
+    expect([cluster.story.vm.desired, cluster.story.vm.disk]).toEqual(["running", "made"]);
+    expect([cluster.story.copies, cluster.story.vm.damages]).toEqual([expect.arrayContaining(["n1 only"]), undefined]);
+  });
+
+  test.each<[string, () => Recovered]>([
+    [
+      "has left it for a dead machine",
+      () =>
+        recovered()
+          .join("n3", { ...afterFailover, hasFile: false })
+          .dead("n2"),
+    ],
+    [
+      "may have left it",
+      () =>
+        recovered()
+          .join("n2", { view: viewAfter(failOver, false) })
+          .dead("n3"),
+    ],
+  ])("waits for an operator if it %s", (_how, make) => {
+    const cluster = make();
+    expect(startsOn(cluster)).toBeNull();
+    cluster.log.accept(accept);
+    expect(startsOn(cluster)).toBe("n1");
+  });
+
+  test("starts from the brought disk that an operator names", () => {
+    const cluster = recovered().join("n2");
+    cluster.log.accept(cluster.story.giveUp("s2"));
+    expect(startsOn(cluster)).toBe("s2");
+  });
+
+  test("is told once that a late machine has brought a newer disk, and no advice is to delete that", () => {
+    const cluster = recovered().dead("n2", "n3");
+    expect(startsOn(cluster)).toBe("n1");
+    expect(startsOn(cluster.join("n2", afterFailover))).toBe("n1");
+    const { damages } = cluster.story.vm;
+    expect(damages).toMatchObject([{ node: "s2", detail: expect.stringMatching(/s2 has brought is newer/) }]);
+    cluster.log.accept({ kind: "volume-acknowledge", name: db });
+    expect([startsOn(cluster), cluster.story.vm.damages]).toEqual(["n1", undefined]);
+    const advice = volumeAdvice(cluster.log.state, cluster.story.vm);
+    expect(advice).toMatch(/worker s2 keeps a disk of db that is newer/);
+    expect(advice + damages![0]!.detail).not.toMatch(/forget/);
+  });
+
+  test("is told nothing about a late disk that was only its copy", () => {
+    const cluster = recovered().dead("n2", "n3");
+    startsOn(cluster);
+    expect([startsOn(cluster.join("n2")), cluster.story.vm.damages]).toEqual(["n1", undefined]);
+  });
+
+  test("starts at once below level 8", () => {
+    expect(startsOn(recovered(7))).toBe("n1");
+  });
+});
+
+test("a VM that went on from its second copy is told when its owner brings the log of a later exclusion", () => {
+  const cluster = new Recovered(undefined, 8).join("n2").dead("n1", "n3");
+  expect(cluster.settle()).toBe("s2");
+  cluster.join("n1", { view: viewAfter(exclude) }).settle();
+  expect(cluster.story.vm.damages).toMatchObject([{ kind: "diverged", node: "s1" }]);
 });

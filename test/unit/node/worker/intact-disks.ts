@@ -1,3 +1,7 @@
 /** For tests whose workers have no replicated state: every file counts as intact. */
 
-export const intactDisks = { requireIntact: async () => {}, noteReadError: async () => {} };
+export const intactDisks = {
+  requireIntact: async () => {},
+  noteReadError: async () => {},
+  noteReplaced: async () => {},
+};

@@ -1,0 +1,49 @@
+/** Describes files that do not match their stamps. A text has no numbers, so each finding is recorded once. */
+
+import type { Damage } from "../model/damage-record.ts";
+import type { Doubt, Mismatch } from "../model/stamp-note.ts";
+
+export function mismatchDamage(verdict: Mismatch | Doubt, path: string): Damage {
+  const disk = `the disk ${path}`;
+  switch (verdict) {
+    case "older":
+    case "backdated":
+      return { kind: "outdated", detail: `${disk} went back in time, as after a rollback or a restore of its storage` };
+    case "newer":
+      return {
+        kind: "diverged",
+        detail: `${disk} is newer than the disk with which the VM went on, so that one went back in time; this copy becomes a snapshot before its resync`,
+      };
+    case "unstamped":
+      return { kind: "foreign", detail: `${disk} has no stamp, so it may be another file than the recorded one` };
+    case "foreign":
+      return { kind: "foreign", detail: `${disk} has the stamp of another VM` };
+    case "replaced":
+      return { kind: "foreign", detail: `another file has replaced ${disk} while the VM ran` };
+    case "written":
+    case "copied":
+      return { kind: "changed", detail: `another program has changed or replaced ${disk}` };
+  }
+}
+
+/** The VM goes on with its own file. */
+export function changedDamage(verdict: Doubt, path: string, hasCopy: boolean): Damage {
+  const what = verdict === "backdated" ? "an older file has replaced" : "another program has changed";
+  const kept = hasCopy ? "; the second copy becomes a snapshot before its resync" : "";
+  return { kind: "changed", detail: `${what} the disk ${path} while the VM was stopped${kept}` };
+}
+
+export function aheadDamage(path: string): Damage {
+  return {
+    kind: "diverged",
+    detail: `the disk ${path} is newer than the records of the cluster, so the data directory went back in time; other copies become snapshots before their resync`,
+  };
+}
+
+/** A former worker has brought a log that proves this. */
+export function newerDiskDamage(vm: string, worker: string): Damage {
+  return {
+    kind: "diverged",
+    detail: `the disk that ${worker} has brought is newer than the one with which ${vm} went on after the recovery; keep it: \`blixard vm clone ${vm} NEW-NAME --from ${worker}\` creates a VM with it`,
+  };
+}

@@ -1,0 +1,162 @@
+/** Connects the stamps of volumes (`shell/stamps.ts`) to the files here, to other workers, and to the log. */
+
+import { createHash } from "node:crypto";
+import { stat } from "node:fs/promises";
+
+import { UserError } from "../../base/errors.ts";
+import { briefMs, hangMs } from "../../base/time-limits.ts";
+import { isOneOf, isTrue, shape, shapeProblem } from "../../machine/model/check-value.ts";
+import type { NodeId, VmRecord } from "../../machine/model/records.ts";
+import { isMismatch, type StampedFile, stampVerdict } from "../../machine/model/stamp-note.ts";
+import { isStamp, recordedStamp, type StampReport } from "../../machine/model/stamp-record.ts";
+import { gapsOf } from "../../machine/model/volume-layout.ts";
+import type { CopyRecord } from "../../machine/model/volume-record.ts";
+import { getVmByUuid } from "../../machine/state/query.ts";
+import type { GivenStamp, StampAnswer, StampPorts, StampQuestion } from "../../shell/stamp-ports.ts";
+import { run, type Task } from "../../shell/task.ts";
+import type { Connection } from "../../transport/client.ts";
+import type { RunDir } from "../../vm/driver.ts";
+import { isFileError, poolFiles, stampFiles, syncVolume, volumeFiles } from "../host/concrete.ts";
+import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
+import type { ExecutorOptions } from "./executor-options.ts";
+
+export type StampOptions = Pick<ExecutorOptions, "self" | "runs" | "machine" | "requests" | "dialNode">;
+type Users = Pick<StampPorts, "keep" | "report"> & { readonly isRunning: (uuid: string) => boolean };
+
+/** A start or a stop waits this long for the worker of the copy. */
+const askMs = 2_000;
+/** The number of MiB that one request compares. */
+const comparedMib = 1_024;
+
+const questionShape = shape(
+  { kind: isOneOf("show", "take", "distrust", "verify") },
+  { stamp: isStamp, confirmed: isStamp, seals: isTrue, isCompared: isTrue },
+);
+
+export function promised<Value>(task: Task<Value>): Promise<Value> {
+  return new Promise((resolve, reject) => run(task, resolve, reject));
+}
+
+export function encodeGiven(given: GivenStamp | undefined): string {
+  return given === undefined ? "" : JSON.stringify({ kind: "take", ...given });
+}
+
+/** Returns undefined if the owner gives no stamp, as below level 8. */
+export function parseGiven(text: string): GivenStamp | undefined {
+  const question = text === "" ? undefined : parseQuestion(text);
+  return question?.kind === "take" ? question : undefined;
+}
+
+export function parseQuestion(text: string): StampQuestion {
+  try {
+    const question = JSON.parse(text) as StampQuestion;
+    if (shapeProblem(question, questionShape) === null && (question.kind !== "take" || "stamp" in question))
+      return question;
+  } catch {
+    // The error follows.
+  }
+  throw new UserError("INVALID_ARGUMENT", "the request about the stamp of a disk is malformed");
+}
+
+export function localStampPorts(options: StampOptions, { isRunning, keep, report }: Users): StampPorts {
+  const { self, runs, machine } = options;
+  const explain = (error: unknown): never => {
+    if (!isFileError(error)) throw error;
+    throw new UserError("DISK_FAILED", `the disk cannot be checked against its stamp: ${error.message}`, {
+      node: self,
+      next: "Check the file system of the disk, and its free space.",
+    });
+  };
+  const onFiles = <T>(uuid: string, work: () => Promise<T>): Promise<T> =>
+    poolFiles.unlessStalled(runs.of(uuid), work).catch(explain);
+  const settle = async (uuid: string): Promise<void> => {
+    await runs.copyServer(runs.of(uuid)).end();
+    await syncVolume(runs.volumeOf(runs.of(uuid)));
+  };
+  return {
+    self,
+    machine,
+    report,
+    keep: (uuid, prefix) => onFiles(uuid, async () => keep(uuid, prefix)),
+    pathOf: (uuid) => runs.volumeOf(runs.of(uuid)),
+    read: (uuid) => onFiles(uuid, () => readFile(options, uuid, isRunning(uuid))),
+    write: (uuid, note) => onFiles(uuid, () => stampFiles.write(runs.of(uuid), note)),
+    settle: (uuid) => settle(uuid).catch(explain),
+    forgetBase: (uuid) => runs.copyServer(runs.of(uuid)).forgetBase(),
+    isEqual: (copy) => isEqual(options, copy).catch(explain),
+    ask: (node, uuid, question) => ask(options, node, uuid, question),
+    record: (uuid, stamps) => record(options, uuid, stamps),
+    catchUp: () => options.requests.linearize(briefMs),
+  };
+}
+
+/** Returns whether the file that this node has brought from `former` is provably not the one that the log knows. */
+export async function isMismatchOf(dir: RunDir, vm: VmRecord, former: NodeId): Promise<boolean> {
+  const file = await stampFiles.read(dir);
+  return file !== null && isMismatch(stampVerdict(vm.uuid, recordedStamp(vm, former), { ...file, isOpen: false }));
+}
+
+async function readFile({ runs }: StampOptions, uuid: string, isRunning: boolean): Promise<StampedFile | null> {
+  const dir = runs.of(uuid);
+  const isOpen = isRunning || (await runs.copyServer(dir).isServing());
+  if (!isOpen && (await volumeFiles.inspect(dir, false)) !== null) return null;
+  const file = await stampFiles.read(dir);
+  return file && { ...file, isOpen };
+}
+
+async function record({ self: node, requests }: StampOptions, uuid: string, stamps: StampReport): Promise<void> {
+  await requests.execute(oneTimeEnvelope({ kind: "volume-stamp", uuid, node, stamps }), hangMs);
+}
+
+function ask(options: StampOptions, node: NodeId, uuid: string, question: StampQuestion): Promise<StampAnswer> {
+  const timeoutMs = { show: askMs, take: askMs, distrust: hangMs, verify: Infinity }[question.kind];
+  return withPeer(options, node, async (peer) => {
+    const request = { step: "stamp", uuid, owner: options.self, stamp: JSON.stringify(question) };
+    return JSON.parse((await peer.vm.linkCopy(request, { timeoutMs })).stamp) as StampAnswer;
+  });
+}
+
+/** Marks equal files, so that the start does not compare them again. */
+function isEqual(options: StampOptions, { uuid, node, sinceIndex }: CopyRecord): Promise<boolean> {
+  const { runs } = options;
+  return withPeer(options, node, async (peer) => {
+    const { size } = await stat(runs.volumeOf(runs.of(uuid)));
+    if ((await peer.vm.linkCopy({ step: "inspect", uuid })).bytes !== size) return false;
+    for (let first = 0; first * 2 ** 20 < size; first += comparedMib) {
+      const asked = peer.vm.linkCopy({ step: "digest", uuid, places: [first] });
+      const [own, { hashes }] = await Promise.all([digestFrom(options, uuid, first), asked]);
+      if (!own.equals(hashes)) return false;
+    }
+    await runs.markEqual(runs.of(uuid), sinceIndex);
+    return true;
+  });
+}
+
+/** Returns one hash of a part of the durable file. Each worker frees the ranges of deleted disks at its own time. */
+export async function digestFrom(
+  { runs, machine }: Pick<StampOptions, "runs" | "machine">,
+  uuid: string,
+  first: number,
+) {
+  const path = runs.volumeOf(runs.of(uuid));
+  const spec = getVmByUuid(machine(), uuid)?.spec;
+  const { size } = await stat(path);
+  const gaps = spec === undefined ? [] : gapsOf(spec, size / 2 ** 20);
+  const places = Array.from({ length: comparedMib }, (_, slot) => first + slot)
+    .filter((place) => place * 2 ** 20 < size)
+    .filter((place) => !gaps.some(({ offsetMib, diskMib }) => place >= offsetMib && place < offsetMib + diskMib));
+  if (first === 0) await syncVolume(path);
+  return createHash("sha256")
+    .update(await stampFiles.hashesAt(path, places))
+    .digest();
+}
+
+async function withPeer<T>({ dialNode }: StampOptions, node: NodeId, use: (peer: Connection) => Promise<T>) {
+  const peer = dialNode(node, hangMs);
+  if (peer === null) throw new UserError("UNREACHABLE", `node ${node} is no member of the cluster`);
+  try {
+    return await use(peer);
+  } finally {
+    peer.close();
+  }
+}

@@ -1,0 +1,175 @@
+/** The stamp of a file whose VM belongs to another worker: a second copy, an older one, or the target of a move. */
+
+import { UserError } from "../base/errors.ts";
+import type { Damage } from "../machine/model/damage-record.ts";
+import type { NodeId } from "../machine/model/records.ts";
+import { isAheadOfLog, isDoubt, isMismatch, copyVerdict, stampIn, unsealed } from "../machine/model/stamp-note.ts";
+import type { StampedFile, StampNote, StampVerdict } from "../machine/model/stamp-note.ts";
+import { isBefore, latestRun, recordedStamp, type Stamp } from "../machine/model/stamp-record.ts";
+import { copyInSync, getVmByUuid, isAlive, secondCopyOf } from "../machine/state/query.ts";
+import { mismatchDamage } from "../machine/texts/stamp-wording.ts";
+import type { TracedResync } from "../trace/traced-disk.ts";
+import type { GivenStamp, StampAnswer, StampPorts } from "./stamp-ports.ts";
+import { type Task, tried, wait } from "./task.ts";
+import type { Turns } from "./turns.ts";
+
+/** What a resync has found in the place of the copy. */
+export interface FoundCopy {
+  /** Absent if the file has none, or that of another VM. */
+  readonly stamp?: Stamp | undefined;
+  readonly isKept: boolean;
+}
+
+/** `whole`: the resync has compared or sent all of the copy. */
+export function tracedResync({ stamp, isKept }: FoundCopy, whole: boolean): TracedResync {
+  return { run: stamp?.run ?? 0, tick: stamp?.tick ?? 0, whole, kept: isKept };
+}
+
+interface Examined {
+  readonly file: StampedFile;
+  readonly verdict: StampVerdict;
+}
+
+/** The owner has all data of an older file, unless it has gone on from a still older one. It may lack that of these. */
+const mayBeNewer: ReadonlySet<StampVerdict> = new Set(["newer", "unstamped", "foreign", "replaced", "written"]);
+
+export class CopyStamps {
+  readonly #ports: StampPorts;
+  readonly #turns: Turns;
+
+  constructor(ports: StampPorts, turns: Turns) {
+    this.#ports = ports;
+    this.#turns = turns;
+  }
+
+  /** Returns the mismatch of the file, after it is reported; otherwise null. */
+  *check(uuid: string): Task<Damage | null> {
+    if (recordedStamp(getVmByUuid(this.#ports.machine(), uuid), this.#ports.self) === undefined) return null;
+    const { verdict } = yield* this.show(uuid);
+    return verdict !== "damaged" && isMismatch(verdict) ? mismatchDamage(verdict, this.#ports.pathOf(uuid)) : null;
+  }
+
+  /** Reports a mismatch, which excludes the copy. */
+  *show(uuid: string): Task<StampAnswer> {
+    const examined = yield* this.#turns.run(uuid, this.#examine(uuid));
+    if (examined === null) return { verdict: "damaged" };
+    if (isMismatch(examined.verdict)) yield* tried(this.#report(uuid, examined.verdict));
+    return { verdict: examined.verdict, stamp: stampIn(uuid, examined.file) };
+  }
+
+  /** Takes a stamp from the owner. The answer has the stamp that the file has afterwards. */
+  *take(uuid: string, owner: NodeId, given: GivenStamp): Task<StampAnswer> {
+    const machine = this.#ports.machine();
+    if (getVmByUuid(machine, uuid)?.owner !== owner || secondCopyOf(machine, uuid)?.node !== this.#ports.self)
+      throw new UserError("CONFLICT", "this worker does not expect a stamp from that one yet");
+    const answer = yield* this.#turns.run(uuid, this.#take(uuid, given));
+    if (answer.verdict !== "damaged" && isMismatch(answer.verdict)) yield* tried(this.#report(uuid, answer.verdict));
+    return answer;
+  }
+
+  *#take(uuid: string, { stamp, seals, isCompared, confirmed }: GivenStamp): Task<StampAnswer> {
+    const examined = yield* this.#examine(uuid, confirmed);
+    if (examined === null) return { verdict: "damaged" };
+    const { verdict, file } = examined;
+    const present = stampIn(uuid, file);
+    const isTrusted = verdict === "matches" || (isDoubt(verdict) && isCompared === true);
+    if (!isTrusted) return { verdict, stamp: present };
+    // A late request must neither take the stamp back, nor end the link of the next run.
+    const isLate = present !== undefined && !isBefore(present, stamp);
+    if (isLate && (file.note?.isSealed !== true || seals === true)) return { verdict, stamp: present };
+    const taken = isLate ? present : stamp;
+    if (seals === true) yield* wait(this.#ports.settle(uuid));
+    const facts = seals === true ? (yield* wait(this.#ports.read(uuid)))?.facts : file.facts;
+    if (facts === undefined) return { verdict: "damaged" };
+    yield* wait(this.#ports.write(uuid, { ...copyNote(uuid, taken), file: facts, ...(seals && { isSealed: true }) }));
+    return { verdict: "matches", stamp: taken };
+  }
+
+  /** The file is in doubt, and differs from the owner's, which is not. */
+  *distrust(uuid: string): Task<void> {
+    const examined = yield* this.#turns.run(uuid, this.#examine(uuid));
+    if (examined === null || !isDoubt(examined.verdict)) return;
+    yield* wait(this.#ports.keep(uuid, "damaged"));
+    yield* this.#report(uuid, examined.verdict);
+  }
+
+  /** Must precede each resync and each move to this worker. Returns null if there is no intact file. */
+  beforeFill(uuid: string, confirmed?: Stamp): Task<FoundCopy | null> {
+    return this.#turns.run(uuid, this.#beforeFill(uuid, confirmed));
+  }
+
+  *#beforeFill(uuid: string, confirmed: Stamp | undefined): Task<FoundCopy | null> {
+    const ports = this.#ports;
+    const vm = getVmByUuid(ports.machine(), uuid);
+    const record = recordedStamp(vm, ports.self);
+    const examined = record === undefined ? null : yield* this.#examine(uuid, confirmed);
+    if (examined === null) return null;
+    const { file } = examined;
+    const stamp = stampIn(uuid, file);
+    // Only here, this node is known to have applied the entry from which the owner acts.
+    const verdict = isAheadOfLog(stamp, record, latestRun(vm)) ? "newer" : examined.verdict;
+    const isKept = mayBeNewer.has(verdict) || (stamp?.run ?? 0) < (vm?.forkedRun ?? 0);
+    if (verdict !== "matches") yield* wait(ports.forgetBase(uuid));
+    if (isKept) yield* wait(ports.keep(uuid, verdict === "newer" || !mayBeNewer.has(verdict) ? "newer" : "damaged"));
+    // A file that was only copied is no damage, and the resync compares it.
+    if (verdict !== "copied") yield* this.#report(uuid, verdict);
+    const isCurrent = verdict === "matches" && file.note?.isSealed !== true;
+    if (file.note !== null && !isCurrent && !isMismatch(verdict))
+      yield* wait(ports.write(uuid, unsealed(file.note, file.facts)));
+    return { stamp, isKept };
+  }
+
+  /** A resync has given the file the content that the owner's had at this stamp. */
+  afterFill(uuid: string, stamp: Stamp): Task<void> {
+    return this.#turns.run(uuid, this.#afterFill(uuid, stamp));
+  }
+
+  *#afterFill(uuid: string, stamp: Stamp): Task<void> {
+    const file = yield* wait(this.#ports.read(uuid));
+    if (file !== null) yield* wait(this.#ports.write(uuid, { ...copyNote(uuid, stamp), file: file.facts }));
+  }
+
+  /**
+   * Must precede a cold move to this worker. The owner resolves each doubt about the two files first, which may exclude
+   * the copy, and make it one that must be kept. Returns whether the file here is still a copy in sync.
+   */
+  *beforeMove(uuid: string): Task<boolean> {
+    const ports = this.#ports;
+    const vm = getVmByUuid(ports.machine(), uuid);
+    const isInSync = (): boolean => copyInSync(ports.machine(), { uuid })?.node === ports.self;
+    if (vm?.stamps === undefined) return isInSync();
+    const ask = (kind: "show" | "verify"): Task<StampAnswer | undefined> =>
+      tried(wait(ports.ask(vm.owner, uuid, { kind })));
+    const own = isInSync() ? yield* this.show(uuid) : undefined;
+    const source = isAlive(ports.machine(), vm.owner) ? yield* ask("show") : undefined;
+    // Only the stamp of the owner shows that the copy went back to an earlier moment of the same run.
+    const confirmed = source?.stamp?.run === own?.stamp?.run ? source?.stamp : undefined;
+    const isBehind = confirmed !== undefined && own?.stamp !== undefined && own.stamp.tick < confirmed.tick - 1;
+    if (isBehind) yield* this.#report(uuid, "older");
+    if (source !== undefined && [own?.verdict, source.verdict].some((it) => it !== undefined && it !== "matches")) {
+      yield* ask("verify");
+      yield* wait(ports.catchUp());
+    }
+    return isInSync() && (yield* this.show(uuid)).verdict === "matches";
+  }
+
+  /** The record is read first, because the file gets each stamp before the log. */
+  *#examine(uuid: string, confirmed?: Stamp): Task<Examined | null> {
+    const record = recordedStamp(getVmByUuid(this.#ports.machine(), uuid), this.#ports.self);
+    const file = yield* wait(this.#ports.read(uuid));
+    return file === null ? null : { file, verdict: copyVerdict(uuid, record, file, confirmed) };
+  }
+
+  *#report(uuid: string, verdict: StampVerdict): Task<void> {
+    if (verdict === "matches") return;
+    const ports = this.#ports;
+    const isInSync = copyInSync(ports.machine(), { uuid })?.node === ports.self;
+    // A newer copy stays in sync, so that the VM can start from it.
+    const effects = isInSync && verdict !== "newer" ? ({ excludes: true } as const) : {};
+    yield* wait(ports.report(uuid, mismatchDamage(verdict, ports.pathOf(uuid)), effects));
+  }
+}
+
+function copyNote(uuid: string, stamp: Stamp): StampNote {
+  return { uuid, stamp, isCopy: true };
+}

@@ -1,0 +1,334 @@
+/**
+ * The stamp of the file that a VM uses on this worker (`machine/model/stamp-record.ts`). Each advance has this order:
+ *
+ *     check the file ─► write its note ─► the second copy takes the stamp ─► the log records both ─► the guest writes
+ */
+
+import { UserError } from "../base/errors.ts";
+import type { Damage } from "../machine/model/damage-record.ts";
+import { levelOf, stampLevel } from "../machine/model/level.ts";
+import type { VmRecord } from "../machine/model/records.ts";
+import { isAheadOfLog, isDoubt, isMismatch, stampVerdict, nextStamp, stampIn } from "../machine/model/stamp-note.ts";
+import { type Doubt, type Mismatch, type StampedFile, type StampNote } from "../machine/model/stamp-note.ts";
+import { type StampVerdict, unsealed } from "../machine/model/stamp-note.ts";
+import { isBefore, isSameStamp, latestRun, recordedStamp } from "../machine/model/stamp-record.ts";
+import type { PlacedStamp, Stamp, StampReport } from "../machine/model/stamp-record.ts";
+import { type CopyRecord, hasVolume, holdsData } from "../machine/model/volume-record.ts";
+import { copyInSync, getVmByUuid, isAlive, listCopies, secondCopyOf } from "../machine/state/query.ts";
+import { aheadDamage, changedDamage, mismatchDamage } from "../machine/texts/stamp-wording.ts";
+import type { GivenStamp, StampAnswer, StampPorts } from "./stamp-ports.ts";
+import { type Task, tried, wait } from "./task.ts";
+import { Turns } from "./turns.ts";
+
+export const tickEveryMs = 1_000;
+
+interface Advance {
+  /** The worker has just made the file, or has checked it. Otherwise a file that does not match keeps its note. */
+  readonly isTrusted?: true;
+  readonly seals?: true;
+  /** Which second copy gets the stamp, too: one that is in sync, or any, because a resync has just filled it. */
+  readonly shares?: "in-sync" | "any";
+  readonly isCompared?: true;
+}
+
+const advances = {
+  start: { isTrusted: true, shares: "in-sync" },
+  /** The guest has arrived by live migration. */
+  handover: { isTrusted: true, shares: "in-sync" },
+  /** A live migration has replaced a file that did not match its stamp. */
+  arrival: { isTrusted: true },
+  exclusion: {},
+  /** A resync has ended, while the guest runs, or while it does not. */
+  linked: { shares: "any" },
+  filled: { shares: "any", seals: true },
+  /** The guest has ended. */
+  rest: { shares: "in-sync", seals: true },
+  /** A move has brought the file, or an operator has replaced or accepted it. */
+  placed: { isTrusted: true, seals: true },
+  compared: { isTrusted: true, shares: "in-sync", seals: true, isCompared: true },
+} as const satisfies Readonly<Record<string, Advance>>;
+
+export type StampOccasion = keyof typeof advances;
+
+interface Examined {
+  readonly vm: VmRecord;
+  readonly file: StampedFile;
+  readonly verdict: StampVerdict;
+}
+
+export class OwnStamps {
+  readonly #ports: StampPorts;
+  readonly #turns: Turns;
+  /** No guest may start while another check still compares its file. */
+  readonly #checks = new Turns();
+  /** By uuid: what the second copy has confirmed since the note was written. */
+  readonly #confirmed = new Map<string, PlacedStamp>();
+
+  constructor(ports: StampPorts, turns: Turns) {
+    this.#ports = ports;
+    this.#turns = turns;
+  }
+
+  *show(uuid: string): Task<StampAnswer> {
+    const examined = yield* this.#turns.run(uuid, this.#examine(uuid));
+    return examined === null
+      ? { verdict: "damaged" }
+      : { verdict: examined.verdict, stamp: stampIn(uuid, examined.file) };
+  }
+
+  /**
+   * Must precede each use of the file. Returns why it must not be used, after that is reported; otherwise null.
+   * `withCopy`: the second copy is about to be used, too.
+   */
+  check(uuid: string, withCopy = false): Task<Damage | null> {
+    return this.#checks.run(uuid, this.#check(uuid, withCopy));
+  }
+
+  *#check(uuid: string, withCopy: boolean): Task<Damage | null> {
+    const { self, machine } = this.#ports;
+    if (recordedStamp(getVmByUuid(machine(), uuid), self) === undefined) return null;
+    const examined = yield* this.#turns.run(uuid, this.#examine(uuid));
+    if (examined === null) return null;
+    const { vm, file, verdict } = examined;
+    const isOnlyFile = !file.isOpen && !listCopies(machine(), uuid).some(holdsData);
+    if (verdict === "unstamped" && isOnlyFile) return yield* this.#goOn(uuid, this.#damageOf(uuid, verdict));
+    if (isMismatch(verdict)) return yield* this.#refuse(uuid, verdict);
+    if (file.isOpen) return null;
+    if (isAheadOfLog(stampIn(uuid, file), recordedStamp(vm, self), latestRun(vm)))
+      return yield* this.#goOn(uuid, aheadDamage(this.#ports.pathOf(uuid)));
+    const isCertain = verdict === "matches" && file.note?.isSealed === true;
+    return isCertain && !withCopy ? null : yield* this.#checkWithCopy(uuid, file, verdict);
+  }
+
+  /** A run that no seal has ended may have gone back to an earlier moment of itself. Only the copy shows that. */
+  *#checkWithCopy(uuid: string, file: StampedFile, verdict: "matches" | Doubt): Task<Damage | null> {
+    const ports = this.#ports;
+    // A copy that is behind may still be equal, and so resolve a doubt.
+    const copy = this.#reachableCopy(uuid, verdict === "matches" ? "in-sync" : "any");
+    const shown = copy && (yield* tried(wait(ports.ask(copy.node, uuid, { kind: "show" }))));
+    const own = stampIn(uuid, file);
+    const isOvertaken = own !== undefined && shown?.stamp?.run === own.run && isBefore(own, shown.stamp);
+    if (copy?.state === "in-sync" && (isOvertaken || shown?.verdict === "newer"))
+      return yield* this.#refuse(uuid, "older");
+    const isCopyInDoubt = shown !== undefined && shown.verdict !== "damaged" && isDoubt(shown.verdict);
+    if (verdict === "matches" && !isCopyInDoubt) return null;
+    const isComparable = copy !== undefined && (isCopyInDoubt || shown?.verdict === "matches");
+    const isEqual = isComparable ? yield* tried(wait(ports.isEqual(copy))) : undefined;
+    if (isEqual === true) yield* this.#tryRenew(uuid, "compared");
+    else if (verdict !== "matches") yield* this.#acceptChange(uuid, verdict);
+    else if (copy !== undefined && isEqual === false)
+      yield* tried(wait(ports.ask(copy.node, uuid, { kind: "distrust" })));
+    return null;
+  }
+
+  /** An operator may have changed the file on purpose. Without a copy, only an earlier time proves a change. */
+  *#acceptChange(uuid: string, verdict: Doubt): Task<void> {
+    const copy = secondCopyOf(this.#ports.machine(), uuid);
+    const hasCopy = copy !== undefined && holdsData(copy);
+    if (hasCopy || verdict === "backdated")
+      yield* this.#goOn(uuid, changedDamage(verdict, this.#ports.pathOf(uuid), hasCopy));
+    else yield* this.#tryRenew(uuid, "placed");
+  }
+
+  /** The new stamp ends the mismatch, so the log must first protect the other copies. */
+  *#goOn(uuid: string, damage: Damage): Task<null> {
+    yield* wait(this.#ports.report(uuid, damage, { keepsCopies: true, excludes: true }));
+    yield* this.#tryRenew(uuid, "placed");
+    return null;
+  }
+
+  /** The VM will go on with its copy in sync, whose resync replaces the file here. So that file is kept. */
+  *#refuse(uuid: string, verdict: Mismatch): Task<Damage> {
+    const ports = this.#ports;
+    const damage = this.#damageOf(uuid, verdict);
+    const mayBeNewer = verdict !== "older" && copyInSync(ports.machine(), { uuid }) !== undefined;
+    if (mayBeNewer) yield* tried(wait(ports.keep(uuid, "damaged")));
+    yield* tried(wait(ports.report(uuid, damage, {})));
+    return damage;
+  }
+
+  #damageOf(uuid: string, verdict: Mismatch): Damage {
+    return mismatchDamage(verdict, this.#ports.pathOf(uuid));
+  }
+
+  /** A live migration has brought the file, which has the note of the former one. Its guest waits for this. */
+  *afterArrival(uuid: string): Task<void> {
+    const { verdict } = yield* this.show(uuid);
+    if (verdict !== "damaged" && isMismatch(verdict)) yield* this.advance(uuid, "arrival");
+  }
+
+  /** A file in a read-only pool can still be read. The next check then finds the same again. */
+  #tryRenew(uuid: string, occasion: StampOccasion): Task<void | undefined> {
+    return tried(this.renew(uuid, occasion));
+  }
+
+  /** Advances the stamp, and records it. */
+  *renew(uuid: string, occasion: StampOccasion): Task<void> {
+    const report = yield* this.advance(uuid, occasion);
+    if (report !== undefined) yield* wait(this.#ports.record(uuid, report));
+  }
+
+  /**
+   * Returns what the log must record before a guest writes; undefined if the file keeps its stamp. Once `isOver`, a
+   * start may have begun, whose file must not be sealed.
+   */
+  *advance(uuid: string, occasion: StampOccasion, isOver = (): boolean => false): Task<StampReport | undefined> {
+    const ports = this.#ports;
+    const vm = getVmByUuid(ports.machine(), uuid);
+    if (vm === undefined || !hasVolume(vm.spec) || levelOf(ports.machine()) < stampLevel) return undefined;
+    if (occasion === "rest" && (yield* this.check(uuid)) !== null) return undefined;
+    const advance: Advance = advances[occasion];
+    const writing = this.#turns.run(uuid, this.#writeNext(uuid, occasion, isOver));
+    // A full disk does not stop a VM whose file has no stamp yet.
+    const written = yield* recordedStamp(vm, ports.self) === undefined ? tried(writing) : writing;
+    if (written === undefined) return undefined;
+    const { note, found } = written;
+    const { seals, isCompared, shares } = advance;
+    const reached = shares && this.#reachableCopy(uuid, shares);
+    if (reached !== undefined) yield* this.#give(reached, note, { seals, isCompared });
+    const second = secondCopyOf(ports.machine(), uuid);
+    const hasData = second !== undefined && (holdsData(second) || shares === "any");
+    const copy = hasData ? this.#sharedWith(second, note) : undefined;
+    return { stamp: note.stamp, ...(found && { found }), ...(copy && { copy }) };
+  }
+
+  *#writeNext(
+    uuid: string,
+    occasion: StampOccasion,
+    isOver: () => boolean,
+  ): Task<{ readonly note: StampNote; readonly found: Stamp | undefined } | undefined> {
+    const { isTrusted, seals }: Advance = advances[occasion];
+    const examined = yield* this.#examine(uuid);
+    if (examined === null || isOver() || (isTrusted !== true && examined.verdict !== "matches")) return undefined;
+    const { vm, file } = examined;
+    if ((seals === true && file.isOpen) || (occasion === "rest" && file.note?.isSealed === true)) return undefined;
+    if (seals === true) yield* wait(this.#ports.settle(uuid));
+    const facts = seals === true ? (yield* wait(this.#ports.read(uuid)))?.facts : file.facts;
+    if (facts === undefined) return undefined;
+    const record = recordedStamp(vm, this.#ports.self);
+    const found = stampIn(uuid, file);
+    const copy = secondCopyOf(this.#ports.machine(), uuid);
+    const shared =
+      copy !== undefined && record !== undefined && found !== undefined && this.#sharedWith(copy, file.note);
+    const stamp = nextStamp(found, record, latestRun(vm));
+    const note: StampNote = { uuid, stamp, file: facts, ...(seals && { isSealed: true }), ...(shared && { shared }) };
+    yield* this.#write(note);
+    return { note, found };
+  }
+
+  /**
+   * Must be called each `tickEveryMs` while a guest writes two copies. `hasWritten` is the result of the last call.
+   * Two ticks follow each write, because one tick is the difference that a crash may leave.
+   */
+  *tick(uuid: string, hasWritten: boolean): Task<boolean> {
+    const copy = copyInSync(this.#ports.machine(), { uuid });
+    if (copy === undefined) return hasWritten;
+    const ticked = yield* this.#turns.run(uuid, this.#writeTick(copy, hasWritten));
+    if (ticked === undefined) return hasWritten;
+    if (!isSameStamp(ticked.note.stamp, this.#sharedWith(copy, ticked.note))) yield* this.#give(copy, ticked.note, {});
+    return ticked.hasWritten;
+  }
+
+  *#writeTick(
+    copy: CopyRecord,
+    isDue: boolean,
+  ): Task<{ readonly note: StampNote; readonly hasWritten: boolean } | undefined> {
+    const { uuid } = copy;
+    if (recordedStamp(getVmByUuid(this.#ports.machine(), uuid), this.#ports.self) === undefined) return undefined;
+    const examined = yield* this.#examine(uuid);
+    if (examined?.verdict !== "matches" || examined.file.note === null || !examined.file.isOpen) return undefined;
+    const { note, facts } = examined.file;
+    const shared = this.#sharedWith(copy, note);
+    if (shared === undefined || !isSameStamp(note.stamp, shared)) return { note, hasWritten: isDue };
+    const hasWritten = facts.modifiedMs !== note.file?.modifiedMs;
+    if (!hasWritten && !isDue) return { note, hasWritten };
+    const next = { ...unsealed(note, facts), stamp: { run: shared.run, tick: shared.tick + 1 }, shared };
+    yield* this.#write(next);
+    return { note: next, hasWritten };
+  }
+
+  /**
+   * Returns the stamp for a copy that is linked, or that a round of a resync fills. Each round gets another one, so
+   * that a copy which goes back to an earlier round is noticed.
+   */
+  *offer(uuid: string, isRound: boolean): Task<GivenStamp | undefined> {
+    const ports = this.#ports;
+    const copy = secondCopyOf(ports.machine(), uuid);
+    if (copy === undefined || levelOf(ports.machine()) < stampLevel) return undefined;
+    if (recordedStamp(getVmByUuid(ports.machine(), uuid), ports.self) === undefined)
+      yield* this.renew(uuid, "exclusion");
+    const ticked = isRound ? yield* this.#turns.run(uuid, this.#writeTick(copy, true)) : undefined;
+    const note = ticked?.note ?? (yield* wait(ports.read(uuid)))?.note;
+    return note?.uuid === uuid ? { stamp: note.stamp, confirmed: this.#confirmedBy(copy, note) } : undefined;
+  }
+
+  /** The copy has taken this stamp with a round. Must end before the guest forgets the changes of that round. */
+  noteFilled(uuid: string, shared: PlacedStamp): Task<void> {
+    return this.#turns.run(uuid, this.#noteFilled(uuid, shared));
+  }
+
+  *#noteFilled(uuid: string, shared: PlacedStamp): Task<void> {
+    const note = (yield* wait(this.#ports.read(uuid)))?.note;
+    if (note?.uuid === uuid) yield* this.#write({ ...note, shared });
+  }
+
+  /** Runs `change`, with which this worker itself writes a file that may be at rest. */
+  whileChanging<Value>(uuid: string, change: Task<Value>): Task<Value> {
+    return this.#turns.run(uuid, this.#change(uuid, change));
+  }
+
+  *#change<Value>(uuid: string, change: Task<Value>): Task<Value> {
+    const ports = this.#ports;
+    const examined = getVmByUuid(ports.machine(), uuid)?.stamps === undefined ? null : yield* this.#examine(uuid);
+    if (examined === null) return yield* change;
+    if (examined.verdict !== "matches") throw new UserError("CONFLICT", "the disk does not match its stamp");
+    const { note, facts } = examined.file;
+    if (note?.isSealed !== true) return yield* change;
+    yield* wait(ports.write(uuid, unsealed(note, facts)));
+    const result = yield* change;
+    yield* wait(ports.settle(uuid));
+    const changed = yield* wait(ports.read(uuid));
+    if (changed !== null) yield* wait(ports.write(uuid, { ...note, file: changed.facts }));
+    return result;
+  }
+
+  /** A copy that does not answer keeps its former stamp. */
+  *#give(copy: CopyRecord, note: StampNote, how: Pick<GivenStamp, "seals" | "isCompared">): Task<void> {
+    const { uuid, node } = copy;
+    const question = { kind: "take", stamp: note.stamp, confirmed: this.#confirmedBy(copy, note), ...how } as const;
+    const answer = yield* tried(wait(this.#ports.ask(node, uuid, question)));
+    if (answer?.verdict !== "matches" || !isSameStamp(note.stamp, answer.stamp)) return;
+    const known = this.#sharedWith(copy, note);
+    if (known === undefined || isBefore(known, note.stamp)) this.#confirmed.set(uuid, { ...note.stamp, node });
+  }
+
+  #sharedWith({ uuid, node }: CopyRecord, note: StampNote | null): PlacedStamp | undefined {
+    const [one, other] = [this.#confirmed.get(uuid), note?.shared].filter((it) => it?.node === node);
+    return one !== undefined && other !== undefined && isBefore(one, other) ? other : one;
+  }
+
+  #confirmedBy(copy: CopyRecord, note: StampNote): Stamp | undefined {
+    const shared = this.#sharedWith(copy, note);
+    return shared && { run: shared.run, tick: shared.tick };
+  }
+
+  *#write(note: StampNote): Task<void> {
+    const confirmed = this.#confirmed.get(note.uuid);
+    yield* wait(this.#ports.write(note.uuid, note));
+    if (this.#confirmed.get(note.uuid) === confirmed) this.#confirmed.delete(note.uuid);
+  }
+
+  #reachableCopy(uuid: string, wanted: "in-sync" | "any"): CopyRecord | undefined {
+    const machine = this.#ports.machine();
+    const copy = wanted === "in-sync" ? copyInSync(machine, { uuid }) : secondCopyOf(machine, uuid);
+    return copy !== undefined && copy.node !== this.#ports.self && isAlive(machine, copy.node) ? copy : undefined;
+  }
+
+  /** The record is read first, because the file gets each stamp before the log. */
+  *#examine(uuid: string): Task<Examined | null> {
+    const vm = getVmByUuid(this.#ports.machine(), uuid);
+    const file = vm === undefined ? null : yield* wait(this.#ports.read(uuid));
+    if (vm === undefined || file === null) return null;
+    return { vm, file, verdict: stampVerdict(uuid, recordedStamp(vm, this.#ports.self), file) };
+  }
+}

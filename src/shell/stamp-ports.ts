@@ -1,0 +1,59 @@
+/** What `own-stamps.ts` and `copy-stamps.ts` need from a worker's machine, and what they say to each other. */
+
+import type { Damage, DamageEffects } from "../machine/model/damage-record.ts";
+import type { NodeId } from "../machine/model/records.ts";
+import type { StampedFile, StampNote, StampVerdict } from "../machine/model/stamp-note.ts";
+import type { Stamp, StampReport } from "../machine/model/stamp-record.ts";
+import type { CopyRecord } from "../machine/model/volume-record.ts";
+import type { MachineState } from "../machine/state/state.ts";
+import type { Pending } from "./ports.ts";
+
+export interface GivenStamp {
+  readonly stamp: Stamp;
+  /** No guest writes the volume any more. */
+  readonly seals?: true | undefined;
+  /** A comparison has shown that the two files are equal. */
+  readonly isCompared?: true | undefined;
+  /** The latest stamp that the copy has confirmed. */
+  readonly confirmed?: Stamp | undefined;
+}
+
+export type StampQuestion =
+  | { readonly kind: "show" }
+  /** To the second copy: take this stamp durably, unless the file is not the recorded one. */
+  | ({ readonly kind: "take" } & GivenStamp)
+  /** To the second copy: a comparison has confirmed the doubt about its file. */
+  | { readonly kind: "distrust" }
+  /** To the owner: check the file as before a start. This may take as long as a comparison. */
+  | { readonly kind: "verify" };
+
+export interface StampAnswer {
+  /** `damaged`: the file is missing, truncated or unreadable. */
+  readonly verdict: StampVerdict | "damaged";
+  readonly stamp?: Stamp | undefined;
+}
+
+/** Each result fails with a `UserError` if a disk, a worker or the quorum does. */
+export interface StampPorts {
+  readonly self: NodeId;
+  machine(): MachineState;
+  /** For people: where the file is. */
+  pathOf(uuid: string): string;
+  /** Gives null if the file is missing, truncated or unreadable. */
+  read(uuid: string): Pending<StampedFile | null>;
+  /** Replaces the note atomically and durably. */
+  write(uuid: string, note: StampNote): Pending<void>;
+  /** Ends the links that write the file, and makes it durable, with its time. */
+  settle(uuid: string): Pending<void>;
+  /** Makes the file a snapshot whose name begins with `prefix`, unless it is one. */
+  keep(uuid: string, prefix: string): Pending<unknown>;
+  /** The next resync must not rely on the changes that the owner knows. */
+  forgetBase(uuid: string): Pending<void>;
+  /** Compares the file here with the copy. No guest writes them. */
+  isEqual(copy: CopyRecord): Pending<boolean>;
+  ask(node: NodeId, uuid: string, question: StampQuestion): Pending<StampAnswer>;
+  /** These three end when this node has applied the entry, or all earlier ones. */
+  report(uuid: string, damage: Damage, effects: DamageEffects): Pending<void>;
+  record(uuid: string, report: StampReport): Pending<void>;
+  catchUp(): Pending<void>;
+}

@@ -1,0 +1,36 @@
+/** The stamps of all files of a worker. The owner of a VM and the worker of its copy have different duties. */
+
+import { UserError } from "../base/errors.ts";
+import type { NodeId } from "../machine/model/records.ts";
+import { getVmByUuid } from "../machine/state/query.ts";
+import { CopyStamps } from "./copy-stamps.ts";
+import { OwnStamps } from "./own-stamps.ts";
+import type { StampAnswer, StampPorts, StampQuestion } from "./stamp-ports.ts";
+import type { Task } from "./task.ts";
+import { Turns } from "./turns.ts";
+
+export class Stamps {
+  readonly own: OwnStamps;
+  readonly copies: CopyStamps;
+  readonly #ports: StampPorts;
+
+  constructor(ports: StampPorts) {
+    // One task at a time reads and changes the note of a file.
+    const turns = new Turns();
+    this.own = new OwnStamps(ports, turns);
+    this.copies = new CopyStamps(ports, turns);
+    this.#ports = ports;
+  }
+
+  isOwner(uuid: string): boolean {
+    return getVmByUuid(this.#ports.machine(), uuid)?.owner === this.#ports.self;
+  }
+
+  *answer(uuid: string, from: NodeId, question: StampQuestion): Task<StampAnswer> {
+    if (question.kind === "take") return yield* this.copies.take(uuid, from, question);
+    if (question.kind === "distrust" && !this.isOwner(uuid)) yield* this.copies.distrust(uuid);
+    else if (question.kind === "verify" && this.isOwner(uuid)) yield* this.own.check(uuid, true);
+    else if (question.kind !== "show") throw new UserError("CONFLICT", "the VM has another worker by now");
+    return yield* this.isOwner(uuid) ? this.own.show(uuid) : this.copies.show(uuid);
+  }
+}

@@ -1,0 +1,117 @@
+/** The steps with stamps that belong to one request about a simulated link, as in `node/worker/copy-links.ts`. */
+
+import { UserError } from "../../base/errors.ts";
+import { present } from "../../base/assert.ts";
+import type { NodeId } from "../../machine/model/records.ts";
+import { copyInSync, getVmByUuid } from "../../machine/state/query.ts";
+import { type FoundCopy, tracedResync } from "../../shell/copy-stamps.ts";
+import { tickEveryMs } from "../../shell/own-stamps.ts";
+import type { GivenStamp } from "../../shell/stamp-ports.ts";
+import type { Stamps } from "../../shell/stamps.ts";
+import { type Task, wait } from "../../shell/task.ts";
+import type { CopyFilled } from "../../worker/vms/event.ts";
+import { mayFill } from "../../worker/vms/second-copy.ts";
+import type { SimulatedNode } from "./node.ts";
+import { beforeFill, call, requireMatch, runFor } from "./virtual-stamps.ts";
+import type { Waiting } from "./virtual-vms.ts";
+
+/** `isWhole`: all of the copy was compared or sent. */
+export type OnFilled = (isWhole: boolean) => void;
+
+interface Asked {
+  readonly kind: string;
+  readonly to: NodeId;
+  readonly since: number;
+}
+
+interface Begun {
+  readonly given: GivenStamp | undefined;
+  readonly found: FoundCopy | null;
+}
+
+export class LinkStamps {
+  readonly #node: SimulatedNode;
+  readonly #uuid: string;
+  readonly #waiting: Waiting;
+
+  constructor(node: SimulatedNode, uuid: string, waiting: Waiting) {
+    this.#node = node;
+    this.#uuid = uuid;
+    this.#waiting = waiting;
+  }
+
+  get #stamps(): Stamps {
+    return present(this.#node.parts?.vms.stamps, "a daemon carries out the request");
+  }
+
+  aroundFill(asked: Asked, fill: (done: OnFilled) => void): void {
+    const waiting = this.#waiting;
+    runFor(waiting, this.#beginFill(asked), (begun) =>
+      fill((isWhole) => runFor(waiting, this.#endFill(asked, begun, isWhole), waiting.done)),
+    );
+  }
+
+  *#beginFill({ kind, to, since }: Asked): Task<Begun> {
+    const uuid = this.#uuid;
+    const asked = { uuid, owner: this.#node.id, since };
+    yield* requireMatch(this.#stamps.own.check(uuid));
+    const given = yield* this.#stamps.own.offer(uuid, kind === "link-copy");
+    function* atCopy(other: SimulatedNode): Task<FoundCopy | null> {
+      if (other.replica === null || !mayFill(other.replica.machine, to, asked))
+        throw new UserError("CONFLICT", "refused");
+      return yield* beforeFill(other, uuid, given?.confirmed);
+    }
+    return { given, found: given === undefined ? null : yield* wait(call(this.#node, to, atCopy)) };
+  }
+
+  *#endFill({ kind, to }: Asked, { given, found }: Begun, whole: boolean): Task<CopyFilled | undefined> {
+    const uuid = this.#uuid;
+    if (given === undefined) return undefined;
+    yield* wait(call(this.#node, to, (_, { copies }) => copies.afterFill(uuid, given.stamp)));
+    const occasion = kind === "link-copy" ? "linked" : "filled";
+    const stamps = yield* this.#stamps.own.advance(uuid, occasion, () => !this.#waiting.isOpen());
+    return { stamps, found: found === null ? undefined : tracedResync(found, whole) };
+  }
+
+  /** After a move to the second copy, the guest goes on with the file here. */
+  beforeJoin({ to }: Asked, join: () => void): void {
+    const node = this.#node;
+    const uuid = this.#uuid;
+    const { copies } = this.#stamps;
+    function* check(): Task<void> {
+      const machine = node.replica?.machine;
+      if (machine === undefined || getVmByUuid(machine, uuid)?.stamps === undefined) return;
+      if (copyInSync(machine, { uuid })?.node === node.id) yield* requireMatch(copies.check(uuid));
+      yield* wait(
+        call(node, to, (_, other) => requireMatch((other.isOwner(uuid) ? other.own : other.copies).check(uuid))),
+      );
+    }
+    runFor(this.#waiting, check(), join);
+  }
+
+  beforeReopen(to: NodeId, reopen: () => void): void {
+    const node = this.#node;
+    const uuid = this.#uuid;
+    const { own } = this.#stamps;
+    function* give(): Task<void> {
+      const given = yield* own.offer(uuid, false);
+      const answer = given && (yield* wait(call(node, to, (_, { copies }) => copies.take(uuid, node.id, given))));
+      if (answer !== undefined && answer.verdict !== "matches") throw new UserError("CONFLICT", "it must be compared");
+    }
+    runFor(this.#waiting, give(), reopen);
+  }
+
+  /** Also watches the own file, for as long as the request is open. */
+  keepTicking(hasWritten = false): void {
+    const node = this.#node;
+    const uuid = this.#uuid;
+    const { own } = this.#stamps;
+    function* tick(): Task<boolean> {
+      if ((yield* own.check(uuid)) !== null) node.parts?.executor.handle({ kind: "disk-fault", uuid, fault: "failed" });
+      return yield* own.tick(uuid, hasWritten);
+    }
+    node.later(tickEveryMs, () => {
+      if (this.#waiting.isOpen()) runFor(this.#waiting, tick(), (isDue) => this.keepTicking(isDue));
+    });
+  }
+}

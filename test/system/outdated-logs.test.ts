@@ -1,0 +1,101 @@
+/** The log knows less than the disks: after a recovery (row O7), and after a rollback of a data directory (row D2). */
+
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { journalDisk, journalOn } from "./boot-disk.ts";
+import { shortLeases, steadyVms } from "./cluster.ts";
+import { eventually } from "./eventually.ts";
+import { diskOf, waits } from "./marked-disk.ts";
+import { endProcessesIn } from "./own-processes.ts";
+import { filesIn, poolPath } from "./pool-files.ts";
+import { type Json, succeeded } from "./program.ts";
+import { missingForQemu } from "./qemu-here.ts";
+import { useRun } from "./run.ts";
+import { guestsIn } from "./running-guests.ts";
+import type { TestNode } from "./test-node.ts";
+
+const run = useRun();
+// The traces go back in time with their data directories.
+run.isVerified = false;
+const waitMs = 120_000;
+const must = (node: TestNode, line: string, ...more: string[]) => node.json([...line.split(" "), ...more]);
+
+async function turnOff(node: TestNode): Promise<void> {
+  await node.kill9();
+  await endProcessesIn(node.dataDir);
+}
+
+test.skipIf(missingForQemu("qemu-nbd") !== null)(
+  "the recovered node does not start its VM from before a failover, but waits for the newer disk",
+  async () => {
+    const cluster = await run.cluster(3, { flags: shortLeases().flags });
+    const [n1, n2, n3] = cluster.nodes as [TestNode, TestNode, TestNode];
+    await must(n1, "cluster transfer n1");
+    for (const node of [n2, n3]) await must(node, "worker register");
+    writeFileSync(join(run.directory, "counting.raw"), journalDisk());
+    await must(n2, `image import ${join(run.directory, "counting.raw")} --name counting --memory 16`);
+    const flags = "--image counting --memory 16 --offline --node n2 --boot-deadline 3m --replicas 2";
+    const { uuid } = (await must(n1, `vm create db ${flags}`, ...waits)).vm;
+    const roundsOn = (node: TestNode): number =>
+      journalOn(readFileSync(diskOf(node, uuid))).reduce((sum, { rounds }) => sum + rounds, 0);
+    const runsOn = (asked: TestNode, name: string) => async (): Promise<boolean> => {
+      const { ownerName, observed } = await cluster.vm("db", asked);
+      return ownerName === name && observed === "running";
+    };
+    await turnOff(n2);
+    const old = roundsOn(n2);
+    await eventually(runsOn(n1, "n3"), waitMs, "db has failed over");
+    await eventually(() => roundsOn(n3) > old + 3, waitMs, "the guest has written there");
+    for (const node of [n1, n3]) await turnOff(node);
+    const newest = roundsOn(n3);
+
+    succeeded(await run.cli(["cluster", "recover", "--data-dir", n2.dataDir, "--yes"]));
+    await n2.start();
+    const waitsForN3 = async (): Promise<Json> => {
+      const status = await must(n2, "vm status db");
+      return status.observed === "waiting" && status;
+    };
+    expect((await eventually(waitsForN3, waitMs, "db waits")).advice).toMatch(/may have a newer disk: n3/);
+    expect(guestsIn(run.directory, "db")).toEqual([]);
+
+    await n3.start();
+    const { token } = await must(n2, "cluster token n3");
+    succeeded(await n3.process(["cluster", "join", n2.address, "--token", token, "--keep-disks"]));
+    succeeded(await n3.process(["worker", "register"]));
+    await eventually(runsOn(n2, "n3"), waitMs, "db runs from the brought disk");
+    expect([roundsOn(n2), roundsOn(n3) >= newest]).toEqual([old, true]);
+    expect((await cluster.vm("db", n2)).damages).toBeUndefined();
+    await run.stopClusters();
+    const former = readdirSync(join(n3.dataDir, "former")).map((id) => join(n3.dataDir, "former", id, "traces"));
+    succeeded(await run.cli(["verify", n1.traces, n2.traces, n3.traces, ...former]));
+  },
+);
+
+test("the data directory of a single machine goes back without its pool: the newer disk is used, and named", async () => {
+  const cluster = await run.cluster(1, steadyVms);
+  const n1 = cluster.any;
+  await cluster.work();
+  const pool = poolPath(run.directory, "pool");
+  await must(n1, `pool add fast ${pool}`);
+  const { uuid } = (await must(n1, "vm create db --driver process --disk 4 --storage fast", ...waits)).vm;
+  await must(n1, "vm stop db", ...waits);
+  await n1.stop();
+  cpSync(n1.dataDir, `${n1.dataDir}.saved`, {
+    recursive: true,
+    verbatimSymlinks: true,
+    filter: (path) => !path.endsWith(".sock"),
+  });
+  await n1.start();
+  await must(n1, "vm start db", ...waits);
+  const disk = join(filesIn(pool, n1, uuid), "disk.raw");
+  writeFileSync(disk, "newer", { flag: "r+" });
+  await must(n1, "vm stop db", ...waits);
+  await n1.stop();
+  rmSync(n1.dataDir, { recursive: true });
+  renameSync(`${n1.dataDir}.saved`, n1.dataDir);
+  await n1.start();
+  await must(n1, "vm start db", ...waits);
+  expect(readFileSync(disk, "latin1")).toMatch(/^newer/);
+  expect((await n1.cli(["cluster", "health"])).stderr).toMatch(/the data directory went back in time/);
+});
