@@ -370,6 +370,7 @@ async function probedDrivers(
     models: qemu.modelFor.bind(qemu),
     extras: qemu.extrasFor.bind(qemu),
     isServedHere: (uuid) => cephPools.servesHere(uuid),
+    admitsCeph: () => cephPools.passesFilter,
     warn: (vm, problem) => log.warn("the guest may not boot", { vm, problem }),
     confines,
   });

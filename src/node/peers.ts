@@ -46,6 +46,8 @@ export interface VmHere {
   readonly blocked?: string;
   /** Set if this will probably not pass by itself. */
   readonly diskFault?: DiskFault;
+  /** Set if disk requests of the guest have hung for a minute; for people. */
+  readonly diskStall?: string;
   /** Why the guest reaches no other machine through QEMU's user network or a bridge. Absent: nothing is known. */
   readonly isolated?: string;
   /** Why the running VM has the rights of the daemon. Absent: it is confined, or nothing is known. */

@@ -36,9 +36,9 @@ const sentences: Readonly<Record<IncidentKind, Sentences>> = {
   "vm-failed": [(it) => `${it} has crashed, or cannot start`, (it) => `${it} runs again, or is stopped`, "events"],
   "vm-unhealthy": [(it) => `${it} is unhealthy`, (it) => `${it} is healthy again, or is stopped`, "events"],
   "vm-paused-by-disk": [
-    (it) => `VM ${it} is paused by its disk`,
-    (it) => `VM ${it} is no longer paused by its disk`,
-    "vm list",
+    (it) => `VM ${it} waits for its disk`,
+    (it) => `VM ${it} no longer waits for its disk`,
+    "cluster health",
   ],
   "copy-missing": [
     (it) => `VM ${it} has no second copy that could take over`,

@@ -57,6 +57,8 @@ export interface VmControl {
   isStill?(): Promise<boolean>;
   /** Why the status is `blocked`, for people; null if it is another one. */
   readonly blocked?: string | null;
+  /** See `VmHandle.diskStall`. */
+  readonly diskStall?: string | null;
   /** See `VmHandle.diskFault`. */
   readonly diskFault?: DiskFault | null;
   /** See `VmHandle.guest`. */

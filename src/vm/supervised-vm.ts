@@ -139,6 +139,10 @@ export class SupervisedVm implements VmHandle {
     return this.#control.diskFault;
   }
 
+  get diskStall(): VmHandle["diskStall"] {
+    return this.#control.diskStall;
+  }
+
   get blocked(): string | null | undefined {
     return this.#control.blocked;
   }

@@ -79,9 +79,9 @@ test.skipIf(missingForQemu() !== null || process.getuid?.() !== 0)(
       writeFileSync(join(small, "filler"), Buffer.alloc(bavail * bsize - 2 ** 21, 1));
       const write = "(sleep 1; dd if=/dev/urandom of=/dev/vda bs=1M count=4 conv=fsync) >/dev/null 2>&1 &";
       await cluster.any.process(["vm", "exec", "db", "--", "sh", "-c", write]);
-      await told(`firing: VM db is paused by its disk (on ${follower!.name}, the disk of its worker is full)`);
+      await told(`firing: VM db waits for its disk (on ${follower!.name}, the disk of its worker is full)`);
       rmSync(join(small, "filler"));
-      await told("resolved: VM db is no longer paused by its disk");
+      await told("resolved: VM db no longer waits for its disk");
       await cluster.any.json(["vm", "kill", "db", "--wait"]);
     } finally {
       execFileSync("umount", ["-l", small]);

@@ -70,6 +70,7 @@ export class TestCeph {
   readonly monitor: string;
   readonly #options: CephOptions;
   readonly #servers = new Map<CephServer, ChildProcess>();
+  readonly #addedOsds: ChildProcess[] = [];
   readonly #stopGuard = guardProcessesIn(this.directory);
 
   private constructor(monitor: string, options: CephOptions) {
@@ -144,6 +145,26 @@ export class TestCeph {
     await this.admin("rbd", "namespace", "ls", this.pool);
   }
 
+  /** Starts another OSD in this place, which keeps its data in memory. Resolves when it has taken over all data. */
+  async replaceOsd({ network, host }: CephPlace): Promise<{ readonly process: ChildProcess; readonly port: number }> {
+    const uuid = randomUUID();
+    const data = join(this.directory, "added-osd");
+    mkdirSync(data);
+    const own = ["-i", "1", "--osd-data", data, "--osd-objectstore", "memstore"];
+    await this.admin("ceph", "osd", "new", uuid, "1");
+    await this.admin("ceph-osd", ...own, "--mkfs", "--osd-uuid", uuid, "--no-mon-config");
+    const addresses = ["--public-addr", host, "--cluster-addr", host];
+    const command = [`--net=/run/netns/${network}`, "ceph-osd", "-f", "-c", this.adminConfigFile, ...own, ...addresses];
+    const osd = spawn("nsenter", command, { cwd: this.directory, env: { PATH: process.env["PATH"] }, stdio: "ignore" });
+    this.#addedOsds.push(osd);
+    const map = async () => JSON.parse(await this.admin("ceph", "osd", "dump", "--format", "json"));
+    await eventually(async () => (await map()).osds[1].up === 1, patienceMs, "the new OSD is up");
+    await this.admin("ceph", "osd", "out", "0");
+    // The former OSD serves a placement group until the new one has its data.
+    await eventually(async () => (await map()).pg_temp.length === 0, patienceMs, "the data has moved");
+    return { process: osd, port: Number((await map()).osds[1].public_addrs.addrvec[0].addr.split(":")[1]) };
+  }
+
   /** Lowers the limit of the OSD below its content, so that Ceph is full as after real writes. */
   fill(): Promise<void> {
     return this.#setFullRatio("0.00001", true);
@@ -155,6 +176,7 @@ export class TestCeph {
 
   async end(): Promise<void> {
     await this.stop();
+    for (const osd of this.#addedOsds) osd.kill("SIGKILL");
     await endProcessesIn(this.directory);
     this.#stopGuard();
     rmSync(this.directory, { recursive: true, force: true });
@@ -222,7 +244,9 @@ export class TestCeph {
       const lines = caps.map((word, index) => (index % 2 === 0 ? `caps ${word} = ` : `${JSON.stringify(word)}\n`));
       return `[${name}]\nkey = ${key}\n${lines.join("")}`;
     };
-    const servers = ["mon.", "osd.0", "mgr.a", "client.admin"].map((name) => entry(name, newCephKey(), everything));
+    const servers = ["mon.", "osd.0", "osd.1", "mgr.a", "client.admin"].map((name) =>
+      entry(name, newCephKey(), everything),
+    );
     writeFileSync(at("keyring"), [...servers, entry(`client.${this.user}`, this.key, poolCaps(this.pool))].join(""));
     writeFileSync(this.keyringFile, keyringText(this.user, this.key));
     const client = `[global]\n\tfsid = ${this.fsid}\n\tmon_host = [v2:${this.monitor}]\n`;

@@ -53,6 +53,8 @@ interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts" | "killed"
   readonly isolated?: string;
   /** Why its processes have the rights of the daemon. */
   readonly unconfined?: string;
+  /** Set if its disk requests have hung for a minute. */
+  readonly diskStall?: string;
   /** Addresses of the guest, as far as they are known. */
   readonly addresses?: readonly string[];
 }
@@ -216,6 +218,7 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     ...vm.jobs.map(({ summary }) => ["job", summary] as const),
     ["health", healthCell(vm)],
     ["reason", waiting === undefined ? null : { text: waiting, tone: "warning" }],
+    ["stalled", details.diskStall === undefined ? null : { text: details.diskStall, tone: "bad" }],
     ["starts", details.startsWithCluster === true ? "with the cluster; see `blixard cluster health`" : null],
     ["advice", vm.advice || null],
     ["pid", vm.pid || null],

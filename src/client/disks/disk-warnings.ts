@@ -1,11 +1,29 @@
-/** Warnings of `cluster health` about members whose disks are slow. */
+/** Warnings of `cluster health` about members whose disks are slow, and about guests that wait for their disks. */
 
 import type { ReachedNode } from "../cluster/node-survey.ts";
 
 /** A disk is slow if a write outlasts the election timeout, or this time. */
 const alwaysSlowMs = 1_000;
 
-export function diskWarnings(nodes: readonly Pick<ReachedNode, "name" | "status">[]): readonly string[] {
+/** An outage of a pool concerns all its guests. */
+const mostNames = 10;
+
+type Member = Pick<ReachedNode, "name" | "status">;
+
+export function diskWarnings(nodes: readonly Member[]): readonly string[] {
+  return [...slowDisks(nodes), ...nodes.flatMap(waitingGuests)];
+}
+
+function waitingGuests({ name, status }: Member): readonly string[] {
+  const waits = status?.diskWaits ?? [];
+  const more = waits.length - mostNames;
+  return [
+    ...waits.slice(0, mostNames).map(({ vm, reason }) => `VM ${vm} on ${name} waits for its disk: ${reason}`),
+    ...(more > 0 ? [`${more} more of the VMs on ${name} wait for their disks; see \`blixard pool list\``] : []),
+  ];
+}
+
+function slowDisks(nodes: readonly Member[]): readonly string[] {
   return nodes.flatMap(({ name, status }) => {
     if (status === null) return [];
     const { diskLatencyMs, dataDir, groups } = status;

@@ -527,6 +527,12 @@ export const refusalLevel = 8;
 /** From this level on, events name the former role of a user, and why a workload is to stop or to start. */
 export const eventCauseLevel = 8;
 
+/** From this level on, every daemon lets a QEMU reach Ceph on its own machine (`vm/qemu/ceph-connections.ts`). */
+export const localCephLevel = 8;
+
+/** From this level on, an image in Ceph keeps the name and the size of its deleted VM until it is gone. */
+export const droppedNameLevel = 8;
+
 /** From this level on, the processes of VMs run without root. A former release could not control them. */
 export const confinementLevel = 7;
 

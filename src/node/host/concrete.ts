@@ -228,7 +228,7 @@ export function openTrace(
 /** Creates the VM drivers. */
 export async function openDrivers(
   config: Pick<DaemonConfig, "dataDir" | "programUser" | "isolateGuests">,
-  sources: Pick<QemuDriverOptions, "images" | "cds" | "models" | "extras" | "warn" | "confines" | "isServedHere">,
+  sources: Omit<QemuDriverOptions, "cacheDirectory" | "guestAccess">,
 ): Promise<ReadonlyMap<DriverName, VmDriver>> {
   const user = config.programUser === null ? null : await findProgramUser(config.programUser);
   return new Map<DriverName, VmDriver>([

@@ -140,6 +140,7 @@ export function vmView(
     VmHere,
     "pid" | "blocked" | "isolated" | "unconfined" | "guest" | "isGone" | "scrub" | "storageFailure" | "poolWait"
   > &
+    Pick<VmHere, "diskStall"> &
     Silence,
   isTyped = true,
 ): Init<VmView> {
@@ -160,6 +161,7 @@ export function vmView(
     detailsOf(vm, unseen ?? (wait === null ? (doubt?.reason ?? poolLack ?? blocked) : waitText(machine, vm, wait))),
     isOutdated ? doubtedDetails(vm, doubt) : {},
     { isolated, unconfined, secondCopy: secondCopyView(machine, record), guest: here.guest, scrub: here.scrub },
+    here.diskStall === undefined ? {} : { diskStall: here.diskStall },
     record.damages === undefined ? {} : { damages: damageViews(machine, record) },
     vm.storedIn === undefined ? {} : { storedIn: vm.storedIn.pool, storageFailure: here.storageFailure },
     isOnSharedPool(machine, vm) ? { sharedPool: presentPoolOf(vm) } : {},

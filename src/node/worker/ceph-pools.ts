@@ -5,6 +5,7 @@ import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
+import { levelOf, localCephLevel } from "../../machine/model/level.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { SharedPoolSettings } from "../../machine/model/shared-pool-record.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
@@ -54,6 +55,11 @@ export class CephPools {
     const state = this.#options.machine();
     const pool = sharedVolumeOf(state, getVmByUuid(state, uuid))?.pool;
     return pool === undefined || hasServerHere(this.runner(pool));
+  }
+
+  /** Below this level, the worker may return to a release whose filter keeps QEMU from such servers. */
+  get passesFilter(): boolean {
+    return levelOf(this.#options.machine()) >= localCephLevel;
   }
 
   watch(name: string): CephWatch | undefined {

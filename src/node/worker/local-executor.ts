@@ -262,6 +262,7 @@ export class LocalExecutor {
       ...(poolWait === undefined ? {} : { poolWait }),
       ...(blocked === null ? {} : { blocked }),
       ...(handle?.diskFault == null ? {} : { diskFault: handle.diskFault }),
+      ...(handle?.diskStall == null ? {} : { diskStall: handle.diskStall }),
       ...(this.#vms.hasJob(uuid, "adopt") ? { isAdopting: true } : {}),
       ...(this.isGone(uuid) ? { isGone: true } : {}),
     };

@@ -6,6 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { grant, ownPath, readOwn } from "../confined-directory.ts";
 import type { RunDir } from "../driver.ts";
+import { markSettings } from "../qemu/ceph-connections.ts";
 import { CephError } from "./ceph-error.ts";
 import { configText, keyringText } from "./ceph-files.ts";
 import { isClientAddress } from "./ceph-operations.ts";
@@ -27,7 +28,7 @@ const settings = ["rbd blocklist on break lock = false", "rbd cache = false"];
 export async function writeClientFiles(dir: RunDir, image: RbdImage, base = "."): Promise<void> {
   const { user, key } = await image.key();
   const log = ownPath(dir, clientFiles.log);
-  const own = ["[client]", ...numberLogging(join(base, log)), ...settings].join("\n");
+  const own = ["[client]", ...numberLogging(join(base, log)), ...settings, ...markSettings(dir)].join("\n");
   const config = `${configText(image.ceph.access.config, join(base, clientFiles.keyring))}${own}\n`;
   await rm(join(dir.path, log), { force: true });
   for (const [name, text] of [

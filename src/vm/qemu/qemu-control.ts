@@ -16,6 +16,8 @@ import type { VmControl } from "../mechanism.ts";
 import { BackupBitmaps } from "./backup-bitmaps.ts";
 import { changeCd } from "./cd-drive.ts";
 import { DiskErrors } from "./disk-errors.ts";
+import { queueReader } from "./disk-queues.ts";
+import { StallWatch } from "./stall-watch.ts";
 import { connectIn } from "../run-directory.ts";
 import { commandLine } from "../vm-process.ts";
 import { volumeOf } from "../volume-choice.ts";
@@ -71,6 +73,7 @@ export class QemuControl implements VmControl {
   readonly #cds: CdPaths;
   readonly #userPorts: UserPorts;
   readonly #diskErrors: DiskErrors;
+  readonly #stalls: StallWatch;
   /** Resolves when nothing is left of what a former daemon did with the disks. */
   readonly #released: Promise<void>;
   #guest: GuestMachine | undefined;
@@ -116,6 +119,7 @@ export class QemuControl implements VmControl {
     this.#disks = new QemuDisks(dir, qmp, this.link, () => this.backupMarks.forget());
     this.#tpm = new TpmWriter(dir, (write) => this.link.asGuest(write));
     this.#diskErrors = new DiskErrors(dir, qmp, () => this.memory.isSending || this.link.holdsGuest);
+    this.#stalls = new StallWatch(queueReader(qmp.withLimit(Infinity), () => commandLine(pid)));
     this.#released = qmp
       .cleanUp((patient) => releaseFormerHold(dir, patient).then(() => this.#disks.finishFormer()))
       .catch(() => undefined); // refused: the next backup or move tries again
@@ -195,6 +199,10 @@ export class QemuControl implements VmControl {
     return this.link.hasFailed
       ? "the second copy of its disk has failed, and is being excluded"
       : this.#diskErrors.reason;
+  }
+
+  get diskStall(): string | null {
+    return this.#stalls.reason;
   }
 
   get guest(): GuestMachine | undefined {
@@ -284,6 +292,7 @@ export class QemuControl implements VmControl {
   close(): void {
     this.#tpm.close();
     this.#diskErrors.close();
+    this.#stalls.close();
     this.#connection.close();
   }
 

@@ -46,7 +46,8 @@ import { guestNics, needsSeed } from "../../machine/model/guest-identity.ts";
 import { seedFile, seedImage } from "./seed.ts";
 import { writeIsolation, volumeName } from "../run-directory.ts";
 import { makeTaps, removeTaps } from "./tap.ts";
-import { UserNetwork } from "./user-network.ts";
+import { type Access as NetworkAccess, UserNetwork } from "./user-network.ts";
+import { setMarksCeph } from "./ceph-connections.ts";
 import { requireResources, resourceArguments, sharingFolders } from "./worker-resources.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import type { ExitRecord } from "../vm-exit.ts";
@@ -84,6 +85,8 @@ export interface QemuDriverOptions {
   readonly guestAccess?: boolean;
   /** Whether a server of the shared volume of this VM has an address of this machine. Default: no. */
   readonly isServedHere?: (uuid: string) => Promise<boolean>;
+  /** Whether no daemon will guard a VM that starts now without letting its QEMU reach such a server. Default: no. */
+  readonly admitsCeph?: () => boolean;
   /** Whether a VM that starts now is confined and gets a scope, as far as that is possible. Default: no. */
   readonly confines?: () => boolean;
   /** Overrides the detected accelerator. */
@@ -311,9 +314,9 @@ async function prepareNetwork(
     // QEMU makes the tap for a private network, so that it ends with QEMU. The daemon moves it into the network.
     ...(isOverlay(nic) ? { tap: tapOf(nic, uuid), mtu: overlayMtu } : taps[index]),
   }));
+  await setMarksCeph(dir, false);
   if (!nics.some(isOnUserNetwork)) return { nics: connected };
-  const isolated = await isolationReason(options, uuid, dir);
-  const access = isolated === null ? await options.userNetwork.open(dir.path) : { isolated };
+  const access = await openUserNetwork(options, uuid, dir);
   if ("isolated" in access) await writeIsolation(dir, access.isolated);
   const hasAccess = "group" in access;
   const publish = portNic(spec) === undefined ? (spec.publish ?? []) : [];
@@ -323,11 +326,28 @@ async function prepareNetwork(
   };
 }
 
-/** A firewall cannot tell the connections that QEMU opens for its disk from those that it opens for its guest. */
-async function isolationReason(options: QemuDriverOptions, uuid: string, dir: RunDir): Promise<string | null> {
-  if (options.guestAccess !== true) return "the worker runs with --isolate-guests";
-  if (!volumeOf(dir).isShared || (await options.isServedHere?.(uuid)) !== true) return null;
-  return "its worker is also a server of its Ceph, which the guest must not reach; use a private network or a bridge";
+/** A guest is isolated if the filter would keep its QEMU from a server of its Ceph. */
+async function openUserNetwork(
+  options: QemuDriverOptions & { readonly userNetwork: UserNetwork },
+  uuid: string,
+  dir: RunDir,
+): Promise<NetworkAccess> {
+  const { userNetwork, guestAccess, admitsCeph, isServedHere } = options;
+  if (guestAccess !== true) return { isolated: "the worker runs with --isolate-guests" };
+  const { isShared } = volumeOf(dir);
+  const needsServerHere = async (): Promise<boolean> => isShared && (await isServedHere?.(uuid)) === true;
+  if (admitsCeph?.() !== true && (await needsServerHere()))
+    return isolatedForCeph("the upgrade of the cluster was not finished");
+  await setMarksCeph(dir, isShared);
+  const access = await userNetwork.open(dir.path);
+  if ("isolated" in access || access.cephObstacle === null || !(await needsServerHere())) return access;
+  await userNetwork.leave(dir.path, false);
+  await setMarksCeph(dir, false);
+  return isolatedForCeph(access.cephObstacle);
+}
+
+function isolatedForCeph(obstacle: string): NetworkAccess {
+  return { isolated: `its worker is also a server of its Ceph, which the guest must not reach, and ${obstacle}` };
 }
 
 /** Writes the settings for the first boot. They stay attached, because cloud-init reads them at every boot. */

@@ -12,6 +12,8 @@ import { SerialQueue } from "../../base/serial-queue.ts";
 
 import { hangMs } from "../../base/time-limits.ts";
 import { guardSupport } from "../guard.ts";
+import { cephMark, type CephPassage, cephRules, markObstacle, marksCeph } from "./ceph-connections.ts";
+import { reachesLoopback } from "./filter-trial.ts";
 
 /** Group of QEMU. It needs no entry in `/etc/group`. Neither Debian nor systemd gives this number to anybody. */
 const guestGroup = 65525;
@@ -26,7 +28,8 @@ const metadataServices = {
   ipv6: ["fd00:ec2::23", "fd20:ce::254", "fd00:c1::a9fe:a9fe", "fd00:42::42", "fd00:a9fe:a9fe::1"],
 } as const;
 
-export type Access = { readonly group: number } | { readonly isolated: string };
+/** `cephObstacle`: why a QEMU that marks its connections to Ceph reaches no server on this machine. */
+export type Access = { readonly group: number; readonly cephObstacle: string | null } | { readonly isolated: string };
 
 /** A reload of the machine's firewall may delete all tables. So the table is checked at this interval. */
 const checkMs = 5_000;
@@ -45,8 +48,8 @@ export class UserNetwork {
   #hasTidied = false;
   #timer: NodeJS.Timeout | undefined;
   readonly #queue = new SerialQueue();
-  /** The rules that were set last, and how nftables lists them. */
-  #set: { readonly rules: string; readonly listed: string } | null = null;
+  /** The rules that were wanted last, and how nftables lists those that are set. */
+  #set: { readonly rules: string; readonly listed: string; readonly cephObstacle: string | null } | null = null;
 
   /** Makes sure that the table exists. Returns the group for QEMU, or why the guest must be isolated. */
   async open(directory: string): Promise<Access> {
@@ -56,7 +59,7 @@ export class UserNetwork {
     this.#users.set(directory, guestGroup);
     try {
       await this.#queue.run(() => this.#ensure());
-      return { group: guestGroup };
+      return { group: guestGroup, cephObstacle: this.#set?.cephObstacle ?? null };
     } catch (error) {
       this.#users.delete(directory);
       return { isolated: (error as Error).message };
@@ -95,14 +98,24 @@ export class UserNetwork {
     const hasFormer =
       [...this.#users.values()].includes(formerGroup) ||
       (listed.includes(String(formerGroup)) && (await runningGroups()).has(formerGroup));
-    await this.#write(listed, hasFormer);
+    const hasCeph = listed.includes(cephMark) || [...this.#users.keys()].some((path) => marksCeph({ path }));
+    await this.#write(listed, hasFormer, hasCeph);
   }
 
-  async #write(listed: string, hasFormer: boolean): Promise<void> {
-    const rules = guestRules(await resolversHere(), hasFormer);
-    if (this.#set?.rules === rules && listed === this.#set.listed) return;
-    await nft(["-f", "-"], rules);
-    this.#set = { rules, listed: await list() };
+  async #write(before: string, hasFormer: boolean, hasCeph: boolean): Promise<void> {
+    const resolvers = await resolversHere();
+    let cephObstacle = hasCeph ? await markObstacle() : null;
+    const passage = !hasCeph ? "none" : cephObstacle === null ? "all" : "existing";
+    const rules = guestRules(resolvers, hasFormer, passage);
+    if (this.#set?.rules === rules && before === this.#set.listed) return;
+    this.#set = null;
+    let listed = await replaceTable(rules);
+    // A route or a program of the kernel can give every socket a small window.
+    if (passage === "all" && (await reachesLoopback(guestGroup))) {
+      cephObstacle = "the filter cannot tell the connections of the guest from those of its disk";
+      listed = await replaceTable(guestRules(resolvers, hasFormer, "existing"));
+    }
+    this.#set = { rules, listed, cephObstacle };
   }
 
   async #deleteUnused(): Promise<void> {
@@ -110,8 +123,18 @@ export class UserNetwork {
     await nft(["delete", "table", ...table.split(" ")]);
     // Another daemon may have started a guest meanwhile.
     const groups = await runningGroups();
-    if (groups.size > 0) await this.#write("", groups.has(formerGroup));
+    if (groups.size > 0) await this.#write("", groups.has(formerGroup), false);
   }
+}
+
+/** Returns how nftables lists the table. Throws if somebody has changed it since, so that no check compares with that. */
+async function replaceTable(rules: string): Promise<string> {
+  await nft(["-f", "-"], rules);
+  const listed = await list();
+  const verdicts = (text: string): string =>
+    text.match(/\b(?:accept|reject|drop|return|jump|dormant)\b/g)?.join() ?? "";
+  if (verdicts(listed) !== verdicts(rules)) throw new Error(`another program changes the table ${table} of nftables`);
+  return listed;
 }
 
 /**
@@ -160,14 +183,17 @@ async function runningGroups(): Promise<ReadonlySet<number>> {
  * connections. The resolvers may run on this machine, or have the address of a metadata service.
  * `hasFormer`: guests of an older version run.
  */
-export function guestRules(resolvers: readonly string[], hasFormer = false): string {
+export function guestRules(resolvers: readonly string[], hasFormer = false, ceph: CephPassage = "none"): string {
   const dns = resolvers.map(
     (address) => `ip${isIP(address) === 6 ? "6" : ""} daddr ${address} meta l4proto { tcp, udp } th dport 53 accept`,
   );
   const rules = [
     "ct direction reply accept",
     `ct mark ${linkMark} accept`,
+    ...cephRules(ceph),
     ...dns,
+    // TCP ignores an ICMP error on an open connection. One that has lost its mark would hang for a quarter of an hour.
+    'oifname "lo" reject with tcp reset',
     'oifname "lo" reject',
     "fib daddr type { local, broadcast, multicast } reject",
     "ip daddr 169.254.0.0/16 reject",

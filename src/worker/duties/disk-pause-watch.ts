@@ -1,4 +1,4 @@
-/** Opens and ends the incidents of guests that their disk pauses, for their worker. The state does not show a pause. */
+/** Opens and ends the incidents of guests that wait for their disk, for their worker. The state does not show that. */
 
 import { diskPauseOf, mayBePausedOn } from "../../machine/decisions/vm-incidents.ts";
 import { incidentKey, incidentLevels, reportOf } from "../../machine/model/incident-record.ts";
@@ -17,8 +17,19 @@ export interface GuestObservation {
   readonly machine: MachineState;
   readonly self: NodeId;
   readonly nowMs: number;
-  /** The processes of this worker by uuid. `blocked` says why a guest waits for its disk. */
-  readonly guests: ReadonlyMap<string, { readonly blocked?: string | null | undefined }>;
+  /** The processes of this worker by uuid. */
+  readonly guests: ReadonlyMap<string, DiskWaits>;
+}
+
+/** See `VmHandle`. */
+interface DiskWaits {
+  readonly blocked?: string | null | undefined;
+  readonly diskStall?: string | null | undefined;
+}
+
+/** Returns why a guest waits for its disk, or null. */
+export function diskWaitOf({ blocked, diskStall }: DiskWaits): string | null {
+  return blocked ?? diskStall ?? null;
 }
 
 interface Pauses {
@@ -36,7 +47,8 @@ export class DiskPauseWatch {
     const begun: Problem[] = [];
     const over: string[] = [];
     const pauses = new Map<string, Pauses>();
-    for (const [uuid, { blocked = null }] of guests) {
+    for (const [uuid, guest] of guests) {
+      const blocked = diskWaitOf(guest);
       const vm = getVmByUuid(machine, uuid);
       if (vm === undefined || !mayBePausedOn(vm, self)) continue;
       const problem = diskPauseOf(vm, workerName(machine, self), blocked ?? "");

@@ -19,12 +19,14 @@ import { ownPath } from "../../../src/vm/confined-directory.ts";
 import type { VmHandle } from "../../../src/vm/driver.ts";
 import { endReason } from "../../../src/vm/end-reason.ts";
 import { processDriver } from "../../../src/vm/process-driver.ts";
+import { queueReader } from "../../../src/vm/qemu/disk-queues.ts";
 import { closedAddresses } from "../../../src/vm/qemu/qemu-admission.ts";
 import { rangeNode } from "../../../src/vm/qemu/qemu-arguments.ts";
 import { QemuDisks } from "../../../src/vm/qemu/qemu-disks.ts";
 import { qemuDriver, type QemuDriverOptions } from "../../../src/vm/qemu/qemu-driver.ts";
 import { QmpClient } from "../../../src/vm/qemu/qmp-client.ts";
 import { type AskQemu, Qmp } from "../../../src/vm/qemu/qmp-commands.ts";
+import { StallWatch } from "../../../src/vm/qemu/stall-watch.ts";
 import { findSwtpm } from "../../../src/vm/qemu/tpm.ts";
 import { readIsolation } from "../../../src/vm/run-directory.ts";
 import type { VolumeHome } from "../../../src/vm/volume-choice.ts";
@@ -206,12 +208,34 @@ describe.skipIf((missingForQemu() ?? missingForCeph()) !== null)("QEMU on Ceph",
     expect((await vm.opened.content()).equals(Buffer.concat([content, Buffer.alloc(8 * mebibyte)]))).toBe(true);
   });
 
-  test("on a machine with a server of Ceph, QEMU reaches it, and a guest on the user network is isolated", async () => {
+  test("below level 8, beside a server of Ceph, QEMU reaches it, and a guest on the user network is isolated", async () => {
     const options = { guestAccess: true, isServedHere: () => hasServerHere(ceph.runner()) };
     const vm = await Vm.start(pc, journalDisk(), options);
     await vm.run();
-    expect(readIsolation(vm.dir)).toMatch(/also a server of its Ceph/);
+    expect(readIsolation(vm.dir)).toMatch(/also a server of its Ceph.*upgrade/);
     expect(argumentsOf(vm.handle.identity.pid)).toContainEqual(expect.stringMatching(/^user,.*restrict=on/));
+  });
+
+  test.for(["virtio", "scsi", "sata"] as const)("requests that hang are found on the bus %s", async (diskBus) => {
+    const vm = await Vm.start({ ...pc, diskBus }, journalDisk());
+    await vm.run();
+    vm.handle.close();
+    const client = await QmpClient.connect(vm.dir, "qmp.sock", waitMs, () => undefined);
+    const qmp = new Qmp((...call) => client.ask(...call), Infinity);
+    const watch = new StallWatch(
+      queueReader(qmp, () => argumentsOf(vm.handle.identity.pid)),
+      200,
+    );
+    onTestFinished(async () => {
+      watch.close();
+      client.close();
+      await ceph.resume();
+    });
+    ceph.freeze("osd");
+    await eventually(() => watch.reason?.startsWith("its disk requests have hung"), waitMs, "the stall is found");
+    const rounds = roundsIn(vm.dir.path);
+    await ceph.resume();
+    await eventually(() => watch.reason === null && roundsIn(vm.dir.path) > rounds, waitMs, "the stall is over");
   });
 
   test("a driver other than QEMU is refused", async () => {

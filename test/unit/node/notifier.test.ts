@@ -36,7 +36,7 @@ class Site {
     configurations: [{ configuration: { voters: [{ id: "n1", name: "n1" }], learners: [] } }],
   };
   /** The processes of n1. */
-  readonly guests = new Map<string, { blocked: string | null }>();
+  readonly guests = new Map<string, { blocked?: string | null; diskStall?: string | null }>();
   /** What the webhook answers. */
   status = 200;
   rowWrites = 0;
@@ -195,7 +195,11 @@ const vmIncidents: Readonly<Record<string, [Change, Change]>> = {
     ({ log }) => (log.accept({ kind: "vm-start", name: db.name }), log.accept(report("db", "running", 2))),
   ],
   "db is unhealthy (no answer)": [(site) => (run(site), check(site, "unhealthy")), (site) => check(site, "healthy")],
-  "VM db is paused by its disk (on n1, it is full)": [
+  "VM db waits for its disk (on n1, its requests hang)": [
+    (site) => (run(site), site.guests.set(db.uuid, { diskStall: "its requests hang" })),
+    (site) => site.guests.set(db.uuid, { diskStall: null }),
+  ],
+  "VM db waits for its disk (on n1, it is full)": [
     (site) => (run(site), site.guests.set(db.uuid, { blocked: "it is full" })),
     (site) => site.guests.set(db.uuid, { blocked: null }),
   ],

@@ -10,9 +10,11 @@ import type { Replica } from "../../../replica/replica.ts";
 import type { Loop } from "../../../shell/loop.ts";
 import type { Storage } from "../../../storage/storage.ts";
 import type { CertificateStatus, NodeStatusResponse, SecondCopyStatus } from "../../../transport/messages.generated.ts";
+import type { DiskWait } from "../../../transport/messages.generated.ts";
 import type { PeerTransport } from "../../../transport/transport.ts";
 import type { Init } from "../../../transport/wire.ts";
 import type { Probe } from "../../../vm/driver.ts";
+import { diskWaitOf, type GuestObservation } from "../../../worker/duties/disk-pause-watch.ts";
 import { build } from "../../host/concrete.ts";
 import type { DaemonConfig } from "../../host/config.ts";
 import type { OwnIdentity } from "../../host/own-identity.ts";
@@ -37,6 +39,7 @@ export interface StatusParts {
   readonly storage: Storage;
   readonly loop: Pick<Loop, "diskLatencyMs">;
   readonly probes: ReadonlyMap<DriverName, Probe>;
+  readonly executor: { handles(): GuestObservation["guests"] };
   readonly checkDuty: Pick<CheckDuty, "status">;
   readonly webDuty: Pick<WebDuty, "status" | "expiresMs">;
   readonly maintenance: {
@@ -78,6 +81,7 @@ export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
     authorities: parts.keys.authorities.map(fingerprintOf),
     tree: treeSizeOf(replica.machine, ...shards.map(({ machine }) => machine)),
     secondCopies: secondCopiesOf(replica.machine, nodeId),
+    diskWaits: diskWaitsOf(replica.machine, parts.executor.handles()),
     ...parts.maintenance.status,
     canSign: parts.certificates.canSign,
     drivers: [...probes].map(([name, { available, reason, version: of, accel, withoutKvm }]) => {
@@ -94,6 +98,14 @@ export function secondCopiesOf(machine: MachineState, self: NodeId): readonly In
     if (vm.desired !== "running" || hasNoProcess(vm)) return [];
     const inSync = copyInSync(machine, vm) !== undefined;
     return [{ vm: vm.spec.name, ownerId: vm.owner, nodeId, inSync, lacks: takeoverLack(machine, vm) ?? "" }];
+  });
+}
+
+function diskWaitsOf(machine: MachineState, guests: GuestObservation["guests"]): readonly Init<DiskWait>[] {
+  return [...guests].flatMap(([uuid, guest]) => {
+    const reason = diskWaitOf(guest);
+    const vm = reason === null ? undefined : getVmByUuid(machine, uuid);
+    return reason === null || vm === undefined ? [] : [{ vm: vm.spec.name, reason }];
   });
 }
 

@@ -56,6 +56,7 @@ export const clusterRules: Rules<"cluster"> = {
       groups: groups.map(withoutKeys),
       use: use && { ...use, vms: use.vms?.filter(({ uuid }) => scope.hasUuid(uuid)) },
       secondCopies: secondCopies.filter(({ vm }) => scope.hasName(vm)),
+      diskWaits: status.diskWaits?.filter(({ vm }) => scope.hasName(vm)),
     };
   },
   async clusterStatus(request, { pass, scope }) {

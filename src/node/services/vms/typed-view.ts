@@ -32,6 +32,7 @@ export interface ViewDetails extends Omit<SettingDetails, "timeoutMs" | "boot"> 
   readonly waiting?: string | undefined;
   readonly isolated?: string | undefined;
   readonly unconfined?: string | undefined;
+  readonly diskStall?: string | undefined;
   readonly rollbacks?: number | undefined;
   readonly attempts?: number | undefined;
   readonly graceMs?: number | undefined;
@@ -138,6 +139,7 @@ function statusOf(details: ViewDetails): Init<VmStatus> {
     waiting,
     isolated,
     unconfined: details.unconfined,
+    diskStall: details.diskStall,
     state,
     start,
     attempts,

@@ -92,3 +92,27 @@ test.skipIf(!hasNft || missingProgram("ip") !== null)(
     });
   },
 );
+
+const lacksForTrials = !hasNft || missingProgram("ip", "perl") !== null;
+
+test.skipIf(lacksForTrials)(
+  "only a socket like Ceph's passes, whatever an admin does to the table or the kernel (needs root, ip and nftables)",
+  () => {
+    const program = fileURLToPath(new URL("./changed-filter.ts", import.meta.url));
+    const printed = execFileSync("unshare", ["--net", process.execPath, "--import", "tsx", program], { env: { PATH } });
+    expect(JSON.parse(String(printed))).toEqual({
+      "no guest in Ceph": [],
+      "a guest in Ceph": ["ceph"],
+      "flush ruleset": ["ceph"],
+      "flush table inet blixard_guests": ["ceph"],
+      "add table inet blixard_guests { flags dormant; }": ["ceph"],
+      "insert rule inet blixard_guests guests accept": ["ceph"],
+      "a connection from a time without the table": "reset",
+      "a reload just after the table is set": ["another program changes the table inet blixard_guests of nftables"],
+      "the next check": ["ceph"],
+      "small buffers for all": ["net.ipv4.tcp_rmem ends below 2097152"],
+      "a small window for all": ["the filter cannot tell the connections of the guest from those of its disk"],
+    });
+  },
+  60_000,
+);
