@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, expect } from "vitest";
 
 import { keyringText } from "../../src/vm/ceph/ceph-files.ts";
-import { vmCaps } from "../../src/vm/ceph/ceph-rights.ts";
+import { poolCaps, vmCaps } from "../../src/vm/ceph/ceph-rights.ts";
 import { blocksIn } from "../manual.ts";
 import { missingForCeph, newCephKey, TestCeph } from "./ceph.ts";
 import { type Cluster, steadyVms } from "./cluster.ts";
@@ -68,6 +68,18 @@ async function incidentsAre(...incidents: readonly object[]): Promise<void> {
   });
 }
 
+/** Types the command for Ceph in a message, which must change the rights of no user. Returns the user that it creates. */
+async function followAdvice(message: string): Promise<{ readonly user: string; readonly key: string }> {
+  const users = async (): Promise<readonly Json[]> =>
+    JSON.parse(await ceph.admin("ceph", "auth", "ls", "--format", "json")).auth_dump;
+  const before = await users();
+  await shell.type(/`(ceph auth [^`]+)`/.exec(message)?.[1] as string);
+  const after = await users();
+  expect(after).toEqual(expect.arrayContaining([...before]));
+  const { entity, key } = after.find((one) => !before.some((former) => former.entity === one.entity));
+  return { user: entity.replace("client.", ""), key };
+}
+
 /** Adds the programs of Ceph to the path of a daemon. They note their arguments and their environment. */
 function install(node: TestNode): void {
   for (const name of programs) {
@@ -116,7 +128,7 @@ step("`pool add` names what is wrong, for each worker, and changes nothing", asy
   await refused(add("pool", { pool: "other" }), /Ceph has no pool other.*on n2, .*apt install ceph-common`/s);
   await refused(add("fsid", { config: `fsid = ${crypto.randomUUID()}\n` }), /another Ceph: their fsid is/);
 
-  // The usual rights of a client of RBD are too few. The command of the message gives the others.
+  // The usual rights of a client of RBD are too few. The command of the message creates a user with all.
   const caps = ["mon", "profile rbd", "osd", "profile rbd pool=vms"];
   const key = (await ceph.admin("ceph", "auth", "get-or-create-key", "client.usual", ...caps)).trim();
   const lacking = await add("usual", { user: "usual", key });
@@ -124,8 +136,8 @@ step("`pool add` names what is wrong, for each worker, and changes nothing", asy
   await refused(silent, /on n1, pool big gets no answer from the monitors of Ceph at/);
   expect((await give("pool list --filter name=big")).pools).toEqual([]);
 
-  await shell.type(/`(ceph auth caps [^`]+)`/.exec(lacking.stderr)?.[1] as string);
-  const added = succeeded(await add("usual", { user: "usual", key, config: "rbd cache = true\n" }));
+  const advised = await followAdvice(lacking.stderr);
+  const added = succeeded(await add("advised", { ...advised, config: "rbd cache = true\n" }));
   expect(added.stderr).toMatch(/ignores these settings of \S+: rbd_cache\n.*on n2, pool big lacks software/);
   await statesAre("available", "unavailable");
   install(n2);
@@ -158,6 +170,38 @@ step("status, lists and `apply` do not place the disk on a worker", async () => 
   expectRefusal(await cli("pool remove big"), 6, "WRONG_STATE", /in use by VM db/);
 });
 
+step("a second pool leaves the first its rights, and is refused while its images get a data pool", async () => {
+  for (const pool of ["ssd", "data"]) await ceph.admin("ceph", "osd", "pool", "create", pool, "1");
+  await ceph.admin("rbd", "pool", "init", "ssd");
+  const add = (keyring: string) =>
+    cli(`pool add fast --ceph ssd --ceph-config ${ceph.configFile} --ceph-keyring ${keyring} --size 1GiB`);
+  const lacking = await add(ceph.keyringFile);
+  expectRefusal(lacking, 1, "POOL_UNAVAILABLE", /lacks rights/);
+  const { user } = await followAdvice(lacking.stderr);
+  const keyring = at(`${user}.keyring`);
+
+  await ceph.admin("ceph", "config", "set", "global", "rbd_default_data_pool", "data");
+  const cause = /in the Ceph pool data \(rbd_default_data_pool\)/;
+  expectRefusal(await add(keyring), 1, "POOL_UNAVAILABLE", cause);
+  // This key can create such an image. Only the key of the VM fails.
+  const caps = poolCaps("ssd").with(3, "profile rbd pool=ssd, profile rbd pool=data");
+  await ceph.admin("ceph", "auth", "get-or-create", "client.both", ...caps, "-o", at("both.keyring"));
+  const refused = await add(at("both.keyring"));
+  expectRefusal(refused, 1, "POOL_UNAVAILABLE", cause);
+  await shell.type(/`(rbd config [^`]+)`/.exec(refused.stderr)?.[1] as string);
+  // As after a daemon that has ended during its trial.
+  await ceph.admin("rbd", "namespace", "create", "ssd/blixard-trial-1700000000-ab");
+  await ceph.admin("rbd", "create", "--size", "0", "ssd/blixard-trial-1700000000-ab/trial");
+  succeeded(await add(keyring));
+  expect(await ceph.admin("rbd", "namespace", "ls", "ssd")).toBe("");
+  expect(await ceph.admin("ceph", "auth", "ls")).not.toContain("blixard-trial");
+  await give("vm create quick --image loader --memory 32 --disk 4 --storage fast --node n1 --wait");
+  await ceph.admin("ceph", "config", "rm", "global", "rbd_default_data_pool");
+  await give("vm kill quick --wait");
+  await give("vm resize quick --disk 6");
+  await give("snapshot create db beside-second-pool");
+});
+
 step("the key of the pool creates no stronger one, and that of a VM opens no other namespace", async () => {
   const create = (user: string, caps: readonly string[]) =>
     ceph.runner().ceph(["auth", "get-or-create-key", `client.${user}`, ...caps]);
@@ -182,8 +226,18 @@ step("while Ceph is full or down, each view names the cause, and the daemons wor
   };
   await ceph.fill();
   await isNamed(/is full/);
-  await incidentsAre({ kind: "pool-unavailable", subject: "big", text: expect.stringMatching(/is full/) });
+  const text = expect.stringMatching(/is full/);
+  await until("both pools are full", async () => expect(await said("pool list")).not.toMatch(/ceph.* available/));
+  await give("vm delete quick --yes --wait");
+  const deleting = async () => (await give("volume list --filter state=deleting")).volumes;
+  expect(await deleting()).toMatchObject([{ vm: "quick", diskMib: 6, sharedPool: "fast" }]);
+  expect(await said("volume list")).toMatch(/quick +Ceph pool fast +deleting/);
+  expect(await ceph.admin("rbd", "namespace", "ls", "ssd")).toContain("blixard-");
+  await incidentsAre({ kind: "pool-unavailable", text }, { kind: "pool-unavailable", text });
   await ceph.makeRoom();
+  await until("the image is not listed", async () => expect(await deleting()).toEqual([]));
+  expect(await ceph.admin("rbd", "namespace", "ls", "ssd")).toBe("");
+  await give("pool remove fast");
   await statesAre("available", "available");
   await incidentsAre();
   ceph.freeze("osd");

@@ -2,10 +2,12 @@
 
 import type { Command } from "../model/commands.ts";
 import { refuse, type Refused, type Write } from "../model/decision.ts";
+import { droppedNameLevel, levelOf } from "../model/level.ts";
 import { presentPoolOf, storageOf } from "../model/pool-record.ts";
 import type { VmRecord } from "../model/records.ts";
 import { unfencedWriters } from "../model/shared-volume-record.ts";
 import { withNextSettings } from "../model/vm-size.ts";
+import { usedMib } from "../model/volume-layout.ts";
 import { copyKey, hasVolume, wantsSecondCopy } from "../model/volume-record.ts";
 import { workerName } from "../state/query.ts";
 import { draftsOf, sharedVolumeOf, wantsSharedPool } from "../state/shared-volumes.ts";
@@ -47,7 +49,10 @@ export function sharedWritesFor(
   const drafts = dropDrafts(state, before);
   const volume = sharedVolumeOf(state, before);
   if (volume === undefined) return drafts;
-  if (after === null) return [...drafts, dropWrite(volume, before.owner)];
+  if (after === null) {
+    const named = { ...volume, deletedVm: before.spec.name, diskMib: usedMib(before.spec) };
+    return [...drafts, dropWrite(levelOf(state) < droppedNameLevel ? volume : named, before.owner)];
+  }
   if (command.kind !== "vm-hand-over") return drafts;
   const isAdmitted =
     volume.turn > (before.migration?.sinceIndex ?? Infinity) &&

@@ -37,8 +37,10 @@ export interface SharedVolumeRecord {
   readonly state: "draft" | "used" | "dropped";
   /** The worker that has made the draft, or that had the VM last. Of a volume in use, ask the VM for its owner. */
   readonly node: NodeId;
-  /** The size of the draft. A volume in use has the size of its VM. */
+  /** The size of the draft, or of the deleted VM. A volume in use has the size of its VM. */
   readonly diskMib: number;
+  /** The name that the VM had, if its deletion has dropped the image. */
+  readonly deletedVm?: Name;
   /** Index of the entry that began the present turn; 0 before the first. The admission of a guest ends a turn. */
   readonly turn: number;
   /** Index of the last admission. While it stays the same, only the process of that admission changes the image. */

@@ -6,7 +6,7 @@ import { join } from "node:path";
 
 import { toolPath } from "../network/tools.ts";
 import { CephError } from "./ceph-error.ts";
-import { capsCommand } from "./ceph-rights.ts";
+import { rightsAdvice } from "./ceph-rights.ts";
 import type { CephRunner, RunOptions } from "./ceph-runner.ts";
 
 const mebibyte = 2 ** 20;
@@ -89,7 +89,7 @@ export function problemOf({ access }: CephRunner, error: unknown): string {
   if (error.errno !== "EACCES" && error.errno !== "EPERM") return `cannot be used: ${error.message}`;
   return /connecting to the cluster/.test(error.message)
     ? `has a key that Ceph does not accept for client.${user}; compare it with \`ceph auth get client.${user}\``
-    : `has a key that lacks rights; run \`${capsCommand(user, cephPool)}\``;
+    : `has a key that lacks rights; ${rightsAdvice(user, cephPool)}`;
 }
 
 function detailsOf(health: CephHealth, check: string): readonly string[] {

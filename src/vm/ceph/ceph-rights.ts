@@ -34,8 +34,22 @@ export function poolCaps(cephPool: string): readonly string[] {
   return ["mon", monitor.join(", "), "osd", `profile rbd pool=${cephPool}`];
 }
 
-/** Returns the command for a shell that gives a user the rights for a pool. */
-export function capsCommand(user: string, cephPool: string): string {
+/**
+ * Returns how to get a key with the rights for a pool, in place of that of `user`. It is the key of a new user:
+ * `ceph auth caps` replaces all rights of a user, and a key cannot read which other rights it has. If that user exists
+ * with other rights, Ceph refuses the command and changes nothing.
+ */
+export function rightsAdvice(user: string, cephPool: string): string {
+  const name = newUserName(user, cephPool);
   const words = poolCaps(cephPool).map((word) => (word.includes(" ") ? `'${word}'` : word));
-  return `ceph auth caps client.${user} ${words.join(" ")}`;
+  const command = `ceph auth get-or-create client.${name} ${words.join(" ")} -o ${name}.keyring`;
+  return `create a user for this pool with \`${command}\`, and give that keyring to \`blixard pool add\``;
+}
+
+/** The name must not begin like those of VMs, which the key of any pool can delete. */
+function newUserName(user: string, cephPool: string): string {
+  const first = `blixard.${cephPool.slice(0, 80)}`;
+  if (user === first) return `${first}.2`;
+  const number = user.startsWith(`${first}.`) ? user.slice(first.length + 1) : "";
+  return /^\d{1,9}$/.test(number) ? `${first}.${Number(number) + 1}` : first;
 }

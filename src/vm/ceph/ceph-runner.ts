@@ -42,13 +42,13 @@ interface Outcome {
 
 export class CephRunner {
   #access: CephAccess;
-  readonly #directory: string;
+  readonly directory: string;
   readonly #writes = new SerialQueue();
   #written: Promise<void> | null = null;
 
   /** `directory` is private to this pool. The first command creates it, and replaces the files in it. */
   constructor(directory: string, access: CephAccess) {
-    this.#directory = directory;
+    this.directory = directory;
     this.#access = access;
   }
 
@@ -94,7 +94,7 @@ export class CephRunner {
     // `timeout` ends the program also if the daemon is dead or frozen. For it, 0 means no limit.
     const bounded = ["timeout", "--signal=KILL", timeoutMs === Infinity ? "0" : String(timeoutMs / 1_000)];
     const command = [...bounded, program, "--conf", configFile, "--id", this.access.user, ...limits, ...args];
-    const outcome = await runInGroup(withOrdinaryOomScore(command), this.#directory, options);
+    const outcome = await runInGroup(withOrdinaryOomScore(command), this.directory, options);
     if (outcome.status === 0) return outcome.stdout;
     signal?.throwIfAborted();
     throw this.#error(program, args, outcome, seconds);
@@ -104,10 +104,10 @@ export class CephRunner {
     const { config, user, key } = this.access;
     this.#written ??= this.#writes
       .run(async () => {
-        await mkdir(this.#directory, { recursive: true, mode: 0o700 });
-        await chmod(this.#directory, 0o700);
-        await replaceFile(join(this.#directory, keyringFile), keyringText(user, key));
-        await replaceFile(join(this.#directory, configFile), configText(config, keyringFile));
+        await mkdir(this.directory, { recursive: true, mode: 0o700 });
+        await chmod(this.directory, 0o700);
+        await replaceFile(join(this.directory, keyringFile), keyringText(user, key));
+        await replaceFile(join(this.directory, configFile), configText(config, keyringFile));
       })
       .catch((error: Error) => {
         this.#written = null;

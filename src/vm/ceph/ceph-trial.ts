@@ -1,9 +1,16 @@
 /** Tries the settings of a Ceph pool on this machine, before the cluster accepts them. */
 
-import { blocklist, makeNamespace, removeNamespace, removeVmKey, vmKey } from "./ceph-operations.ts";
+import { randomBytes } from "node:crypto";
+import { join } from "node:path";
+
+import { CephError } from "./ceph-error.ts";
+import { blocklist } from "./ceph-operations.ts";
 import { type CephSpace, diagnose, fsidOf, fsidProblem, missingPackage, problemOf } from "./ceph-probe.ts";
 import { probeTimeoutMs, spaceIn, tryWrite, usageOf } from "./ceph-probe.ts";
 import type { CephRunner } from "./ceph-runner.ts";
+import { findAddresses } from "./image-client.ts";
+import { ImageServer, type ServerMode } from "./image-server.ts";
+import { RbdImage } from "./rbd-image.ts";
 
 export interface CephFacts {
   readonly fsid: string;
@@ -11,6 +18,11 @@ export interface CephFacts {
 }
 
 const options = { timeoutMs: probeTimeoutMs };
+/** The time of the trial follows, in seconds since the epoch. */
+const trialPrefix = "blixard-trial-";
+/** A younger image may be that of a trial which another cluster runs right now. */
+const abandonedAfterMs = 3_600_000;
+const trialBytes = 4_096;
 
 /** Returns why this machine cannot use the pool, or null. */
 export async function accessProblem(ceph: CephRunner): Promise<string | null> {
@@ -20,30 +32,87 @@ export async function accessProblem(ceph: CephRunner): Promise<string | null> {
   return failure === null ? null : diagnose(ceph, failure, options);
 }
 
-/**
- * Asks what is the same for all machines. With `trialName`, it also does once all that VMs will need, under this name,
- * and undoes it.
- */
+/** Asks what is the same for all machines. With `mayWrite`, it also does once all that a VM will do, and undoes it. */
 export async function examineCeph(
   ceph: CephRunner,
-  trialName: string | null,
+  mayWrite: boolean,
 ): Promise<CephFacts | { readonly problem: string }> {
   try {
     const fsid = await fsidOf(ceph, options);
-    const problem = fsidProblem(ceph, fsid);
+    const problem = fsidProblem(ceph, fsid) ?? (mayWrite ? await trialProblem(ceph) : null);
     if (problem !== null) return { problem };
-    if (trialName !== null) await tryRights(ceph, trialName);
     return { fsid, space: spaceIn(await usageOf(ceph, options), ceph.access.cephPool) };
   } catch (error) {
     return { problem: problemOf(ceph, error) };
   }
 }
 
-async function tryRights(ceph: CephRunner, name: string): Promise<void> {
+async function trialProblem(ceph: CephRunner): Promise<string | null> {
   // No client has this address, because their numbers are random and large.
   await blocklist(ceph, "127.0.0.1:0/1", 1, options);
-  await vmKey(ceph, name, options);
-  await removeVmKey(ceph, name, options);
-  await makeNamespace(ceph, name, options);
-  await removeNamespace(ceph, name, options);
+  await removeAbandoned(ceph);
+  const image = trialImage(ceph, `${trialPrefix}${Math.floor(Date.now() / 1_000)}-${randomBytes(6).toString("hex")}`);
+  await image.key();
+  try {
+    await actAsVm(image);
+  } catch (error) {
+    if (!(error instanceof CephError)) throw error;
+    await image.remove().catch(() => undefined); // a later trial removes it
+    return (await dataPoolProblem(ceph)) ?? `fails the trial of a disk: ${error.message}`;
+  }
+  await image.remove();
+  return null;
+}
+
+function trialImage(ceph: CephRunner, namespace: string): RbdImage {
+  return new RbdImage(ceph, { namespace, image: "trial" }, "trial");
+}
+
+/** A daemon may have ended during its trial. */
+async function removeAbandoned(ceph: CephRunner): Promise<void> {
+  const all = await ceph.rbdJson<readonly { name: string }[]>(["namespace", "ls", ceph.access.cephPool], options);
+  for (const { name } of all) {
+    const seconds = new RegExp(`^${trialPrefix}(\\d{10,})-`).exec(name)?.[1];
+    if (seconds === undefined || Date.now() - Number(seconds) * 1_000 < abandonedAfterMs) continue;
+    await trialImage(ceph, name)
+      .remove()
+      .catch(() => undefined); // it takes little room, and says nothing about the settings
+  }
+}
+
+/** Writes the image through QEMU's driver with the key of a VM, and reads that from a snapshot. */
+async function actAsVm(image: RbdImage): Promise<void> {
+  const written = randomBytes(trialBytes);
+  await image.create();
+  await image.grow(trialBytes);
+  await withServer(image, "write", async (server) => {
+    await findAddresses(server.dir, image, 1);
+    await server.use((client) => client.write(written, 0).then(() => client.flush()));
+  });
+  await image.ceph.rbd(["snap", "create", `${image.spec}@trial`], options);
+  const read = await withServer(image, { snapshot: "trial" }, (server) =>
+    server.use((client) => client.read(0, trialBytes, trialBytes)),
+  );
+  if (!read.equals(written))
+    throw new CephError("refused", null, "its snapshot lacks a flushed write", "See `ceph health detail`.");
+}
+
+async function withServer<T>(image: RbdImage, mode: ServerMode, work: (server: ImageServer) => Promise<T>): Promise<T> {
+  const place = { directory: join(image.ceph.directory, "servers"), timeoutMs: probeTimeoutMs };
+  const server = await ImageServer.start(image, place, mode);
+  return work(server).finally(() => server.end());
+}
+
+/** The key of a VM opens only its namespace in the pool itself. */
+async function dataPoolProblem(ceph: CephRunner): Promise<string | null> {
+  const { cephPool } = ceph.access;
+  const setting = "rbd_default_data_pool";
+  const all = await ceph.rbdJson<readonly { name: string; value: string }[]>(
+    ["config", "pool", "list", cephPool],
+    options,
+  );
+  const dataPool = all.find(({ name }) => name === setting)?.value ?? "";
+  if (dataPool === "" || dataPool === cephPool) return null;
+  const advice = `\`rbd config pool set ${cephPool} ${setting} ${cephPool}\` turns that off for new images of this pool`;
+  return `would keep its data in the Ceph pool ${dataPool} (${setting}), which VMs cannot use; ${advice}`;
 }

@@ -1,6 +1,5 @@
 /** Handlers for pools in Ceph. Each worker tries new settings before an entry makes them those of the cluster. */
 
-import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { cephSettingProblem, isCephKey, isCephName } from "../../../base/ceph-settings.ts";
@@ -150,7 +149,7 @@ export function tryCeph(parts: CephParts, asked: TryCephRequest): Promise<Init<T
     if (!asked.examines) return { problem: (await accessProblem(ceph)) ?? "" };
     // A cluster that may be a trial beside the living one changes nothing in Ceph.
     const mayWrite = parts.replica.machine.sharedPools.get(asked.name)?.isUnconfirmed !== true;
-    const found = await examineCeph(ceph, mayWrite ? `blixard-trial-${randomUUID()}` : null);
+    const found = await examineCeph(ceph, mayWrite);
     return "problem" in found ? found : { fsid: found.fsid, freeMib: found.space?.freeMib ?? 0 };
   });
 }

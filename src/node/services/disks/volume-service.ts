@@ -6,9 +6,10 @@ import { volumeLevel } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
 import { presentPoolOf } from "../../../machine/model/pool-record.ts";
-import { isOnSharedPool } from "../../../machine/state/shared-volumes.ts";
+import { isOnSharedPool, unsettledVolumes } from "../../../machine/state/shared-volumes.ts";
 import { hasVolume, type CopyRecord } from "../../../machine/model/volume-record.ts";
-import { listCopies, listVms } from "../../../machine/state/query.ts";
+import { getVmByUuid, listCopies, listVms } from "../../../machine/state/query.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
 import type {
   VolumeChangeRequest,
   VolumeChangeResponse,
@@ -84,8 +85,18 @@ async function listVolumes(
   const unknown = unknownDisks(machine).map(({ name, uuid, node, diskMib }) =>
     view(name, uuid, node, diskMib, "unknown"),
   );
-  const sorted = [...volumes, ...copies, ...unknown].sort((one, other) => compare(one.vm, other.vm));
+  const all = [...volumes, ...copies, ...unknown, ...droppedImages(machine)];
+  const sorted = all.sort((one, other) => compare(one.vm, other.vm));
   return { freshness, ...volumePage(sorted, after) };
+}
+
+/** The images in Ceph whose deletion is pending. One whose VM is not known has its own name. */
+function droppedImages(machine: MachineState): readonly Init<VolumeView>[] {
+  const dropped = unsettledVolumes(machine).filter(({ state }) => state === "dropped");
+  return dropped.map(({ image, uuid, deletedVm, diskMib, pool }) => {
+    const vm = getVmByUuid(machine, uuid)?.spec.name ?? deletedVm ?? image;
+    return { vm, uuid, nodeId: "", nodeName: "", diskMib, state: "deleting", sharedPool: pool };
+  });
 }
 
 /** With the longest names, so many copies take little more than half of a message. */
