@@ -174,6 +174,20 @@ describe.skipIf(reason !== null)(`the repair of a second copy${reason === null ?
   /** The party that has another release of QEMU, if any. */
   const releases = [undefined, "owner", "copy"] as const;
 
+  test("a job that is gone has not filled the copy", async () => {
+    const { run, connect } = await pair();
+    const ask = run.getMockImplementation() as AskQemu;
+    run.mockImplementation(async (command, args, ...rest) => {
+      if (command !== "blockdev-mirror") return ask(command, args, ...rest);
+      const answer = await ask(command, { ...args, speed: 1 }, ...rest);
+      await ask("job-cancel", { id: "fill" }, waitMs);
+      const dismiss = async () => (await ask("job-dismiss", { id: "fill" }, waitMs)).kind === "ok";
+      await eventually(dismiss, waitMs, "the job is dismissed");
+      return answer;
+    });
+    await expect(connect()).rejects.toThrow("the job that fills the second copy is gone");
+  });
+
   function skipWithoutRelease({ skip }: TestContext, other: (typeof releases)[number]): void {
     const missing = other === undefined ? null : missingRoot();
     if (missing !== null) skip(missing);

@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import { isOwnAddress } from "../../base/loopback-address.ts";
 import type { NetworkPlan } from "../../machine/model/network-plan.ts";
 import { networkRules, networkTable } from "./filter-rules.ts";
+import { KeptTable } from "./kept-table.ts";
 import { Namespace } from "./namespace.ts";
 import { changesFor, type Device, type Forwarding } from "./namespace-changes.ts";
 import { NetworkProcess, type ProcessOptions } from "./network-process.ts";
@@ -15,6 +16,7 @@ const examination = `set -e; ip -json -details address; bridge -json fdb; nft li
 export class JoinedNetwork {
   readonly #namespace: Namespace;
   readonly process: NetworkProcess;
+  readonly #table = new KeptTable(networkTable);
   #devices: ReadonlySet<string> = new Set();
 
   private constructor(namespace: Namespace, process: NetworkProcess) {
@@ -47,9 +49,8 @@ export class JoinedNetwork {
     const forwardings = JSON.parse(second) as Forwarding[];
     const place = { namespace: namespace.path, ownsHost: isOwnAddress(plan.self.host) };
     const { prepare, bring, connect, flood, forget } = changesFor(plan, { devices, forwardings, outside }, place);
-    const { script, mark } = networkRules(plan);
     const inside = namespace.run.bind(namespace);
-    if (!table.some((line) => line.includes(mark))) await inside(["nft", "-f", "-"], script);
+    await this.#table.keep(networkRules(plan), table.join("\n"), inside);
     await batch(inside, "ip", prepare);
     // A guest may end at any moment, and its tap with it. That must not keep the others from being connected.
     const failures: Error[] = [];

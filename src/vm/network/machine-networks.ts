@@ -8,6 +8,7 @@ import { tapPrefix } from "../../machine/model/nic.ts";
 import { Esp } from "./esp.ts";
 import { deletionOf, machineRules, machineTable, replyRules, replyTable } from "./filter-rules.ts";
 import { JoinedNetwork } from "./joined-network.ts";
+import { KeptTable } from "./kept-table.ts";
 import { Namespace } from "./namespace.ts";
 import type { ProcessOptions } from "./network-process.ts";
 import { runTool } from "./tools.ts";
@@ -18,6 +19,7 @@ export class MachineNetworks {
   readonly #options: Omit<ProcessOptions, "onEnd">;
   /** By the name of their directory, which is their number. */
   readonly #joined = new Map<string, JoinedNetwork>();
+  readonly #table = new KeptTable(machineTable);
   /** Whether this directory may have made the table. Other daemons of the machine must not delete it. */
   #mayHaveTable = false;
   /** An earlier daemon may have left it. */
@@ -60,7 +62,7 @@ export class MachineNetworks {
     if (rules === null) return;
     this.#mayHaveTable = true;
     const listed = await runTool(["nft", "list", "table", ...machineTable.split(" ")]).catch(() => "");
-    if (!listed.includes(rules.mark)) await runTool(["nft", "-f", "-"], rules.script);
+    await this.#table.keep(rules, listed, runTool);
   }
 
   /** Makes the table for the replies of UDP ports as the plans need it. Must be called as often as `protect`. */

@@ -21,6 +21,7 @@ import { StallWatch } from "./stall-watch.ts";
 import { connectIn } from "../run-directory.ts";
 import { commandLine } from "../vm-process.ts";
 import { volumeOf } from "../volume-choice.ts";
+import { OpenedFile } from "./opened-file.ts";
 import { QemuAdmission, usesSharedVolume } from "./qemu-admission.ts";
 import { screenSocket } from "./qemu-arguments.ts";
 import { holdRunningVolume, releaseFormerHold } from "./qemu-hold.ts";
@@ -67,6 +68,8 @@ export class QemuControl implements VmControl {
   readonly memory: QemuMemory;
   readonly link: QemuLink;
   readonly admission: QemuAdmission | undefined;
+  /** Undefined if the volume is shared. */
+  readonly #file: OpenedFile | undefined;
   readonly #disks: QemuDisks;
   readonly backupMarks: BackupBitmaps;
   readonly #tpm: TpmWriter;
@@ -102,7 +105,8 @@ export class QemuControl implements VmControl {
       onLoss: hint,
     });
     if (usesSharedVolume(dir)) this.admission = new QemuAdmission(dir, identity, () => this.#qmp.runState());
-    this.#ask = this.admission?.guard(this.#connection.ask) ?? this.#connection.ask;
+    else this.#file = new OpenedFile(dir, pid);
+    this.#ask = (this.admission ?? this.#file)?.guard(this.#connection.ask) ?? this.#connection.ask;
     const qmp = new Qmp(this.#ask);
     this.#qmp = qmp;
     this.#userPorts = new UserPorts(qmp, pid);
@@ -244,6 +248,7 @@ export class QemuControl implements VmControl {
 
   async holdVolume(atPoint: (hold: () => Promise<void>) => Promise<void>): Promise<HeldVolume> {
     await this.#released;
+    await this.#file?.require();
     await this.backupMarks.settled();
     await this.#tpm.flush();
     return this.memory.holdVolume(
@@ -262,6 +267,7 @@ export class QemuControl implements VmControl {
   }
 
   async #fit(volume: GuestDisks): Promise<WaitingDisks | null> {
+    await this.#file?.require();
     const waiting = volume.diskMib === 0 ? null : await this.#disks.fit(volume);
     const hasDrive = await changeCd(this.#qmp, await this.#cds(volume.cdrom));
     if (waiting !== null || hasDrive || volume.cdrom === undefined) return waiting;

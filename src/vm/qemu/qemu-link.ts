@@ -473,12 +473,13 @@ export class QemuLink implements VmLink {
 
   async #send(command: string, what: QmpArguments, onProgress?: OnProgress): Promise<void> {
     await this.#run(command, { "job-id": job, target: nodes.copy, "auto-dismiss": false, ...what });
-    const error = await this.#endOfJob(onProgress);
-    if (error !== undefined) throw failure(error);
+    const ended = await this.#endOfJob(onProgress);
+    if (ended === undefined) throw failure("the job that fills the second copy is gone");
+    if (ended.error !== undefined) throw failure(ended.error);
   }
 
-  /** Waits until the job, if there is one, has ended. Returns its error. */
-  async #endOfJob(onProgress?: OnProgress): Promise<string | undefined> {
+  /** Waits until the job, if there is one, has ended, and returns it. `detach` may have dismissed it meanwhile. */
+  async #endOfJob(onProgress?: OnProgress): Promise<Job | undefined> {
     for (let pauseMs = 2; ; await delay(pauseMs), pauseMs = Math.min(200, pauseMs * 1.3)) {
       const found = await this.#job();
       if (found === undefined) return undefined;
@@ -487,7 +488,7 @@ export class QemuLink implements VmLink {
       if (found.status === "ready") await this.#nodes.attempt("block-job-cancel", { device: job });
       if (found.status !== "concluded") continue;
       await this.#run("job-dismiss", { id: job });
-      return found.error;
+      return found;
     }
   }
 

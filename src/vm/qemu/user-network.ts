@@ -127,7 +127,7 @@ export class UserNetwork {
   }
 }
 
-/** Returns how nftables lists the table. Throws if somebody has changed it since, so that no check compares with that. */
+/** Returns how nftables lists the table. Throws if it has changed already: later checks would accept that change. */
 async function replaceTable(rules: string): Promise<string> {
   await nft(["-f", "-"], rules);
   const listed = await list();
