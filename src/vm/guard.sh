@@ -136,6 +136,7 @@ vm)
   fi
   echo "$$ $guard" >guard || exit
   read -r stat </proc/$$/stat
+  trap - HUP INT TERM # from here on the daemon may send its only SIGTERM, which this shell must not swallow
   echo "$stat" >&3
   unset PWD OLDPWD
   exec "$@" <&4 >&5 2>&5 3>&- 4<&- 5>&-

@@ -17,6 +17,7 @@ import { localDriver } from "./local-driver.ts";
 import type { Mechanism, VmCommand, VmControl } from "./mechanism.ts";
 import { type ProgramUser, makeWorkDirectory, removeWorkDirectory } from "./program-user.ts";
 import { readJson, uuidOf, writeJson } from "./run-directory.ts";
+import { terminateOnce } from "./termination.ts";
 import type { ExitRecord } from "./vm-exit.ts";
 import { endStragglers, processState, signalKnown } from "./vm-process.ts";
 
@@ -55,7 +56,7 @@ export function processDriver(options: ProcessDriverOptions = {}): VmDriver {
       if (owner !== undefined) argv.push(`blixard.user=${owner.uid}:${owner.gid}:${owner.directory}`);
       return { file: process.execPath, argv, stdin: program } satisfies VmCommand;
     },
-    control: (identity, dir) => processControl(identity, join(dir.path, "paused")),
+    control: (identity, dir) => processControl(identity, dir),
     exitRecord: async (dir, asked) => readExitRecord(await readJson(dir, "guest-exit.json"), asked),
     isUp: (dir) => (isProgram(dir) ? async () => existsSync(join(dir.path, "up")) : null),
     ...(user === null ? {} : { release: (dir) => removeWorkDirectory(uuidOf(dir), user) }),
@@ -103,7 +104,8 @@ function isProgram(dir: RunDir): boolean {
  * Controls a process by signals. The file `mark` distinguishes a paused process from one that another program has
  * stopped.
  */
-function processControl(identity: VmIdentity, mark: string): VmControl {
+function processControl(identity: VmIdentity, dir: RunDir): VmControl {
+  const mark = join(dir.path, "paused");
   return {
     pause: async () => {
       await writeFile(mark, "", { mode: 0o600 });
@@ -113,7 +115,7 @@ function processControl(identity: VmIdentity, mark: string): VmControl {
       signalKnown(identity, "SIGCONT");
       await rm(mark, { force: true });
     },
-    askToStop: async () => void signalKnown(identity, "SIGTERM"),
+    askToStop: () => terminateOnce(identity, dir),
     quit: async () => undefined, // SIGTERM follows
     status: async () => {
       if (processState(identity.pid)?.state !== "T") return "running";

@@ -50,7 +50,8 @@ for (const signal of ["SIGTERM", "SIGINT"]) {
     // Forward the signal to the group, once: this process is in the group and gets it again.
     if (!signalled) process.kill(-process.pid, signal);
     signalled = true;
-    setTimeout(() => (signalled = false), 100).unref();
+    // After a request to stop, the program gets no further signal: it could take that for "end at once".
+    if (!existsSync("asked.json")) setTimeout(() => (signalled = false), 100).unref();
   });
 }
 

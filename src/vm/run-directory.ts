@@ -5,6 +5,7 @@
  *     identity.json         identity of the process (0600)
  *     attempt.json          the attempt of a task that has begun here
  *     asked.json            last request of the driver to the VM, written before it is sent
+ *     terminated            the process that has got its SIGTERM (`termination.ts`)
  *     exit.json             how the VM ended, when this has been determined
  *     ready.line            beginning of the line that the guest prints when it is ready, if its image defines one
  *     ready                 the process that has reported that it is ready
@@ -75,6 +76,7 @@ const staleFiles = [
   "identity.json",
   "attempt.json",
   "asked.json",
+  "terminated",
   "exit.json",
   "ready",
   "driver.log",

@@ -19,8 +19,9 @@ import type { VmSpec } from "../machine/model/records.ts";
 import type { RunDir, VmDriver, VmIdentity } from "./driver.ts";
 import { localDriver } from "./local-driver.ts";
 import type { VmCommand, VmControl } from "./mechanism.ts";
+import { terminateOnce } from "./termination.ts";
 import { isVmName } from "./vm-name.ts";
-import { processState, signalKnown, uuidVariable } from "./vm-process.ts";
+import { processState, uuidVariable } from "./vm-process.ts";
 import { inScope } from "./vm-scope.ts";
 
 export interface RunnerDriverOptions {
@@ -79,7 +80,7 @@ function runnerControl(identity: VmIdentity, dir: RunDir): VmControl {
     askToStop: async () => {
       if (asking) return;
       const script = join(dir.path, "booted/bin/microvm-shutdown");
-      if (!(await isExecutable(script))) return void signalKnown(identity, "SIGTERM");
+      if (!(await isExecutable(script))) return terminateOnce(identity, dir);
       asking = true;
       const child = spawn(script, [], {
         cwd: dir.path,
@@ -88,7 +89,7 @@ function runnerControl(identity: VmIdentity, dir: RunDir): VmControl {
         env: { PATH: "/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin", LANG: "C", BLIXARD_VM_PID: String(identity.pid) },
       });
       child.unref();
-      child.once("error", () => signalKnown(identity, "SIGTERM"));
+      child.once("error", () => void terminateOnce(identity, dir));
       child.once("exit", () => (asking = false));
     },
     quit: async () => undefined, // SIGTERM follows

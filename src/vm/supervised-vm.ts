@@ -33,6 +33,7 @@ import { whileFrozen } from "./guest-freeze.ts";
 import { readAliveMs } from "./last-sighting.ts";
 import type { Mechanism, VmControl } from "./mechanism.ts";
 import { writeJson } from "./run-directory.ts";
+import { terminateOnce } from "./termination.ts";
 import { VmCounters } from "./vm-counters.ts";
 import { removeArrivingVolume } from "./volume-file.ts";
 import { hasSizeRecord, noteSize, requireIntactVolume } from "./volume-integrity.ts";
@@ -42,7 +43,7 @@ import { readDeadline, readFenced, type Watchdog } from "./watchdog.ts";
 import { kindOf, shortName, titleOf } from "../base/workload-name.ts";
 import { unlessStalled } from "./volume-directory.ts";
 
-/** Time limits of a forced stop: `quit`, then SIGTERM, then SIGKILL. A kill budget must allow for their sum. */
+/** Time limits of a forced stop: `quit`, SIGTERM unless it was sent, and SIGKILL. A kill budget must allow for all. */
 export const forcedEnd = { quitMs: 500, terminateMs: 500, killMs: 10_000 } as const;
 
 const watchIntervalMs = 500;
@@ -205,7 +206,7 @@ export class SupervisedVm implements VmHandle {
     if (!options.force && canReact && (await this.#stopGracefully(options.graceMs))) return this.ended;
     await this.#note("kill");
     await this.#control.quit(forcedEnd.quitMs);
-    signalKnown(this.identity, "SIGTERM");
+    await terminateOnce(this.identity, this.#dir);
     if (await this.#goneWithin(forcedEnd.terminateMs)) return this.ended;
     signalKnown(this.identity, "SIGKILL");
     if (await this.#goneWithin(forcedEnd.killMs)) return this.ended;
@@ -330,7 +331,7 @@ export class SupervisedVm implements VmHandle {
 
   /**
    * Asks the guest to shut down, repeatedly and with alternating methods, because a guest ignores requests while it
-   * boots.
+   * boots. The drivers that ask by SIGTERM send it only once.
    */
   async #stopGracefully(graceMs: number): Promise<boolean> {
     const end = performance.now() + graceMs;

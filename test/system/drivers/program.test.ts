@@ -3,7 +3,7 @@
  * even if no daemon was running.
  */
 
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import type { Program } from "../../../src/machine/model/records.ts";
@@ -11,7 +11,7 @@ import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
 import type { VmHandle } from "../../../src/vm/driver.ts";
 import { processState } from "../../../src/vm/vm-process.ts";
 import { readWatchdog } from "../../../src/vm/watchdog.ts";
-import { Fixture, type TestVm, until } from "../../conformance/vm/fixture.ts";
+import { adopt, Fixture, type TestVm, until } from "../../conformance/vm/fixture.ts";
 
 const patienceMs = 30_000;
 const fixture = new Fixture("process");
@@ -88,6 +88,40 @@ describe("a program", { timeout: 90_000 }, () => {
     await until(() => consoleOf(orderly) !== "" && consoleOf(deaf) !== "", patienceMs, "both run");
     expect(await handles[0].stop(stop)).toEqual({ how: "host-stop", code: 7, signal: null });
     expect(await handles[1].stop({ graceMs: 100, force: false })).toMatchObject({ how: "host-kill" });
+  });
+
+  const counter = "trap 'echo TERM' TERM; echo up; while :; do sleep 0.05 & wait; done";
+
+  test("gets one SIGTERM in a long grace period with two requests, and then SIGKILL", async () => {
+    const vm = program("sh", "-c", counter);
+    const handle = await start(vm);
+    await until(() => consoleOf(vm) !== "", patienceMs, "it runs");
+    const exits = await Promise.all([handle.stop(stop), handle.stop({ graceMs: 4_000, force: false })]);
+    expect(exits).toMatchObject([{ how: "host-kill" }, { how: "host-kill" }]);
+    expect(consoleOf(vm)).toBe("up\nTERM\n");
+  });
+
+  test("gets no further SIGTERM from the next daemon, even if the former one could not note its signal", async () => {
+    const vm = program("sh", "-c", counter);
+    const first = await start(vm);
+    await until(() => consoleOf(vm) !== "", patienceMs, "it runs");
+    const stopped = first.stop(stop);
+    await until(() => existsSync(join(vm.dir.path, "terminated")), patienceMs, "the signal is noted");
+    rmSync(join(vm.dir.path, "terminated"));
+    await (await adopt(fixture.driver(), vm)).stop({ graceMs: 1_000, force: false });
+    await stopped;
+    expect(consoleOf(vm)).toBe("up\nTERM\n");
+  });
+
+  test("has no parent that filters signals if it is a guest, and still gets only one from two daemons", async () => {
+    const vm = fixture.vm();
+    const first = await fixture.driver("ignore-stop").start(vm.spec, vm.uuid, 1, vm.dir);
+    await first.ready(patienceMs);
+    const stopped = first.stop(stop);
+    await until(() => existsSync(join(vm.dir.path, "terminated")), patienceMs, "the signal is noted");
+    await (await adopt(fixture.driver(), vm)).stop({ graceMs: 1_000, force: false });
+    await stopped;
+    expect(consoleOf(vm).match(/ignores SIGTERM/g)).toHaveLength(1);
   });
 
   test("ends together with its children in other sessions, also if its parent is killed", async () => {

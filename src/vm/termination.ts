@@ -1,0 +1,23 @@
+/** Many programs take a second SIGTERM for "end at once", and lose what they are saving. So each run gets only one. */
+
+import { readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+
+import type { RunDir, VmIdentity } from "./driver.ts";
+import { signalKnown } from "./vm-process.ts";
+
+/** Covers concurrent stops, and a disk that is too full for the mark. */
+const terminated = new WeakSet<VmIdentity>();
+
+/**
+ * Sends SIGTERM, unless this daemon or a former one has sent it. The mark follows the signal: a daemon that dies in
+ * between repeats it, and `program-runner.ts` does not pass that on.
+ */
+export async function terminateOnce(identity: VmIdentity, dir: RunDir): Promise<void> {
+  if (terminated.has(identity)) return;
+  terminated.add(identity);
+  const path = join(dir.path, "terminated");
+  const mark = `${identity.pid} ${identity.startTime}\n`;
+  if ((await readFile(path, "utf8").catch(() => "")) === mark) return;
+  if (signalKnown(identity, "SIGTERM")) await writeFile(path, mark, { mode: 0o600 }).catch(() => undefined);
+}
