@@ -15,6 +15,7 @@ import { connect, Socket } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
+import { removeAcls } from "./acl-removal.ts";
 import { fileGroup, isConfinedId, killProcessesOf } from "./confined-user.ts";
 import type { RunDir } from "./driver.ts";
 
@@ -37,13 +38,14 @@ export function ownPath(dir: RunDir, name: string): string {
 export async function confineDirectory(dir: RunDir, user: number): Promise<void> {
   const own = join(dir.path, ownName);
   await removeOwn(own);
+  await admit(dir.path, user);
   await mkdir(own, { mode: 0o700 });
   await chown(own, user, user);
-  await admit(dir.path, user);
 }
 
 /** Lets only this user reach the granted files of a directory. */
 export async function admit(directory: string, user: number): Promise<void> {
+  await removeAcls([directory]);
   await chown(directory, -1, user);
   await chmod(directory, modes.enter);
 }
@@ -76,11 +78,19 @@ export async function grant(dir: RunDir, path: string, access: Access): Promise<
 }
 
 /** Opens a file to the confined programs that reach its directory. Its ctime changes only at the first call. */
-export async function shareFile(path: string, access: Access): Promise<void> {
+export function shareFile(path: string, access: Access): Promise<void> {
+  return shareFiles(new Map([[path, access]]));
+}
+
+/** Does the same for several files, with one process for all their ACLs. */
+export async function shareFiles(accessByPath: ReadonlyMap<string, Access>): Promise<void> {
   if (process.geteuid?.() !== 0) return;
-  const { gid, mode } = await stat(path);
-  if (gid !== fileGroup) await chown(path, -1, fileGroup);
-  if ((mode & 0o777) !== modes[access]) await chmod(path, modes[access]);
+  await removeAcls([...accessByPath.keys()]);
+  for (const [path, access] of accessByPath) {
+    const { gid, mode } = await stat(path);
+    if (gid !== fileGroup) await chown(path, -1, fileGroup);
+    if ((mode & 0o777) !== modes[access]) await chmod(path, modes[access]);
+  }
 }
 
 /** O_PATH, which Node.js does not name. */

@@ -5,7 +5,7 @@ import { dirname, isAbsolute, join, relative } from "node:path";
 
 import type { VmSpec } from "../../machine/model/records.ts";
 import { firstDescriptor, type Inherited, inheritedPath, launched, type Rights } from "../confined-command.ts";
-import { admit, confineDirectory, confinedUser, shareFile } from "../confined-directory.ts";
+import { type Access, admit, confineDirectory, confinedUser, shareFile, shareFiles } from "../confined-directory.ts";
 import { newUser } from "../confined-user.ts";
 import { firstClosed, machineObstacle, type Need } from "../confinement-support.ts";
 import { consolePath } from "../console-log.ts";
@@ -66,8 +66,9 @@ function isBelow(directory: string, path: string): boolean {
 /** Returns the path by which the QEMU of `dir` reads a kernel, an initrd or an ISO image. Disk images stay closed. */
 export async function imagePath(dir: RunDir, images: string, path: string): Promise<string> {
   if (confinedUser(dir) === null || !isBelow(images, path)) return path;
-  await shareFile(path, "read");
-  for (let above = dirname(path); isBelow(images, above); above = dirname(above)) await shareFile(above, "enter");
+  const accessByPath = new Map<string, Access>([[path, "read"]]);
+  for (let above = dirname(path); isBelow(images, above); above = dirname(above)) accessByPath.set(above, "enter");
+  await shareFiles(accessByPath);
   return join(inheritedPath(imagesDescriptor), relative(images, path));
 }
 

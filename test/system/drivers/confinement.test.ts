@@ -1,7 +1,16 @@
 /** The driver of QEMU with confinement: its users, its fallbacks, and what a QEMU that is hostile could try (row Y8). */
 
 import { once } from "node:events";
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -10,16 +19,17 @@ import type { VmSpec } from "../../../src/machine/model/records.ts";
 import { withNvramBehind } from "../../../src/machine/model/volume-layout.ts";
 import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
 import { launched } from "../../../src/vm/confined-command.ts";
-import { newUser } from "../../../src/vm/confined-user.ts";
+import { fileGroup, newUser } from "../../../src/vm/confined-user.ts";
 import type { Agent } from "../../../src/vm/guest-agent.ts";
 import type { VmControl } from "../../../src/vm/mechanism.ts";
 import { nicDescriptors } from "../../../src/vm/qemu/qemu-arguments.ts";
 import { VmCounters } from "../../../src/vm/vm-counters.ts";
-import { readOwn } from "../../../src/vm/confined-directory.ts";
+import { confineDirectory, readOwn, shareFile } from "../../../src/vm/confined-directory.ts";
 import { machineObstacle } from "../../../src/vm/confinement-support.ts";
 import type { VmDriver, VmHandle } from "../../../src/vm/driver.ts";
 import { endReason } from "../../../src/vm/end-reason.ts";
 import { NbdProcess } from "../../../src/vm/qemu/nbd-process.ts";
+import { imagePath } from "../../../src/vm/qemu/qemu-confinement.ts";
 import { qemuDriver, type QemuDriverOptions } from "../../../src/vm/qemu/qemu-driver.ts";
 import { connectIn, readUnconfined } from "../../../src/vm/run-directory.ts";
 import { commandLine, parentOf, processState } from "../../../src/vm/vm-process.ts";
@@ -28,6 +38,7 @@ import { adopt, bootMs, Fixture, forced, killAll, start, type TestVm, until } fr
 import { missingProgram } from "../../optional-programs.ts";
 import { asQemu, expectConfined, lowPorts, userOf } from "../confined-process.ts";
 import { isAlive, processesIn, removeWithProcesses } from "../own-processes.ts";
+import { hasAcl, setDefaultAcl } from "../posix-acl.ts";
 import { programDirectory } from "../program-directory.ts";
 
 const reason = missingProgram("qemu-system-x86_64", "qemu-nbd", "swtpm") ?? (await machineObstacle());
@@ -85,6 +96,42 @@ describe.skipIf(reason !== null)("a confined QEMU", () => {
     expect(expectConfined(second.identity.pid)).not.toBe(user);
     await second.stop(forced);
   });
+
+  test.for([5, 0])(
+    "starts below a default ACL that gives the group the rights %i, and so does qemu-nbd",
+    async (rights) => {
+      const above = mkdtempSync(join(root, "acl-"));
+      setDefaultAcl(above, rights);
+      const plain = newVm({ tpm: true });
+      const vm = { ...plain, spec: withNvramBehind(plain.spec), dir: { path: join(above, plain.uuid) } };
+      const handle = await running(vm);
+      expectConfined(handle.identity.pid);
+      expect(asQemu(handle.identity.pid, "test -w disk.raw && test -w console.log").status).toBe(0);
+      expect([hasAcl(join(vm.dir.path, "disk.raw"), "access"), hasAcl(above, "default")]).toEqual([false, true]);
+      await handle.stop(forced);
+
+      // The files of a pool, the images, and a disk to which a former release has given only the mode.
+      const pool = join(above, "pool");
+      mkdirSync(pool);
+      const iso = join(pool, "cd.iso");
+      const copy = join(pool, "disk.raw");
+      for (const path of [iso, copy]) writeFileSync(path, Buffer.alloc(4096), { mode: 0o600 });
+      chownSync(copy, -1, fileGroup);
+      chmodSync(copy, 0o660);
+      await confineDirectory(vm.dir, newUser());
+      await imagePath(vm.dir, pool, iso);
+      expect([pool, iso].filter((path) => hasAcl(path, "access"))).toEqual([]);
+      const server = new NbdProcess(join(above, "copy-server"));
+      const order = { link: "link", bytes: 4096, host: "127.0.0.1", ports: { first: 7200, last: 7299 } };
+      await server.start({ ...order, confines: () => true }, copy);
+      expectConfined((await server.pid())!);
+      await server.end();
+      // The marks of a resting disk depend on its ctime.
+      const { ctimeNs } = statSync(copy, { bigint: true });
+      await shareFile(copy, "write");
+      expect(statSync(copy, { bigint: true }).ctimeNs).toBe(ctimeNs);
+    },
+  );
 
   test("may listen on a low port only if it publishes one", async () => {
     const handle = await running(
