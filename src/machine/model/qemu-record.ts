@@ -16,7 +16,7 @@ export interface WorkerQemu {
   readonly vendor: string;
   /** Name of the worker's processor. */
   readonly processor: string;
-  /** Processor models that guests can get, such as `Haswell-v4`. Those with more features come first. */
+  /** Processor models that guests can get, such as `Haswell-v4`. The best comes first. */
   readonly models: readonly string[];
   /** Features of the model `host`. Sorted. */
   readonly features: readonly string[];

@@ -11,6 +11,7 @@ import { hangMs } from "../../base/time-limits.ts";
 import type { Accelerator, GuestMachine, PcPackage, WorkerQemu } from "../../machine/model/qemu-record.ts";
 import type { RunDir } from "../driver.ts";
 import { firmwareFiles } from "../uefi-variables.ts";
+import { rankModels } from "./model-rank.ts";
 import { extrasIn } from "./pc-arguments.ts";
 import { genericModel, modelOf } from "./processor-model.ts";
 import { uefiFirmware } from "./qemu-arguments.ts";
@@ -82,18 +83,18 @@ async function readDescription(query: Query, accelerator: Accelerator, cpuinfo: 
 
 /** Returns the models with 64 bits that run here. Only names with a version mean the same in every release of QEMU. */
 async function usableModels(query: Query, offered: readonly string[]): Promise<readonly string[]> {
-  const counts = new Map<string, number>();
+  const usable = new Map<string, readonly string[]>();
   for (const model of (await query("query-cpu-definitions")) as readonly ModelDefinition[]) {
     if (!/-v\d+$/.test(model.name) || model.deprecated === true || model["unavailable-features"]?.length !== 0)
       continue;
     // The features for nested guests are many, and of no use without `vmx`, which no model has.
     const features = (await featuresOf(query, model.name)).filter((feature) => !feature.startsWith("vmx-"));
-    if (features.includes("lm")) counts.set(model.name, features.length);
+    if (features.includes("lm")) usable.set(model.name, features);
   }
-  const base = counts.get(genericModel.base);
+  const base = usable.get(genericModel.base);
   if (base !== undefined && genericModel.features.every((feature) => offered.includes(feature)))
-    counts.set(genericModel.name, base + genericModel.features.length);
-  return [...counts].sort(([one, some], [other, more]) => more - some || (one < other ? 1 : -1)).map(([name]) => name);
+    usable.set(genericModel.name, [...base, ...genericModel.features]);
+  return rankModels(usable);
 }
 
 async function featuresOf(query: Query, name: string): Promise<readonly string[]> {

@@ -25,6 +25,38 @@ test.skipIf(reason !== null)(
   },
 );
 
+/** Returns a QEMU that calls only these models usable, as it would under KVM on some processor. */
+function qemuWithModels(usable: readonly string[]): string {
+  const directory = mkdtempSync(join(tmpdir(), "blixard-qemu-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const filter = `require("readline").createInterface({ input: process.stdin }).on("line", (line) => {
+    const isUsable = (model) => ${JSON.stringify(usable)}.includes(model.name);
+    const mark = (_, it) => (it?.["unavailable-features"] ? { ...it, "unavailable-features": isUsable(it) ? [] : ["x"] } : it);
+    console.log(JSON.stringify(JSON.parse(line, mark)));
+  });`;
+  writeFileSync(join(directory, "filter.cjs"), filter);
+  const script = `#!/bin/bash\nexec qemu-system-x86_64 "$@" > >(exec '${process.execPath}' '${directory}/filter.cjs')\n`;
+  writeFileSync(join(directory, "qemu"), script, { mode: 0o755 });
+  return join(directory, "qemu");
+}
+
+test.skipIf(reason !== null)("a model with AVX beats one without, however many features that has", async () => {
+  const bestFirst = [
+    "Skylake-Server-v4",
+    "Skylake-Client-v4",
+    "Haswell-v4",
+    "x86-64-v3",
+    "IvyBridge-v2",
+    "SandyBridge-v1",
+    "Snowridge-v4",
+    "Denverton-v3",
+    "Westmere-v1",
+    "qemu64-v1",
+  ];
+  // A guest that runs with one of them can still migrate here, because none has left the list.
+  expect((await describeQemu(qemuWithModels(bestFirst), "tcg")).models).toEqual(bestFirst);
+});
+
 test.each(["/no/such/qemu", "false"])("the program %s is no QEMU", async (program) => {
   await expect(describeQemu(program, "tcg")).rejects.toMatchObject({ code: "DRIVER_UNAVAILABLE" });
 });
