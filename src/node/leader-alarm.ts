@@ -10,7 +10,9 @@ import { GrowingPauses } from "../base/backoff.ts";
 import { SerialQueue } from "../base/serial-queue.ts";
 import type { TargetRecord } from "../machine/model/incident-record.ts";
 import { isShutDown } from "../machine/state/shutdown.ts";
-import { noLeaderMessage } from "../notify/message.ts";
+import type { Delivery } from "../notify/delivery.ts";
+import { type Message, noLeaderMessage } from "../notify/message.ts";
+import { longestDeferralMs, type Outcome, outcomeFor, recipientsOf } from "../notify/outcome.ts";
 import { isVoter } from "../raft/configuration.ts";
 import { configurationInForce } from "../raft/state.ts";
 import type { Replica } from "../replica/replica.ts";
@@ -30,6 +32,13 @@ export interface LeaderAlarmParts {
   readonly log: Log;
 }
 
+interface Deferred {
+  readonly message: Message;
+  readonly only: readonly string[];
+  readonly sinceIndex: number;
+  readonly untilMs: number;
+}
+
 const leaderlessMs = 60_000;
 
 export class LeaderAlarm {
@@ -40,6 +49,8 @@ export class LeaderAlarm {
   readonly #sending = new Set<string>();
   /** The id of the alarm that each target has got, by its name. */
   readonly #told: Map<string, string>;
+  /** The last message of each target, if the mail server has accepted it only for some recipients so far. */
+  readonly #deferred = new Map<string, Deferred>();
   #outage: { readonly id: string; readonly sinceMs: number } | null = null;
   #wasShutDown = false;
 
@@ -57,11 +68,12 @@ export class LeaderAlarm {
     if (machine.targets.size === 0) return;
     this.#watch();
     const isDue = this.#outage !== null && clock() - this.#outage.sinceMs >= leaderlessMs;
-    if (!isDue && told.size === 0) return;
+    if (!isDue && told.size === 0 && this.#deferred.size === 0) return;
     for (const name of machine.targets.keys()) {
       const id = told.get(name);
       if (id === undefined && isDue && this.#outage !== null) void this.#send(name, this.#outage.id, false);
       if (id !== undefined && raft.leader !== null) void this.#send(name, id, true);
+      void this.#sendDeferred(name);
     }
   }
 
@@ -79,22 +91,48 @@ export class LeaderAlarm {
   async #send(name: string, id: string, isOver: boolean): Promise<void> {
     const { replica, config, identity, clock, wallClock, log } = this.#parts;
     const told = this.#told;
-    const attempt = `${name} ${id} ${isOver}`;
-    if (this.#sending.has(name) || this.#retries.isPaused(attempt, clock())) return;
-    this.#sending.add(name);
-    const { settings } = replica.machine.targets.get(name) as TargetRecord;
+    const { settings, sinceIndex } = replica.machine.targets.get(name) as TargetRecord;
     const message = noLeaderMessage(identity.clusterId, config.name, id, isOver, wallClock());
-    const failure = await deliverBy(config.notifyCommand, { settings, message }).catch(String);
-    this.#sending.delete(name);
-    if (failure !== null) {
-      this.#retries.begin(attempt, clock());
-      return log.warn("a notification was not delivered", { target: name, reason: failure });
-    }
+    const outcome = await this.#attempt(name, { settings, message });
+    const all = recipientsOf(settings);
+    if (outcome === null || !all.some((address) => outcomeFor(address, outcome) === "delivered")) return;
+    this.#defer(name, { message, only: all, sinceIndex, untilMs: clock() + longestDeferralMs }, outcome);
     if (isOver) told.delete(name);
     else told.set(name, id);
     await this.#writes
       .run(() => (told.size === 0 ? rm(this.#file, { force: true }) : writeFile(this.#file, JSON.stringify([...told]))))
       .catch((error: unknown) => log.warn("a restart may repeat a notification", { error: String(error) }));
+  }
+
+  async #sendDeferred(name: string): Promise<void> {
+    const { replica, clock } = this.#parts;
+    const deferred = this.#deferred.get(name);
+    if (deferred === undefined) return;
+    const { settings, sinceIndex } = replica.machine.targets.get(name) as TargetRecord;
+    if (sinceIndex !== deferred.sinceIndex || clock() >= deferred.untilMs) return void this.#deferred.delete(name);
+    const outcome = await this.#attempt(name, { settings, message: deferred.message, only: deferred.only });
+    if (outcome !== null) this.#defer(name, deferred, outcome);
+  }
+
+  #defer(name: string, attempted: Deferred, outcome: Outcome): void {
+    const only = attempted.only.filter((address) => outcomeFor(address, outcome) === "failed");
+    if (only.length === 0) this.#deferred.delete(name);
+    else this.#deferred.set(name, { ...attempted, only });
+  }
+
+  /** Returns null if it is not the time for an attempt. */
+  async #attempt(name: string, delivery: Delivery): Promise<Outcome | null> {
+    const { config, clock, log } = this.#parts;
+    const attempt = [name, ...delivery.message.notices.flatMap(({ id, state }) => [id, state])].join(" ");
+    if (this.#sending.has(name) || this.#retries.isPaused(attempt, clock())) return null;
+    this.#sending.add(name);
+    const outcome = await deliverBy(config.notifyCommand, delivery).catch((error) => ({ failure: String(error) }));
+    this.#sending.delete(name);
+    if (outcome.failure !== null) {
+      this.#retries.begin(attempt, clock());
+      log.warn("a notification was not delivered", { target: name, reason: outcome.failure });
+    }
+    return outcome;
   }
 }
 

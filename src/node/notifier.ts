@@ -10,12 +10,12 @@ import { type IncidentChange, changesAfter } from "../machine/state/incidents.ts
 import { messageOf } from "../notify/message.ts";
 import { DiskPauseWatch, type GuestObservation } from "../worker/duties/disk-pause-watch.ts";
 import { type CertificateEnd, IncidentWatch } from "../worker/duties/incident-watch.ts";
-import { MessagePace } from "../worker/duties/message-pace.ts";
 import { deliverBy } from "./host/notify-process.ts";
 import { LeaderAlarm, type LeaderAlarmParts } from "./leader-alarm.ts";
 import { oneTimeEnvelope } from "./requests/one-time-envelope.ts";
 import type { Requests } from "./requests/requests.ts";
 import { type SurveyParts, type SurveyedMember, surveyMembers } from "./services/cluster/member-survey.ts";
+import { TargetProgress } from "./target-progress.ts";
 
 export interface NotifierParts extends SurveyParts, LeaderAlarmParts {
   readonly requests: Requests;
@@ -29,7 +29,7 @@ const surveyEveryMs = 600_000;
 class Term {
   readonly watch = new IncidentWatch();
   /** By the `sinceIndex` of the target. */
-  readonly paces = new Map<number, MessagePace>();
+  readonly progress = new Map<number, TargetProgress>();
   certificates: readonly CertificateEnd[] | null = null;
   surveyAtMs = 0;
   readonly number: number;
@@ -82,26 +82,21 @@ export class Notifier {
 
   #pace(term: Term, name: string, target: TargetRecord, all: readonly IncidentChange[]): void {
     const { config, identity, clock, log } = this.#parts;
-    const { settings, sinceIndex, sentIndex } = target;
-    const pace = term.paces.get(sinceIndex) ?? new MessagePace();
-    term.paces.set(sinceIndex, pace);
-    const changes = all.filter(({ index }) => index > sentIndex);
-    const index = changes.at(-1)?.index;
-    if (!pace.isDue(index, settings.everyMs, clock()) || index === undefined) return;
+    const { settings, sinceIndex } = target;
+    const progress = term.progress.get(sinceIndex) ?? new TargetProgress(target);
+    term.progress.set(sinceIndex, progress);
+    const batch = progress.due(target, all.at(-1)?.index ?? 0, clock());
     this.#run(name, async () => {
-      const message = messageOf(identity.clusterId, identity.epoch, changes);
-      const failure = await deliverBy(config.notifyCommand, { settings, message });
-      pace.note(failure === null, settings.everyMs, clock());
-      if (failure !== null) log.warn("a notification was not delivered", { target: name, reason: failure });
-      // Servers put times and ids into their refusals, and the log must not grow by them.
-      if (failure !== null && target.failure !== undefined) return;
-      await this.#submit({
-        kind: "notify-result",
-        name: parseName(name),
-        sinceIndex,
-        index,
-        ...(failure !== null && { failure }),
-      });
+      if (batch !== null) {
+        const changes = all.filter(({ index }) => index > batch.afterIndex);
+        const message = messageOf(identity.clusterId, identity.epoch, changes);
+        const outcome = await deliverBy(config.notifyCommand, { settings, message, only: batch.to });
+        progress.note(batch, outcome, clock());
+        const { failure: reason } = outcome;
+        if (reason !== null) log.warn("a notification was not delivered", { target: name, reason });
+      }
+      for (const result of progress.resultsFor(target))
+        await this.#submit({ kind: "notify-result", name: parseName(name), sinceIndex, ...result });
     });
   }
 

@@ -1,37 +1,50 @@
 /** Delivers a message by HTTP or by SMTP. */
 
+import { once } from "node:events";
+import { connect, type Socket } from "node:net";
 import type { Readable } from "node:stream";
 import { isLoopback } from "../base/loopback-address.ts";
 import type { WebhookFormat } from "../base/webhook-format.ts";
 import type { MailSettings, TargetSettings } from "../machine/model/incident-record.ts";
 import { trustingContext } from "../system/authorities.ts";
 import type { ServerTrust } from "../system/outbound-dispatcher.ts";
+import { addressLiteral, ownDomainName } from "./greeting.ts";
 import { type Message, mailText } from "./message.ts";
 import { trustIn } from "./named-authorities.ts";
+import type { Outcome } from "./outcome.ts";
 import { refusalIn } from "./webhook-answer.ts";
 import { webhookRequests } from "./webhook-request.ts";
 
 export interface Delivery {
   readonly settings: TargetSettings;
   readonly message: Message;
+  /** The recipients of a mail that get this message. Default: all. */
+  readonly only?: readonly string[] | undefined;
+}
+
+/** The mail library describes each recipient that the server has refused. */
+interface RecipientError {
+  readonly recipient?: string | undefined;
+  readonly response?: string | undefined;
+  readonly responseCode?: number | undefined;
 }
 
 const answerMs = 15_000;
 const longestAnswer = 2_000;
 
-/** Returns why the message was not delivered, without the secrets of the target; null if it was. */
-export async function deliver({ settings, message }: Delivery): Promise<string | null> {
+export async function deliver({ settings, message, only }: Delivery): Promise<Outcome> {
   const { webhook = "", format = "json", mail, authorities } = settings;
   try {
     const trust = authorities && trustIn(authorities);
-    return mail === undefined ? await post(webhook, format, message, trust) : await send(mail, message, trust);
+    if (mail === undefined) return { failure: await post(webhook, format, message, trust) };
+    return await send(mail, only ?? mail.to, message, trust);
   } catch (thrown) {
     const { message: text, code, cause } = thrown as NodeJS.ErrnoException & { cause?: NodeJS.ErrnoException };
     const secret = mail?.login?.password ?? webhook;
     const reason = cause?.message || cause?.code || text || String(code);
     const isUntrusted = /self.signed|unable to (verify|get)/.test(reason);
     const hint = isUntrusted ? "; name the authority of the server, or its certificate, with --ca-file" : "";
-    return `${secret === "" ? reason : reason.replaceAll(secret, "(hidden)")}${hint}`;
+    return { failure: `${secret === "" ? reason : reason.replaceAll(secret, "(hidden)")}${hint}` };
   }
 }
 
@@ -71,24 +84,63 @@ async function beginningOf(body: Readable): Promise<string> {
   return text.slice(0, longestAnswer);
 }
 
-async function send(mail: MailSettings, message: Message, trust?: ServerTrust): Promise<string | null> {
+async function send(
+  mail: MailSettings,
+  to: readonly string[],
+  message: Message,
+  trust?: ServerTrust,
+): Promise<Outcome> {
   const { createTransport } = await import("nodemailer");
-  const { to, from, server, login } = mail;
+  const { from, server, login } = mail;
   const { protocol, hostname, port } = new URL(server);
   const secure = protocol === "smtps:";
   const host = hostname.replaceAll(/[[\]]/g, "");
-  const transport = createTransport({
-    host,
-    secure,
-    port: Number(port) || (secure ? 465 : login === undefined ? 25 : 587),
-    ...protectionOf(host, secure, login !== undefined, trust),
-    ...(login !== undefined && { auth: { user: login.user, pass: login.password } }),
-    connectionTimeout: answerMs,
-    greetingTimeout: answerMs,
-    socketTimeout: answerMs,
-  });
-  const { rejected } = await transport.sendMail({ from, to: [...to], subject: message.text, text: mailText(message) });
-  return rejected.length === 0 ? null : `the mail server refuses ${rejected.map(String).join(", ")}`;
+  const name = await ownDomainName();
+  const connection = await connectTo(host, Number(port) || (secure ? 465 : login === undefined ? 25 : 587));
+  try {
+    const transport = createTransport({
+      host,
+      secure,
+      connection,
+      name: name ?? addressLiteral(connection.localAddress ?? ""),
+      ...protectionOf(host, secure, login !== undefined, trust),
+      ...(login !== undefined && { auth: { user: login.user, pass: login.password } }),
+      connectionTimeout: answerMs,
+      greetingTimeout: answerMs,
+      socketTimeout: answerMs,
+    });
+    const content = { from, to: [...mail.to], subject: message.text, text: mailText(message) };
+    const sent = await transport.sendMail({ ...content, envelope: { from, to: [...to] } });
+    return outcomeOf(sent.rejectedErrors ?? [], login?.password);
+  } catch (error) {
+    // The library throws at this command if the server refuses all recipients. After a later one, nobody has the mail.
+    const { command, rejectedErrors = [] } = error as { command?: string; rejectedErrors?: readonly RecipientError[] };
+    if (command !== "RCPT TO" || rejectedErrors.length === 0) throw error;
+    return outcomeOf(rejectedErrors, login?.password);
+  } finally {
+    connection.destroy();
+  }
+}
+
+/** The greeting may need the address from which this machine connects, so the library does not connect by itself. */
+async function connectTo(host: string, port: number): Promise<Socket> {
+  // A name server could answer `localhost` with another machine.
+  const socket = connect({ host: host === "localhost" ? "127.0.0.1" : host, port }).on("error", () => undefined);
+  const timer = setTimeout(() => socket.destroy(new Error(`no connection within ${answerMs / 1_000} s`)), answerMs);
+  await once(socket, "connect").finally(() => clearTimeout(timer));
+  return socket;
+}
+
+function outcomeOf(errors: readonly RecipientError[], password: string | undefined): Outcome {
+  if (errors.length === 0) return { failure: null };
+  const answers = errors.map(({ recipient, response }) => `${recipient} (${response})`).join(", ");
+  return {
+    failure: `the mail server refuses ${password ? answers.replaceAll(password, "(hidden)") : answers}`,
+    refusals: errors.map(({ recipient = "", responseCode = 0 }) => ({
+      address: recipient,
+      isPermanent: responseCode >= 500,
+    })),
+  };
 }
 
 /** A password leaves this machine only for a server whose certificate is verified. */
@@ -98,9 +150,7 @@ function protectionOf(host: string, isSecure: boolean, hasPassword: boolean, tru
     tls: { ...(trust ?? { secureContext: trustingContext() }), rejectUnauthorized: true },
   };
   if (isSecure || trust !== undefined) return verified;
-  // The mail library would ask a name server for `localhost`, which could answer with another machine.
-  if (host === "localhost") return { ignoreTLS: true, host: "127.0.0.1" };
-  if (isLoopback(host)) return { ignoreTLS: true };
+  if (host === "localhost" || isLoopback(host)) return { ignoreTLS: true };
   // This mail would also go to a server without TLS, so an unverified certificate loses nothing (RFC 7435).
   return hasPassword ? verified : { opportunisticTLS: true, tls: { rejectUnauthorized: false } };
 }

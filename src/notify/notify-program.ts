@@ -3,5 +3,5 @@
 import { json } from "node:stream/consumers";
 import { type Delivery, deliver } from "./delivery.ts";
 
-const failure = await deliver((await json(process.stdin)) as Delivery);
-process.stdout.write(JSON.stringify({ failure }), () => process.exit(0));
+const outcome = await deliver((await json(process.stdin)) as Delivery);
+process.stdout.write(JSON.stringify(outcome), () => process.exit(0));

@@ -2,27 +2,29 @@
 
 import { execFile } from "node:child_process";
 import type { Delivery } from "../../notify/delivery.ts";
+import type { Outcome } from "../../notify/outcome.ts";
 
 const longestMs = 45_000;
 const textLimit = 300;
 
-/** Returns why the message was not delivered; null if it was. */
-export function deliverBy([program = "", ...args]: readonly string[], delivery: Delivery): Promise<string | null> {
+export function deliverBy([program = "", ...args]: readonly string[], delivery: Delivery): Promise<Outcome> {
   return new Promise((resolve) => {
     const child = execFile(program, args, { timeout: longestMs, killSignal: "SIGKILL" }, (error, stdout) => {
-      if (error === null) return resolve(failureIn(stdout));
-      resolve(error.killed ? `no answer within ${longestMs / 1_000} s` : `its process ended with ${error.code}`);
+      if (error === null) return resolve(outcomeIn(stdout));
+      const failure = error.killed ? `no answer within ${longestMs / 1_000} s` : `its process ended with ${error.code}`;
+      resolve({ failure });
     });
     child.stdin?.on("error", () => undefined).end(JSON.stringify(delivery));
   });
 }
 
 /** The text may come from a server, and the log refuses halves of characters. */
-function failureIn(printed: string): string | null {
+function outcomeIn(printed: string): Outcome {
   try {
-    const { failure } = JSON.parse(printed) as { readonly failure: string | null };
-    return failure === null ? null : Buffer.from(failure.slice(0, textLimit)).toString();
+    const outcome = JSON.parse(printed) as Outcome;
+    if (outcome.failure === null) return outcome;
+    return { ...outcome, failure: Buffer.from(outcome.failure.slice(0, textLimit)).toString() };
   } catch {
-    return "its process gave no answer";
+    return { failure: "its process gave no answer" };
   }
 }

@@ -65,7 +65,10 @@ async function post(
   await once(server.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => server.close().closeAllConnections());
   const webhook = `http://127.0.0.1:${(server.address() as AddressInfo).port}/hook?token=secret`;
-  const failure = await deliver({ settings: { webhook, ...(format !== "json" && { format }), everyMs: 1 }, message });
+  const { failure } = await deliver({
+    settings: { webhook, ...(format !== "json" && { format }), everyMs: 1 },
+    message,
+  });
   expect(requests.map(([, url]) => url.searchParams.get("token"))).toEqual(["secret"]);
   return { failure, request: requests[0]! };
 }

@@ -62,7 +62,7 @@ async function mail(origin: string, certificate: string | null, hasLogin: boolea
   const server = `${origin}:${(relay.server.address() as AddressInfo).port}`;
   const login = hasLogin && { login: { user: "a", password: "pass word" } };
   const settings = { mail: { to: ["a@b.test"], from: "a@b.test", server, ...login }, ...trusting(named), everyMs: 1 };
-  const failure = await deliver({ settings, message });
+  const { failure } = await deliver({ settings, message });
   return [...seen, ...(failure === null ? [] : [`failed: ${failure}`])].join(", ");
 }
 
@@ -111,7 +111,7 @@ test.each([
   await once(server.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => server.close().closeAllConnections());
   const webhook = `https://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-  const failure = await deliver({ settings: { webhook, ...trusting(named), everyMs: 1 }, message });
+  const { failure } = await deliver({ settings: { webhook, ...trusting(named), everyMs: 1 }, message });
   expect(failure === null ? "arrived" : `failed: ${failure}`).toMatch(outcome);
 });
 

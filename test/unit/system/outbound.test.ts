@@ -131,7 +131,7 @@ async function startProxy(port: number, conduct: Conduct = "tunnels", scheme = "
 const message = { text: "a test", notices: [] } as unknown as Message;
 
 async function webhook(origin: string): Promise<void> {
-  const failure = await deliver({ settings: { webhook: `${origin}/hook`, everyMs: 1 }, message });
+  const { failure } = await deliver({ settings: { webhook: `${origin}/hook`, everyMs: 1 }, message });
   if (failure !== null) throw new Error(failure);
 }
 
@@ -293,9 +293,9 @@ test("mail trusts an authority of the system, and no other", async () => {
   onTestFinished(() => void server.close());
   const { port } = server.server.address() as AddressInfo;
   const mail = { to: ["ops@example.org"], from: "blixard@example.org", server: `smtps://127.0.0.1:${port}` };
-  expect(await deliver({ settings: { mail, everyMs: 1 }, message })).toBe(null);
+  expect(await deliver({ settings: { mail, everyMs: 1 }, message })).toEqual({ failure: null });
   vi.stubEnv("SSL_CERT_FILE", undefined);
-  expect(await deliver({ settings: { mail, everyMs: 1 }, message })).toMatch(/certificate/);
+  expect((await deliver({ settings: { mail, everyMs: 1 }, message })).failure).toMatch(/certificate/);
 });
 
 test("the authorities of the system add to those of Node.js, each once, and outlast the right to read them", () => {

@@ -64,7 +64,7 @@ export function notifyHandlers(parts: NotifyParts): NotifyHandlers {
         });
       await recordAccess(parts, context, "notify-test", name);
       const message = testMessage(parts.clusterId(), config.name, randomUUID(), Date.now());
-      const failure = await deliverBy(config.notifyCommand, { settings, message });
+      const { failure } = await deliverBy(config.notifyCommand, { settings, message });
       if (failure === null) return { nodeName: config.name };
       throw new UserError("FAILED", `${config.name} could not notify ${destinationOf(settings)}: ${failure}`, {
         next: `Correct the target with \`blixard notify add ${name}\`. Every voter must be able to reach it.`,

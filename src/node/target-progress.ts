@@ -1,0 +1,75 @@
+/**
+ * What each recipient of a target has got, so that one whose mail is refused causes no repetitions for the others. The
+ * state has only the least of their indexes. So a new leader may repeat a change once, and loses none.
+ */
+
+import type { TargetRecord } from "../machine/model/incident-record.ts";
+import { longestDeferralMs, type Outcome, outcomeFor, recipientsOf } from "../notify/outcome.ts";
+import { MessagePace } from "../worker/duties/message-pace.ts";
+
+/** A message with the changes after `afterIndex`, up to `index`. */
+export interface Batch {
+  readonly to: readonly string[];
+  readonly afterIndex: number;
+  readonly index: number;
+}
+
+interface Recipient {
+  readonly pace: MessagePace;
+  sentIndex: number;
+  failure: { readonly text: string; readonly sinceMs: number } | null;
+}
+
+export class TargetProgress {
+  readonly #recipients: ReadonlyMap<string, Recipient>;
+  readonly #everyMs: number;
+  /** The latest change that any recipient has got. */
+  #deliveredIndex = -1;
+
+  constructor({ settings, sentIndex }: TargetRecord) {
+    const newRecipient = (): Recipient => ({ pace: new MessagePace(), sentIndex, failure: null });
+    this.#recipients = new Map(recipientsOf(settings).map((address) => [address, newRecipient()]));
+    this.#everyMs = settings.everyMs;
+  }
+
+  /**
+   * Returns the results that the record lacks, in their order. Servers put times and ids into their refusals, and the
+   * log must not grow by them, so a failure does not replace another one.
+   */
+  resultsFor(target: TargetRecord): readonly { readonly index: number; readonly failure?: string }[] {
+    const all = [...this.#recipients.values()];
+    const index = Math.min(...all.map(({ sentIndex }) => sentIndex));
+    const failure = all.find((recipient) => recipient.failure !== null)?.failure?.text;
+    const failures = failure === undefined ? [] : [{ index, failure }];
+    if (index > target.sentIndex) return [{ index }, ...failures];
+    return target.failure === undefined ? failures : [];
+  }
+
+  /** Must be called periodically, with the index of the latest change. Returns the message that is due, if any. */
+  due(target: TargetRecord, index: number, nowMs: number): Batch | null {
+    // A new leader may apply the results of the former one late.
+    for (const one of this.#recipients.values()) one.sentIndex = Math.max(one.sentIndex, target.sentIndex);
+    const due = [...this.#recipients].filter(([, { pace, sentIndex }]) =>
+      pace.isDue(index > sentIndex ? index : undefined, this.#everyMs, nowMs),
+    );
+    if (due.length === 0) return null;
+    // Those that are behind come later, because their attempts may be slow.
+    const afterIndex = Math.max(...due.map(([, { sentIndex }]) => sentIndex));
+    const to = due.filter(([, { sentIndex }]) => sentIndex === afterIndex).map(([address]) => address);
+    return { to, afterIndex, index };
+  }
+
+  note({ to, index }: Batch, outcome: Outcome, nowMs: number): void {
+    if (to.some((address) => outcomeFor(address, outcome) === "delivered")) this.#deliveredIndex = index;
+    for (const [address, recipient] of this.#recipients) {
+      if (!to.includes(address)) continue;
+      const result = outcomeFor(address, outcome);
+      const sinceMs = recipient.failure?.sinceMs ?? nowMs;
+      recipient.failure = result === "delivered" ? null : { text: outcome.failure ?? "", sinceMs };
+      // What nobody has got is never given up: the server may refuse everybody until its settings are corrected.
+      const isDead = result === "refused" || (outcome.refusals !== undefined && nowMs - sinceMs >= longestDeferralMs);
+      if (result === "delivered" || isDead) recipient.sentIndex = Math.max(recipient.sentIndex, this.#deliveredIndex);
+      recipient.pace.note(recipient.sentIndex >= index, this.#everyMs, nowMs);
+    }
+  }
+}
