@@ -18,6 +18,7 @@ import {
   openKeys,
   openNetworks,
   openPieceReader,
+  openMountOrder,
   openPools,
   openRunDirectories,
   openStorage,
@@ -225,6 +226,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     network,
     maintenance,
     backupDuty: new BackupDuty(parts),
+    mountOrder: openMountOrder(config, pools, log.for("disks")),
     notifier: new Notifier({ ...parts, log: log.for("notify") }),
   });
   monitoring.start({ ...parts, ...network, inForce, health: leases.duties.health }, () => daemon.isEnding);

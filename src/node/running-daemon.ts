@@ -91,6 +91,7 @@ export interface RunningParts {
   readonly backupDuty: BackupDuty;
   readonly maintenance: Maintenance;
   readonly notifier: Notifier;
+  readonly mountOrder: { maintain(): void };
   readonly usage: UsageKeeper;
   readonly monitoring: Monitoring;
   readonly reload: Reload;
@@ -162,6 +163,7 @@ export class RunningDaemon implements Daemon {
       executor.snapshotDuty.maintain();
       executor.poolDuty.maintain();
       executor.deletedDisks.maintain();
+      this.#parts.mountOrder.maintain();
       this.#parts.usage.maintain();
       this.#parts.historyKeeper.maintain();
       qemu.maintain();

@@ -63,10 +63,15 @@ export function serviceIn(cgroups: string): string | null {
   return service === undefined || service.includes("/user.slice/") ? null : basename(service);
 }
 
+/** Returns the system service of which this process is the main one; null if there is none, or it is not root's. */
+export async function ownService(): Promise<string | null> {
+  if (process.env["SYSTEMD_EXEC_PID"] !== String(process.pid) || process.geteuid?.() !== 0) return null;
+  return serviceIn(await readFile("/proc/self/cgroup", "utf8"));
+}
+
 /** Asks at each start, because systemd may be upgraded under a running daemon. */
 async function findSystemd(): Promise<Systemd | null> {
-  if (process.env["SYSTEMD_EXEC_PID"] !== String(process.pid) || process.geteuid?.() !== 0) return null;
-  const service = serviceIn(await readFile("/proc/self/cgroup", "utf8"));
+  const service = await ownService();
   if (service === null) return null;
   const { stdout } = await promisify(execFile)("systemd-run", ["--help"], { env: vmEnvironment, timeout: hangMs });
   return { service, mayExpand: stdout.includes("--expand-environment") };

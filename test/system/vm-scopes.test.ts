@@ -1,6 +1,6 @@
 /** The scopes of VMs, with the Debian package under a systemd of its own (row Y8). */
 
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect } from "vitest";
 import { bootDisk } from "./boot-disk.ts";
@@ -67,12 +67,38 @@ step("it outlives a restart of the daemon, and ends with its process", async () 
   );
 });
 
-step("at a shutdown, the daemon stops the guest before systemd does", async () => {
+const poolMount = String.raw`mnt-my\x2dpool.mount`;
+const holders = (): readonly string[] => property("blixard", "After").match(/blixard-mount-\w+\.service/g) ?? [];
+const poolHolders = (): readonly string[] => holders().filter((unit) => property(unit, "After").includes("x2dpool"));
+
+step("the daemon orders itself after the mount of a pool, and starts without it", async () => {
+  // With `nofail`, the mount precedes no target.
+  const unit = "[Mount]\nWhat=tmpfs\nWhere=/mnt/my-pool\nType=tmpfs\nOptions=nofail\n";
+  writeFileSync(machine.path(`/etc/systemd/system/${poolMount}`), unit);
+  machine.do("systemctl", "daemon-reload");
+  machine.do("systemctl", "start", poolMount);
+  machine.do("ln", "-s", "/mnt/my-pool", "/root/pool");
+  json("pool", "add", "fast", "/root/pool", "--node", "n1");
+  await eventually(() => poolHolders().length === 1, waitMs, "the mount is ordered");
+  machine.do("systemctl", "stop", poolMount);
+  machine.do("systemctl", "restart", "blixard");
+  expect(machine.run("systemctl", "is-active", poolMount).stdout).toBe("inactive\n");
+  machine.do("systemctl", "start", poolMount);
+  expect(poolHolders().map((holder) => property(holder, "ActiveState"))).toEqual(["active"]);
+  expect(machine.do("journalctl", "-u", "blixard")).not.toContain("may unmount");
+});
+
+step("at a shutdown, the daemon stops the guest before systemd does, and keeps its pool until then", async () => {
   const { uuid } = json("vm", "status", "db");
+  mkdirSync(machine.path("/etc/systemd/system/blixard.service.d"));
+  const probe = "[Service]\nExecStopPost=/bin/sh -c 'mountpoint /mnt/my-pool >/var/lib/blixard/at-stop'\n";
+  writeFileSync(machine.path("/etc/systemd/system/blixard.service.d/probe.conf"), probe);
+  machine.do("systemctl", "daemon-reload");
   machine.run("systemctl", "poweroff");
   await eventually(() => !machine.isOn, waitMs, "the machine is off");
   const events = readFileSync(join(machine.directory, "var/lib/blixard/vms", uuid, "events.out"), "utf8");
   // Only the daemon presses the power button. A scope that stops first ends QEMU by a signal.
   expect(events).toContain('"POWERDOWN"');
   expect(events).not.toContain('"host-signal"');
+  expect(readFileSync(join(machine.directory, "var/lib/blixard/at-stop"), "utf8")).toContain("is a mountpoint");
 });

@@ -97,6 +97,7 @@ import { RbdImage } from "../../vm/ceph/rbd-image.ts";
 import { RbdVolume } from "../../vm/ceph/rbd-volume.ts";
 import type { VolumeHome } from "../../vm/volume-choice.ts";
 import type { VolumeStore } from "../../vm/volume-store.ts";
+import { MountOrder } from "../../vm/mount-order.ts";
 import { MachinePools } from "../../vm/pools/machine-pools.ts";
 import type { CephAccess } from "../../vm/ceph/ceph-files.ts";
 import { CephRunner } from "../../vm/ceph/ceph-runner.ts";
@@ -343,6 +344,12 @@ export { closedAddresses } from "../../vm/qemu/qemu-admission.ts";
 export { hasServerHere } from "../../vm/ceph/ceph-servers.ts";
 export { probeTimeoutMs, tryWrite } from "../../vm/ceph/ceph-probe.ts";
 export { accessProblem, examineCeph } from "../../vm/ceph/ceph-trial.ts";
+
+export function openMountOrder({ dataDir }: Pick<DaemonConfig, "dataDir">, pools: MachinePools, log: Log): MountOrder {
+  const warn = (problem: string): void =>
+    log.warn("at a shutdown, systemd may unmount a disk before its guests have ended", { problem });
+  return new MountOrder({ dataDir, pools, clock: () => performance.now(), warn });
+}
 
 export function openPools({ dataDir }: Pick<DaemonConfig, "dataDir">, log: Log): Promise<MachinePools> {
   const recover = (pool: string): Promise<void> => removeRemains(join(dataDir, "vms"), pool);
