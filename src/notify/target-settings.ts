@@ -3,6 +3,7 @@
 import { X509Certificate } from "node:crypto";
 import { UserError } from "../base/errors.ts";
 import { certificatesIn } from "../base/pem-certificates.ts";
+import { hasUnescapedLogin } from "../base/url-login.ts";
 import { type WebhookFormat, webhookFormats } from "../base/webhook-format.ts";
 import type { TargetSettings } from "../machine/model/incident-record.ts";
 
@@ -10,6 +11,8 @@ import type { TargetSettings } from "../machine/model/incident-record.ts";
 export function checkTarget({ webhook, mail, authorities }: TargetSettings): void {
   if ((webhook === undefined) === (mail === undefined))
     throw refusal("a target is either a webhook or mail", "Give --webhook URL or --mail ADDRESS.");
+  if (hasUnescapedLogin(webhook ?? ""))
+    throw refusal("the user name or the password of the webhook contains # or \\", "Write them as %23 and %5C.");
   if (webhook !== undefined && !["http:", "https:"].includes(urlIn(webhook)?.protocol ?? ""))
     throw refusal("the webhook is no http:// or https:// URL", "Copy the whole URL, in quotes.");
   if (authorities !== undefined && urlIn(webhook ?? "")?.protocol === "http:")

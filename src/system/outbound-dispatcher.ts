@@ -12,6 +12,7 @@ import { Agent, Client, type Dispatcher, ProxyAgent, buildConnector } from "undi
 import { within } from "../base/time-limits.ts";
 import { trustingContext } from "./authorities.ts";
 import { hasPrivateHost, proxyFor } from "./proxy-choice.ts";
+import { proxyAuthorization } from "./proxy-variables.ts";
 
 export type Route =
   /** Through the proxy if the variables name one. Otherwise directly, and only to `pinned` if that is given. */
@@ -45,7 +46,9 @@ export function dispatcherFor(url: URL, route: Route): Dispatcher {
   const proxy = proxyFor(url, process.env);
   if (proxy === undefined) return agentWith(() => connectDirectly(url, route.pinned));
   if (url.protocol === "https:") return agentWith(() => connectByTunnel(url, new URL(proxy), {}));
-  return new ProxyAgent({ uri: proxy, proxyTunnel: false, proxyTls: tlsOptionsFor(new URL(proxy)) });
+  const parsed = new URL(proxy);
+  const headers = loginAt(parsed);
+  return new ProxyAgent({ uri: parsed.origin, headers, proxyTunnel: false, proxyTls: tlsOptionsFor(parsed) });
 }
 
 function agentWith(connect: () => Promise<Socket>): Agent {
@@ -61,6 +64,10 @@ function agentWith(connect: () => Promise<Socket>): Agent {
 async function connectFlexibly(url: URL, trust: ServerTrust): Promise<Socket> {
   const proxy = usableProxyFor(url);
   if (proxy === undefined || (await hasPrivateHost(url))) return openSocket(url, trust);
+  if (proxy instanceof Error)
+    return openSocket(url, trust).catch((error: unknown) => {
+      throw new ProxyError(`${proxy.message}; a direct connection fails too: ${reasonOf(error)}`, [error]);
+    });
   const decided = new AbortController();
   const tunnel = connectByTunnel(url, proxy, trust, decided.signal);
   const early = await within(headStartMs, tunnel, null).catch(() => null);
@@ -75,12 +82,12 @@ async function connectFlexibly(url: URL, trust: ServerTrust): Promise<Socket> {
 }
 
 /** A proxy of another protocol, which other programs may need, counts as unreachable. */
-function usableProxyFor(url: URL): URL | undefined {
+function usableProxyFor(url: URL): URL | Error | undefined {
   try {
     const proxy = proxyFor(url, process.env);
     return proxy === undefined ? undefined : new URL(proxy);
-  } catch {
-    return undefined;
+  } catch (error) {
+    return error as Error;
   }
 }
 
@@ -112,10 +119,9 @@ async function connectByTunnel(url: URL, proxy: URL, trust: ServerTrust, signal?
   }
 }
 
-function loginAt({ username, password }: URL): Readonly<Record<string, string>> {
-  if (username === "" && password === "") return {};
-  const login = `${decodeURIComponent(username)}:${decodeURIComponent(password)}`;
-  return { "proxy-authorization": `Basic ${Buffer.from(login).toString("base64")}` };
+function loginAt(proxy: URL): Readonly<Record<string, string>> {
+  const authorization = proxyAuthorization(proxy);
+  return authorization === undefined ? {} : { "proxy-authorization": authorization };
 }
 
 /** Connects to the server of `url`, with TLS if its scheme says so. `tunnel` is a socket that already leads there. */

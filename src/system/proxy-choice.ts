@@ -2,8 +2,8 @@
 
 import { lookup } from "node:dns/promises";
 import { BlockList, isIP } from "node:net";
-import { UserError } from "../base/errors.ts";
 import { within } from "../base/time-limits.ts";
+import { isExempt, proxyUrlIn } from "./proxy-variables.ts";
 
 /** Behind a proxy, the name server of a machine may never answer for foreign names. */
 const lookupMs = 2_000;
@@ -53,16 +53,5 @@ export function proxyFor(url: URL, environment: NodeJS.ProcessEnv): string | und
   const read = (name: string): string => environment[name.toLowerCase()] || environment[name] || "";
   const variable = url.protocol === "https:" ? "HTTPS_PROXY" : "HTTP_PROXY";
   const value = read(variable);
-  const host = hostIn(url);
-  const exempts = (entry: string): boolean => {
-    const domain = entry.toLowerCase().replace(/^\*?\./, "");
-    return domain === "*" || domain === host || domain === url.host || host.endsWith(`.${domain}`);
-  };
-  const exemptions = read("NO_PROXY").match(/[^\s,]+/g) ?? [];
-  if (value === "" || exemptions.some(exempts)) return undefined;
-  const proxy = value.includes("://") ? value : `http://${value}`;
-  if (URL.canParse(proxy) && /^https?:/i.test(proxy)) return proxy;
-  throw new UserError("INVALID_CONFIG", `${variable} is not the URL of an HTTP proxy`, {
-    next: "Set it to a URL such as http://proxy.example:3128, or unset it.",
-  });
+  return value === "" || isExempt(url, read("NO_PROXY")) ? undefined : proxyUrlIn(variable, value);
 }

@@ -1,6 +1,7 @@
 /** URLs of files to download. */
 
 import { UserError } from "../../base/errors.ts";
+import { hasUnescapedLogin } from "../../base/url-login.ts";
 
 /** Throws `UserError INVALID_ARGUMENT`. The error does not repeat the text, which may contain a password. */
 export function parseUrl(text: string): URL {
@@ -9,8 +10,9 @@ export function parseUrl(text: string): URL {
     throw new UserError("INVALID_ARGUMENT", "the URL is not a valid https:// or http:// URL", {
       next: "Correct it, or download the file with another program and give its path.",
     });
-  if (url.username === "" && url.password === "") return url;
-  throw new UserError("INVALID_ARGUMENT", `${shownUrl(url)}: a URL with a user name or password is not supported`, {
+  if (url.username === "" && url.password === "" && !hasUnescapedLogin(text)) return url;
+  const which = hasUnescapedLogin(text) ? "" : `${shownUrl(url)}: `;
+  throw new UserError("INVALID_ARGUMENT", `${which}a URL with a user name or password is not supported`, {
     next: "Download the file with another program, and give its path.",
   });
 }

@@ -164,6 +164,19 @@ describe.each([...services, ["download", download] as const])("%s", (_name, send
     expect(received).toEqual([[outside, undefined]]);
   });
 
+  test("sends a login with # and a backslash to the proxy", async () => {
+    const origin = await startOrigin();
+    const proxy = await startProxy(origin.port);
+    vi.stubEnv("HTTPS_PROXY", process.env["HTTPS_PROXY"]!.replace("me:se%40cret", "CORP\\me:12#4%"));
+    await send(origin.at(hidden));
+    expect(proxy.seen).toEqual([`CONNECT ${hidden}:${origin.port} CORP\\me:12#4%`]);
+  });
+
+  test("names a variable that is no URL of a proxy", async () => {
+    vi.stubEnv("HTTPS_PROXY", "http:/127.0.0.1:1");
+    await expect(send(`https://${hidden}`)).rejects.toThrow("HTTPS_PROXY is not the URL of an HTTP proxy");
+  });
+
   test("goes directly to a host in NO_PROXY", async () => {
     const origin = await startOrigin();
     const proxy = await startProxy(origin.port);
