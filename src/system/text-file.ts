@@ -9,7 +9,12 @@ import { readBoundedFile } from "./bounded-file.ts";
  * not valid text.
  */
 export function readTextFileSync(path: string, limitMib?: number): string {
-  const text = decodeText(readBoundedFile(path, limitMib), path);
+  return writtenText(readBoundedFile(path, limitMib), path);
+}
+
+/** Does the same for the content of such a file. */
+export function writtenText(bytes: Buffer, path: string): string {
+  const text = decodeText(bytes, path);
   const zero = text.indexOf("\0");
   if (zero < 0) return text;
   // After a power failure, some file systems have zeros in place of the last writes.
@@ -28,6 +33,10 @@ export function decodeText(bytes: Buffer, name: string): string {
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes).replaceAll(/\r\n?/g, "\n");
   } catch {
+    if (encoding === "utf-8" && bytes.subarray(0, 4_096).some(isControlByte))
+      throw new UserError("INVALID_ARGUMENT", `${name} is not UTF-8 text: it is a binary file, or it is damaged`, {
+        next: "Check that it is the right file. Unpack it if it is compressed.",
+      });
     if (encoding !== "utf-8")
       throw new UserError("INVALID_ARGUMENT", `${name} is not valid ${encoding.toUpperCase()} text`, {
         next: "Save the file as UTF-8.",
@@ -46,6 +55,9 @@ export function encodingOf(bytes: Buffer): "utf-8" | "utf-16le" | "utf-16be" {
   if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return "utf-16be";
   return "utf-8";
 }
+
+/** No text has these, in any encoding with one byte for each character. Tab and line ends are 9 to 13. */
+const isControlByte = (byte: number): boolean => byte < 9 || (byte > 13 && byte < 26);
 
 function notUtf8(bytes: Buffer, name: string): UserError {
   let number = 1;

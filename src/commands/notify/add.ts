@@ -6,6 +6,7 @@ import { formatWarnings } from "../../client/monitoring/notify-warnings.ts";
 import { parseNotifyInterval } from "../../forms/notify-interval.ts";
 import { targetArgument } from "../../cli/flags/target-argument.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
+import { readCertificateFile } from "../../system/certificate-file.ts";
 import { readTextFileSync } from "../../system/text-file.ts";
 
 export default class NotifyAdd extends DaemonCommand {
@@ -56,7 +57,7 @@ export default class NotifyAdd extends DaemonCommand {
       dependsOn: ["smtp-user"],
     }),
     "ca-file": Flags.string({
-      description: "Require TLS, and trust only the authority or the server certificate in this PEM file.",
+      description: "Require TLS, and trust only the authority or the server certificate in this file, in PEM or DER.",
       helpValue: "FILE",
     }),
     every: Flags.custom<number>({ parse: async (text) => parseNotifyInterval(text) })({
@@ -71,7 +72,7 @@ export default class NotifyAdd extends DaemonCommand {
     const { webhook, mail: mailTo, from: mailFrom, smtp: smtpServer, "smtp-user": smtpUser, every: everyMs } = flags;
     const smtpPassword = flags["password-file"] === undefined ? "" : passwordIn(flags["password-file"]);
     // An empty file must be refused like any other without a certificate.
-    const authorities = flags["ca-file"] === undefined ? "" : `${readTextFileSync(flags["ca-file"])}\n`;
+    const authorities = flags["ca-file"] === undefined ? "" : `${readCertificateFile(flags["ca-file"])}\n`;
     const mail = { mailTo, mailFrom, smtpServer, smtpUser, smtpPassword };
     const settings = { name, webhook, format: flags.format, ...mail, authorities, everyMs };
     const { index, changed, target } = await setNotifyTarget(this.daemon(flags), settings);
