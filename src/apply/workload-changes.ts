@@ -43,7 +43,12 @@ export async function changesFor(daemon: DaemonSession, wanted: readonly Wanted[
       const next = `Replace each ${hidden} by its value, or export the file as an operator.`;
       throw refused(item, { code: "INVALID_ARGUMENT", message: `the file has ${hidden} in place of a secret`, next });
     }
-    const own = await planFor(daemon, item, item.name);
+    const own = await planFor(daemon, item, item.name).catch(async (error: unknown) => {
+      // A VM that is renamed may have what the cluster refuses for a new one, such as an incomplete SSH key.
+      const present = item.formerName === undefined ? null : await planFor(daemon, item, item.formerName);
+      if (present?.differences == null) throw error;
+      return { ...present, differences: null };
+    });
     const former =
       own.differences === null && item.formerName !== undefined && (await planFor(daemon, item, item.formerName));
     const change =

@@ -139,7 +139,7 @@ step("a service keeps a secret that is not at hand", async () => {
   expect([status.labels, status.run.env, status.nextStart]).toEqual([["app=report"], ["TOKEN=my-token"], undefined]);
 });
 
-const keyLine = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5 anna";
+const keyLine = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl anna";
 const moreVms = {
   api: { start: false, near: ["app=db"], project: "shop", memory: 128, description: "{{ 6 * 7 }}" },
   db: { start: false, label: ["app=db", "example.org/tier=back-end"], "authorized-keys": [keyLine] },

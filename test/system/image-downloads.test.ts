@@ -206,7 +206,7 @@ test("`apply` downloads an image for a new VM, but not in a dry run", async (con
   if (missingForQemu() !== null) context.skip(missingForQemu()!);
   // The disk of the row is smaller than the image.
   await server.addRow("big:1", Buffer.concat([newDisk(), newDisk()]), { memory: "160", disk: "1" });
-  const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIA me";
+  const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl me";
   mkdirSync(join(home, ".ssh"));
   writeFileSync(join(home, ".ssh/id_ed25519"), "");
   writeFileSync(join(home, ".ssh/id_ed25519.pub"), `${key}\n`);

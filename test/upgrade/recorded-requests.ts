@@ -147,7 +147,11 @@ export function recordedRequests(name: string, number: number, smtpServer = ""):
         health: { kind: "console", text: "up", intervalMs: 5_000, timeoutMs: 1_000, threshold: 2 },
         place: { strategy: "spread", label: "zone", preferApart: ["app=db"] },
         preempt: true,
-        cloudInit: { hostname: "shop", sshKeys: ["ssh-ed25519 AAAAC3Nz anna"], userData: "#!/bin/sh\n" },
+        cloudInit: {
+          hostname: "shop",
+          sshKeys: ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl anna"],
+          userData: "#!/bin/sh\n",
+        },
         disks: [{ name: "logs", diskMib: 1 }],
         cpu: "host",
         description: "shop",

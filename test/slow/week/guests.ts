@@ -67,7 +67,7 @@ export async function writeGuestFiles(directory: string): Promise<void> {
   const files = {
     initrd: Buffer.concat([readFileSync(initrd), cpioArchive(own)]),
     "pc.raw": pcDisk,
-    "key.pub": "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIKx1 anna@laptop\n",
+    "key.pub": "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl anna@laptop\n",
     password: "of the week\n",
     "user-data": "#cloud-config\npackages: [nginx]\n",
     "meta-data": "rack: r1\n",

@@ -37,8 +37,8 @@ export interface ResourceSamples {
   readonly samples: Readonly<Record<string, Sample>>;
 }
 
-export const firstKey = "ssh-ed25519 AAAAC3Nz anna";
-export const secondKey = "ssh-ed25519 AAAAC3Nz ben";
+export const firstKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl anna";
+export const secondKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGb0QkR8m1yZkq0q0w1mXh7R0p7m6YQm0b9cJQ5m1Q2x ben";
 export const baseDisk = bootDisk("base login: ");
 const baseHash = createHash("sha256").update(baseDisk).digest("hex");
 

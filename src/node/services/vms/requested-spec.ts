@@ -1,6 +1,7 @@
 /** Converts requests to specifications of VMs, services and tasks. They are validated when the command is applied. */
 
 import { UserError } from "../../../base/errors.ts";
+import { isWholeSshKey } from "../../../base/ssh-key.ts";
 import type { CloudInit } from "../../../machine/model/cloud-init.ts";
 import { levelOf, laterFields, lastLevel, overlayLevel } from "../../../machine/model/level.ts";
 import { parseName, parseWorkload } from "../../../machine/model/names.ts";
@@ -24,6 +25,8 @@ import type {
   VmNetwork as AskedNetwork,
 } from "../../../transport/messages.generated.ts";
 import { plainSettings } from "../../../machine/model/vm-settings.ts";
+import { withNextSettings } from "../../../machine/model/vm-size.ts";
+import { getVm } from "../../../machine/state/query.ts";
 import type { WorkloadKind } from "../../../base/workload-name.ts";
 import { defaultMemoryMib } from "./default-memory.ts";
 import { requireLevel, type ServiceParts } from "../service-parts.ts";
@@ -46,7 +49,23 @@ export function vmSpecOf(parts: ServiceParts, request: VmCreateRequest): VmSpec 
     ...optionalFieldsOf(request),
   };
   requireLevelOfSettings(parts, spec);
+  requireWholeKeys(parts, spec);
   return spec;
+}
+
+/** Only requests are checked, and only for keys that the VM lacks: its record, its backups and the log stay valid. */
+function requireWholeKeys({ replica }: ServiceParts, { name, cloudInit }: VmSpec): void {
+  for (const key of cloudInit?.sshKeys ?? []) {
+    // The check of the command refuses a line of another form.
+    const [, type, base64] = /^(\S+) ([A-Za-z0-9+/=]+)(?: |$)/.exec(key) ?? [];
+    if (type === undefined || base64 === undefined || isWholeSshKey(type, base64)) continue;
+    const vm = getVm(replica.machine, name);
+    if (vm !== undefined && withNextSettings(vm).spec.cloudInit?.sshKeys?.includes(key) === true) continue;
+    const shown = `${type.slice(0, 40)} …${base64.slice(-12)}`;
+    throw new UserError("INVALID_ARGUMENT", `the public SSH key "${shown}" is incomplete or damaged`, {
+      next: "Nobody could log in with it. Copy its whole line again; `ssh-keygen -l -f FILE` checks it.",
+    });
+  }
 }
 
 /** Throws if the cluster is below the level that has introduced a setting of the specification. */

@@ -78,7 +78,7 @@ const samples: Partial<Record<SettingName, string>> = {
   label: "app=web",
   placement: "bin-pack",
   hostname: "shop.example",
-  "ssh-key": file("key.pub", "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5 anna\n"),
+  "ssh-key": file("key.pub", "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl anna\n"),
   "password-file": file("password", "secret\n"),
   "user-data": file("user-data", "#!/bin/sh\necho secret\n"),
   "meta-data": file("meta-data", "word: secret\n"),
