@@ -124,14 +124,24 @@ async function review(operation: Operation, plan: Plan): Promise<Plan> {
     return plan;
   }
   if (hashes === prior["file_sha256"]) return having(digest, isKnown(digest) ? hashes : unknownValue);
-  const imported = prior["source"] === null ? await findImage(operation, name) : undefined;
-  if (imported !== undefined && (await isMadeOf(imported, paths))) return having(digest, unknownValue);
+  if (await mayHaveContent(operation, prior, paths)) return changed.length === 0 ? plan : having(digest, unknownValue);
   if (changed.length === 0)
     operation.warn(
       `image ${name} gets a new version, because its file has changed`,
       "Existing VMs keep their version.",
     );
   return having(unknownValue, unknownValue);
+}
+
+/**
+ * A state has no hashes after an import, nor if an earlier release has written it and no refresh has followed. Unknown
+ * hashes are no change, so the files are compared with the version of the image that the state names.
+ */
+async function mayHaveContent(operation: Operation, prior: Values, paths: readonly string[]): Promise<boolean> {
+  const wasDownloaded = prior["source"] !== null && (await localFiles(prior)).length === 0;
+  if (prior["file_sha256"] !== null || wasDownloaded) return false;
+  const version = (await listImages(operation)).find(({ digest }) => digest === prior["digest"]);
+  return version === undefined || isMadeOf(version, paths);
 }
 
 async function obstacle(operation: Operation, state: Values): Promise<Obstacle | null> {
@@ -146,10 +156,13 @@ async function obstacle(operation: Operation, state: Values): Promise<Obstacle |
   return staysInUse ? { why, next, prevents: "replacement" } : { why, next };
 }
 
-async function findImage(operation: Operation, name: string): Promise<ImageView | undefined> {
+async function listImages(operation: Operation): Promise<readonly ImageView[]> {
   const request = { onlyImported: true, ...consistent };
-  const { images } = await operation.read((asked, options) => asked.image.list(request, options));
-  return images.find((image) => image.name === name);
+  return (await operation.read((asked, options) => asked.image.list(request, options))).images;
+}
+
+async function findImage(operation: Operation, name: string): Promise<ImageView | undefined> {
+  return (await listImages(operation)).find((image) => image.name === name);
 }
 
 async function importFrom(operation: Operation, planned: Values, isNewVersion: boolean): Promise<Values> {
