@@ -11,6 +11,7 @@ import type { KeepRule } from "../machine/model/schedule-record.ts";
 import { expiredBeforeNewest, unneededFiles } from "../schedule/retention.ts";
 import { TimeZone } from "../schedule/time-zone.ts";
 import type { BackupKey } from "../system/backup-key.ts";
+import { abandonedAmong } from "./abandoned-files.ts";
 import { noSchedule, storeOf } from "./backup-search.ts";
 import { listBackups } from "../client/backups/backup-list.ts";
 import { isMissing, type Removal } from "./file-store.ts";
@@ -88,12 +89,23 @@ export async function planPrune(
         : expiredBeforeNewest(files, options.keep ?? keep, zone, lastGood);
     plans.push({ subject, files, isGone, ...chosen });
   }
+  const remnants = await folder.store.remnants(folder.path);
+  const abandoned = (await abandonedAmong(remnants, daemon, options.schedule, folder)).filter(
+    ({ vm, isCertain }) => (isCertain || options.deleted) && [undefined, vm].includes(options.vm),
+  );
+  const incomplete = abandoned.map(({ vm, name, path = `${folder.path}/${name}` }): PrunedFile => {
+    return { vm, file: path, bytes: entries.find((entry) => entry.name === basename(path))?.bytes ?? 0 };
+  });
   progress.end();
   const notes = planNotes(plans, options);
   return {
-    files: plans.flatMap((plan) => listed(plan, plan.names)),
+    files: [...incomplete, ...plans.flatMap((plan) => listed(plan, plan.names))],
     notes,
-    run: () => carryOut(plans, notes, progress),
+    async run() {
+      for (const file of abandoned) await file.remove();
+      const pruning = await carryOut(plans, notes, progress);
+      return { ...pruning, files: [...incomplete, ...pruning.files] };
+    },
   };
 }
 

@@ -34,6 +34,8 @@ export interface FolderEntry {
 export interface Remnant {
   /** The name that the file would have got. */
   readonly name: string;
+  /** Where it can be read. An upload cannot. */
+  readonly path?: string;
   remove(): Promise<void>;
 }
 
@@ -135,7 +137,8 @@ export function directoryStore(beforePublish = async (): Promise<void> => {}): F
     remnants: async (folder) =>
       (await readdir(folder)).flatMap((partial) => {
         const name = NewFile.nameOfPartial(partial);
-        return name === null ? [] : [{ name, remove: () => remove(`${folder}/${partial}`) }];
+        const path = `${folder}/${partial}`;
+        return name === null ? [] : [{ name, path, remove: () => remove(path) }];
       }),
     remove: (path) => remove(path).then(() => "deleted"),
   };

@@ -17,8 +17,9 @@ import { exitStatus, UserError } from "../base/errors.ts";
 import type { BackupFile } from "../machine/model/schedule-record.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
+import { abandonedAmong } from "./abandoned-files.ts";
 import { writeBackupFile } from "./backup-file.ts";
-import { type FileStore, isFull } from "./file-store.ts";
+import { type FileStore, isFull, type Remnant } from "./file-store.ts";
 import { type Meter, meteredStore } from "./metered-store.ts";
 import { newFileName, parseFileName, tagOf } from "./schedule-folder.ts";
 import { openTarget, storedKey } from "./schedule-target.ts";
@@ -157,9 +158,12 @@ class Turn {
     const { job, store, confirm } = this.#parts;
     // All files of a chain have the same key, or none.
     const own = (await this.#files.read()).filter(({ isOwn, keyId }) => isOwn && keyId === job.encryption?.keyId);
-    const remnants = (await store.remnants(this.#folder)).filter(({ name }) => parseFileName(name)?.tag === this.#tag);
+    const remnants = await store.remnants(this.#folder);
+    const isOwn = ({ name }: Remnant): boolean => parseFileName(name)?.tag === this.#tag;
     await confirm();
-    for (const remnant of remnants) await remnant.remove();
+    for (const remnant of remnants.filter(isOwn)) await remnant.remove();
+    // The files of others must not make this backup fail. The next one tries again.
+    await this.#removeAbandoned(remnants.filter((remnant) => !isOwn(remnant))).catch(() => undefined);
     // An earlier turn may have ended between its file and its report.
     for (const { name, takenMs, bytes } of own.filter(({ runMs }) => runMs === job.runMs))
       if ((await this.#files.defectOf(name)) === null)
@@ -173,6 +177,13 @@ class Turn {
       const note = `it is a full backup, because ${latest.name} or a file on which that builds is ${defectIn(error)}`;
       return { ...(await this.#writeVm(job.vm)), note };
     }
+  }
+
+  async #removeAbandoned(remnants: readonly Remnant[]): Promise<void> {
+    const { daemon, job, store, progress } = this.#parts;
+    const folder = { store, path: this.#folder, scheduleId: job.scheduleId, progress };
+    for (const file of await abandonedAmong(remnants, daemon, job.schedule, folder))
+      if (file.isCertain) await file.remove();
   }
 
   /** Boots a copy from the backup, if that is due. If it throws, the backup has failed. */

@@ -4,13 +4,13 @@ import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { BackupJob } from "../../../src/schedule/job.ts";
 import type { KeepRule } from "../../../src/machine/model/schedule-record.ts";
 import { DaemonSession } from "../../../src/client/session/daemon-session.ts";
 import { Progress } from "../../../src/cli/terminal/progress.ts";
 import { isolatedSpec } from "../../../src/backup/backup-test.ts";
-import { storeFor } from "../../../src/backup/schedule-folder.ts";
+import { newFileName, storeFor, tagOf } from "../../../src/backup/schedule-folder.ts";
 import { runJob } from "../../../src/backup/scheduled-backup.ts";
 import { prepareFolder } from "../../../src/backup/share-check.ts";
 import { VmArchive } from "../../../src/backup/vm-archive.ts";
@@ -156,6 +156,57 @@ describe.for(["a directory", "S3"])("in %s", (kind) => {
     expect(await store.remnants(folder)).toMatchObject([{ name: "of-somebody-else" }]);
     for (const draft of drafts) await draft.close();
     expect(target.files()).toEqual([name]);
+  });
+
+  inTarget("a run and `backup prune` remove the incomplete files of deleted VMs", "gone", async (target) => {
+    const to = target.job.settings.to;
+    const s3Flags = kind === "S3" ? ["--endpoint", server!.endpoint] : ["--local"];
+    vi.stubEnv("BLIXARD_S3_ACCESS_KEY", s3Key.accessKey);
+    vi.stubEnv("BLIXARD_S3_SECRET_KEY", s3Key.secretKey);
+    const schedule = `gone-${kind === "S3" ? "s3" : "here"}`;
+    await admin("backup", "schedule", schedule, "--vms", "db", "--at", "02:00", "--to", to, ...s3Flags);
+    vi.unstubAllEnvs();
+    const { schedules } = await session.read((asked) => asked.cluster.listBackups({}));
+    const { epoch } = await session.read((asked) => asked.cluster.nodeStatus({}));
+    const job = { schedule, scheduleId: `${schedules.find(({ name }) => name === schedule)!.id}/${epoch}` };
+    await target.backUp(job);
+    const store = await target.store();
+    const folder = `${to}/${schedule}`;
+    /** Writes a file as far as its head. */
+    const begin = async (vm: string, id: string | null, { tag = vm.padEnd(8, "0"), takenMs = Date.now() } = {}) => {
+      const draft = await store.create(`${folder}/${newFileName({ vm, tag, takenMs })}`, false);
+      onTestFinished(() => draft.close().catch(() => undefined));
+      if (id !== null) await draft.append(Buffer.from(`${JSON.stringify({ schedule: { id } })}\n`));
+      return draft;
+    };
+    const left = async () => (await store.remnants(folder)).map(({ name }) => name.split(".")[0]).sort();
+    // `a` and `b` have complete backups, of this cluster and of another one.
+    for (const [vm, id] of [
+      ["a", job.scheduleId],
+      ["b", "another"],
+    ] as const) {
+      await (await begin(vm, id)).publish(async () => {});
+      await begin(vm, id);
+    }
+    await begin("c", null, { takenMs: Date.now() - 8 * 86_400_000 });
+    await begin("d", null);
+    await begin("e", job.scheduleId);
+    await target.backUp(job);
+    // The head of an upload cannot be read.
+    expect(await left()).toEqual(kind === "S3" ? ["b", "d", "e"] : ["b", "d"]);
+
+    // The backup of a VM that is in the schedule may be in progress.
+    await admin("backup", "run", schedule);
+    await begin("db", job.scheduleId, { tag: tagOf(turn.vm.uuid) });
+    const prune = (...flags: readonly string[]) =>
+      blixard("backup", "prune", schedule, "--addr", daemon.address, ...flags);
+    expect((await prune("--deleted", "--dry-run")).stdout).toMatch(/^d +0 B +.*\/d\./m);
+    await prune("--yes");
+    await prune("--yes", "--deleted", "--vm", "other");
+    expect(await left()).toEqual(expect.arrayContaining(["b", "d", "db"]));
+    await prune("--yes", "--deleted");
+    expect(await left()).toEqual(["b", "db"]);
+    await admin("backup", "remove", schedule, "--yes");
   });
 
   inTarget("damage in a base leads to a full backup", "rot", async (target) => {
