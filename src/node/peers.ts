@@ -50,6 +50,8 @@ export interface VmHere {
   readonly diskStall?: string;
   /** Why the guest reaches no other machine through QEMU's user network or a bridge. Absent: nothing is known. */
   readonly isolated?: string;
+  /** The settings of its bridges that cut the running guest off. Absent: none is known. */
+  readonly bridgeWarnings?: readonly string[];
   /** Why the running VM has the rights of the daemon. Absent: it is confined, or nothing is known. */
   readonly unconfined?: string;
   /** The machine that QEMU runs for the guest. Absent: it runs none, or has not answered yet. */

@@ -174,6 +174,16 @@ test.skipIf(reason !== null)(
       () => inSpace(process.execPath, "-e", "fetch('http://10.9.0.11/zeros').then((r) => r.arrayBuffer())"),
     );
 
+    // The status names STP, and the daemon leaves it on.
+    expect(await n1!.json(["vm", "status", "one"])).not.toHaveProperty("bridgeWarnings");
+    ip("link", "set", "br0", "type", "bridge", "stp_state", "1");
+    const warns = async () =>
+      /bridge +br0 has STP, which blocks the guest for 30 s/.test((await n1!.cli(["vm", "status", "one"])).stdout);
+    await eventually(warns, 30_000, "the status names STP");
+    expect((await n1!.json(["vm", "status", "two"])).bridgeWarnings).toEqual([expect.stringContaining("stp_state 0")]);
+    expect(ip("-details", "link", "show", "br0")).toContain("stp_state 1");
+    ip("link", "set", "br0", "type", "bridge", "stp_state", "0");
+
     // One VM is stopped normally. The other one is killed together with its daemon and watchdog, so nothing cleans up
     // after it.
     await n1!.json(["vm", "stop", "one", "--wait", "--timeout", `${bootMs}ms`]);

@@ -51,6 +51,8 @@ interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts" | "killed"
   readonly waiting?: string;
   /** Why the guest reaches no other machine. */
   readonly isolated?: string;
+  /** The settings of its bridges that cut the guest off. */
+  readonly bridgeWarnings?: readonly string[];
   /** Why its processes have the rights of the daemon. */
   readonly unconfined?: string;
   /** Set if its disk requests have hung for a minute. */
@@ -236,6 +238,7 @@ function fieldsOf(vm: VmView): readonly (readonly [string, Cell])[] {
     ["addresses", addresses.join(", ") || null],
     ["publishes", publish.length === 0 ? null : publish.map(formatPublishedPort).join(", ")],
     ["access", isolated === undefined ? null : { text: `no other machine: ${isolated}`, tone: "warning" }],
+    ...(details.bridgeWarnings ?? []).map((text) => ["bridge", { text, tone: "warning" }] as const),
     ["unconfined", unconfined === undefined ? null : { text: unconfined, tone: "warning" }],
     ["restart", restart && restartText(restart, attempts)],
     ["boot deadline", bootDeadlineMs === undefined ? null : formatDuration(bootDeadlineMs)],

@@ -541,6 +541,7 @@ export { foreignCluster, foreignError, securityByPin } from "../../transport/tls
 export { certifyWebAuthority, certifyWebServer } from "../../transport/tls/web-certificate.ts";
 export { createSealKey, seal, unseal } from "../../transport/tls/sealed-key.ts";
 export { bridgeObstacle } from "../../vm/network/bridge-firewall.ts";
+export { bridgeWarnings, readBridges } from "../../vm/network/bridge-warnings.ts";
 export { findDamage, scrubChunks } from "../../vm/volume-scrub.ts";
 export { isFileError, listDataAt, syncVolume, unwritable } from "../../vm/volume-transfer.ts";
 export { freeDeletedRanges, hasDeletedData } from "../../vm/deleted-ranges.ts";

@@ -138,7 +138,16 @@ export function vmView(
   ownerName: string,
   here: Pick<
     VmHere,
-    "pid" | "blocked" | "isolated" | "unconfined" | "guest" | "isGone" | "scrub" | "storageFailure" | "poolWait"
+    | "pid"
+    | "blocked"
+    | "isolated"
+    | "bridgeWarnings"
+    | "unconfined"
+    | "guest"
+    | "isGone"
+    | "scrub"
+    | "storageFailure"
+    | "poolWait"
   > &
     Pick<VmHere, "diskStall"> &
     Silence,
@@ -162,6 +171,7 @@ export function vmView(
     isOutdated ? doubtedDetails(vm, doubt) : {},
     { isolated, unconfined, secondCopy: secondCopyView(machine, record), guest: here.guest, scrub: here.scrub },
     here.diskStall === undefined ? {} : { diskStall: here.diskStall },
+    here.bridgeWarnings === undefined ? {} : { bridgeWarnings: here.bridgeWarnings },
     record.damages === undefined ? {} : { damages: damageViews(machine, record) },
     vm.storedIn === undefined ? {} : { storedIn: vm.storedIn.pool, storageFailure: here.storageFailure },
     isOnSharedPool(machine, vm) ? { sharedPool: presentPoolOf(vm) } : {},

@@ -1,15 +1,23 @@
-/** Remembers which bridges the firewall of this machine blocks, because a status must not wait for its programs. */
+/** Remembers what keeps guests on the bridges of this machine from their network. A status must not wait for long. */
 
+import { within } from "../../base/time-limits.ts";
+import { nicsOf } from "../../machine/model/nic.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
-import { bridgeObstacle, monotonicClock } from "../host/concrete.ts";
+import type { Bridges } from "../../vm/network/bridge-warnings.ts";
+import { bridgeObstacle, bridgeWarnings, monotonicClock, readBridges } from "../host/concrete.ts";
 import type { Log } from "../host/log.ts";
 
 const validMs = 5_000;
+/** The settings of the bridges are read at most once in this time, and a status waits so long for them. */
+const readingMs = 1_000;
 
 export class BridgeChecks {
   readonly #log: Log;
   /** By bridge. */
   readonly #checks = new Map<string, { obstacle: string | null; untilMs: number }>();
+  #bridges: Bridges = { links: [], ports: [] };
+  #reading: Promise<void> = Promise.resolve();
+  #readAtMs = -Infinity;
 
   constructor(log: Log) {
     this.#log = log;
@@ -19,6 +27,24 @@ export class BridgeChecks {
   obstacleOf({ nics = [] }: VmSpec): string | null {
     const obstacles = nics.map(({ bridge }) => (bridge === undefined ? null : this.#latest(bridge)));
     return obstacles.find((obstacle) => obstacle !== null) ?? null;
+  }
+
+  /** Returns the warnings about VLANs and STP. They are older if the programs of this machine are slow. */
+  async warningsOf(spec: VmSpec): Promise<readonly string[]> {
+    const nics = nicsOf(spec).filter(({ bridge }) => bridge !== undefined);
+    if (nics.length === 0) return [];
+    if (monotonicClock() >= this.#readAtMs) this.#reading = this.#read();
+    await within(readingMs, this.#reading, undefined);
+    return [...new Set(nics.flatMap((nic) => bridgeWarnings(this.#bridges, nic)))];
+  }
+
+  async #read(): Promise<void> {
+    this.#readAtMs = Infinity;
+    this.#bridges = await readBridges().catch((error: unknown) => {
+      this.#log.debug("the bridges could not be read", { error: String(error) });
+      return { links: [], ports: [] };
+    });
+    this.#readAtMs = monotonicClock() + readingMs;
   }
 
   #latest(bridge: string): string | null {

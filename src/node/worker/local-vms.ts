@@ -176,7 +176,9 @@ export class LocalVms {
   }
 
   /** Returns information from the run directory of a VM; nothing if the VM has no record. */
-  async filesOf(uuid: string): Promise<Pick<VmHere, "hasData" | "isUp" | "isolated" | "unconfined" | "scrub">> {
+  async filesOf(
+    uuid: string,
+  ): Promise<Pick<VmHere, "hasData" | "isUp" | "isolated" | "bridgeWarnings" | "unconfined" | "scrub">> {
     const { machine, runs } = this.#options;
     const vm = getVmByUuid(machine(), uuid);
     const dir = runs.of(uuid);
@@ -185,11 +187,13 @@ export class LocalVms {
     const hasData = await within(dataLookMs, runs.findData(dir, vm.spec), false).catch(() => false);
     const isRunning = this.#handles.has(uuid);
     const isolated = isRunning ? (runs.isolation(dir) ?? this.#bridges.obstacleOf(vm.spec)) : null;
+    const bridgeWarnings = isRunning ? await this.#bridges.warningsOf(vm.spec) : [];
     const unconfined = isRunning && vm.spec.driver !== "process" ? runs.unconfined(dir) : null;
     return {
       hasData,
       isUp: isRunning && runs.isUp(dir),
       ...(isolated === null ? {} : { isolated }),
+      ...(bridgeWarnings.length === 0 ? {} : { bridgeWarnings }),
       ...(unconfined === null ? {} : { unconfined }),
       ...(wantsSecondCopy(vm.spec) && { scrub: readScrubProgress(dir) }),
     };

@@ -31,6 +31,7 @@ export interface ViewDetails extends Omit<SettingDetails, "timeoutMs" | "boot"> 
   readonly healthDetail?: string | undefined;
   readonly waiting?: string | undefined;
   readonly isolated?: string | undefined;
+  readonly bridgeWarnings?: readonly string[] | undefined;
   readonly unconfined?: string | undefined;
   readonly diskStall?: string | undefined;
   readonly rollbacks?: number | undefined;
@@ -138,6 +139,7 @@ function statusOf(details: ViewDetails): Init<VmStatus> {
     healthDetail,
     waiting,
     isolated,
+    bridgeWarnings: details.bridgeWarnings,
     unconfined: details.unconfined,
     diskStall: details.diskStall,
     state,
