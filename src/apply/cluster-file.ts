@@ -4,13 +4,16 @@
  */
 
 import type { Interfaces } from "@oclif/core";
-import { isSeq, type Node } from "yaml";
+import { isMap, isSeq, type Node } from "yaml";
 
 import { UserError } from "../base/errors.ts";
 import { type Entry, SettingsFile } from "../forms/settings-file.ts";
 import { settingNames, vmSettings } from "../machine/model/vm-settings.ts";
 import { parseName } from "../client/values/name.ts";
 import { comesFromFile } from "../forms/setting-forms.ts";
+import { readBoundedFile, smallFileMib } from "../system/bounded-file.ts";
+import { writtenText } from "../system/text-file.ts";
+import { isUnlimited, mostObjects, mostTokens, sizeAdvice } from "./file-limits.ts";
 import { readSecret, type Secret } from "./secret-reference.ts";
 
 type Flags = Interfaces.FlagInput;
@@ -46,6 +49,9 @@ export type ItemFlags = { readonly [Kind in ItemKind]?: Flags };
 /** The names of the secrets of each kind. Those of a service are its variables. */
 export type SecretNames = { readonly [Kind in ItemKind]?: readonly string[] };
 
+/** V8 has no longer strings. */
+const longestTextMib = 500;
+
 const fileFlags = new Set<string>(settingNames.filter(comesFromFile));
 const vmSecrets = settingNames.filter((name) => vmSettings[name].isSecret === true);
 
@@ -57,12 +63,20 @@ export async function readClusterFile(
 ): Promise<readonly WantedItem[]> {
   const next = "Nothing was changed. Correct the file, then try again.";
   const file = new SettingsFile(path, { code: "INVALID_ARGUMENT", next, fileFlags });
+  const bytes = readBoundedFile(path, (beginning) => (isUnlimited(beginning) ? longestTextMib : smallFileMib));
+  const hasLimits = !isUnlimited(bytes);
+  const root = file.read(writtenText(bytes, path), { mostTokens: hasLimits ? mostTokens : Infinity, sizeAdvice });
   const items: WantedItem[] = [];
   // As in Compose files, such sections only hold values for aliases.
-  const entries = file.entries(file.read(), "the file").filter(([section]) => !section.startsWith("x-"));
+  const entries = file.entries(root, "the file").filter(([section]) => !section.startsWith("x-"));
   if (entries.length === 0)
     throw new UserError("INVALID_ARGUMENT", `${path} is empty: it has neither vms nor another section`, {
       next: "Nothing was changed. `blixard export --all` shows the form of the file.",
+    });
+  const objects = entries.reduce((sum, [, content]) => sum + (isMap(content) ? content.items.length : 0), 0);
+  if (hasLimits && objects > mostObjects)
+    throw new UserError("INVALID_ARGUMENT", `${path} has more than ${mostObjects.toLocaleString("en")} objects`, {
+      next: sizeAdvice,
     });
   const known = Object.keys(sections).filter((section) => flags[sections[section as Section]]);
   for (const [section, content, node] of entries) {

@@ -72,7 +72,7 @@ async function planResources(
       throw refusal(own[0], "WRONG_STATE", why, "Upgrade all nodes; see `blixard cluster upgrade`.");
     }
     const planned = await plan(daemon, own, cluster.isAdmin);
-    changes.push(...planned.map((change) => ({ ...change, isForbidden: needsAdmin && !cluster.isAdmin })));
+    for (const change of planned) changes.push({ ...change, isForbidden: needsAdmin && !cluster.isAdmin });
   }
   return changes;
 }

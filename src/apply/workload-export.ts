@@ -7,6 +7,7 @@ import type { VmView } from "../transport/messages.generated.ts";
 import { type SettingName, settingNames, settingValue } from "../machine/model/vm-settings.ts";
 import { comesFromFile, type Words, wordsOf } from "../forms/setting-forms.ts";
 import { settingsIn } from "../client/vms/viewed-settings.ts";
+import { exceedsLimits, unlimited, unlimitedLine } from "./file-limits.ts";
 
 export interface ExportedCluster {
   readonly vms: Readonly<Record<string, Words>>;
@@ -53,7 +54,13 @@ export function clusterYaml(
     if (isScalar(key) && omitted !== undefined)
       key.commentBefore = ` Not in this file: ${omitted.join(", ")}. The existing VM keeps that; a new one lacks it.`;
   }
-  return document.toString({ lineWidth: 0 }).trimEnd();
+  const text = document.toString({ lineWidth: 0 }).trimEnd();
+  return exceedsLimits(cluster, text) ? `${unlimitedLine}\n${text}` : text;
+}
+
+/** Returns the export for `--json`, which `apply` reads, too. */
+export function clusterJson(cluster: object): object {
+  return exceedsLimits(cluster, JSON.stringify(cluster, null, 2)) ? { ...unlimited, ...cluster } : cluster;
 }
 
 /** Values that a file need not name. */

@@ -104,12 +104,16 @@ function afterNeighbours(wanted: readonly Wanted[]): readonly Wanted[] {
   for (const item of wanted.toReversed()) for (const label of item.request.labels ?? []) firstWith.set(label, item);
   const seen = new Set<Wanted>();
   const ordered: Wanted[] = [];
-  const add = (item: Wanted): void => {
-    if (seen.has(item)) return;
-    seen.add(item);
-    for (const label of item.request.place?.near ?? []) add(firstWith.get(label) ?? item);
-    ordered.push(item);
-  };
-  for (const item of wanted) add(item);
+  for (const first of wanted) {
+    // A chain of neighbours can be longer than the call stack.
+    const chain = seen.has(first) ? [] : [first];
+    for (let item = chain.at(-1); item !== undefined; item = chain.at(-1)) {
+      seen.add(item);
+      const neighbours = (item.request.place?.near ?? []).flatMap((label) => firstWith.get(label) ?? []);
+      const open = neighbours.find((neighbour) => !seen.has(neighbour));
+      if (open === undefined) ordered.push(...chain.splice(-1));
+      else chain.push(open);
+    }
+  }
   return ordered;
 }

@@ -3,7 +3,7 @@ import { exportWhole } from "../apply/whole-export.ts";
 import { consistentFlag } from "../cli/flags/arguments.ts";
 import { DaemonCommand } from "../cli/session/command.ts";
 import { hidden, secretsIn } from "../base/hidden-secret.ts";
-import { clusterYaml, exportCluster, omissionsOf } from "../apply/workload-export.ts";
+import { clusterJson, clusterYaml, exportCluster, omissionsOf } from "../apply/workload-export.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
 
 export default class Export extends DaemonCommand {
@@ -36,7 +36,7 @@ export default class Export extends DaemonCommand {
     const comment =
       images && `Not in this file: images without a URL. Import them into a new cluster first: ${images}.`;
     await this.print(flags, {
-      json: { ...cluster },
+      json: { ...(flags.json ? clusterJson(cluster) : cluster) },
       notes: [
         ...(omissions.size === 0 ? [] : [`not exported, of ${count}: ${omitted}`]),
         ...(images === "" ? [] : [`not exported, because the cluster knows no URL for these images: ${images}`]),

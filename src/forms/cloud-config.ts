@@ -3,20 +3,21 @@
  * all settings of the file.
  */
 
-import { type CST, isMap, LineCounter, parseDocument, Parser, type YAMLError } from "yaml";
+import { type CST, isMap, type YAMLError } from "yaml";
 import { UserError } from "../base/errors.ts";
+import { lineAt } from "../base/nesting.ts";
+import { parseYaml } from "./yaml-document.ts";
 
 /** Throws `INVALID_ARGUMENT` with the line of the first mistake. `file` names the text in the message. */
 export function checkCloudConfig(text: string, file: string): void {
-  const lines = new LineCounter();
   // cloud-init reads YAML 1.1, and takes the last one of equal keys.
-  const options = { version: "1.1", uniqueKeys: false, prettyErrors: false, lineCounter: lines } as const;
-  const { errors, contents } = parseDocument(text, options);
+  const { document, syntax } = parseYaml(text, { name: file, version: "1.1", uniqueKeys: false });
+  const { errors, contents } = document;
   const refuse = (offset: number, why: string, next: string): never => {
-    const message = `${file}, line ${lines.linePos(offset).line}: cloud-init would ignore the whole file: ${why}`;
+    const message = `${file}, line ${lineAt(text, offset)}: cloud-init would ignore the whole file: ${why}`;
     throw new UserError("INVALID_ARGUMENT", message, { next });
   };
-  const tabs = text.includes("\t") ? [...new Parser().parse(text)].flatMap(tabsIn) : [];
+  const tabs = text.includes("\t") ? syntax.flatMap(tabsIn) : [];
   if (tabs.length > 0) refuse(Math.min(...tabs), "there is a tab", "Use spaces, or put the text in quotes.");
   const [error] = errors;
   if (error !== undefined && mayBeTolerated(error, text)) return;

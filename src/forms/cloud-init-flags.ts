@@ -2,13 +2,14 @@
 
 import { Flags } from "@oclif/core";
 import { encodeBase64, hashSync, truncates } from "bcryptjs";
-import { parse, YAMLParseError } from "yaml";
 
 import { UserError } from "../base/errors.ts";
+import { lineAt } from "../base/nesting.ts";
 import { readTextFileSync } from "../system/text-file.ts";
 import type { CloudInit } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";
 import { checkCloudConfig } from "./cloud-config.ts";
+import { parseYaml } from "./yaml-document.ts";
 
 export const cloudInitFlags = {
   "ssh-key": Flags.string({
@@ -83,15 +84,17 @@ function networkConfigIn(file: string, text: string): string {
 }
 
 function metaDataIn(file: string, text: string): string {
-  let found: unknown;
+  const { document } = parseYaml(text, { name: file });
+  const invalid = (why: string): UserError => new UserError("INVALID_ARGUMENT", `${file} is not valid YAML: ${why}`);
+  const [error] = document.errors;
+  if (error !== undefined) throw invalid(`${error.message} at line ${lineAt(text, error.pos[0])}`);
   try {
-    found = parse(text);
-  } catch (error) {
-    // The library refuses unknown aliases, and too many of them, with a ReferenceError.
-    if (!(error instanceof YAMLParseError || error instanceof ReferenceError)) throw error;
-    throw new UserError("INVALID_ARGUMENT", `${file} is not valid YAML: ${error.message.split("\n")[0]}`);
+    const found: unknown = document.toJS();
+    if (typeof found === "object" && found !== null && !Array.isArray(found)) return JSON.stringify(found);
+  } catch (thrown) {
+    // An alias is unknown, is used too often, or stands for a value that contains it.
+    throw invalid((thrown as Error).message.split("\n")[0] ?? "");
   }
-  if (typeof found === "object" && found !== null && !Array.isArray(found)) return JSON.stringify(found);
   throw new UserError("INVALID_ARGUMENT", `${file} has no metadata, which has a name for each value`, {
     next: "For example: `local-hostname: shop.example`.",
   });

@@ -5,13 +5,15 @@
 
 import { Parser, type Interfaces } from "@oclif/core";
 import { dirname, resolve } from "node:path";
-import { isMap, isScalar, isSeq, LineCounter, parseDocument, type Node, type Pair, type YAMLMap } from "yaml";
+import { isMap, isScalar, isSeq, type Node, type Pair, type YAMLMap } from "yaml";
 
 import { type ErrorCode, UserError } from "../base/errors.ts";
+import { lineAt } from "../base/nesting.ts";
 import { homeDirectory } from "../system/user-account.ts";
 import { readTextFileSync } from "../system/text-file.ts";
 import { nearest } from "../client/values/nearest.ts";
 import { expandAliases } from "./yaml-aliases.ts";
+import { parseYaml, type YamlOptions } from "./yaml-document.ts";
 
 type Flags = Interfaces.FlagInput;
 
@@ -27,6 +29,9 @@ export interface SettingsFileOptions {
 /** A name in the file, with its value. */
 export type Entry = readonly [name: string, value: unknown, node: Node];
 
+/** No setting takes so many, and the parser of flags needs quadratic time for them. */
+const mostListValues = 2_000;
+
 const yes = new Set(["true", "yes", "on"]);
 const no = new Set(["false", "no", "off"]);
 
@@ -41,7 +46,7 @@ const advice: readonly (readonly [RegExp, string])[] = [
 export class SettingsFile {
   readonly #path: string;
   readonly #options: SettingsFileOptions;
-  readonly #lines = new LineCounter();
+  #text = "";
 
   constructor(path: string, options: SettingsFileOptions) {
     this.#path = path;
@@ -49,14 +54,15 @@ export class SettingsFile {
   }
 
   /** Reads the file. Returns null if it contains nothing but comments. */
-  read(): Node | null {
-    const text = readTextFileSync(this.#path);
-    const document = parseDocument(text, { lineCounter: this.#lines, prettyErrors: false, uniqueKeys: false });
+  read(text = readTextFileSync(this.#path), limits: Pick<YamlOptions, "mostTokens" | "sizeAdvice"> = {}): Node | null {
+    this.#text = text;
+    const { document } = parseYaml(text, { name: this.#path, uniqueKeys: false, ...limits });
     const [error] = document.errors;
     if (error === undefined)
       return expandAliases(document.contents, (node, message, next) => this.wrong(this.lineOf(node), message, next));
-    const { line, col } = this.#lines.linePos(error.pos[0]);
-    const hasTab = text.split("\n")[line - 1]?.slice(0, col).includes("\t") === true;
+    const [offset] = error.pos;
+    const line = lineAt(text, offset);
+    const hasTab = text.slice(text.slice(0, offset).lastIndexOf("\n") + 1, offset + 1).includes("\t");
     const message = (error.message.split(";")[0] ?? "").replace(/\.$/, "");
     const [, next] = advice.find(([pattern]) => pattern.test(message)) ?? [];
     throw this.wrong(line, message, hasTab ? "YAML is indented with blanks, not with tabs." : next);
@@ -104,6 +110,8 @@ export class SettingsFile {
     }
     if (isSeq(value) && multiple !== true) throw this.wrong(this.lineOf(value), `${setting} has one value, not a list`);
     const values = isSeq(value) ? value.items : [value];
+    if (values.length > mostListValues)
+      throw this.wrong(this.lineOf(value), `${setting} has more than ${mostListValues.toLocaleString("en")} values`);
     return values.map((item) => `--${setting}=${this.#place(setting, this.text(item))}`);
   }
 
@@ -126,14 +134,15 @@ export class SettingsFile {
 
   lineOf(node: unknown): number {
     const { range } = (node ?? {}) as { readonly range?: readonly number[] | null };
-    return this.#lines.linePos(range?.[0] ?? 0).line;
+    return lineAt(this.#text, range?.[0] ?? 0);
   }
 
   /** Returns the error for a name that is not in `known`. */
   unknown(node: Node, what: string, name: string, known: readonly string[]): UserError {
-    const similar = nearest(name.toLowerCase(), known);
+    const shown = name.length > 80 ? `${name.slice(0, 80)}…` : name;
+    const similar = nearest(shown.toLowerCase(), known);
     const next = similar === null ? `There are: ${[...known].sort().join(", ")}.` : `Did you mean ${similar}?`;
-    return this.wrong(this.lineOf(node), `${name} is no ${what}`, next);
+    return this.wrong(this.lineOf(node), `${shown} is no ${what}`, next);
   }
 
   wrong(line: number, message: string, next = this.#options.next): UserError {

@@ -58,10 +58,13 @@ function merge(map: YAMLMap, refuse: Refusal): void {
   const nameOf = ({ key }: Pair): unknown => (isScalar(key) ? key.source : key);
   const merges = map.items.filter(isMerge);
   map.items = map.items.filter((pair) => !isMerge(pair));
+  const present = new Set(merges.length === 0 ? [] : map.items.map(nameOf));
   for (const { key, value } of merges)
     for (const source of isSeq(value) ? value.items : [value]) {
       if (!isMap(source)) throw refuse(key, "<< must have settings, or a list of them", "For example: <<: *defaults");
-      const present = new Set(map.items.map(nameOf));
-      map.items = map.items.concat(source.items.filter((pair) => !present.has(nameOf(pair))));
+      for (const pair of source.items.filter((one) => !present.has(nameOf(one)))) {
+        present.add(nameOf(pair));
+        map.items.push(pair);
+      }
     }
 }

@@ -6,6 +6,7 @@ import { basename, dirname, join, resolve } from "node:path";
 
 import { UserError } from "../base/errors.ts";
 import { holesOfFile } from "../system/holes.ts";
+import { fileTooLarge } from "../system/bounded-file.ts";
 import { decodeText } from "../system/text-file.ts";
 import type { VmResponse } from "../transport/messages.generated.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
@@ -39,14 +40,15 @@ export interface ForeignOptions {
 }
 
 /** A description is text, and much smaller. */
-const largestBytes = 4 * 1024 * 1024;
+const largestMib = 4;
+const largestBytes = largestMib * 1024 * 1024;
 
 /** Reads the description of a VM; null if the file is something else, such as an archive of `vm export`. */
 export async function readForeignVm(path: string): Promise<ForeignVm | null> {
   const file = await open(path, "r");
   let bytes: Buffer;
   try {
-    const { buffer, bytesRead } = await file.read(Buffer.alloc(largestBytes), 0, largestBytes, 0);
+    const { buffer, bytesRead } = await file.read(Buffer.alloc(largestBytes + 1), 0, largestBytes + 1, 0);
     bytes = buffer.subarray(0, bytesRead);
   } finally {
     await file.close();
@@ -58,6 +60,7 @@ export async function readForeignVm(path: string): Promise<ForeignVm | null> {
     .replace(/^[^\x20-\x7e\s]+/, "")
     .trimStart();
   if (start.startsWith("{") || !/^[<#a-z[]/.test(start)) return null;
+  if (bytes.length > largestBytes) throw fileTooLarge(path, largestMib);
   const text = decodeText(bytes, path);
   if (start.startsWith("<")) {
     const root = readXml(text, path);

@@ -3,6 +3,7 @@
 import { DOMParser, type Element as DomElement, type Node } from "@xmldom/xmldom";
 
 import { UserError } from "../base/errors.ts";
+import { mostNesting, tooDeepLine } from "../base/nesting.ts";
 
 export class XmlElement {
   readonly #element: DomElement;
@@ -66,8 +67,21 @@ function elementsIn(parent: DomElement): readonly DomElement[] {
   return elements;
 }
 
+const tags = /<!--[^]*?(?:-->|$)|<!\[CDATA\[[^]*?(?:\]\]>|$)|(<[^\s!?/<>][^<>]*(?<!\/)>)|(<\/)/g;
+const mostTags = 50_000;
+
+function requireSmall(text: string, path: string): void {
+  const refusal = (message: string): UserError =>
+    new UserError("INVALID_ARGUMENT", message, { next: "Check that it is the description of one VM." });
+  if (text.split("<", mostTags + 2).length > mostTags + 1)
+    throw refusal(`${path} has more than ${mostTags.toLocaleString("en")} tags`);
+  const line = tooDeepLine(text, tags);
+  if (line !== null) throw refusal(`${path}, line ${line}: elements are nested more than ${mostNesting} times`);
+}
+
 /** Returns the root element. Throws `INVALID_ARGUMENT` with the line of the first mistake. */
 export function readXml(text: string, path: string): XmlElement {
+  requireSmall(text, path);
   let problem = "it has no element";
   const report = (_level: string, message: string, { locator }: { locator?: { lineNumber?: number } }): never => {
     const { lineNumber: line = 0 } = locator ?? {};

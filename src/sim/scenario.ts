@@ -4,6 +4,7 @@
  */
 
 import { UserError } from "../base/errors.ts";
+import { brackets, mostNesting, tooDeepLine } from "../base/nesting.ts";
 import { isScenarioStep } from "./faults/scenario-step.ts";
 import type { ScenarioStep } from "./faults/scenario-step.ts";
 import { newStage, playStep } from "./faults/scenario-play.ts";
@@ -55,6 +56,8 @@ export function parseScenario(text: string, source: string): Scenario {
       next: "See test/proofs/simulation/scenarios for examples.",
     });
   };
+  const deepLine = tooDeepLine(text, brackets);
+  if (deepLine !== null) return refuse(`is nested more than ${mostNesting} times in line ${deepLine}`);
   let document: unknown;
   try {
     document = JSON.parse(text);

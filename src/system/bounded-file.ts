@@ -6,20 +6,28 @@ import { UserError } from "../base/errors.ts";
 const mebibyte = 1024 * 1024;
 /** For settings, keys, lists of checksums and other files that people write. */
 export const smallFileMib = 16;
+const partBytes = 64 * 1024;
 
-/** Throws `INVALID_ARGUMENT` for a file with more than `limitMib`. A regular file is refused before it is read. */
-export function readBoundedFile(path: string, limitMib = smallFileMib): Buffer {
+/**
+ * Throws `INVALID_ARGUMENT` for a file with more MiB than `limit`, which may depend on the beginning of the file. A
+ * regular file is refused before the rest is read.
+ */
+export function readBoundedFile(path: string, limit: number | ((beginning: Buffer) => number) = smallFileMib): Buffer {
   const descriptor = openSync(path, "r");
   try {
     const { size } = fstatSync(descriptor);
+    const read = (mostBytes: number): Buffer => {
+      const part = Buffer.allocUnsafe(mostBytes);
+      return part.subarray(0, readSync(descriptor, part));
+    };
+    const parts = typeof limit === "number" ? [] : [read(partBytes)];
+    const limitMib = typeof limit === "number" ? limit : limit(Buffer.concat(parts));
     if (size > limitMib * mebibyte) throw fileTooLarge(path, limitMib);
-    const parts: Buffer[] = [];
-    for (let total = 0; total <= limitMib * mebibyte;) {
-      const part = Buffer.allocUnsafe(Math.min(Math.max(size - total, 64 * 1024), 1024 * mebibyte));
-      const length = readSync(descriptor, part);
-      if (length === 0) return parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts);
-      parts.push(part.subarray(0, length));
-      total += length;
+    for (let total = parts[0]?.length ?? 0; total <= limitMib * mebibyte;) {
+      const part = read(Math.min(Math.max(size - total, partBytes), 1024 * mebibyte));
+      if (part.length === 0) return parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts);
+      parts.push(part);
+      total += part.length;
     }
     throw fileTooLarge(path, limitMib);
   } catch (error) {

@@ -1,3 +1,4 @@
+import { brackets, mostNesting, tooDeepLine } from "../../base/nesting.ts";
 import { withoutComments } from "./comments.ts";
 import { FiniteSet } from "../values/finite-set.ts";
 import { ModelValue, type Value } from "../values/value-kinds.ts";
@@ -73,6 +74,8 @@ const keywords = new Set(
 
 /** Parses the text of a `.cfg` file as TLC does. Throws `ConfigurationError`. */
 export function parseConfiguration(text: string): Configuration {
+  const deepLine = tooDeepLine(withoutComments(text), brackets);
+  if (deepLine !== null) throw new ConfigurationError(`values are nested more than ${mostNesting} times`, deepLine);
   return new ConfigurationReader(tokenize(text)).read();
 }
 

@@ -16,7 +16,7 @@ type Parse = (reader: Reader, node: SyntaxNode) => Expression;
 export function parseExpression(reader: Reader, node: SyntaxNode): Expression {
   const parse = parsers[node.type];
   if (parse === undefined) throw reader.fail(node, `${node.type} is not an expression that is understood`);
-  return parse(reader, node);
+  return reader.within(node, () => parse(reader, node));
 }
 
 function all(reader: Reader, nodes: readonly SyntaxNode[]): Expression[] {

@@ -1,9 +1,13 @@
 import { TlaError, type Place, type Source } from "../values/fault.ts";
 import type { SyntaxNode } from "./syntax.ts";
 
+/** Parser and compiler are recursive. */
+const mostDepth = 500;
+
 /** Gives access to the syntax tree of one module: text and place of a node, and its meaningful children. */
 export class Reader {
   readonly source: Source;
+  #depth = 0;
 
   constructor(source: Source) {
     this.source = source;
@@ -44,12 +48,23 @@ export class Reader {
     return new TlaError(what, this.place(node));
   }
 
+  /** Runs `read`, which reads the parts of `node`. Throws if the nesting is too deep. */
+  within<Result>(node: SyntaxNode, read: () => Result): Result {
+    if (this.#depth >= mostDepth) throw this.fail(node, `expressions are nested more than ${mostDepth} times`);
+    this.#depth += 1;
+    try {
+      return read();
+    } finally {
+      this.#depth -= 1;
+    }
+  }
+
   /** Returns an error for the first place that is not valid TLA+. */
   syntaxError(node: SyntaxNode): TlaError {
     for (const child of node.children) {
       if (child === null || !child.hasError) continue;
       if (child.isMissing) return this.fail(child, `syntax error: ${child.type} expected`);
-      if (!child.isError) return this.syntaxError(child);
+      if (!child.isError) return this.within(child, () => this.syntaxError(child));
       const text = this.text(child).replace(/\s+/g, " ").trim().slice(0, 60);
       return this.fail(child, `syntax error near "${text}"`);
     }

@@ -3,7 +3,7 @@
 import { type Data, type DataMap, type PlacedData, SyntaxFault, dataText, nameOf } from "./data.ts";
 
 /** Deeper values are refused, because they would exhaust the stack. */
-const mostDepth = 500;
+export const mostDepth = 500;
 
 const space = /(?:[\s,]+|;[^\n]*)*/y;
 const token = /[^\s,;()[\]{}"]+/y;

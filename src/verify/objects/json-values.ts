@@ -1,7 +1,7 @@
 /** Reads JSON objects that follow each other: one on each line, in an array, or formatted over several lines. */
 
 import { type Data, type PlacedData, SyntaxFault } from "./data.ts";
-import { exact } from "./edn.ts";
+import { exact, mostDepth } from "./edn.ts";
 
 const piece = /"(?:[^"\\\n]|\\.)*"|[[\]{}"\n]|[^[\]{}"\n]+/g;
 /** Strings, and integers that a JavaScript number may not hold exactly. */
@@ -17,7 +17,8 @@ export function* readJsonObjects(text: string): Generator<PlacedData, void> {
     if (part === "\n") line += 1;
     else if (part === '"') throw new SyntaxFault(line, 'the " has no end on its line');
     else if (depth > 0) {
-      if (part === "{" || part === "[") depth += 1;
+      if ((part === "{" || part === "[") && ++depth > mostDepth)
+        throw new SyntaxFault(line, `values are nested more than ${mostDepth} times`);
       if ((part === "}" || part === "]") && --depth === 0)
         yield { line: begin.line, value: parsed(text.slice(begin.at, index + 1), begin.line) };
     } else if (part === "{") {

@@ -1,0 +1,25 @@
+/** The size of the file of `apply`. A cluster has no limit of its own, so a larger export lifts these limits. */
+
+import { hasMoreTokens } from "../forms/yaml-document.ts";
+
+export const mostObjects = 50_000;
+export const mostTokens = 2_000_000;
+/** A shell that saves an export as UTF-16, with other line ends, more than doubles its size. */
+const mostExportBytes = 6 * 1024 * 1024;
+
+/** The first setting of a file without these limits. All releases ignore sections that begin with `x-`. */
+export const unlimited = { "x-limits": "off" } as const;
+export const unlimitedLine = "x-limits: off";
+export const sizeAdvice = `Split the file. If it is meant to be so large, make \`${unlimitedLine}\` its first line.`;
+
+/** `beginning` is YAML or JSON, in any encoding. */
+export function isUnlimited(beginning: Buffer): boolean {
+  const text = beginning.toString("latin1", 0, 200).replaceAll(/[^!-~]/g, "");
+  return /^(?:x-limits:off|\{"x-limits":"off")/.test(text);
+}
+
+/** Whether the file of this export must lift the limits. */
+export function exceedsLimits(cluster: object, text: string): boolean {
+  const objects = Object.values(cluster).reduce((sum: number, section: object) => sum + Object.keys(section).length, 0);
+  return objects > mostObjects || Buffer.byteLength(text) > mostExportBytes || hasMoreTokens(text, mostTokens);
+}
