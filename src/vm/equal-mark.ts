@@ -20,6 +20,11 @@ export async function markEqual(dir: RunDir, since: number, makeEqual?: () => Pr
   await writeJson(dir, file, { since, stamp }).catch(() => undefined); // a full disk
 }
 
+/** A comparison has shown that the volume, which was copied since its mark, is still equal to the copy. */
+export async function renewEqualMark(dir: RunDir, since: number): Promise<void> {
+  if ((await readJson(dir, file))?.["since"] === since) await markEqual(dir, since);
+}
+
 /** Returns whether the mark holds for this row. It is removed durably, because a guest is about to write. */
 export async function takeEqualMark(dir: RunDir, since: number): Promise<boolean> {
   try {

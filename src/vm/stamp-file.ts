@@ -56,10 +56,11 @@ export function keepingStamp(dir: RunDir, replace: () => Promise<void>): Promise
 }
 
 async function factsOf(dir: RunDir): Promise<FileFacts> {
-  const { ino, birthtimeNs, ctimeNs, mtimeMs } = await stat(join(volumeDirectory(dir), volumeFile), { bigint: true });
+  const path = join(volumeDirectory(dir), volumeFile);
+  const { ino, size, birthtimeNs, ctimeNs, mtimeMs } = await stat(path, { bigint: true });
   // Where the time of creation is unknown, Node.js gives 0, or the time of the last change.
   const birth = birthtimeNs === 0n || birthtimeNs === ctimeNs ? "" : String(birthtimeNs);
-  return { inode: String(ino), birth, modifiedMs: Number(mtimeMs), boot: presentBoot() };
+  return { inode: String(ino), birth, modifiedMs: Number(mtimeMs), bytes: Number(size), boot: presentBoot() };
 }
 
 async function readNote(dir: RunDir): Promise<StampNote | null> {

@@ -60,6 +60,8 @@ test.skipIf(missingForQemu("qemu-nbd") !== null)(
     expect(guestsIn(run.directory, "db")).toEqual([]);
 
     await n3.start();
+    const isRetired = async () => (await n3.ask((it) => it.cluster.nodeStatus({ evenIfRetired: true }))).retired;
+    await eventually(isRetired, waitMs, "n3 has learned of the recovery");
     const { token } = await must(n2, "cluster token n3");
     succeeded(await n3.process(["cluster", "join", n2.address, "--token", token, "--keep-disks"]));
     succeeded(await n3.process(["worker", "register"]));

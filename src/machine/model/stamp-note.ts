@@ -12,6 +12,7 @@ export interface FileFacts {
   /** When the file was created, or "" if that is not known. Unlike the inode number, it is never reused. */
   readonly birth: string;
   readonly modifiedMs: number;
+  readonly bytes: number;
   /** Identifies the boot of the machine in which these facts were read. */
   readonly boot: string;
 }
@@ -43,8 +44,9 @@ export interface StampedFile {
  * Proves that the file is not the recorded one.
  * `older`: it went back in time. `newer`: the VM has gone on from an earlier moment than this file has.
  * `unstamped`, `foreign`: it has no stamp, or that of another VM. `replaced`: it is not the file that is open.
+ * `shorter`: it is truncated, although the data directory has no record of its size.
  */
-export type Mismatch = "older" | "newer" | "unstamped" | "foreign" | "replaced";
+export type Mismatch = "older" | "newer" | "unstamped" | "foreign" | "replaced" | "shorter";
 
 /**
  * The stamp is right, but the file is not as its note says. Only a comparison shows whether its content has changed.
@@ -102,6 +104,7 @@ function fileVerdict({ file: noted, isSealed }: StampNote, { facts, bootedMs, is
   if (noted === undefined) return "matches";
   const isSameBoot = noted.boot === facts.boot;
   if (isOpen) return !isSameBoot || noted.inode === facts.inode ? "matches" : "replaced";
+  if (facts.bytes < noted.bytes) return "shorter";
   if (isSealed === true && facts.modifiedMs === noted.modifiedMs) return "matches";
   const lostMs = isSealed === true || isSameBoot ? 0 : lostTimeMs;
   const roundedMs = facts.modifiedMs % 1_000 === 0 ? coarseTimeMs : 0;

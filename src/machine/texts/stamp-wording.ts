@@ -20,6 +20,8 @@ export function mismatchDamage(verdict: Mismatch | Doubt, path: string): Damage 
       return { kind: "foreign", detail: `${disk} has the stamp of another VM` };
     case "replaced":
       return { kind: "foreign", detail: `another file has replaced ${disk} while the VM ran` };
+    case "shorter":
+      return { kind: "truncated", detail: `${disk} is truncated: it is shorter than its stamp says` };
     case "written":
     case "copied":
       return { kind: "changed", detail: `another program has changed or replaced ${disk}` };

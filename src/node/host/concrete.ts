@@ -512,7 +512,7 @@ export const volumeFiles = {
 };
 
 /** The note beside that file, and the hashes with which a doubt about it is resolved. */
-export const stampFiles = { read: readStamped, write: writeStampNote, hashesAt };
+export const stampFiles = { read: readStamped, write: writeStampNote, renewEqualMark, hashesAt };
 
 export { markReported, readUnreported } from "../../vm/last-sighting.ts";
 export { noteScrubProgress, readScrubProgress } from "../../vm/scrub-progress.ts";
@@ -534,7 +534,7 @@ export {
   uriOf,
 } from "../../transport/tls/certificate.ts";
 export { notedStopTimeout, noteStopTimeout } from "../../vm/noted-stop-timeout.ts";
-import { isWrittenSinceMark, markEqual, removeEqualMark, takeEqualMark } from "../../vm/equal-mark.ts";
+import { isWrittenSinceMark, markEqual, removeEqualMark, renewEqualMark, takeEqualMark } from "../../vm/equal-mark.ts";
 export { identify as identifyCertificate } from "../../transport/tls/identify.ts";
 export { createSecret, formatToken, hashOfSecret } from "../../transport/tls/login-token.ts";
 export { foreignCluster, foreignError, securityByPin } from "../../transport/tls/pin.ts";

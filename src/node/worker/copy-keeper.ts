@@ -14,8 +14,9 @@ import type { Init } from "../../transport/wire.ts";
 import type { ReceiveOptions, SectionRequest } from "../../vm/volume-transfer.ts";
 import { joinedVm, mayFill, mayReopen } from "../../worker/vms/second-copy.ts";
 import { dropRestingMarks, isFileError, listDataAt, scrubChunks, unwritable } from "../host/concrete.ts";
+import { promiseOf } from "../host/task-promise.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
-import { digestFrom, parseGiven, parseQuestion, promised } from "./local-stamps.ts";
+import { digestFrom, parseGiven, parseQuestion } from "./local-stamps.ts";
 import type { LocalVms } from "./local-vms.ts";
 import { whileAdvancing } from "./progress-limit.ts";
 import { volumePieces } from "./volume-pieces.ts";
@@ -94,7 +95,7 @@ export class CopyKeeper {
       await this.#vms.disks.findInCopy(uuid); // the fill repairs it
       await this.#beforeFill(uuid);
       if (step === "fill" || step === "open") {
-        const found = await promised(
+        const found = await promiseOf(
           this.#vms.disks.stamps.copies.beforeFill(uuid, parseGiven(request.stamp)?.confirmed),
         );
         const answer =
@@ -109,20 +110,20 @@ export class CopyKeeper {
   }
 
   async #answer({ uuid, owner, stamp }: LinkCopyRequest): Answer {
-    return { stamp: JSON.stringify(await promised(this.#vms.disks.stamps.answer(uuid, owner, parseQuestion(stamp)))) };
+    return { stamp: JSON.stringify(await promiseOf(this.#vms.disks.stamps.answer(uuid, owner, parseQuestion(stamp)))) };
   }
 
   /** The copy gets the stamp of a run before its first write. */
   async #takeStamp({ uuid, owner, stamp }: LinkCopyRequest): Promise<void> {
     const given = parseGiven(stamp);
-    const answer = given && (await promised(this.#vms.disks.stamps.copies.take(uuid, owner, given)));
+    const answer = given && (await promiseOf(this.#vms.disks.stamps.copies.take(uuid, owner, given)));
     if (answer !== undefined && answer.verdict !== "matches")
       throw new UserError("CONFLICT", "its file does not match its stamp, and must be compared");
   }
 
   async #stampFilled({ uuid, stamp }: LinkCopyRequest): Answer {
     const given = parseGiven(stamp);
-    if (given !== undefined) await promised(this.#vms.disks.stamps.copies.afterFill(uuid, given.stamp));
+    if (given !== undefined) await promiseOf(this.#vms.disks.stamps.copies.afterFill(uuid, given.stamp));
     return {};
   }
 

@@ -23,9 +23,10 @@ import type { Init } from "../../transport/wire.ts";
 import type { CopyTarget, OnProgress, VmLink, VolumeGrowth } from "../../vm/driver.ts";
 import type { CopyFilled, Request, VmEvent } from "../../worker/vms/event.ts";
 import { knock, poolFiles } from "../host/concrete.ts";
+import { promiseOf } from "../host/task-promise.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { watchLink } from "./link-watch.ts";
-import { encodeGiven, promised } from "./local-stamps.ts";
+import { encodeGiven } from "./local-stamps.ts";
 import type { LocalVms } from "./local-vms.ts";
 import { isLastRound, lastPatchMs } from "./resync-rounds.ts";
 import { keepUp, type LinkedCopy } from "./link-upkeep.ts";
@@ -133,7 +134,7 @@ export class CopyLinks {
   }
 
   #offer(uuid: string, isRound: boolean): Promise<GivenStamp | undefined> {
-    return promised(this.#vms.disks.stamps.own.offer(uuid, isRound));
+    return promiseOf(this.#vms.disks.stamps.own.offer(uuid, isRound));
   }
 
   async #link(link: VmLink, peer: Connection | null, request: LinkRequest, signal: AbortSignal): Promise<CopyFilled> {
@@ -201,7 +202,7 @@ export class CopyLinks {
           show("is applying the changes");
           await finish("apply", sentBytes);
           if (given !== undefined)
-            await promised(disks.stamps.own.noteFilled(uuid, { ...given.stamp, node: request.to }));
+            await promiseOf(disks.stamps.own.noteFilled(uuid, { ...given.stamp, node: request.to }));
         };
         await link.sendPatch(target, { watched, apply }, onProgress);
         rounds.push(known.isNew ? Infinity : known.changedBytes);
@@ -333,7 +334,7 @@ export class CopyLinks {
     let hasWritten = false;
     while (await delay(tickEveryMs, true, { signal: over, ref: false }).catch(() => false))
       // The watches of the link and of the disk report what fails.
-      hasWritten = await promised(this.#vms.disks.stamps.own.tick(uuid, hasWritten)).catch(() => true);
+      hasWritten = await promiseOf(this.#vms.disks.stamps.own.tick(uuid, hasWritten)).catch(() => true);
   }
 
   #watchOwnDisk(uuid: string, over: AbortSignal): void {

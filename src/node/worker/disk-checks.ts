@@ -21,8 +21,9 @@ import { Stamps } from "../../shell/stamps.ts";
 import { type Task, wait } from "../../shell/task.ts";
 import type { VolumeStore } from "../../vm/volume-store.ts";
 import { volumeFiles, volumeOf } from "../host/concrete.ts";
+import { promiseOf } from "../host/task-promise.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
-import { localStampPorts, promised } from "./local-stamps.ts";
+import { localStampPorts } from "./local-stamps.ts";
 
 export type DiskCheckOptions = Pick<ExecutorOptions, "self" | "runs" | "machine" | "requests" | "dialNode" | "log">;
 
@@ -59,7 +60,7 @@ export class DiskChecks {
   async find(uuid: string, volume = this.#volumeOf(uuid)): Promise<Damage | null> {
     const damage = await this.#inspect(uuid, volume);
     const isWritten = !volume.isShared && this.#users.isRunning(uuid) && this.stamps.isOwner(uuid);
-    return damage ?? (isWritten ? promised(this.stamps.own.check(uuid)) : null);
+    return damage ?? (isWritten ? promiseOf(this.stamps.own.check(uuid)) : null);
   }
 
   async #inspect(uuid: string, volume: VolumeStore): Promise<Damage | null> {
@@ -79,7 +80,7 @@ export class DiskChecks {
   /** Like `findInCopy`, for a file whose content is about to count as that of the volume. */
   async findInUsedCopy(uuid: string): Promise<Damage | null> {
     const { own, copies } = this.stamps;
-    return (await this.findInCopy(uuid)) ?? promised(this.stamps.isOwner(uuid) ? own.check(uuid) : copies.check(uuid));
+    return (await this.findInCopy(uuid)) ?? promiseOf(this.stamps.isOwner(uuid) ? own.check(uuid) : copies.check(uuid));
   }
 
   /** Runs `change`, with which this worker itself writes a file that no guest may have open. */
@@ -87,17 +88,17 @@ export class DiskChecks {
     function* task(): Task<T> {
       return yield* wait(change());
     }
-    return promised(this.stamps.own.whileChanging(uuid, task()));
+    return promiseOf(this.stamps.own.whileChanging(uuid, task()));
   }
 
   /** Protects the other copies if they may be newer than the file that an operator is about to replace. */
   async beforeReplacement(uuid: string): Promise<void> {
-    await promised(this.stamps.own.check(uuid));
+    await promiseOf(this.stamps.own.check(uuid));
   }
 
   /** Stamps a file that an operator has replaced or accepted. */
   async noteReplaced(uuid: string): Promise<void> {
-    if (!this.#volumeOf(uuid).isShared) await promised(this.stamps.own.renew(uuid, "placed"));
+    if (!this.#volumeOf(uuid).isShared) await promiseOf(this.stamps.own.renew(uuid, "placed"));
   }
 
   async requireIntact(uuid: string, volume = this.#volumeOf(uuid)): Promise<void> {
@@ -135,7 +136,7 @@ export class DiskChecks {
   }
 
   advanceStamp(uuid: string, occasion: StampOccasion, over?: AbortSignal): Promise<StampReport | undefined> {
-    return promised(this.stamps.own.advance(uuid, occasion, () => over?.aborted === true));
+    return promiseOf(this.stamps.own.advance(uuid, occasion, () => over?.aborted === true));
   }
 
   /** Like `find`, for a stopped VM that is about to start or move, after which its second copy may be overwritten. */
@@ -146,7 +147,7 @@ export class DiskChecks {
     const { runs, machine, self } = this.#options;
     const isStamped = recordedStamp(getVmByUuid(machine(), uuid), self) !== undefined;
     // An operator may clone any file that is not the VM's own, whatever its stamp says.
-    if (isStamped) return this.stamps.isOwner(uuid) ? promised(this.stamps.own.check(uuid, withCopy)) : null;
+    if (isStamped) return this.stamps.isOwner(uuid) ? promiseOf(this.stamps.own.check(uuid, withCopy)) : null;
     if (!(await this.#isWrittenAtRest(uuid))) return null;
     const detail = `another program has changed the disk ${runs.volumeOf(runs.of(uuid))} while the VM was stopped; the second copy becomes a snapshot before its resync`;
     await this.report(uuid, { kind: "changed", detail }, { keepsCopies: true });

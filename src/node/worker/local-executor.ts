@@ -35,7 +35,7 @@ import type { LinkCopyRequest } from "../../transport/messages.generated.ts";
 import { CephOutages } from "./ceph-outages.ts";
 import { SharedRequests } from "./shared-requests.ts";
 import { PoolDuty } from "./pool-duty.ts";
-import { promised } from "./local-stamps.ts";
+import { promiseOf } from "../host/task-promise.ts";
 import { patrolStamps } from "./stamp-patrol.ts";
 import { VolumeMover } from "./volume-mover.ts";
 
@@ -320,19 +320,19 @@ export class LocalExecutor {
 
   async #fetchWithVolume(request: Extract<Request, { kind: "fetch-memory" }>, signal: AbortSignal): Promise<Result> {
     const { own, copies } = this.#vms.disks.stamps;
-    await promised(copies.beforeFill(request.question.uuid));
+    await promiseOf(copies.beforeFill(request.question.uuid));
     const fetched = await this.memory.fetch(request, signal);
-    await promised(own.afterArrival(request.question.uuid));
+    await promiseOf(own.afterArrival(request.question.uuid));
     return fetched;
   }
 
   async #copyVolume(request: Extract<Request, { kind: "copy-volume" }>, signal: AbortSignal): Promise<Result> {
     const { uuid } = request;
     const { disks } = this.#vms;
-    const isInSync = (await promised(disks.stamps.copies.beforeMove(uuid))) && request.isInSync;
+    const isInSync = (await promiseOf(disks.stamps.copies.beforeMove(uuid))) && request.isInSync;
     if (request.isInSync && !isInSync) await disks.find(uuid); // reports a damaged copy
     await this.#keepPassedOver(uuid);
-    if (!isInSync) await promised(disks.stamps.copies.beforeFill(uuid));
+    if (!isInSync) await promiseOf(disks.stamps.copies.beforeFill(uuid));
     const received = await this.transfers.fetch({ ...request, isInSync }, signal);
     if (received.kind !== "complete" || isInSync) return received;
     return { ...received, stamps: await disks.advanceStamp(uuid, "placed", signal) };

@@ -13,7 +13,6 @@ import { gapsOf } from "../../machine/model/volume-layout.ts";
 import type { CopyRecord } from "../../machine/model/volume-record.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { GivenStamp, StampAnswer, StampPorts, StampQuestion } from "../../shell/stamp-ports.ts";
-import { run, type Task } from "../../shell/task.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { RunDir } from "../../vm/driver.ts";
 import { isFileError, poolFiles, stampFiles, syncVolume, volumeFiles } from "../host/concrete.ts";
@@ -32,10 +31,6 @@ const questionShape = shape(
   { kind: isOneOf("show", "take", "distrust", "verify") },
   { stamp: isStamp, confirmed: isStamp, seals: isTrue, isCompared: isTrue },
 );
-
-export function promised<Value>(task: Task<Value>): Promise<Value> {
-  return new Promise((resolve, reject) => run(task, resolve, reject));
-}
 
 export function encodeGiven(given: GivenStamp | undefined): string {
   return given === undefined ? "" : JSON.stringify({ kind: "take", ...given });
@@ -116,7 +111,7 @@ function ask(options: StampOptions, node: NodeId, uuid: string, question: StampQ
   });
 }
 
-/** Marks equal files, so that the start does not compare them again. */
+/** Files that were equal at the end of their guest keep that mark, so the start does not compare them again. */
 function isEqual(options: StampOptions, { uuid, node, sinceIndex }: CopyRecord): Promise<boolean> {
   const { runs } = options;
   return withPeer(options, node, async (peer) => {
@@ -127,7 +122,7 @@ function isEqual(options: StampOptions, { uuid, node, sinceIndex }: CopyRecord):
       const [own, { hashes }] = await Promise.all([digestFrom(options, uuid, first), asked]);
       if (!own.equals(hashes)) return false;
     }
-    await runs.markEqual(runs.of(uuid), sinceIndex);
+    await stampFiles.renewEqualMark(runs.of(uuid), sinceIndex);
     return true;
   });
 }

@@ -7,8 +7,8 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { copyInSync } from "../../machine/state/query.ts";
 import type { Stamps } from "../../shell/stamps.ts";
+import { promiseOf } from "../host/task-promise.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
-import { promised } from "./local-stamps.ts";
 
 const roundPauseMs = 5_000;
 const copyPauseMs = 100;
@@ -23,6 +23,6 @@ export async function patrolStamps(
     for (const [uuid] of [...machine().secondCopies].filter(([, node]) => node === self)) {
       if (!(await pause(copyPauseMs))) return;
       // The pool may be unavailable. Each use of the copy checks it, too.
-      if (copyInSync(machine(), { uuid })?.node === self) await promised(stamps.copies.check(uuid)).catch(() => null);
+      if (copyInSync(machine(), { uuid })?.node === self) await promiseOf(stamps.copies.check(uuid)).catch(() => null);
     }
 }

@@ -179,7 +179,13 @@ export class GuestVolumes {
     const inode = this.#inodes.get(file) ?? String(++this.#files);
     this.#inodes.set(file, inode);
     // A whole second would pass for a rounded time.
-    return { inode, birth: "", modifiedMs: Math.floor(file.modifiedMs ?? 0) + 0.5, boot: String(this.#boot.count) };
+    return {
+      inode,
+      birth: "",
+      modifiedMs: Math.floor(file.modifiedMs ?? 0) + 0.5,
+      bytes: 0,
+      boot: String(this.#boot.count),
+    };
   }
 
   /** Makes the file a snapshot. */

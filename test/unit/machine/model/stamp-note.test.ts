@@ -5,7 +5,7 @@ import { copyVerdict, isAheadOfLog, nextStamp, stampVerdict } from "../../../../
 import type { FileFacts, StampedFile, StampNote } from "../../../../src/machine/model/stamp-note.ts";
 
 const record = { node: "n1", run: 5, tick: 0 };
-const noted: FileFacts = { inode: "10", birth: "7", modifiedMs: 1_000_123, boot: "first" };
+const noted: FileFacts = { inode: "10", birth: "7", modifiedMs: 1_000_123, bytes: 4_096, boot: "first" };
 const open: StampNote = { uuid: "db", stamp: { run: 5, tick: 20 }, file: noted };
 const sealed: StampNote = { ...open, isSealed: true };
 const rebooted = { boot: "second" };
@@ -29,6 +29,7 @@ test.each<[string, StampedFile, string]>([
     fileOf({ ...sealed, isCopy: true }, { ...other, modifiedMs: 1_000_000 }),
     "copied",
   ],
+  ["truncate", fileOf(sealed, { modifiedMs: 1_500_001, bytes: 512 }), "shorter"],
   ["cp in place", fileOf(sealed, { modifiedMs: 1_500_001 }), "written"],
   ["rsync -a of an older file", fileOf(sealed, { ...other, modifiedMs: 1_000_100 }), "backdated"],
   ["rsync -a --inplace of an older file", fileOf(sealed, { modifiedMs: 1_000_100 }), "backdated"],
