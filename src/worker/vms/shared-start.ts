@@ -22,7 +22,13 @@ class StartDelayed extends RequestFailed {}
 /** The process must end first, because it can never be admitted. */
 export class NotAdmitted extends StartDelayed {}
 
-const passingCodes: ReadonlySet<ErrorCode | undefined> = new Set(["POOL_UNAVAILABLE", "DISK_FULL", "CONFLICT"]);
+const passingCodes: ReadonlySet<ErrorCode | undefined> = new Set([
+  "POOL_UNAVAILABLE",
+  "DISK_FULL",
+  "CONFLICT",
+  "NO_LEADER",
+  "NO_QUORUM",
+]);
 
 /** No further image is made for a VM while this many of its former attempts wait for their deletion. */
 const mostDroppedDrafts = 2;

@@ -123,6 +123,14 @@ describe("a start", () => {
     },
   );
 
+  test.each(["NO_LEADER", "NO_QUORUM"] as const)("does not fail with %s while it compares the image", (code) => {
+    const scenario = new SharedScenario().withVolume();
+    scenario.held.add("check-volume");
+    scenario.start();
+    scenario.fail("check-volume", "no leader answers", code);
+    expect(scenario.worker.poolWaits.get(uuid)).toBe("no leader answers");
+  });
+
   test("fails for a cause that is not Ceph, and drops the image that it has begun", () => {
     const scenario = new SharedScenario();
     scenario.held.add("make-volume");
