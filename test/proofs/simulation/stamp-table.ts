@@ -122,7 +122,8 @@ const moments = ["while the VM is stopped", "in a short outage", "in a long outa
 export interface Cell {
   readonly change: keyof typeof changes;
   readonly place: "owner" | "copy";
-  readonly moment: (typeof moments)[number];
+  /** After an outage of both, the other machine returns only when the VM has gone on without it. */
+  readonly moment: (typeof moments)[number] | "in an outage of both";
   readonly operation: keyof typeof operations;
 }
 
@@ -158,6 +159,8 @@ function* steps(ops: CopyOperator, { change, place, moment, operation }: Cell): 
   yield 4_500;
   if (moment === "while the VM is stopped") yield* stop(ops);
   else switchOff(node);
+  const other = node === owner ? copy : owner;
+  if (moment === "in an outage of both") switchOff(other);
   const { flushed } = written.get(uuid)!;
   if (moment === "in a long outage") yield awayMs;
   changes[change](node, earlier);
@@ -166,6 +169,11 @@ function* steps(ops: CopyOperator, { change, place, moment, operation }: Cell): 
   written.set = () => written;
   if (moment !== "while the VM is stopped") {
     node.start();
+    yield 4_000;
+  }
+  if (moment === "in an outage of both") {
+    yield 2 * awayMs;
+    other.start();
     yield 4_000;
   }
   yield* operations[operation](ops, roles);

@@ -19,9 +19,11 @@ function looksCopied({ change, place, moment, operation }: Cell): boolean {
   return /renamed/.test(change) && isBehind;
 }
 
-/** The power cut has taken unflushed writes, so the comparison finds a difference. */
-const differsAfterCopy = ({ change, place, moment }: Cell): boolean =>
-  /only copied/.test(change) && place === "owner" && moment === "in a short outage";
+/** No comparison can clear this file: a power cut has taken unflushed writes, or the other machine is dead. */
+function staysInDoubt({ change, place, moment, operation }: Cell): boolean {
+  const isAlone = moment === "while the VM is stopped" && operation === "failover";
+  return /only copied/.test(change) && (place === "owner" ? moment === "in a short outage" : isAlone);
+}
 
 test.each(Object.keys(changes))("%s", { timeout: 900_000 }, async (change) => {
   for (const [at, cell] of cells.filter((one) => one.change === change).entries()) {
@@ -30,13 +32,23 @@ test.each(Object.keys(changes))("%s", { timeout: 900_000 }, async (change) => {
     expect(result.problems, title).toEqual([]);
     expect(outcome, title).toMatchObject({ hasNewest: true, isEqual: true });
     if (!isHarmless(cell) && !looksCopied(cell)) expect(outcome?.damages, title).not.toEqual([]);
-    if (isHarmless(cell) && !differsAfterCopy(cell))
+    if (isHarmless(cell) && !staysInDoubt(cell))
       expect(outcome, title).toMatchObject({ damages: [], snapshots: 0, isRepaired: true });
     // After a failover to such a copy, the VM does not start, and has no second copy.
     if (change.startsWith("pool") && outcome?.isRepaired === true) expect(outcome.usesChanged, title).toBe(false);
     if (at % 13 === 0) await expectValidResult(result);
   }
 });
+
+test.each(["owner", "copy"] as const)(
+  "a VM goes on from the pool of its %s, which went back within the run: the newer file is kept when it returns",
+  async (place) => {
+    const cell: Cell = { change: "pool went back in time", place, moment: "in an outage of both", operation: "start" };
+    const { outcome, result } = playCell(cell);
+    expect(outcome).toMatchObject({ usesChanged: true, hasNewest: true, isEqual: true, damages: ["diverged"] });
+    await expectValidResult(result);
+  },
+);
 
 test("files get no stamp below level 8, and their first one costs no comparison", async () => {
   let isOver = false;
