@@ -1,7 +1,7 @@
 /**
  * The guard of all commands that give up a copy of a volume, or a failover. A daemon asks it before the proposal, with
  * the workers that answer at that moment. From level 7 on, the state machine asks it again, with those that have a
- * lease. Commands whose purpose is this very loss, such as `vm delete` and `vm set --replicas 1`, do not ask.
+ * lease. `vm delete` does not ask, because the loss is its purpose. `failover-guard.ts` guards the settings of a VM.
  */
 
 import { refuse, type Refused } from "../model/decision.ts";

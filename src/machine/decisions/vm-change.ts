@@ -11,6 +11,7 @@ import { neededSize, pendingSettings, type VmSize, withNextSettings } from "../m
 import { recordVmEvent } from "../state/events.ts";
 import type { MachineState } from "../state/state.ts";
 import { phrase } from "../texts/wording.ts";
+import { failoverRefusal } from "./failover-guard.ts";
 import { findImage } from "./image.ts";
 import { freeOn, lacking } from "./placement.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
@@ -48,6 +49,8 @@ export function decideSet(state: MachineState, command: Of<"vm-set">, index: num
   const record: VmRecord = { ...enlarged, spec: withSettings(enlarged.spec, command), changedIndex: index };
   const events = eventsFor(state, vm, record, command);
   if (events.length === 0) return accept(answerFor(vm, false));
+  const needed = failoverRefusal(state, vm, record);
+  if (needed !== null) return needed;
   const networks = addressWrites(state, withNextSettings(record).spec);
   const write = { table: "vm", key: name, record } as const;
   return withCopyRoom(state, accept(answerFor(record, true), write, ...networks, ...events));

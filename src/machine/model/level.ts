@@ -544,3 +544,6 @@ export const ownDiskLevel = 8;
 
 /** From this level on, traces have the level, and evidence of what each node really does (`spec/Levels.tla`). */
 export const evidenceTraceLevel = 8;
+
+/** From this level on, the state refuses settings that cancel a failover (`failover-guard.ts`). */
+export const failoverGuardLevel = 8;

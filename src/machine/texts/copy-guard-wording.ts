@@ -1,5 +1,6 @@
 /** Texts of the guards of copies, and of starts without the volume, from level 7 on; see `wording.ts`. */
 
+import { kindOf, shortName, titleOf } from "../../base/workload-name.ts";
 import type { Wording } from "./phrase.ts";
 
 export const copyGuardWordings = {
@@ -9,6 +10,11 @@ export const copyGuardWordings = {
   "disk-unconfirmed": (vm: string, owner: string, keeper: string) =>
     `worker ${owner} does not confirm that it has the disk of VM ${vm}, so the copy on ${keeper} is kept`,
   "await-owner": (vm: string, owner: string) => `Try again when ${owner} answers. See \`blixard vm status ${vm}\`.`,
+  "failover-cancelled": (vm: string, owner: string, why: string) =>
+    `worker ${owner} does not answer, and with these settings ${titleOf(vm)} could not fail over: ${why}`,
+  "would-be-bound": (owner: string) => `it would be bound to ${owner}`,
+  "await-failover": (vm: string, owner: string) =>
+    `Try again when ${owner} answers, or when ${titleOf(vm)} has another worker. See \`blixard ${kindOf(vm)} status ${shortName(vm)}\`.`,
   "last-copy-there": (worker: string, vms: string, silent: string) =>
     `worker ${worker} has the newest data of ${vms} that can be reached, because there is no answer from ${silent}`,
   "start-from-copy": (vm: string, owner: string) =>

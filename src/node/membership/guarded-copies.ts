@@ -21,7 +21,11 @@ export async function guardCopies(
   if (objection !== null) throw errorOf(replica.machine, sacrifice, objection);
 }
 
-export function errorOf(machine: MachineState, { node }: Sacrifice, { problem, advice }: CopyObjection): UserError {
+export function errorOf(
+  machine: MachineState,
+  { node }: Pick<Sacrifice, "node">,
+  { problem, advice }: CopyObjection,
+): UserError {
   const level = levelOf(machine);
   return new UserError("WRONG_STATE", textOf(problem, level), { node, next: textOf(advice, level) });
 }

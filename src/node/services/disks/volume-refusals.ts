@@ -1,9 +1,13 @@
-/** Refuses requests that would separate a VM from its volume, or delete the last copy of the volume. */
+/** Refuses requests that would separate a VM from its volume, delete its last copy, or cancel its failover. */
 
 import { UserError } from "../../../base/errors.ts";
 import { mayHaveData } from "../../../machine/decisions/local-volume.ts";
 import { copyObjection } from "../../../machine/decisions/copy-guard.ts";
-import { getVm, getVmByUuid, listVms } from "../../../machine/state/query.ts";
+import { failoverObjection } from "../../../machine/decisions/failover-guard.ts";
+import { decideSet } from "../../../machine/decisions/vm-change.ts";
+import { commandProblem } from "../../../machine/check-command.ts";
+import type { VmCommand } from "../../../machine/model/commands.ts";
+import { getVm, getVmByUuid, isAlive, listVms } from "../../../machine/state/query.ts";
 import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { levelOf, volumeLevel } from "../../../machine/model/level.ts";
@@ -15,7 +19,7 @@ import { slicesOf } from "../slices.ts";
 
 export interface RefusalParts {
   readonly replica: { readonly machine: MachineState };
-  readonly askOwner: (vm: VmRecord) => Promise<VmHere>;
+  readonly askOwner: (vm: VmRecord, mostMs?: number) => Promise<VmHere>;
 }
 
 /** Throws if VM `name` has a volume on its worker. A move to the same worker is allowed, since it changes nothing. */
@@ -67,6 +71,25 @@ export async function refuseLastCopy(parts: RefusalParts, copy: CopyRecord): Pro
   const sacrifice = { kind: "forget", node: copy.node, uuid: copy.uuid } as const;
   const objection = copyObjection(machine, sacrifice, () => isConfirmed);
   if (objection !== null) throw errorOf(machine, sacrifice, objection);
+}
+
+/** Throws if the settings give up the second copy or the failover, and the owner gives no answer within `mostMs`. */
+export async function refuseLostFailover(
+  parts: RefusalParts,
+  command: Extract<VmCommand, { kind: "vm-set" }>,
+  mostMs: number,
+): Promise<void> {
+  const { machine } = parts.replica;
+  const vm = getVm(machine, command.name);
+  // The log gives all other refusals.
+  if (vm === undefined || commandProblem(command, levelOf(machine)) !== null) return;
+  const decision = decideSet(machine, command, 0);
+  const changed = decision.accepted ? decision.writes.find((write) => write.table === "vm")?.record : undefined;
+  const objection = changed == null ? null : failoverObjection(machine, vm, changed);
+  if (objection === null) return;
+  const hasData = isAlive(machine, vm.owner) ? (await parts.askOwner(vm, mostMs)).hasData : undefined;
+  const isConfirmed = vm.disk === "made" ? hasData === true : hasData !== undefined;
+  if (!isConfirmed) throw errorOf(machine, { node: vm.owner }, objection);
 }
 
 /**

@@ -41,7 +41,7 @@ export function serviceService(parts: VmServiceParts): ServiceHandlers["service"
       const fresh = await readAs(parts, { consistent: true }, context);
       if (request.run === null) throw new UserError("INVALID_ARGUMENT", "a service needs a program");
       const command = createProgram(parts, "service", request, programOf(request.run));
-      return { freshness: fresh, plan: JSON.stringify(planOf(parts, command)) };
+      return { freshness: fresh, plan: JSON.stringify(await planOf(parts, command, context)) };
     },
     list: (request, context) => listKind(parts, "service", request, context),
     get: ({ name, read }, context) => getNamed(parts, nameOf(name), read, context),

@@ -15,10 +15,14 @@ import { getVm } from "../../../machine/state/query.ts";
 import { textOf } from "../../../machine/texts/wording.ts";
 import type { SettingName } from "../../../machine/model/vm-settings.ts";
 import { keptDigest } from "./default-memory.ts";
-import { requireLevel, type ServiceParts } from "../service-parts.ts";
+import type { CallContext } from "../../../transport/service.ts";
+import { refuseLostFailover, type RefusalParts } from "../disks/volume-refusals.ts";
+import { memberTimeOf, requireLevel, type ServiceParts } from "../service-parts.ts";
 import { isStarted } from "./setting-details.ts";
 import { changeNotes, patchFor } from "./vm-settings.ts";
 import { withAddresses } from "../../../machine/decisions/network-addresses.ts";
+
+type Parts = ServiceParts & RefusalParts;
 
 export interface PlannedCreate extends Plan {
   /** Null: there is no such VM. It has only the settings that `apply` of level 4 compares. */
@@ -41,7 +45,11 @@ export interface PlannedChange {
 }
 
 /** Returns what a create would do now. A malformed request is refused as in a create. */
-export function planOf(parts: ServiceParts, command: Extract<VmCommand, { kind: "vm-create" }>): PlannedCreate {
+export async function planOf(
+  parts: Parts,
+  command: Extract<VmCommand, { kind: "vm-create" }>,
+  context: CallContext,
+): Promise<PlannedCreate> {
   const { machine } = parts.replica;
   const { spec: asked, node, volumes = [] } = command;
   const imageDigest = asked.imageDigest ?? keptDigest(machine, asked);
@@ -66,7 +74,7 @@ export function planOf(parts: ServiceParts, command: Extract<VmCommand, { kind: 
     differences: all.filter((difference) => !isFurther(difference)),
     change: {
       further: all.filter(isFurther),
-      ...outcomeOf(parts, vm, named, all),
+      ...(await outcomeOf(parts, vm, named, all, context)),
       start: isStarted(vm),
       isPaused: vm.desired === "paused",
     },
@@ -74,12 +82,13 @@ export function planOf(parts: ServiceParts, command: Extract<VmCommand, { kind: 
 }
 
 /** Decides the change as `vm set` would, without making it. */
-function outcomeOf(
-  parts: ServiceParts,
+async function outcomeOf(
+  parts: Parts,
   vm: VmRecord,
   wanted: VmSpec,
   differences: readonly Difference[],
-): Pick<PlannedChange, "refusal" | "nextStart" | "notes"> {
+  context: CallContext,
+): Promise<Pick<PlannedChange, "refusal" | "nextStart" | "notes">> {
   const { machine } = parts.replica;
   const outcome = (after: VmRecord, refusal: PlannedChange["refusal"] = null) => ({
     refusal,
@@ -91,7 +100,9 @@ function outcomeOf(
   try {
     const later = differences.find(({ changeable, needs }) => !changeable && needs !== "new-vm");
     if (later !== undefined) requireLevel(parts, patchLevel, `${later.setting} can be changed`);
-    const decision = decideSet(machine, { kind: "vm-set", name: vm.spec.name, ...patchFor(vm, names, wanted) }, 0);
+    const command = { kind: "vm-set", name: vm.spec.name, ...patchFor(vm, names, wanted) } as const;
+    await refuseLostFailover(parts, command, memberTimeOf(context));
+    const decision = decideSet(machine, command, 0);
     if (!decision.accepted)
       return outcome(vm, { code: decision.code, message: textOf(decision.message, levelOf(machine)) });
     const [write] = decision.writes;

@@ -208,7 +208,7 @@ async function migrateVm(
 async function planCreate(parts: VmServiceParts, request: VmCreateRequest, context: CallContext) {
   const fresh = await readAs(parts, { consistent: true }, context);
   const command = createCommand(parts, request);
-  const plan = planOf(parts, command);
+  const plan = await planOf(parts, command, context);
   // A VM that exists keeps what it has.
   if (plan.differences === null) refuseNodeClaims(knownNodes(parts), command.spec.name, command.spec);
   return { freshness: fresh, plan: JSON.stringify(plan) };

@@ -13,7 +13,8 @@ import type { Init } from "../../../transport/wire.ts";
 import { kindOf, shortName, titleOf } from "../../../base/workload-name.ts";
 import { builtInMemoryMib } from "../../host/concrete.ts";
 import { fitDisks } from "../disks/guest-disks.ts";
-import { hashedEnvelope, readAs, requireLevel, timeoutOf } from "../service-parts.ts";
+import { refuseLostFailover } from "../disks/volume-refusals.ts";
+import { hashedEnvelope, memberTimeOf, readAs, requireLevel, timeoutOf } from "../service-parts.ts";
 import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
 import { Affinity } from "../../../machine/decisions/affinity.ts";
 import { findImage } from "../../../machine/decisions/image.ts";
@@ -71,6 +72,7 @@ export async function setVm(
       : { restart: { when: restart as "always", limit: restartLimit, backoffMs: restartBackoffMs || 1_000 } }),
     ...patch,
   };
+  await refuseLostFailover(parts, command, memberTimeOf(context));
   const { index, value } = await parts.requests.execute<VmAnswered>(
     hashedEnvelope(parts, request, command, context),
     timeoutOf(context),

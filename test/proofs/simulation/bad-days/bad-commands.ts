@@ -8,6 +8,12 @@ import { oneTimeEnvelope } from "../../../../src/node/requests/one-time-envelope
 import { isMember, isVoter, members } from "../../../../src/raft/configuration.ts";
 import type { SimulatedNode } from "../../../../src/sim/node/node.ts";
 import { leaderOf } from "../../../../src/sim/world/operator.ts";
+import {
+  readVmSetRequest,
+  type VmCreateRequest,
+  writeVmSetRequest,
+} from "../../../../src/transport/messages.generated.ts";
+import { decode, encode, type Init } from "../../../../src/transport/wire.ts";
 import { type BadDay, name, uuid } from "./bad-day.ts";
 import type { VirtualDaemon } from "./virtual-daemon.ts";
 
@@ -97,6 +103,15 @@ const start = (acceptDataLoss: boolean, namesCopy = false): Row => ({
 
 const submit = (command: (aim: SimulatedNode) => object) => (call: Call) =>
   call.daemon.requests.execute(oneTimeEnvelope(command(call.aim) as never), timeoutMs);
+
+const hasCopyInSync = ({ machine }: BadDay): boolean => secondCopyOf(machine, uuid)?.state === "in-sync";
+
+const set =
+  (values: Init<VmCreateRequest>) =>
+  ({ daemon, request }: Call) => {
+    const sent = encode(writeVmSetRequest, { request, name, settings: Object.keys(values), values });
+    return daemon.vm.set(decode(readVmSetRequest, sent), context);
+  };
 
 /** By the words that an operator types. `NODE` is the node at which the command aims. */
 export const rows: Readonly<Record<string, Row>> = {
@@ -191,8 +206,15 @@ export const rows: Readonly<Record<string, Row>> = {
   "vm set db --replicas 1": {
     hasNoAim: true,
     purpose: "failover",
-    give: submit(() => ({ kind: "vm-set", name, settings: { replicas: 1 } })),
-    means: ({ machine }) => secondCopyOf(machine, uuid) === undefined,
+    give: set({ replicas: 1 }),
+    // Its purpose is to have one copy, not none.
+    means: (day) => secondCopyOf(day.machine, uuid) === undefined && !waitsForVictim(day),
+  },
+  "vm set db --failover never": {
+    hasNoAim: true,
+    purpose: "failover",
+    give: set({ failover: "never" }),
+    means: (day) => day.vm?.spec.failover === "never" && (!waitsForVictim(day) || !hasCopyInSync(day)),
   },
   "vm delete db": {
     hasNoAim: true,
