@@ -84,8 +84,12 @@ IsLastCopy(views, m) ==
 
 Brought(joined) == {m \in joined : data[m] > 0 /\ m # rolled}
 
-Sources(joined) ==
-    LET views  == {View(m) : m \in joined}
+(* Only a pool is left of m.  If it has a file, m may have been the last   *)
+(* owner, and no log outdates this (machine/decisions/left-disks.ts).      *)
+Logless(m) == IF data[m] = 0 THEN {} ELSE {[entry |-> Entry(m, Nil, 0), last |-> MaxEntries + 1, sure |-> 0]}
+
+Sources(joined, logless) ==
+    LET views  == {View(m) : m \in joined \ logless} \cup UNION {Logless(m) : m \in logless}
         owners == {m \in Brought(joined) : IsLastOwner(views, m)}
     IN  IF owners # {} THEN owners ELSE {m \in Brought(joined) : IsLastCopy(views, m)}
 
@@ -97,11 +101,12 @@ Joined(survivors) == {survivors}
 (* No machine that has survived has newer data than the VM starts with.    *)
 StartsFromNewest ==
     \A survivors \in SUBSET Machine : \A joined \in Joined(survivors) :
-        \A source \in Sources(joined) : \A m \in survivors : data[m] <= data[source]
+        \A logless \in SUBSET joined :
+            \A source \in Sources(joined, logless) : \A m \in survivors : data[m] <= data[source]
 
 (* An owner that has survived, and knows that it is the owner, starts,     *)
 (* also if other survivors lack the last entries.                          *)
 OwnerStarts ==
     rolled = Nil /\ Knows(Now.owner) /\ (\A m \in Machine : doubt[m] = Nil) =>
-        \A survivors \in SUBSET Machine : Now.owner \in survivors => Sources(survivors) = {Now.owner}
+        \A survivors \in SUBSET Machine : Now.owner \in survivors => Sources(survivors, {}) = {Now.owner}
 =============================================================================

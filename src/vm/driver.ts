@@ -28,8 +28,8 @@ export interface PoolAccess {
   wanted(): string | null;
   /** Throws if the last check found the pool absent or stalled. */
   require(pool: string): void;
-  /** Checks the pool now. */
-  confirm(pool: string): Promise<void>;
+  /** Checks the pool now. A read-only pool passes only for `read`. */
+  confirm(pool: string, use?: "read" | "write"): Promise<void>;
   /** Runs a short `work` that uses the pool. Throws if the pool stalls meanwhile, so that the caller can go on. */
   bounded<T>(pool: string, work: () => Promise<T>): Promise<T>;
 }

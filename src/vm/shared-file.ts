@@ -32,7 +32,10 @@ export async function shareFile(from: string, to: string): Promise<boolean> {
 
 /** Returns whether files in `directory` can share blocks. A particular file may still be refused. */
 export async function canShare(directory: string): Promise<boolean> {
-  const trial = await mkdtemp(join(directory, "share-"));
+  const trial = await mkdtemp(join(directory, "share-")).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== "EROFS") throw error;
+  });
+  if (trial === undefined) return false;
   try {
     await writeFile(join(trial, "one"), "");
     return await shareFile(join(trial, "one"), join(trial, "other"));

@@ -64,7 +64,7 @@ export function inheritedVolume(dir: RunDir): readonly Inherited[] {
 /** Checks the pool anew. Must follow a failed search for a file, before the file counts as missing. */
 export async function confirmPool(dir: RunDir): Promise<void> {
   const pool = poolOf(dir);
-  if (pool !== null) await dir.pools?.confirm(pool);
+  if (pool !== null) await dir.pools?.confirm(pool, "read");
 }
 
 /** Runs a short `work` on the volume directory, which other VMs may wait for. Throws if the pool stalls meanwhile. */
@@ -74,9 +74,9 @@ export function unlessStalled<T>(dir: RunDir, work: () => Promise<T>): Promise<T
 }
 
 /** Checks the pool that has the volume, or that will get it. */
-export async function confirmHome(dir: RunDir): Promise<void> {
+export async function confirmHome(dir: RunDir, use: "read" | "write" = "write"): Promise<void> {
   const pool = homeOf(dir);
-  if (pool !== null) await dir.pools?.confirm(pool);
+  if (pool !== null) await dir.pools?.confirm(pool, use);
 }
 
 function homeOf(dir: RunDir): string | null {

@@ -8,7 +8,7 @@ import { countingDisk } from "./boot-disk.ts";
 import { type Cluster, shortLeases } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { killIfThere, processesIn } from "./own-processes.ts";
-import { DataDisk, filesIn, missingForMounts } from "./pool-files.ts";
+import { DataDisk, dataFilesIn, filesIn, missingForMounts } from "./pool-files.ts";
 import { expectRefusal, type Json } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
@@ -129,7 +129,7 @@ describe.skipIf((missingForMounts() ?? missingForQemu()) !== null)("a worker wit
     expect((await ask("vm status big")).stdout).toMatch(/stored in +pool default: the disks .* do not fit/);
     rmSync(join(disk.path, "filler"));
     expect((await give("vm migrate big --storage fast --wait")).vm).toMatchObject({ observed: "running" });
-    expect(readdirSync(filesIn(disk.path, n1, uuid))).toEqual(["disk.raw"]);
+    expect(dataFilesIn(filesIn(disk.path, n1, uuid))).toEqual(["disk.raw"]);
     await give("vm delete big --yes --wait");
   });
 

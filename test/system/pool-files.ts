@@ -1,14 +1,20 @@
 /** Directories and file systems for pools, and where a test finds the files in them. */
 
 import { execFileSync, spawnSync } from "node:child_process";
-import { closeSync, ftruncateSync, mkdirSync, openSync, rmSync } from "node:fs";
+import { closeSync, ftruncateSync, mkdirSync, openSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { missingProgram } from "../optional-programs.ts";
+import { eventually } from "./eventually.ts";
 import type { TestNode } from "./test-node.ts";
 
 /** Returns the directory of a VM in the pool that `node` has at `path`. */
 export function filesIn(path: string, node: TestNode, uuid: string): string {
   return join(path, `blixard-${node.id}`, uuid);
+}
+
+/** Returns the files of a volume directory, without those that only describe the disk. */
+export function dataFilesIn(directory: string): readonly string[] {
+  return readdirSync(directory).filter((name) => !name.includes(".json"));
 }
 
 /** Makes a directory that only its owner can enter, which a confined QEMU must not need. */
@@ -48,6 +54,12 @@ export class DataDisk {
   /** Also succeeds while a daemon checks the pool. Does nothing unless the file system is mounted. */
   unmount(): void {
     spawnSync("umount", ["--lazy", this.path]);
+  }
+
+  /** Repeats while a check of the daemon has its probe open. */
+  async remount(how: "ro" | "rw"): Promise<void> {
+    const succeeds = (): boolean => spawnSync("mount", ["-o", `remount,${how}`, this.path]).status === 0;
+    await eventually(succeeds, 60_000, `${this.path} is mounted ${how}`);
   }
 
   /** Every write hangs in the kernel from now on, and no signal ends it. */

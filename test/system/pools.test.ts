@@ -7,7 +7,7 @@ import { shortLeases } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { memoryDirectory } from "./memory-disk.ts";
 import { killIfThere, processesIn } from "./own-processes.ts";
-import { filesIn, poolPath } from "./pool-files.ts";
+import { dataFilesIn, filesIn, poolPath } from "./pool-files.ts";
 import { expectRefusal, succeeded } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRunWithClusterPerTest } from "./run.ts";
@@ -44,7 +44,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("three workers, whose pools
       eventually(async () => (await cluster.vm("db", n3)).secondCopy.state === "in-sync", waitMs, "a copy in sync");
     await write(1);
     expect([n1, n2].map((node) => byteIn(inFast(node)))).toEqual([1, 1]);
-    expect(readdirSync(inFast(n1))).toEqual(["disk.raw"]);
+    expect(dataFilesIn(inFast(n1))).toEqual(["disk.raw"]);
     expect(readdirSync(await db.directory())).toEqual(expect.arrayContaining(["lease", "guard", "identity.json"]));
     expect((await give("pool list --consistent --filter worker=n2")).pools).toMatchObject([
       { name: "default", unassignedMib: 1024 },

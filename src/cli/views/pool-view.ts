@@ -2,7 +2,7 @@
 
 import { poolWarnings } from "../../client/disks/pool-warnings.ts";
 import { formatMebibytes } from "../../client/values/size.ts";
-import type { ListPoolsResponse, PoolResponse, PoolView } from "../../transport/messages.generated.ts";
+import type { FoundDisk, ListPoolsResponse, PoolResponse, PoolView } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { freshnessJson, freshnessNotes } from "./freshness.ts";
 import { type Choice, chosenRows, type Listing, renderListing } from "./listing.ts";
@@ -41,7 +41,7 @@ export function poolList({ pools, freshness }: ListPoolsResponse, choice: Choice
   };
 }
 
-export function poolAdded({ index, pool, sharesBlocks, notes }: PoolResponse): Answer {
+export function poolAdded({ index, pool, sharesBlocks, notes, foundDisks }: PoolResponse): Answer {
   if (pool?.kind === "ceph")
     return {
       json: { ...poolJson(pool), index },
@@ -52,7 +52,7 @@ export function poolAdded({ index, pool, sharesBlocks, notes }: PoolResponse): A
     ? "snapshots and clones in this pool are instant: its file system shares blocks, as XFS and Btrfs do"
     : "each snapshot and clone in this pool copies all data; XFS and Btrfs make snapshots instant";
   return {
-    json: { ...(pool && poolJson(pool)), sharesBlocks, index },
+    json: { ...(pool && poolJson(pool)), sharesBlocks, foundDisks: foundDisks.map(foundDiskJson), index },
     text: () => `pool ${pool?.name} of ${pool?.worker} has ${formatMebibytes(pool?.sizeMib ?? 0)} in ${pool?.path}`,
     notes: [...notes, snapshots],
   };
@@ -70,6 +70,10 @@ export function poolConfirmed({ index, pool }: PoolResponse): Answer {
     json: { ...(pool && poolJson(pool)), index },
     text: () => `pool ${pool?.name} is confirmed: this cluster starts its VMs, and fences their former writers`,
   };
+}
+
+function foundDiskJson({ vm, modifiedMs, ...disk }: FoundDisk) {
+  return { vm: vm || null, ...disk, modified: new Date(modifiedMs).toISOString() };
 }
 
 function poolJson({ name, kind, nodeId, worker, path, state, problem, ...sizes }: PoolView) {

@@ -14,7 +14,11 @@ export function rollbackNotes({ deletedDisks, restoredNames, newerDisks }: Snaps
 }
 
 /** Says that the list lacks the snapshots of a worker. */
-export function unreachableNote({ nodeName, snapshots }: UnreachableWorker): string {
+export function unreachableNote({ nodeName, snapshots, reason, hasAnswered }: UnreachableWorker): string {
+  if (hasAnswered)
+    return snapshots.length === 0
+      ? `the list may be incomplete: on worker ${nodeName}, ${reason}`
+      : `the list is incomplete: worker ${nodeName} stores ${snapshots.join(", ")}, but ${reason}`;
   return snapshots.length === 0
     ? `the list may be incomplete: worker ${nodeName} does not answer`
     : `the list is incomplete: worker ${nodeName} does not answer, and stores ${snapshots.join(", ")}`;

@@ -10,10 +10,11 @@ export default class PoolAdd extends DaemonCommand {
   static override summary =
     "Keep disks of VMs in a directory of a worker, such as the mount point of a data disk, or in Ceph.";
   static override description =
-    "VMs choose the pool with --storage. Give a directory the same name on each worker, so that VMs can move and have a second copy. On XFS and Btrfs, snapshots and clones are instant. A Ceph pool is added once for the cluster, after each worker has tried it. Run the command again to change the size, or the key and the monitors of Ceph.";
+    "VMs choose the pool with --storage. Give a directory the same name on each worker, so that VMs can move and have a second copy. On XFS and Btrfs, snapshots and clones are instant. The command names the disks that other nodes have left in the path, and says how to use them. A Ceph pool is added once for the cluster, after each worker has tried it. Run the command again to change the size, or the key and the monitors of Ceph.";
   static override examples = [
     "<%= config.bin %> pool add fast /mnt/nvme",
     "<%= config.bin %> pool add fast /mnt/nvme --node n2 --size 2TiB",
+    "<%= config.bin %> pool add fast /mnt/nvme --keep-disks",
     "<%= config.bin %> pool add big --ceph vms --ceph-config ceph.conf --ceph-keyring blixard.keyring",
   ];
   static override args = {
@@ -29,6 +30,9 @@ export default class PoolAdd extends DaemonCommand {
     "new-disk": Flags.boolean({
       description: "The disk of this pool is lost, and a new one is mounted. Its former files then count as missing.",
     }),
+    "keep-disks": Flags.boolean({
+      description: "Bring the disks that a former member has left in this path, because its data directory is lost.",
+    }),
     ...cephFlags,
   };
 
@@ -41,6 +45,7 @@ export default class PoolAdd extends DaemonCommand {
       node: flags.node,
       sizeMib: flags.size,
       newDisk: flags["new-disk"],
+      keepDisks: flags["keep-disks"],
       ceph,
     };
     const added = await this.daemon(flags).write((daemon, _request, options) => daemon.worker.addPool(asked, options), {

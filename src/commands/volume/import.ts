@@ -1,18 +1,22 @@
 import { Args, Flags } from "@oclif/core";
 import { nodeArgument } from "../../cli/flags/arguments.ts";
+import { defaultWaitMs } from "../../client/session/daemon-session.ts";
 import { parseName } from "../../client/values/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 
 export default class VolumeImport extends DaemonCommand {
-  static override summary = "Create a VM with a disk that a former member has brought, and that has no VM.";
+  static override summary = "Create a VM with a disk of a former member or of another cluster.";
   static override description =
-    "After `join --keep-disks`, `volume list` shows such disks as unknown: their VMs were created or enlarged in writes that a recovery has lost, or were deleted meanwhile. The VM gets its former settings, and is stopped.";
+    "After `join --keep-disks`, `volume list` shows such disks as unknown: their VMs were created or enlarged in writes that a recovery has lost, or were deleted meanwhile. `pool add` names those in a pool. The VM gets its former settings, and is stopped.";
   static override examples = [
     "<%= config.bin %> volume import db n4",
     "<%= config.bin %> volume import db n4 --as db2",
   ];
   static override args = {
-    disk: Args.string({ required: true, description: "The name that the VM had, or the uuid of the disk." }),
+    disk: Args.string({
+      required: true,
+      description: "The name that the VM had, or the uuid or the path of the disk.",
+    }),
     node: nodeArgument({ required: true, description: "The worker that has the disk, by name or id." }),
   };
   static override flags = {
@@ -25,8 +29,10 @@ export default class VolumeImport extends DaemonCommand {
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(VolumeImport);
     const { disk, node } = args;
-    const { index, vm } = await this.daemon(flags).write((daemon, request, options) =>
-      daemon.vm.importVolume({ request, vm: disk, node, newName: flags.as ?? "" }, options),
+    const { index, vm } = await this.daemon(flags).write(
+      (daemon, request, options) =>
+        daemon.vm.importVolume({ request, vm: disk, node, newName: flags.as ?? "" }, options),
+      { defaultMs: defaultWaitMs },
     );
     const name = vm?.name ?? flags.as ?? disk;
     await this.print(flags, {

@@ -85,10 +85,12 @@ import {
   listRunDirectories,
   makeRunDirectory,
   readIsolation,
+  readJson,
   readUnconfined,
   runDirectory,
   uuidOf,
   volumePath,
+  writeJson,
 } from "../../vm/run-directory.ts";
 import { defaultPool } from "../../machine/model/pool-record.ts";
 import { removeFormerServers } from "../../vm/ceph/image-server.ts";
@@ -103,9 +105,13 @@ import type { CephAccess } from "../../vm/ceph/ceph-files.ts";
 import { CephRunner } from "../../vm/ceph/ceph-runner.ts";
 import { CephWatch } from "../../vm/ceph/ceph-watch.ts";
 import { hasDraftMark, removeDraftMark, setDraftMark } from "../../vm/pools/draft-mark.ts";
+import { writeDescription } from "../../vm/pools/disk-description.ts";
+import { exists, takeDisk } from "../../vm/pools/disk-takeover.ts";
+import { userOfDirectory } from "../../vm/pools/node-directories.ts";
 import { spaceAt } from "../../vm/pools/pool-directory.ts";
 import { endRelocation, isRelocating, relocateVolume } from "../../vm/pools/volume-relocation.ts";
-import { confirmHome, hasOwnVolume, linkedPools, poolOf, unlessStalled } from "../../vm/volume-directory.ts";
+import { confirmHome, hasOwnVolume, linkedPools, linkTarget } from "../../vm/volume-directory.ts";
+import { poolOf, unlessStalled } from "../../vm/volume-directory.ts";
 import { hasNoDeadline } from "../../vm/watchdog.ts";
 import { bridgesHere } from "../../vm/qemu/tap.ts";
 import { MachineNetworks } from "../../vm/network/machine-networks.ts";
@@ -490,6 +496,13 @@ export const poolFiles = {
   isRelocating,
   endRelocation,
   spaceAt,
+  linkTarget,
+  writeDescription,
+  userOfDirectory,
+  takeDisk,
+  exists,
+  readJson,
+  writeJson,
 };
 
 export const draftMark = { isSet: hasDraftMark, set: setDraftMark, remove: removeDraftMark };

@@ -273,7 +273,10 @@ export class LocalExecutor {
       case "bring-image":
         return void (await this.#images.fetch(request.vm, signal));
       case "await-pool":
-        return void (await this.#mover.prepareStart(request.vm, signal));
+        return this.#mover.prepareStart(request.vm, signal);
+      case "make-volume":
+      case "check-volume":
+        return this.#vms.perform(request).finally(() => this.poolDuty.descriptions.update(request.uuid));
       case "bring-cd":
         return void (await this.#images.fetchCd(request.spec, signal));
       case "keep-image":

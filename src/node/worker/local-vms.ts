@@ -47,6 +47,9 @@ const jobsWithFiles: ReadonlySet<JobKind> = new Set([
   "fetch",
 ]);
 
+/** These bring the data of a read-only pool into safety. */
+const readingJobs: ReadonlySet<JobKind> = new Set(["read", "send", "backup"]);
+
 type LocalRequest = Exclude<
   Request,
   | { kind: "catch-up" | "submit" | "bring-image" | "fetch-memory" | "send-memory" | "mirror-volume" | "copy-volume" }
@@ -137,7 +140,8 @@ export class LocalVms {
   async beginJob<Kind extends JobRequest["kind"]>(uuid: string, kind: Kind, client = noClient): Promise<VmGrant<Kind>> {
     const dir = jobsWithFiles.has(kind) ? this.#options.runs.of(uuid) : null;
     // If the pool has just begun to hang, all jobs wait for one check, instead of taking a thread each.
-    if (dir !== null && poolFiles.poolOf(dir) !== null) await poolFiles.confirmHome(dir);
+    if (dir !== null && poolFiles.poolOf(dir) !== null)
+      await poolFiles.confirmHome(dir, readingJobs.has(kind) ? "read" : "write");
     return new Promise((resolve, reject) =>
       this.#worker().grants.ask(
         { uuid, kind, user: client.user, signal: client.signal },

@@ -20,11 +20,15 @@ import type { PoolSpace } from "../../vm/pools/pool-directory.ts";
 import { isUuid, monotonicClock, poolFiles } from "../host/concrete.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { DiskChecks } from "./disk-checks.ts";
+import { DiskDescriptions } from "./disk-descriptions.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
+import { FormerPools } from "./former-pools.ts";
+import { type LeftDisk, LeftDisks, type Members } from "./left-disks.ts";
 import type { SnapshotDuty } from "./snapshot-duty.ts";
 import type { VolumeMover } from "./volume-mover.ts";
 
 type Options = Pick<ExecutorOptions, "self" | "runs" | "pools" | "cephPools" | "machine" | "requests" | "log">;
+type Snapshots = Pick<SnapshotDuty, "usedMib" | "noteChange">;
 /** Writes a report to the log, in the name of the user who has caused it. */
 export type SubmitReport = (command: Command) => Promise<unknown>;
 
@@ -38,9 +42,12 @@ const firstCheckMs = 2_000;
 const reportedShare = 0.01;
 
 export class PoolDuty {
+  readonly left: LeftDisks;
+  readonly formerPools: FormerPools;
+  readonly descriptions: DiskDescriptions;
   readonly #options: Options;
   readonly #mover: VolumeMover;
-  readonly #snapshots: Pick<SnapshotDuty, "usedMib">;
+  readonly #snapshots: Snapshots;
   readonly #disks: Pick<DiskChecks, "findInCopy">;
   /** Reports are made one after the other, so that the last one describes the present pools. */
   readonly #reports = new SerialQueue();
@@ -48,11 +55,14 @@ export class PoolDuty {
   #checkAtMs = 0;
   #reviewAtMs = 0;
 
-  constructor(options: Options, mover: VolumeMover, snapshots: Pick<SnapshotDuty, "usedMib">, disks: DiskChecks) {
+  constructor(options: Options, mover: VolumeMover, snapshots: Snapshots, disks: DiskChecks) {
     this.#options = options;
     this.#mover = mover;
     this.#snapshots = snapshots;
     this.#disks = disks;
+    this.left = new LeftDisks(options);
+    this.formerPools = new FormerPools(options, (uuid) => this.noteFiles(uuid));
+    this.descriptions = new DiskDescriptions(options);
   }
 
   get cephPools(): Options["cephPools"] {
@@ -60,6 +70,7 @@ export class PoolDuty {
   }
 
   async start(): Promise<void> {
+    await this.formerPools.load();
     await within(firstCheckMs, Promise.all(this.#options.pools.all.map(({ watch }) => watch.check())), undefined);
   }
 
@@ -72,6 +83,7 @@ export class PoolDuty {
     }
     if (monotonicClock() < this.#reviewAtMs) return;
     this.#reviewAtMs = Infinity;
+    this.formerPools.maintain();
     const pauseMs = this.#hasPools() ? reviewEveryMs : checkEveryMs;
     void this.report().then(() => (this.#reviewAtMs = monotonicClock() + pauseMs));
   }
@@ -89,6 +101,25 @@ export class PoolDuty {
     if (asked.isNewDisk === true) await this.#noteLosses(asked.pool);
     await this.#report(submit);
     return added;
+  }
+
+  /** Returns what other nodes have left in the path of a pool that is about to be added. */
+  async findLeft({ pool, path }: NewPool, members: Members): Promise<readonly LeftDisk[]> {
+    const { watch } = this.#options.pools.named(pool) ?? {};
+    await watch?.check();
+    // A disk that hangs would keep a thread.
+    return watch?.isStalled === true ? [] : this.left.findIn(path, members);
+  }
+
+  bring(name: string, disks: readonly LeftDisk[], epoch: number): Promise<void> {
+    const pool = this.#options.pools.named(name);
+    if (pool === undefined) throw new UserError("CONFLICT", `the pool ${name} was removed meanwhile`);
+    return this.formerPools.bring(pool, disks, epoch);
+  }
+
+  /** Describes a disk that was taken from another node, and reports its snapshots. */
+  async noteFiles(uuid: string): Promise<void> {
+    await Promise.all([this.descriptions.update(uuid), this.#snapshots.noteChange(uuid)]);
   }
 
   /** Reports the files that a new disk lacks, so that no lost copy counts as in sync. */
@@ -139,6 +170,7 @@ export class PoolDuty {
     this.#mover.maintainShared();
     const stored: StoredVolume[] = [];
     const uuids = (this.#hasPools() ? await runs.list() : []).map(runs.uuidOf);
+    void this.descriptions.review(uuids);
     for (const [at, uuid] of uuids.entries()) {
       if (at % directoriesInTurn === 0) await nextTurn();
       this.#mover.maintain(uuid);

@@ -13,7 +13,7 @@ import { sharedVolumeOf } from "../../machine/state/shared-volumes.ts";
 import type { SectionRequest } from "../../system/disk-section.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
 import type { ArrivedVolume, Replacement, VolumeStore } from "../../vm/volume-store.ts";
-import { FileVolume, snapshotFiles, volumeOf } from "../host/concrete.ts";
+import { FileVolume, snapshotFiles, poolFiles, volumeOf } from "../host/concrete.ts";
 import type { SnapshotSource, VolumePiece, VolumeSnapshot } from "../host/concrete.ts";
 import { freeDeletedDisks } from "./deleted-disks.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
@@ -214,7 +214,12 @@ export class Snapshots {
 
   /** With `createdMs`, a snapshot of another time is not deleted. */
   async remove(uuid: string, name: string, createdMs?: number): Promise<void> {
-    await (await this.storeOf(uuid, name)).removeSnapshot(name, createdMs);
+    const store = await this.storeOf(uuid, name);
+    await store.removeSnapshot(name, createdMs).catch(async (error: unknown) => {
+      // A pool that is read-only explains the error.
+      if (!store.isShared && !(error instanceof UserError)) await poolFiles.confirmHome(this.#runs.of(uuid));
+      throw error;
+    });
     await this.#onChange(uuid);
   }
 }

@@ -5,6 +5,8 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { GrowingPauses } from "../../base/backoff.ts";
 import { UserError, withAdvice } from "../../base/errors.ts";
+import { decideRescue, rescueOf } from "../../machine/decisions/rescue.ts";
+import type { Damage } from "../../machine/model/damage-record.ts";
 import { defaultPool, storageOf } from "../../machine/model/pool-record.ts";
 import type { Name, VmRecord } from "../../machine/model/records.ts";
 import { hasVolume, isVolumeAtRest } from "../../machine/model/volume-record.ts";
@@ -97,19 +99,32 @@ export class VolumeMover {
       throw new UserError("CONFLICT", `its worker first moves the former copy to the pool ${pool}`);
   }
 
-  /** Resolves when a VM can start as far as pools are concerned. If its files cannot move, it starts with them. */
-  async prepareStart({ uuid, spec }: VmRecord, signal: AbortSignal): Promise<void> {
-    if (!hasVolume(spec)) return;
+  /**
+   * Resolves when a VM can start as far as pools are concerned. If its files cannot move, it starts with them. Returns
+   * a damage if the VM should start from its second copy instead.
+   */
+  async prepareStart({ uuid, spec }: VmRecord, signal: AbortSignal): Promise<Damage | undefined> {
+    if (!hasVolume(spec)) return undefined;
     const over = AbortSignal.any([signal, this.#stopped.signal]);
     const { runs } = this.#options;
     for (;;) {
       const problem = await poolFiles.confirmHome(runs.of(uuid)).then(() => null, unavailability);
       over.throwIfAborted();
       if (problem === null) break;
+      if (this.#leavesPool(uuid)) return { kind: "unreadable", detail: problem.message };
       await delay(pollMs, undefined, { signal: over });
     }
     if (this.#targetOf(uuid) !== undefined || this.#shared.isUnsettled(uuid))
       await Promise.race([this.#move(uuid), once(over, "abort")]);
+    return undefined;
+  }
+
+  /** Returns whether the pool of a VM has failed, and its second copy can take over. */
+  #leavesPool(uuid: string): boolean {
+    const { machine, pools } = this.#options;
+    const vm = getVmByUuid(machine(), uuid);
+    if (vm === undefined || pools.named(this.poolOf(uuid) ?? "")?.watch.hasFailed !== true) return false;
+    return decideRescue(machine(), rescueOf(machine(), vm, "failed"), 0).accepted;
   }
 
   /** Returns the pool to which the files here should move, unless something has precedence. */

@@ -13,6 +13,7 @@ import type { PoolAccess } from "../driver.ts";
 import { writeJson } from "../run-directory.ts";
 import { canShare } from "../shared-file.ts";
 import { isFileError } from "../volume-transfer.ts";
+import { findNodeDirectories, type NodeDirectory } from "./node-directories.ts";
 import { makePoolDirectory, poolDirectory, type PoolMarker, removePoolDirectory, spaceAt } from "./pool-directory.ts";
 import { examinePoolPath, normalPoolPath } from "./pool-path.ts";
 import { PoolWatch, type PoolWatchOptions } from "./pool-watch.ts";
@@ -35,6 +36,8 @@ export interface NewPool extends PoolMarker {
   readonly path: string;
   /** Default: the size that the pool has, or the free space. */
   readonly sizeMib?: number | undefined;
+  /** The room of disks in `path` that the pool may get. The default size includes it. */
+  readonly foundMib?: number;
   /** The disk of the pool is lost, so the pool is made again, without its files. */
   readonly isNewDisk?: boolean | undefined;
 }
@@ -90,13 +93,19 @@ export class MachinePools {
         const name = wanted();
         return name === null ? null : (this.named(name) ?? unknownPool(name)).directory;
       },
-      require: (directory) => watchAt(directory).require(),
-      async confirm(directory) {
+      require: (directory) => watchAt(directory).require("read"),
+      async confirm(directory, use = "write") {
         await watchAt(directory).check();
-        watchAt(directory).require();
+        watchAt(directory).require(use);
       },
       bounded: (directory, work) => this.at(directory)?.watch.bounded(work) ?? work(),
     };
+  }
+
+  /** Returns the directories that any node has made below `path`. It changes nothing. */
+  async survey(asked: string): Promise<readonly NodeDirectory[]> {
+    const path = normalPoolPath(asked);
+    return inTime(path, () => findNodeDirectories(path));
   }
 
   /** Adds a pool, or gives one that exists another size. */
@@ -115,15 +124,16 @@ export class MachinePools {
       // Otherwise the empty mount point would become the pool, and its disks would count as lost.
       if (problem !== null && asked.isNewDisk !== true)
         throw new UserError("POOL_UNAVAILABLE", `the pool ${name} ${problem}`, {
-          next: `Mount it. If its disk is lost, mount a new one, and run \`blixard pool add ${name} ${path} --new-disk\`.`,
+          next: `Mount or repair it. If its disk is lost, mount a new one, and run \`blixard pool add ${name} ${path} --new-disk\`.`,
         });
       const isNew = present === undefined || problem !== null;
-      const { freeMib, ...added } = await inTime(path, async () => {
+      const { space, ...added } = await inTime(path, async () => {
         const notes = await examinePoolPath(path, this.#options.dataDir);
         if (isNew) await makePoolDirectory(directory, { cluster, node, pool: name });
-        return { notes, sharesBlocks: await canShare(directory), freeMib: (await spaceAt(directory)).freeMib };
+        return { notes, sharesBlocks: await canShare(directory), space: await spaceAt(directory) };
       });
-      const listed = { name, path, directory, sizeMib: asked.sizeMib ?? (isNew ? freeMib : present.sizeMib) };
+      const usableMib = Math.min(space.totalMib, space.freeMib + (asked.foundMib ?? 0));
+      const listed = { name, path, directory, sizeMib: asked.sizeMib ?? (isNew ? usableMib : present.sizeMib) };
       const pool = present === undefined ? this.#watched(listed) : { ...present, ...listed };
       await pool.watch.check();
       await this.#store([...this.#pools.filter((other) => other !== present), pool]);

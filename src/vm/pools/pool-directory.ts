@@ -4,7 +4,7 @@
  *
  *     PATH/blixard-NODE/pool.json    the marker
  *     PATH/blixard-NODE/probe        written by each check
- *     PATH/blixard-NODE/UUID/        the volume directory of a VM
+ *     PATH/blixard-NODE/UUID/        the volume directory of a VM, with its description (`disk-description.ts`)
  */
 
 import { constants } from "node:fs";
@@ -15,7 +15,9 @@ import { UserError } from "../../base/errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 
 const markerFile = "pool.json";
-const probeFile = "probe";
+export const probeFile = "probe";
+/** Errors of a file system that has failed. A pool that is only full stays usable, so that room can be made. */
+const failureCodes = new Set(["EROFS", "EIO", "EACCES", "EPERM", "EBADMSG", "EUCLEAN", "ESHUTDOWN"]);
 const mebibyte = 2 ** 20;
 
 export interface PoolMarker {
@@ -29,6 +31,13 @@ export interface PoolSpace {
   readonly freeMib: number;
 }
 
+export interface PoolProblem {
+  /** `away`: it is not mounted, or hangs. `unreadable` and `read-only`: its file system has given an error. */
+  readonly kind: "away" | "unreadable" | "read-only";
+  /** Follows the name of the pool. */
+  readonly text: string;
+}
+
 export function poolDirectory(path: string, node: string): string {
   return join(path, `blixard-${node}`);
 }
@@ -38,7 +47,7 @@ export async function makePoolDirectory(directory: string, marker: PoolMarker): 
   await mkdir(directory, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "EEXIST") throw error;
   });
-  const other = await markedPool(directory).catch(() => undefined);
+  const other = (await readMarker(directory).catch(() => undefined))?.pool;
   if (other !== undefined && other !== marker.pool)
     throw new UserError("ALREADY_EXISTS", `${directory} belongs to the pool ${other}`, {
       next: `Name another directory, or call the pool ${other}.`,
@@ -58,19 +67,28 @@ export async function removePoolDirectory(directory: string): Promise<void> {
   await rmdir(directory);
 }
 
-/** Returns the space of the pool, or why it is absent. The call hangs if its disk does. */
-export async function probePool(directory: string, name: string): Promise<PoolSpace | { readonly problem: string }> {
+/** Returns the space of the pool, or why it cannot be used. The call hangs if its disk does. */
+export async function probePool(directory: string, name: string): Promise<PoolSpace | PoolProblem> {
   const marker = join(directory, markerFile);
   try {
-    if ((await markedPool(directory)) !== name) return { problem: `has a damaged or foreign marker ${marker}` };
-    // A pool that is full or read-only can still be read, so only a hang counts.
-    await writeProbe(directory).catch(() => undefined);
-    return await spaceAt(directory);
+    if ((await readMarker(directory))?.pool !== name)
+      return { kind: "away", text: `has a damaged or foreign marker ${marker}` };
+    return (await writeProblem(directory)) ?? (await spaceAt(directory));
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    return {
-      problem: code === "ENOENT" ? `is not mounted: ${marker} is missing` : `cannot be read: ${marker}: ${code}`,
-    };
+    const { code = "" } = error as NodeJS.ErrnoException;
+    if (code === "ENOENT") return { kind: "away", text: `is not mounted: ${marker} is missing` };
+    return { kind: failureCodes.has(code) ? "unreadable" : "away", text: `cannot be read: ${marker}: ${code}` };
+  }
+}
+
+async function writeProblem(directory: string): Promise<PoolProblem | null> {
+  try {
+    await writeProbe(directory);
+    return null;
+  } catch (error) {
+    const { code = "" } = error as NodeJS.ErrnoException;
+    if (!failureCodes.has(code)) return null;
+    return { kind: "read-only", text: `is read-only: a write to ${directory} fails with ${code}` };
   }
 }
 
@@ -81,10 +99,12 @@ export async function spaceAt(directory: string): Promise<PoolSpace> {
   return { totalMib: toMib(blocks - bfree + bavail), freeMib: toMib(bavail) };
 }
 
-async function markedPool(directory: string): Promise<unknown> {
+/** Returns undefined if the marker is damaged. Throws if it cannot be read. */
+export async function readMarker(directory: string): Promise<PoolMarker | undefined> {
   const text = await readFile(join(directory, markerFile), "utf8");
   try {
-    return (JSON.parse(text) as PoolMarker).pool;
+    const { cluster, node, pool } = JSON.parse(text) as PoolMarker;
+    return [cluster, node, pool].every((part) => typeof part === "string") ? { cluster, node, pool } : undefined;
   } catch {
     return undefined;
   }

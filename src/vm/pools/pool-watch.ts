@@ -5,13 +5,13 @@
 
 import { UserError } from "../../base/errors.ts";
 import { within } from "../../base/time-limits.ts";
-import { type PoolSpace, probePool } from "./pool-directory.ts";
+import { type PoolProblem, type PoolSpace, probePool } from "./pool-directory.ts";
 import { fileThreads } from "../../system/file-threads.ts";
 
 /** A pool is stalled if a small durable write takes longer. */
 const defaultStallMs = 10_000;
 const mostCalls = Math.ceil(fileThreads() / 8);
-const unchecked = "has not answered yet";
+const unchecked: PoolProblem = { kind: "away", text: "has not answered yet" };
 
 export interface PoolWatchOptions {
   readonly name: string;
@@ -23,7 +23,7 @@ export interface PoolWatchOptions {
 
 export class PoolWatch {
   readonly #options: PoolWatchOptions;
-  #problem: string | null = unchecked;
+  #problem: PoolProblem | null = unchecked;
   #space: PoolSpace | null = null;
   #isStalled = false;
   #isRecovered = false;
@@ -40,7 +40,16 @@ export class PoolWatch {
 
   /** Why the pool cannot be used, or null. The text follows its name. */
   get problem(): string | null {
-    return this.#problem;
+    return this.#problem?.text ?? null;
+  }
+
+  /** Whether its file system gives errors. Unlike a missing mount or a stall, that seldom ends without a repair. */
+  get hasFailed(): boolean {
+    return this.#problem !== null && this.#problem.kind !== "away";
+  }
+
+  get isStalled(): boolean {
+    return this.#isStalled;
   }
 
   /** Whether the first check has ended or stalled. */
@@ -53,8 +62,10 @@ export class PoolWatch {
     return this.#space;
   }
 
-  require(): void {
-    if (this.#problem !== null) throw this.#error();
+  /** A read-only pool can still be read, so that backups and moves can save its data. */
+  require(use: "read" | "write"): void {
+    if (this.#problem === null || (use === "read" && this.#problem.kind === "read-only")) return;
+    throw this.#error();
   }
 
   /** Resolves when a check has ended that began after this call, or the pool is stalled. */
@@ -92,14 +103,14 @@ export class PoolWatch {
     const probing = this.#probe();
     const found = await within(stallMs, probing, null);
     if (found === null) return this.#stall(probing, stallMs);
-    this.#problem = "problem" in found ? found.problem : null;
-    if (!("problem" in found)) this.#space = found;
+    this.#problem = "kind" in found ? found : null;
+    if (!("kind" in found)) this.#space = found;
   }
 
   async #probe(): ReturnType<typeof probePool> {
     const { name, directory, recover } = this.#options;
     const found = await probePool(directory, name);
-    if ("problem" in found || this.#isRecovered) return found;
+    if ("kind" in found || this.#isRecovered) return found;
     this.#isRecovered = true;
     await recover(directory).catch(() => undefined); // the next daemon tries again
     return found;
@@ -107,7 +118,8 @@ export class PoolWatch {
 
   #stall(probing: Promise<unknown>, stallMs: number): void {
     this.#isStalled = true;
-    this.#problem = `hangs: a write to ${this.#options.directory} has not returned for ${stallMs / 1_000} s`;
+    const text = `hangs: a write to ${this.#options.directory} has not returned for ${stallMs / 1_000} s`;
+    this.#problem = { kind: "away", text };
     for (const giveUp of this.#onStall) giveUp();
     this.#onStall.clear();
     for (const begin of this.#queued.splice(0)) begin();
@@ -118,8 +130,11 @@ export class PoolWatch {
   }
 
   #error(): UserError {
-    return new UserError("POOL_UNAVAILABLE", `the pool ${this.#options.name} ${this.#problem}`, {
-      next: "Mount it, or check its disk in the kernel log. Its VMs continue when it is back. See `blixard pool list`.",
+    const repair = this.hasFailed
+      ? "Look for the cause in the kernel log, and repair its file system"
+      : "Mount it, or check its disk in the kernel log";
+    return new UserError("POOL_UNAVAILABLE", `the pool ${this.#options.name} ${this.problem}`, {
+      next: `${repair}. Its VMs continue when it is back. See \`blixard pool list\`.`,
     });
   }
 }

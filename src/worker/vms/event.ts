@@ -333,6 +333,8 @@ interface Results {
   readonly "advance-stamp": StampReport | undefined;
   readonly "link-copy": CopyFilled | undefined;
   readonly "fill-copy": CopyFilled | undefined;
+  /** Set if the pool has failed, and the second copy can take over. */
+  readonly "await-pool": Damage | undefined;
   readonly "find-volume": boolean;
   readonly "find-writers": readonly string[];
   readonly "confirm-end": readonly string[];

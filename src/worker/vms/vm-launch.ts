@@ -13,6 +13,7 @@ import { deleteFormerFiles, prepareVolume, isOnWorker, traceDisk } from "./volum
 import { isUsedUp, startsOnce } from "./single-start.ts";
 import { log, request, RequestFailed, trace, workBeside } from "./work.ts";
 import type { LeasedProcess, Process, Steps, Worker } from "./worker.ts";
+import { DiskDamaged } from "./damaged-start.ts";
 import type { Waits } from "./event.ts";
 import { asJob } from "./jobs.ts";
 import { isOpen } from "./live-migration.ts";
@@ -37,7 +38,8 @@ export function* launch(worker: Worker, present: VmRecord): Steps<Process> {
     yield;
   }
   const usesPool = storageOf(vm.spec) !== defaultPool || vm.storedIn !== undefined;
-  if (usesPool) yield* request(worker, { kind: "await-pool", vm }, isOver);
+  const poolFailure = usesPool ? yield* request(worker, { kind: "await-pool", vm }, isOver) : undefined;
+  if (poolFailure !== undefined) throw new DiskDamaged(poolFailure);
   yield* deleteFormerFiles(worker, vm);
   return yield* asJob(worker, { uuid: vm.uuid, kind: "start", isOver }, boot(worker, vm, isOver));
 }

@@ -9,6 +9,7 @@ const mistakes: Record<string, readonly [from: string, to: string, law: string]>
   "any log that names the owner is enough": ["== w.last < v.sure", "== TRUE", "StartsFromNewest|OwnerStarts"],
   "an uncommitted move counts as sure": ["sure |-> 0]", "sure |-> known[m] + 1]", "StartsFromNewest"],
   "an exclusion is ignored": [" /\\ \\A w \\in views : Agrees(w, v.entry)", "", "StartsFromNewest"],
+  "a pool without its log disputes nothing": ["IF data[m] = 0 THEN {}", "IF TRUE THEN {}", "StartsFromNewest"],
   "a log that lacks a move keeps the VM waiting": ["== w.last < v.sure", "== FALSE", "OwnerStarts"],
 };
 

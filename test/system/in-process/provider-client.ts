@@ -53,15 +53,21 @@ export async function startProvider(workers = 1) {
   }
   for (const { address } of daemons.slice(0, workers))
     await cli("worker register --memory 8192 --cpus 64 --disk 4096 --label zone=a", address);
-  const provider = new Provider();
-  await provider.configureProvider({ config: packed({ addr: seed }) } as Request);
+  const resource = await providerFor(seed);
   const stop = async (): Promise<void> => {
     await Promise.all(daemons.map((daemon) => daemon.stop()));
     for (const name of names) await blixard("node", "end-vms", "--data-dir", join(root, name), "--force");
     vi.unstubAllEnvs();
     rmSync(root, { recursive: true });
   };
-  return { root, address: seed, cli, stop, resource: (type: string) => new ManagedResource(provider, type) };
+  return { root, address: seed, cli, stop, resource };
+}
+
+/** Configures a provider for the daemon at `addr`. The result makes a resource of a type. */
+export async function providerFor(addr: string): Promise<(type: string) => ManagedResource> {
+  const provider = new Provider();
+  await provider.configureProvider({ config: packed({ addr }) } as Request);
+  return (type) => new ManagedResource(provider, type);
 }
 
 export type ProviderStage = Awaited<ReturnType<typeof startProvider>>;

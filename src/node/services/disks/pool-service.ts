@@ -14,6 +14,7 @@ import { clientEnvelope } from "../../requests/client-envelope.ts";
 import type { PoolDuty, SubmitReport } from "../../worker/pool-duty.ts";
 import { readAs, requireLevel, timeoutOf } from "../service-parts.ts";
 import { addCephPool, type CephParts, changeCephPool, tryCeph } from "./ceph-pool-service.ts";
+import { addLocalPool, type AdditionParts } from "./pool-addition.ts";
 import { poolView, poolViews } from "./pool-view.ts";
 
 export type PoolHandlers = Pick<
@@ -23,7 +24,7 @@ export type PoolHandlers = Pick<
 
 interface Parts extends CephParts {
   readonly resolveNode: (node: string) => NodeId;
-  readonly poolDuty: Pick<PoolDuty, "add" | "remove" | "cephPools">;
+  readonly poolDuty: AdditionParts["poolDuty"] & Pick<PoolDuty, "remove" | "cephPools">;
 }
 
 const namedUsers = 5;
@@ -43,6 +44,10 @@ export function poolHandlers(parts: Parts): PoolHandlers {
 
 async function addPool(parts: Parts, asked: AddPoolRequest, context: CallContext): Promise<Init<PoolResponse>> {
   const name = await nameAskedFor(parts, asked, context);
+  if (asked.ceph !== null && asked.keepDisks)
+    throw new UserError("INVALID_ARGUMENT", "a Ceph pool has no disks of former members", {
+      next: "Leave out --keep-disks.",
+    });
   if (asked.ceph !== null) return addCephPool(parts, name, asked, context);
   if (parts.replica.machine.sharedPools.has(name))
     throw new UserError("ALREADY_EXISTS", `${name} is the name of a Ceph pool`, { next: "Choose another name." });
@@ -54,12 +59,13 @@ async function addPool(parts: Parts, asked: AddPoolRequest, context: CallContext
       next: "Join disks to larger pools, for example with LVM.",
     });
   const pool = { pool: name, cluster: parts.clusterId(), node, path: asked.path, isNewDisk: asked.newDisk };
-  const added = await parts.poolDuty
-    .add({ ...pool, sizeMib: asked.sizeMib || undefined }, submitAs(parts, context))
-    .catch((error: unknown) => Promise.reject(atNode(node, error)));
+  const wishes = { sizeMib: asked.sizeMib || undefined, keepsDisks: asked.keepDisks };
+  const added = await addLocalPool(parts, { ...pool, ...wishes }, submitAs(parts, context)).catch((error: unknown) =>
+    Promise.reject(atNode(node, error)),
+  );
   const { machine } = parts.replica;
   const view = poolView(machine, machine.workers.get(node) ?? worker, name);
-  return { index: machine.lastIndex, pool: view, sharesBlocks: added.sharesBlocks, notes: [...added.notes] };
+  return { index: machine.lastIndex, pool: view, ...added };
 }
 
 async function removePool(parts: Parts, asked: RemovePoolRequest, context: CallContext): Promise<Init<PoolResponse>> {

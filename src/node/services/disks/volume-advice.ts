@@ -15,6 +15,7 @@ import { copyInSync, isAlive, listCopies, workerName } from "../../../machine/st
 import type { MachineState } from "../../../machine/state/state.ts";
 import { textOf } from "../../../machine/texts/wording.ts";
 import { formerWorkerAdvice } from "./brought-view.ts";
+import { survivingPoolAdvice } from "./left-disk-view.ts";
 
 /** Returns "" if the VM has all its data, or can get it by itself. */
 export function volumeAdvice(machine: MachineState, vm: VmRecord): string {
@@ -64,21 +65,24 @@ function adviceOnFounder(machine: MachineState, vm: VmRecord, brought: BroughtSo
   return `${advice}. ${start} starts it now with the disk on ${worker}, or with that of --from WORKER`;
 }
 
-function adviceForBond(machine: MachineState, { owner }: VmRecord): string {
+function adviceForBond(machine: MachineState, vm: VmRecord): string {
+  const { owner } = vm;
   const worker = workerName(machine, owner);
   const back = machine.former.has(owner)
     ? `\`blixard join TOKEN --keep-disks\` on ${worker} ends it there, and keeps its disk`
     : `start the daemon on ${worker}, which adopts it or starts it again`;
-  return `${back}. If that machine is off for good: \`blixard worker drain ${worker} --dead --assert "powered off"\``;
+  const dead = `If that machine is off for good: \`blixard worker drain ${worker} --dead --assert "powered off"\``;
+  return `${back}${survivingPoolAdvice(machine, vm)}. ${dead}`;
 }
 
 function adviceForLostWorker(machine: MachineState, vm: VmRecord): string {
   const { owner } = vm;
   const { name } = vm.spec;
   const worker = workerName(machine, owner);
-  const back = machine.former.has(owner)
+  const restart = machine.former.has(owner)
     ? formerWorkerAdvice(machine, vm)
     : `start the daemon on ${worker}, and ${name} starts there with all its data`;
+  const back = `${restart}${survivingPoolAdvice(machine, vm)}`;
   const start = `\`blixard vm start ${name} --accept-data-loss\``;
   const source = chooseSource(machine, vm);
   if ("accepted" in source) return `${back}. ${start} is refused: ${textOf(source.message, levelOf(machine))}`;

@@ -41,6 +41,11 @@ export async function searchSnapshots(parts: VmServiceParts, vm: VmRecord, conte
   return { found: answers.flatMap(({ found }) => found), unreachable: answers.flatMap((one) => one.unreachable) };
 }
 
+/** Returns whether a worker has answered with this error, because it cannot read its pool or its disk. */
+export function isStorageError({ code }: UserError): boolean {
+  return code === "POOL_UNAVAILABLE" || code === "DISK_FAILED";
+}
+
 async function listAt(
   parts: VmServiceParts,
   vm: VmRecord,
@@ -101,7 +106,7 @@ export function chooseSnapshot({ found, unreachable }: Search, vm: VmRecord, lab
     });
   const silent = unreachable.find(({ nodeName }) => (worker ?? nodeName) === nodeName);
   if (silent === undefined) throw new UserError("NOT_FOUND", `${title} has no snapshot ${label}`, { next: list });
-  if (silent.error.code === "POOL_UNAVAILABLE") throw silent.error;
+  if (isStorageError(silent.error)) throw silent.error;
   throw new UserError(
     "WRONG_STATE",
     `snapshot ${name} of ${title} may be on worker ${silent.nodeName}, which does not answer: ${silent.error.message}`,

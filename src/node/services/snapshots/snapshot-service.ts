@@ -21,7 +21,7 @@ import { hasVolumeHere } from "../../worker/held-volumes.ts";
 import { recordAccess } from "../logins/access-record.ts";
 import type { SpareSpace } from "../projects/spare-space.ts";
 import { readAs } from "../service-parts.ts";
-import { chooseSnapshot, copiesOf, searchSnapshots, withLabels } from "./snapshot-search.ts";
+import { chooseSnapshot, copiesOf, isStorageError, searchSnapshots, withLabels } from "./snapshot-search.ts";
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
 import { jobClientOf } from "../vms/vm-jobs.ts";
 import { askOwner } from "../consoles/vm-streams.ts";
@@ -97,7 +97,8 @@ async function listSnapshots(
     }),
     unreachable: unreachable.map(({ node, nodeName, error }) => {
       const reported = storedSnapshots(machine, node).filter(({ uuid }) => uuid === vm.uuid);
-      return { nodeId: node, nodeName, reason: error.message, snapshots: reported.map(({ name }) => name) };
+      const snapshots = reported.map(({ name }) => name);
+      return { nodeId: node, nodeName, reason: error.message, snapshots, hasAnswered: isStorageError(error) };
     }),
   };
 }
