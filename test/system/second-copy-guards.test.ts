@@ -3,9 +3,9 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect } from "vitest";
-import { type Cluster, steadyVms } from "./cluster.ts";
+import { type Cluster, steadyLeader } from "./cluster.ts";
 import { ConsoleSite } from "./console-cluster.ts";
-import { eventually } from "./eventually.ts";
+import { atThisPace, eventually } from "./eventually.ts";
 import { type ManagedResource, providerFor } from "./in-process/provider-client.ts";
 import { killIfThere, processesIn } from "./own-processes.ts";
 import { DataDisk, filesIn, missingForMounts, poolPath } from "./pool-files.ts";
@@ -45,7 +45,10 @@ const skip = (missingForMounts() ?? missingForQemu("qemu-nbd")) !== null;
 const step = story("a VM with a second copy loses its pool, and then its machine", { skip });
 
 step("two workers have a pool", async () => {
-  cluster = await run.cluster(3, steadyVms);
+  // All refusals must come before the failover.
+  const leaseMs = Math.ceil(atThisPace(15_000));
+  const leases = ["--worker-lease", `${leaseMs}ms`, "--failover-after", `${leaseMs + 10_000}ms`, "--kill-budget", "3s"];
+  cluster = await run.cluster(3, { flags: [...(steadyLeader.flags ?? []), ...leases] });
   [n1, n2, n3] = cluster.nodes as [TestNode, TestNode, TestNode];
   await give("cluster transfer n3");
   // Placement prefers n1.
@@ -119,7 +122,6 @@ step("while the machine of the VM has just died, no client gives up its copy or 
   expect((await site.ask("/api/v1/vm/set", { as: null, node: n3, headers, body })).text).toMatch(kept);
   await expect(resource.apply({ ...config, replicas: 1 })).rejects.toThrow(kept);
 
-  await give("worker drain n2 --dead --assert burnt --confirm n2");
   await dbIs({ ownerName: "n1", observed: "running" });
   await give("vm set db --replicas 1");
   await give("vm stop db --force --wait");

@@ -23,6 +23,7 @@ import { poolFiles, volumeFiles } from "../host/concrete.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LeftDisk } from "./left-disks.ts";
+import { isMismatchOf } from "./local-stamps.ts";
 
 type Options = Pick<ExecutorOptions, "self" | "runs" | "machine" | "requests" | "log">;
 
@@ -176,7 +177,10 @@ export class FormerPools {
     const intact: DiskReport[] = [];
     for (const { uuid, from, isKnown } of disks) {
       if (!isKnown || !this.#isRecorded(uuid) || (await poolFiles.exists(from))) continue;
-      if ((await volumeFiles.inspect(runs.of(uuid), false)) === null) intact.push({ uuid, isBrought: true });
+      const vm = getVmByUuid(machine(), uuid);
+      if (vm === undefined || (await volumeFiles.inspect(runs.of(uuid), false)) !== null) continue;
+      // The pool may have gone back in time.
+      if (!(await isMismatchOf(runs.of(uuid), vm, former))) intact.push({ uuid, isBrought: true });
     }
     await this.#reportDisks(former, intact);
     const before = machine().formerWorkers.get(former)?.unknown ?? [];

@@ -16,6 +16,7 @@ import { FormerPools } from "../../../../src/node/worker/former-pools.ts";
 import { LeftDisks } from "../../../../src/node/worker/left-disks.ts";
 import { writeDescription } from "../../../../src/vm/pools/disk-description.ts";
 import { makePoolDirectory } from "../../../../src/vm/pools/pool-directory.ts";
+import { writeStampNote } from "../../../../src/vm/stamp-file.ts";
 import { create, MachineLog, name, report, worker } from "../../machine/machine-log.ts";
 import { TestPools } from "../../vm/pools/test-pools.ts";
 
@@ -214,6 +215,18 @@ test.each<[string, (site: Site) => Promise<unknown>]>([
   site.remove();
   await site.bring();
   expect([site.source?.kind, site.content()]).toEqual([undefined, "of owner"]);
+});
+
+test.each([
+  [5, "found"],
+  [4, undefined],
+])("the log has the stamp 5, so with the stamp %i the source is %s", async (run, kind) => {
+  const site = await Site.make();
+  await writeStampNote({ path: await site.leave("owner") }, { uuid, stamp: { run, tick: 0 } });
+  site.log.accept({ kind: "volume-stamp", uuid, node: "owner", stamps: { stamp: { run: 5, tick: 0 } } });
+  site.remove();
+  await site.bring();
+  expect([site.source?.kind, site.content()]).toEqual([kind, "of owner"]);
 });
 
 test("a file with more disks than its VM or its description is not taken", async () => {
