@@ -36,11 +36,19 @@ export function reportStatus(text: string): void {
   if (isService()) spawnSync("systemd-notify", [`--status=${text}`], { stdio: "ignore", timeout: 5_000 });
 }
 
-/** Returns whether systemd stops the daemon because the machine reboots or powers off. */
-export function isMachineStopping(): boolean {
+const stateQuestions = 3;
+
+/**
+ * Returns whether systemd stops the daemon because the machine reboots or powers off. If systemd does not answer, the
+ * result is true: a needless shutdown of the guests loses no data, but a power-off without one may.
+ */
+export function isMachineStopping(timeoutMs = 5_000): boolean {
   if (!isService()) return false;
-  const { stdout } = spawnSync("systemctl", ["is-system-running"], { encoding: "utf8", timeout: 5_000 });
-  return stdout?.trim() === "stopping";
+  for (let asked = 0; asked < stateQuestions; asked += 1) {
+    const { stdout, error } = spawnSync("systemctl", ["is-system-running"], { encoding: "utf8", timeout: timeoutMs });
+    if ((error as NodeJS.ErrnoException | undefined)?.code !== "ETIMEDOUT") return stdout?.trim() === "stopping";
+  }
+  return true;
 }
 
 /** Returns whether systemd stops the daemon in order to start it again, as for an upgrade of the package. */
