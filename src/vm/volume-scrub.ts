@@ -7,6 +7,7 @@ import { stat } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../base/errors.ts";
+import { gapsOf, type Volume } from "../machine/model/volume-layout.ts";
 import { sectionChunks, slotOf } from "../system/disk-section.ts";
 import { chunkBytes, type DataList } from "./chunk-reader.ts";
 import type { VmLink } from "./driver.ts";
@@ -25,6 +26,8 @@ export interface Scrub {
   readonly hashesOfCopy: (places: readonly number[], isUrgent: boolean) => Promise<Uint8Array>;
   /** Lists the data of the copy from chunk `first` on. A worker of an earlier release answers with `until` 0. */
   readonly dataOfCopy: (first: number) => Promise<DataList>;
+  /** Returns the disks that the VM has by the latest entry of the log. */
+  readonly latestLayout: () => Promise<Volume>;
   readonly signal: AbortSignal;
   /** The chunk at which an earlier scrub has stopped. */
   readonly first: number;
@@ -80,8 +83,7 @@ async function compare(scrub: Scrub, places: readonly number[]): Promise<number 
 
 async function damageAmong(scrub: Scrub, suspects: readonly number[]): Promise<number | null> {
   const { link, signal } = scrub;
-  // The room of a deleted disk is freed only on the owner.
-  let places = suspects.length === 0 ? suspects : await link.amongDisks(suspects);
+  let places = await amongDisks(scrub, suspects);
   for (let attempt = 1; attempt < attempts && places.length > 0; attempt++) {
     await delay(pauseMs, undefined, { signal });
     places = await differing(scrub, places, false);
@@ -89,10 +91,20 @@ async function damageAmong(scrub: Scrub, suspects: readonly number[]): Promise<n
   for (let at = 0; at < places.length; at += scrubChunks.still) {
     await delay(pauseMs, undefined, { signal });
     const some = places.slice(at, at + scrubChunks.still);
-    const [damaged] = await link.amongDisks(await link.whileStill(() => differing(scrub, some, true)));
+    const [damaged] = await amongDisks(scrub, await link.whileStill(() => differing(scrub, some, true)));
     if (damaged !== undefined) return damaged;
   }
   return null;
+}
+
+/** Each worker frees a deleted disk at its own time: that of the copy possibly before QEMU has given the disk up. */
+async function amongDisks({ path, link, latestLayout }: Scrub, places: readonly number[]): Promise<readonly number[]> {
+  const used = places.length === 0 ? places : await link.amongDisks(places);
+  if (used.length === 0) return used;
+  const gaps = gapsOf(await latestLayout(), (await stat(path)).size / chunkBytes);
+  return used.filter(
+    (place) => !gaps.some(({ offsetMib, diskMib }) => offsetMib <= place && place < offsetMib + diskMib),
+  );
 }
 
 async function differing({ path, hashesOfCopy }: Scrub, places: readonly number[], isUrgent: boolean) {

@@ -189,6 +189,8 @@ describe.skipIf((missingForQemu("qemu-img") ?? missingForCeph()) !== null)("volu
     await give("vm stop many --force --wait");
     await give("volume detach many data");
     await give("volume delete many data --yes");
+    await give("snapshot create many later");
+    expect(await disks.inCeph("many", "later")).toBe("....Ldef");
     await give("snapshot restore many small --yes");
     expect(await disks.inCeph("many")).toBe("....La.fbc");
     await give(`vm restore ${path} --in-place --yes --start --wait`);

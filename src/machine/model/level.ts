@@ -521,6 +521,9 @@ export const historyLevel = 7;
 /** From this level on, all workers skip holes when they send a disk (`system/disk-section.ts`). */
 export const sparseSectionLevel = 8;
 
+/** From this level on, a second copy frees deleted disks by itself, because no scrub takes that for damage. */
+export const freedCopyLevel = 8;
+
 /** From this level on, requests that a daemon refuses for lack of rights are events (`refused-access.ts`). */
 export const refusalLevel = 8;
 

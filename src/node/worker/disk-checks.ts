@@ -15,6 +15,7 @@ import type { VmRecord, VmSpec } from "../../machine/model/records.ts";
 import { clientOfNode } from "../../machine/model/requester.ts";
 import { layoutOf } from "../../machine/model/snapshot-layout.ts";
 import { recordedStamp, type StampReport } from "../../machine/model/stamp-record.ts";
+import type { Volume } from "../../machine/model/volume-layout.ts";
 import { copyInSync, getVmByUuid } from "../../machine/state/query.ts";
 import type { StampOccasion } from "../../shell/own-stamps.ts";
 import { Stamps } from "../../shell/stamps.ts";
@@ -111,6 +112,12 @@ export class DiskChecks {
         ? "Check the storage of its pool. `blixard vm restore` creates a new VM from a backup."
         : `\`blixard vm restart ${name} --wait\` starts the VM from its second copy, or says what is left.`,
     });
+  }
+
+  /** Returns the disks of a VM by the latest entry of the log. Another worker may have applied that earlier. */
+  async latestLayout(uuid: string): Promise<Volume> {
+    await this.#options.requests.linearize(briefMs);
+    return getVmByUuid(this.#options.machine(), uuid)?.spec ?? { diskMib: 0 };
   }
 
   /** Reports a read that has failed somewhere in the file. */

@@ -94,6 +94,7 @@ async function scrub(options: Options, disks: DiskChecks, copy: LinkedCopy, sign
       first: readScrubProgress(dir).nextMib,
       onProgress: (nextMib) => noteScrubProgress(dir, { nextMib }),
       onUnreadable,
+      latestLayout: () => disks.latestLayout(uuid),
     });
     // A truncated disk differs from its copy, too, or ends before it. Then the copy must take over.
     await disks.requireIntact(uuid);

@@ -4,6 +4,7 @@ import { statSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import type { Volume } from "../../../src/machine/model/volume-layout.ts";
 import type { AskSection } from "../../../src/system/disk-section.ts";
 import { Holes } from "../../../src/system/holes.ts";
 import { fileDevice } from "../../../src/vm/block-device.ts";
@@ -56,6 +57,22 @@ const ask: AskSection = (request) => {
   return readSection(disk, request);
 };
 
+/** Its QEMU uses the whole file. */
+function scrub(layout: Volume): Promise<number | null> {
+  const link: Scrub["link"] = { amongDisks: async (found) => found, whileStill: (work) => work() };
+  return findDamage({
+    path: disk,
+    link,
+    hashesOfCopy: (wanted) => hashesAt(other, wanted),
+    dataOfCopy: (first) => listDataAt(other, first),
+    latestLayout: async () => layout,
+    signal: new AbortController().signal,
+    first: 0,
+    onProgress: async () => undefined,
+    onUnreadable: vi.fn<Scrub["onUnreadable"]>().mockRejectedValue(new Error("unreadable")),
+  });
+}
+
 function expectCopy(path: string): void {
   expect([textsAt(path, places), statSync(path).size]).toEqual([content, sizeMib * mib]);
   expect(statSync(path).blocks * 512).toBeLessThan(8 * mib);
@@ -93,18 +110,17 @@ test.for([
 ] as const)("a scrub of %s searches each file once", async ([, texts, damaged]) => {
   makeSparse(other, sizeMib, texts);
   const searches = countSearches();
-  const link: Scrub["link"] = { amongDisks: async (found) => found, whileStill: (work) => work() };
-  const found = await findDamage({
-    path: disk,
-    link,
-    hashesOfCopy: (wanted) => hashesAt(other, wanted),
-    dataOfCopy: (first) => listDataAt(other, first),
-    signal: new AbortController().signal,
-    first: 0,
-    onProgress: async () => undefined,
-    onUnreadable: vi.fn<Scrub["onUnreadable"]>().mockRejectedValue(new Error("unreadable")),
-  });
+  const found = await scrub({ diskMib: sizeMib });
   expect([found, searches()]).toEqual([damaged, 2]);
+});
+
+test("a scrub ignores a deleted disk that only the copy has freed, but not one that waits for a larger place", async () => {
+  makeSparse(other, sizeMib, { 0: "first", [sizeMib - 1]: "last" });
+  const root = { name: "root", port: 0, offsetMib: 0, diskMib: 1 };
+  const former = [{ offsetMib: 1_000_000, diskMib: 2, untilMib: sizeMib + 3 }];
+  const grown = { name: "grown", port: 1, offsetMib: sizeMib, diskMib: 3, former };
+  expect(await scrub({ diskMib: sizeMib, disks: [root] })).toBeNull();
+  expect(await scrub({ diskMib: sizeMib + 3, disks: [root, grown] })).toBe(1_000_001);
 });
 
 test("a snapshot, a rollback and a clone", async () => {

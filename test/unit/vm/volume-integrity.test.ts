@@ -80,6 +80,7 @@ test("a scrub reports a part of its own file that cannot be read, and does not b
     path: dir.path,
     link: null as never,
     hashesOfCopy: async () => new Uint8Array(32),
+    latestLayout: async () => ({ diskMib: 1 }),
     dataOfCopy: async () => ({ places: [0], until: 1 }),
     signal: new AbortController().signal,
     first: 0,
