@@ -81,7 +81,7 @@ export function startedMeanwhile(): UserError {
 
 /**
  * Holds the volume of a running VM by a copy that shares its blocks. `atPoint` runs `hold` while the file systems in
- * the guest are frozen, if possible. Returns null if the file system of the worker cannot share the blocks of this file.
+ * the guest are frozen, if possible. Returns null if the file system cannot share the blocks of this file.
  */
 export async function holdSharedVolume(path: string, atPoint: AtPoint): Promise<HeldVolume | null> {
   if (!(await canShare(dirname(path)))) return null;
