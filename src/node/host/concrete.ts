@@ -53,7 +53,8 @@ import { findProgramUser } from "../../vm/program-user.ts";
 import { qemuDriver, type QemuDriverOptions } from "../../vm/qemu/qemu-driver.ts";
 import { runnerDriver } from "../../vm/runner-driver.ts";
 import { startedMs } from "../../vm/vm-process.ts";
-import { hashesAt, readChunk, readSection, receiveVolume, sectionOf } from "../../vm/volume-transfer.ts";
+import { digestOfData } from "../../vm/volume-digest.ts";
+import { readChunk, readSection, receiveVolume, sectionOf } from "../../vm/volume-transfer.ts";
 import {
   findData,
   hadVolume,
@@ -525,7 +526,7 @@ export const volumeFiles = {
 };
 
 /** The note beside that file, and the hashes with which a doubt about it is resolved. */
-export const stampFiles = { read: readStamped, write: writeStampNote, renewEqualMark, hashesAt };
+export const stampFiles = { read: readStamped, write: writeStampNote, renewEqualMark, digestOfData };
 
 export { markReported, readUnreported } from "../../vm/last-sighting.ts";
 export { noteScrubProgress, readScrubProgress } from "../../vm/scrub-progress.ts";

@@ -60,7 +60,7 @@ export class CopyKeeper {
     if (usingSteps.has(step)) await this.#requireIntact(uuid);
     if (step === "inspect") return { bytes: (await stat(runs.volumeOf(runs.of(uuid)))).size };
     if (step === "stamp") return this.#answer(request);
-    if (step === "digest") return { hashes: await digestFrom(this.#options, uuid, request.places[0] ?? 0) };
+    if (step === "digest") return { hashes: await digestFrom(this.#options, uuid, request.places) };
     if (step === "keep") {
       await server.sync(request.link);
       return { snapshot: (await this.#vms.disks.keep(vm, "scrub")) ?? "" };

@@ -1,6 +1,5 @@
 /** Connects the stamps of volumes (`shell/stamps.ts`) to the files here, to other workers, and to the log. */
 
-import { createHash } from "node:crypto";
 import { stat } from "node:fs/promises";
 
 import { UserError } from "../../base/errors.ts";
@@ -9,13 +8,12 @@ import { isOneOf, isTrue, shape, shapeProblem } from "../../machine/model/check-
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
 import { isMismatch, type StampedFile, stampVerdict } from "../../machine/model/stamp-note.ts";
 import { isStamp, recordedStamp, type StampReport } from "../../machine/model/stamp-record.ts";
-import { gapsOf } from "../../machine/model/volume-layout.ts";
 import type { CopyRecord } from "../../machine/model/volume-record.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { GivenStamp, StampAnswer, StampPorts, StampQuestion } from "../../shell/stamp-ports.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { RunDir } from "../../vm/driver.ts";
-import { isFileError, poolFiles, stampFiles, syncVolume, volumeFiles } from "../host/concrete.ts";
+import { isFileError, listDataAt, poolFiles, stampFiles, syncVolume, volumeFiles } from "../host/concrete.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 
@@ -24,8 +22,6 @@ type Users = Pick<StampPorts, "keep" | "report"> & { readonly isRunning: (uuid: 
 
 /** A start or a stop waits this long for the worker of the copy. */
 const askMs = 2_000;
-/** The number of MiB that one request compares. */
-const comparedMib = 1_024;
 
 const questionShape = shape(
   { kind: isOneOf("show", "take", "distrust", "verify") },
@@ -115,12 +111,19 @@ function ask(options: StampOptions, node: NodeId, uuid: string, question: StampQ
 function isEqual(options: StampOptions, { uuid, node, sinceIndex }: CopyRecord): Promise<boolean> {
   const { runs } = options;
   return withPeer(options, node, async (peer) => {
-    const { size } = await stat(runs.volumeOf(runs.of(uuid)));
+    const path = runs.volumeOf(runs.of(uuid));
+    const { size } = await stat(path);
     if ((await peer.vm.linkCopy({ step: "inspect", uuid })).bytes !== size) return false;
-    for (let first = 0; first * 2 ** 20 < size; first += comparedMib) {
-      const asked = peer.vm.linkCopy({ step: "digest", uuid, places: [first] });
-      const [own, { hashes }] = await Promise.all([digestFrom(options, uuid, first), asked]);
+    for (let first = 0; first * 2 ** 20 < size;) {
+      // Each request covers one section of data, and any holes.
+      const listed = peer.vm.linkCopy({ step: "hash", uuid, listsData: true, first });
+      const [data, { dataUntil }] = await Promise.all([listDataAt(path, first), listed]);
+      const until = Math.min(data.until, dataUntil);
+      if (until <= first) return false;
+      const asked = peer.vm.linkCopy({ step: "digest", uuid, places: [first, until] });
+      const [own, { hashes }] = await Promise.all([digestFrom(options, uuid, [first, until]), asked]);
       if (!own.equals(hashes)) return false;
+      first = until;
     }
     await stampFiles.renewEqualMark(runs.of(uuid), sinceIndex);
     return true;
@@ -131,19 +134,11 @@ function isEqual(options: StampOptions, { uuid, node, sinceIndex }: CopyRecord):
 export async function digestFrom(
   { runs, machine }: Pick<StampOptions, "runs" | "machine">,
   uuid: string,
-  first: number,
+  [first = 0, until = 0]: readonly number[],
 ) {
   const path = runs.volumeOf(runs.of(uuid));
-  const spec = getVmByUuid(machine(), uuid)?.spec;
-  const { size } = await stat(path);
-  const gaps = spec === undefined ? [] : gapsOf(spec, size / 2 ** 20);
-  const places = Array.from({ length: comparedMib }, (_, slot) => first + slot)
-    .filter((place) => place * 2 ** 20 < size)
-    .filter((place) => !gaps.some(({ offsetMib, diskMib }) => place >= offsetMib && place < offsetMib + diskMib));
   if (first === 0) await syncVolume(path);
-  return createHash("sha256")
-    .update(await stampFiles.hashesAt(path, places))
-    .digest();
+  return stampFiles.digestOfData(path, getVmByUuid(machine(), uuid)?.spec ?? { diskMib: 0 }, first, until);
 }
 
 async function withPeer<T>({ dialNode }: StampOptions, node: NodeId, use: (peer: Connection) => Promise<T>) {

@@ -12,6 +12,7 @@ import { ChunkReader } from "../../../src/vm/chunk-reader.ts";
 import { FileVolume } from "../../../src/vm/file-volume.ts";
 import { PatchDraft } from "../../../src/vm/patch-draft.ts";
 import { relocateVolume } from "../../../src/vm/pools/volume-relocation.ts";
+import { digestOfData } from "../../../src/vm/volume-digest.ts";
 import { fitVolume } from "../../../src/vm/volume-fitting.ts";
 import { findDamage, type Scrub } from "../../../src/vm/volume-scrub.ts";
 import { hashesAt, listDataAt, readSection, receiveVolume } from "../../../src/vm/volume-transfer.ts";
@@ -121,6 +122,16 @@ test("a scrub ignores a deleted disk that only the copy has freed, but not one t
   const grown = { name: "grown", port: 1, offsetMib: sizeMib, diskMib: 3, former };
   expect(await scrub({ diskMib: sizeMib, disks: [root] })).toBeNull();
   expect(await scrub({ diskMib: sizeMib + 3, disks: [root, grown] })).toBe(1_000_001);
+});
+
+test("the digest of a whole copy depends on its data and their places, but not on zeros or deleted disks", async () => {
+  const layout = { diskMib: sizeMib, disks: [{ name: "root", port: 0, offsetMib: 0, diskMib: sizeMib - 1 }] };
+  const own = await digestOfData(disk, layout, 0, sizeMib);
+  const isEqual = async (texts: Readonly<Record<number, string>>): Promise<boolean> =>
+    own.equals(await digestOfData(makeSparse(other, sizeMib, texts), layout, 0, sizeMib));
+  expect(await isEqual({ ...content, 5: "\0", [sizeMib - 1]: "deleted" })).toBe(true);
+  expect(await isEqual({ ...content, 1_500_000: "stray" })).toBe(false);
+  expect(await isEqual({ ...content, 700: "\0", 701: "second" })).toBe(false);
 });
 
 test("a snapshot, a rollback and a clone", async () => {
