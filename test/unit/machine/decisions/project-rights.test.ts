@@ -143,7 +143,8 @@ test("a VM joins a network of its project, also one on a bridge, and gets no oth
     pool,
   });
   expect(asUser(vm("cart", { nics: [{ network: "lan" }] }))).toBe("accepted");
-  for (const driver of ["process", "runner"] as const) expect(asUser(vm("b", { driver }))).toContain("--driver qemu");
+  for (const driver of ["process", "runner"] as const)
+    expect(asUser(vm("b", { driver }))).toContain("need the driver qemu");
 });
 
 test("a VM keeps the bridge that an operator has given to it, but not in another project or with another VLAN", () => {
