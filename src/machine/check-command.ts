@@ -412,7 +412,13 @@ export const envelopeShapes: readonly Shape[] = Array.from({ length: lastLevel +
         acknowledged: isCount(0),
         command: (value) => commandProblem(value, level),
       },
-      { opened: isCount(0), request: isCount(1, requestHashes - 1), origin: isRequestOrigin, projects: areProjects },
+      {
+        opened: isCount(0),
+        request: isCount(1, requestHashes - 1),
+        origin: isRequestOrigin,
+        projects: areProjects,
+        isCounted: isBoolean,
+      },
     ),
   ),
 );

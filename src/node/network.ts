@@ -53,6 +53,7 @@ import { nodeStatus, type StatusParts } from "./services/cluster/node-status.ts"
 import { paceTransfers } from "./services/disks/paced-transfers.ts";
 import { serviceHandlers, type DaemonParts } from "./services/services.ts";
 import { limitWeb, webCallerOf } from "./services/logins/web-limits.ts";
+import { LogRefusals } from "./services/refusals/log-refusals.ts";
 import { RefusalLog } from "./services/refusals/refusal-log.ts";
 import { refusalOfCall } from "./services/refusals/refused-call.ts";
 import { AuditExports } from "./services/traces/audit-exports.ts";
@@ -151,6 +152,8 @@ async function openServerAndPeers(parts: NetworkParts): Promise<Network> {
     return opened;
   };
   const refusals = new RefusalLog({ replica, requests: parts.requests, clock: monotonicClock, log });
+  const logRefusals = new LogRefusals({ replica, clock: monotonicClock, count: (refusal) => refusals.add(refusal) });
+  parts.requests.filterBy((envelope, send) => logRefusals.submit(envelope, send));
   const server = await openServer(config, {
     node: identity.stored.name,
     security,

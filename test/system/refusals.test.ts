@@ -218,3 +218,11 @@ test("repeats are counted in one event, and a viewer cannot fill the log", async
   await (await site.cluster.followers())[0]!.restart();
   expect((await recorded("vera", 1_300)).length).toBeLessThan(2 * entryBudget.most + 2);
 });
+
+test("nor can a user of projects fill the history with changes that the log refuses", async () => {
+  const pia = await addUser("pia", "--role operator --project shop");
+  await admin("vm create idle --project shop --driver process --no-start");
+  const pauses = Array.from({ length: 200 }, () => codeOf(pia.vm.pause({ request: newId(), name: "idle" })));
+  expect(new Set(await Promise.all(pauses)).size).toBe(1);
+  expect((await recorded("pia", 200)).length).toBeLessThanOrEqual(entryBudget.most + 3);
+});

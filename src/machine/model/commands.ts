@@ -447,6 +447,8 @@ export interface Envelope {
   readonly origin?: RequestOrigin;
   /** From level 7 on: the sender may change only the VMs of these projects (`decisions/project-rights.ts`). */
   readonly projects?: readonly string[];
+  /** From level 8 on: a refusal gets no event, because the daemon counts it (`log-refusals.ts`). */
+  readonly isCounted?: boolean;
   readonly command: Command;
 }
 

@@ -322,6 +322,7 @@ export const levels: Readonly<Record<number, Level>> = {
       "the files of disks have stamps that show when they go back in time, traces show the members that each node uses, and refused attempts of users are events",
     commands: ["access-refused", "shared-layout", "volume-stamp", "former-settle"],
     fields: [
+      "envelope.isCounted",
       "backup-schedule.settings.project",
       "project-create.snapshotMib",
       "project-set.snapshotMib",

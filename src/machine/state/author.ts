@@ -56,16 +56,16 @@ function nameOf(state: MachineState, number: number): string {
  */
 export function eventsOfRequest(
   state: MachineState,
-  { command, projects = [] }: Envelope,
+  { command, projects = [], isCounted }: Envelope,
   decision: Decision,
   { by }: Author,
 ): readonly Happening[] {
   const eventWith = (text: Text): Happening =>
-    withVmUuid(state, { kind: "access", what: command.kind, subject: subjectOf(command), node: null, text });
+    withVmUuid(state, { kind: "access", what: command.kind, subject: subjectOfCommand(command), node: null, text });
   // Requests about keys are too many to have events.
   if (command.kind === "batch-begin") return [];
   if (!decision.accepted) {
-    if (by === localAdministrator) return [];
+    if (by === localAdministrator || isCounted === true) return [];
     const event = eventWith(phrase("request-refused", decision.code, decision.message));
     // The refusal of an outsider may name another project. Without its project, the team of the VM cannot read it.
     const { project = "", ...withoutProject } = event;
@@ -75,7 +75,7 @@ export function eventsOfRequest(
   return decision.writes.length === 0 || command.kind.startsWith("trace-") ? [] : [eventWith("")];
 }
 
-function subjectOf(command: Command): string {
+export function subjectOfCommand(command: Command): string {
   if ("spec" in command) return command.spec.name;
   return "name" in command ? command.name : "node" in command ? (command.node ?? "cluster") : "cluster";
 }

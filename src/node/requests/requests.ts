@@ -50,6 +50,9 @@ export type Question =
   | { readonly kind: "assert-off"; readonly node: NodeId; readonly asserted: string }
   | LevelQuestion;
 
+/** Gets each command before it goes to the log, and passes it on with `send`. */
+export type SubmitFilter = (envelope: Envelope, send: (envelope: Envelope) => Promise<Reply>) => Promise<Reply>;
+
 const retryPauseMs = 20;
 
 export class Requests {
@@ -60,6 +63,7 @@ export class Requests {
   readonly #parts: RequestsParts;
   #wake: (() => void)[] = [];
   readonly #listeners = new Set<() => void>();
+  #filter: SubmitFilter = (envelope, send) => send(envelope);
 
   constructor(group: GroupId, replica: Replica, attempts: Attempts, clock: Clock, parts: RequestsParts) {
     this.#group = group;
@@ -85,6 +89,11 @@ export class Requests {
     this.#listeners.add(listener);
   }
 
+  /** Lets all later commands of `submit` pass `filter`. */
+  filterBy(filter: SubmitFilter): void {
+    this.#filter = filter;
+  }
+
   /** Waits for the next change of the leader or of the applied index, at most `ms`. */
   nextChange(ms: number): Promise<void> {
     return new Promise((resolve) => {
@@ -100,7 +109,11 @@ export class Requests {
    * Executes a command through the log and returns its reply. A follower returns only when it has applied the entry
    * itself, so a later read on this node sees the write (row P3).
    */
-  async submit(envelope: Envelope, timeoutMs: number): Promise<Reply> {
+  submit(envelope: Envelope, timeoutMs: number): Promise<Reply> {
+    return this.#filter(envelope, (passed) => this.#submit(passed, timeoutMs));
+  }
+
+  async #submit(envelope: Envelope, timeoutMs: number): Promise<Reply> {
     const deadline = this.clock() + timeoutMs;
     const attempt = await this.#persist({ kind: "submit", envelope }, timeoutMs, this.#replica.appliedIndex);
     if (attempt.kind !== "replied") throw this.#failure(attempt, timeoutMs);

@@ -10,7 +10,7 @@ import type { Caller } from "../../../transport/caller.ts";
 export type User = Extract<Caller, { kind: "user" }>;
 
 export interface Refusal extends Omit<RefusedAccess, "kind" | "node"> {
-  readonly user: User;
+  readonly user: Pick<User, "number" | "credential" | "source">;
   /** Present if these are different requests: the first few of their calls. */
   readonly calls?: readonly string[];
 }
@@ -29,10 +29,13 @@ interface Series {
   pauseMs: number;
 }
 
-interface Account {
-  readonly series: Map<string, Series>;
+export interface Budget {
   entriesLeft: number;
   refilledMs: number;
+}
+
+interface Account extends Budget {
+  readonly series: Map<string, Series>;
 }
 
 export class RefusalCounts {
@@ -41,7 +44,7 @@ export class RefusalCounts {
 
   add(refusal: Refusal, nowMs: number): void {
     const { number } = refusal.user;
-    const account = this.#accounts.get(number) ?? newAccount(nowMs);
+    const account = this.#accounts.get(number) ?? { ...fullBudget(nowMs), series: new Map<string, Series>() };
     this.#accounts.set(number, account);
     const own = keyOf(refusal);
     const key = account.series.has(own) || account.series.size < entryBudget.most ? own : "all others";
@@ -66,15 +69,19 @@ export class RefusalCounts {
   }
 }
 
-function newAccount(nowMs: number): Account {
-  return { series: new Map(), entriesLeft: entryBudget.most, refilledMs: nowMs };
+export function fullBudget(nowMs: number): Budget {
+  return { entriesLeft: entryBudget.most, refilledMs: nowMs };
+}
+
+export function refill(budget: Budget, nowMs: number): void {
+  const earned = Math.floor((nowMs - budget.refilledMs) / entryBudget.refillMs);
+  budget.entriesLeft = Math.min(entryBudget.most, budget.entriesLeft + earned);
+  budget.refilledMs += earned * entryBudget.refillMs;
 }
 
 /** Refills the budget, and forgets the series that have ended. */
 function refresh(account: Account, nowMs: number): void {
-  const earned = Math.floor((nowMs - account.refilledMs) / entryBudget.refillMs);
-  account.entriesLeft = Math.min(entryBudget.most, account.entriesLeft + earned);
-  account.refilledMs += earned * entryBudget.refillMs;
+  refill(account, nowMs);
   for (const [key, { waiting, dueMs }] of account.series)
     if (waiting === undefined && nowMs >= dueMs + hourMs) account.series.delete(key);
 }

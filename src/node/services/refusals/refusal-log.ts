@@ -3,13 +3,16 @@
  * must not depend on what was asked for.
  */
 
+import { randomUUID } from "node:crypto";
 import { UserError } from "../../../base/errors.ts";
 import { ownCommitMs, settlesWithin } from "../../../base/time-limits.ts";
 import type { Envelope } from "../../../machine/model/commands.ts";
 import { levelOf, refusalLevel } from "../../../machine/model/level.ts";
+import { clientOfUser } from "../../../machine/model/requester.ts";
 import type { Clock } from "../../../shell/ports.ts";
 import type { Log } from "../../host/log.ts";
-import { clientEnvelope } from "../../requests/client-envelope.ts";
+import { withOrigin } from "../../requests/client-envelope.ts";
+import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import type { ServiceParts } from "../service-parts.ts";
 import { type Refusal, RefusalCounts } from "./refusal-counts.ts";
 
@@ -58,8 +61,11 @@ export class RefusalLog {
 
   #prepare(refusals: readonly Refusal[]): void {
     const { machine, raft } = this.#parts.replica;
-    for (const { user, calls: _, ...fields } of refusals)
-      this.#unconfirmed.add(clientEnvelope(machine, { kind: "access-refused", ...fields, node: raft.self }, user));
+    for (const { user, calls: _, ...fields } of refusals) {
+      const command = { kind: "access-refused", ...fields, node: raft.self } as const;
+      const envelope = oneTimeEnvelope(command, clientOfUser(user.number, randomUUID()));
+      this.#unconfirmed.add(withOrigin(machine, envelope, user));
+    }
   }
 
   async #write(): Promise<void> {

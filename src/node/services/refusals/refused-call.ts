@@ -23,7 +23,7 @@ export function refusalOfCall({ path, caller, request, error }: FailedCall): Ref
 }
 
 /** `call` has the service and the method in any spelling, such as `Vm.Stop`. The user has chosen `name`. */
-export function forbiddenCall(user: User, call: string, name: string, message: string): Refusal {
+export function forbiddenCall(user: Refusal["user"], call: string, name: string, message: string): Refusal {
   const what = wordOf(call);
   const kind = (["vm", "service", "task"] as const).find((one) => what.startsWith(`${one}-`));
   const subject = subjectOf(name);
