@@ -4,17 +4,23 @@
  */
 
 import { describe, expect, test } from "vitest";
+import { encodeEnvelope } from "../../../src/machine/envelope.ts";
 import type { Command } from "../../../src/machine/model/commands.ts";
 import { newestLevel } from "../../../src/machine/model/level.ts";
 import type { Name } from "../../../src/machine/model/records.ts";
+import { mostShards } from "../../../src/machine/model/shard-layout.ts";
 import type { MachineState } from "../../../src/machine/state/state.ts";
 import type { Table } from "../../../src/machine/tables/table.ts";
-import type { Entry } from "../../../src/base/entry.ts";
+import { type Entry, makeEntry } from "../../../src/base/entry.ts";
+import type { Configuration, PlacedConfiguration } from "../../../src/raft/configuration.ts";
+import type { ConfigurationChange } from "../../../src/raft/event.ts";
+import { ShardLines } from "../../../src/replica/shard-lines.ts";
 import { isVmCommand } from "../../../src/replica/traced.ts";
 import type { Line } from "../../conformance/sample-files.ts";
+import { GroupLogs, keyIn, put } from "../machine/group-logs.ts";
 import { create, worker } from "../machine/machine-log.ts";
 import { addPool, reportedPool } from "../machine/decisions/shared-cluster.ts";
-import { configurationEntry, entry, group, voters } from "../raft/member.ts";
+import { configurationEntry, entry, group, member, TestMember, voters } from "../raft/member.ts";
 import { OneNode } from "./one-node.ts";
 
 function lastLine(node: OneNode, event: string): Line {
@@ -28,6 +34,68 @@ function leader(level = newestLevel): OneNode {
   node.propose(1, { kind: "cluster-init", clusterId: "c", level });
   return node;
 }
+
+describe("a leader that records other members than its entry has, lists those that it has recorded", () => {
+  function recordOnly({ replica: { raft } }: OneNode, configuration: Configuration): void {
+    const recorded = [...raft.configurations];
+    const push = ({ index }: PlacedConfiguration) => Array.prototype.push.call(recorded, { index, configuration });
+    raft.configurations = Object.assign(recorded, { push });
+  }
+
+  const change = (node: OneNode, wanted: ConfigurationChange): void =>
+    node.handle({ kind: "change", id: 9, change: wanted, timeMs: 5 });
+
+  test("Bootstrap", () => {
+    const node = new OneNode();
+    recordOnly(node, voters("a", "x"));
+    node.handle({ kind: "bootstrap", member: member("a"), timeMs: 1 });
+    expect(lastLine(node, "Bootstrap")["voters"]).toEqual(["a", "x"]);
+  });
+
+  test("ChangeConfiguration", () => {
+    const node = leader();
+    recordOnly(node, { ...voters("a", "x"), learners: [member("y")] });
+    change(node, { kind: "add-learner", member: member("b") });
+    expect(lastLine(node, "ChangeConfiguration")).toMatchObject({ voters: ["a", "x"], learners: ["y"] });
+  });
+
+  test("EnterJoint", () => {
+    const node = leader();
+    change(node, { kind: "add-learner", member: member("b") });
+    const { currentTerm: term, log } = node.replica.raft;
+    const answer = { kind: "AppendEntriesResponse", group, from: "b", to: "a", term, round: 0, promiseMs: 0 } as const;
+    node.handle({ kind: "receive", message: { ...answer, success: true, matchIndex: log.lastIndex } });
+    recordOnly(node, { ...voters("a", "x"), learners: [member("y")] });
+    change(node, { kind: "replace", leaving: ["a"], entering: ["b"] });
+    expect(lastLine(node, "EnterJoint")).toMatchObject({ voters: ["a", "x"], learners: ["y"] });
+  });
+});
+
+test("a follower that installs a snapshot at another entry states that entry", () => {
+  const a = new TestMember("a", { currentTerm: 2 });
+  a.receive({ kind: "InstallSnapshotRequest", from: "b", term: 2, lastIncludedIndex: 9, round: 0 });
+  const reset = a.raft.log.reset.bind(a.raft.log);
+  a.raft.log.reset = () => reset(8, 1);
+  Object.defineProperty(a.raft, "commitIndex", { get: () => a.raft.log.startIndex, set: () => {} });
+  const snapshot = { index: 9, term: 2, configuration: voters("a", "b"), configurationIndex: 1 };
+  expect(a.step({ kind: "snapshot-fetched", snapshot })[0]).toMatchObject({
+    event: { event: "InstallSnapshot", index: 8, snapshotTerm: 1 },
+  });
+});
+
+test("a shard that locks only some keys of a batch lists only their slots", () => {
+  const shard = GroupLogs.withShards(1).shards[0]!;
+  const [locked = "", forgotten = ""] = [1, 2].map((slot) => keyIn(slot, mostShards));
+  const locks = shard.state.locks as Table<number>;
+  const set = locks.set.bind(locks);
+  locks.set = (key, id) => set(key, key === forgotten ? id + 1 : id);
+  const operations = [put(locked, "1"), put(forgotten, "1")];
+  const command = { kind: "batch-lock", id: 99, asked: { client: "c", sequence: 1 }, operations } as const;
+  const payload = encodeEnvelope({ client: "c2", sequence: 1, acknowledged: 1, command });
+  const applied = shard.append(payload);
+  const line = new ShardLines().lineOf(shard.state, makeEntry(shard.index, 1, 0, "command", payload), applied);
+  expect(line).toMatchObject({ event: "LockKeys", slots: [1] });
+});
 
 describe("a follower", () => {
   function follower(level = newestLevel): OneNode {

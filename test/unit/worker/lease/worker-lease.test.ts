@@ -1,6 +1,7 @@
 /** The lease of a worker, as scenarios of events and effects (row W6). */
 
-import { beforeEach, expect, test } from "vitest";
+import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { LeaseKeeper } from "../../../../src/worker/lease/lease-keeper.ts";
 import { WorkerLease } from "../../../../src/worker/lease/worker-lease.ts";
 import type { LeaseEffect, LeaseEvent, LeaseQuestion } from "../../../../src/worker/lease/worker-lease.ts";
 import { MachineLog, worker } from "../../machine/machine-log.ts";
@@ -188,4 +189,22 @@ test("a lease request that got no answer is repeated at once", () => {
   read(1);
   expect(at(2, { kind: "acquire-answered", question, reply: null })).toEqual([]);
   expect(at(3)).toEqual(["read, for epoch 0"]);
+});
+
+test("the line HoldLease has the epoch that the worker takes itself to hold, and not that of the answer", () => {
+  const { granted } = LeaseKeeper.prototype;
+  const broken = vi.spyOn(LeaseKeeper.prototype, "granted").mockImplementation(function (
+    this: LeaseKeeper,
+    _,
+    ...rest
+  ) {
+    return granted.call(this, 77, ...rest);
+  });
+  onTestFinished(() => broken.mockRestore());
+  at(0);
+  read(0);
+  const reply = log.run({ kind: "lease-acquire", node: "a", epoch: 0, ...terms });
+  at(0, { kind: "acquire-answered", question, reply });
+  at(0);
+  expect(renewed(0)).toContain('trace HoldLease {"epoch":77}');
 });
