@@ -91,7 +91,7 @@ export interface ExportRole {
   /** Empty: the role holds for the whole cluster. */
   readonly projects: readonly string[];
   readonly fromMs: number;
-  /** Who granted the role at `fromMs`; empty for a login by OpenID Connect. Null: it is older than the history. */
+  /** The user who has granted the role. Empty for a login by OpenID Connect; null if the history lacks the grant. */
   readonly grantedBy: string | null;
   /** Null if the user had the role until the end of the period. After a `gap`, the history does not show the role. */
   readonly end: { readonly timeMs: number; readonly reason: "changed" | "removed" | "gap" } | null;

@@ -152,7 +152,7 @@ const ofReads: Claims = {
         run.drop(run.last((line) => line.event === "ReadIndex" && line.clock < run.last("AcknowledgeRound").clock)),
     ],
   ],
-  "the next round of the term is refused, or the answer of the follower that was told its index": [
+  "the next round of the term is refused, or the read that a follower serves with the index of this round": [
     ["requests", "ReadIndex", dropFirst("ServeRead")],
     [
       "requests",

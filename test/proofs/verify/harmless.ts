@@ -132,7 +132,7 @@ export const reasons: Readonly<Record<string, string>> = {
   "hidden drop ReadIndex":
     "the last round of a term, of which no line says that somebody acknowledged it or that it was confirmed: such a line is refused",
   "hidden drop ServeRead":
-    "the round that was under way when the leader lost its term: whether it was confirmed before that or not, both are behaviours. Elsewhere the next round of the term is refused, or the answer of the follower that was told its index",
+    "the round that was under way when the leader lost its term: whether it was confirmed before that or not, both are behaviours. Elsewhere the next round of the term is refused, or the read that a follower serves with the index of this round",
   "hidden drop AcknowledgeRound": confirmedByOthers,
   "field AcknowledgeRound.round": `it acknowledges another round that was under way by then, above the last one that it acknowledged and below the next; ${confirmedByOthers}`,
   "hidden drop AskReadIndex": "the question was put again, and only the last one counts: an answer to none is refused",

@@ -51,7 +51,7 @@ test("all readers name the cause", async () => {
     expect((await blixard("trace", ...command, path)).stderr).toContain("concatenated");
 });
 
-test("the files of one node are told apart from those of several", async () => {
+test("if a file joins two trace files of the same node, the message says so", async () => {
   const [first = [], second = [], ...others] = files;
   for (const [at, lines] of [[...first, ...second], ...others].entries())
     writeFileSync(join(directory, `${at}.jsonl`), textOf(lines));
