@@ -20,11 +20,11 @@ VARIABLES
 causeVars == <<causes, refusals, killVars, expiries, terms>>
 
 vars == <<raftVars, clusterVars, taskVars, fileVars, readVars, causeVars, evidence, quotas, images, shardSteps, origin, trimmed, heard,
-          deadlineVars, removed, guestWriters>>
+          deadlineVars, removed, guestWriters, unseen>>
 
 Init == RaftInit /\ ClusterInit /\ TasksInit /\ DisksInit /\ ReadsInit /\ origin = [isShard |-> FALSE, skipped |-> 0]
         /\ quotas = NoQuotas /\ images = NoImages /\ shardSteps = <<>> /\ evidence = NoMark /\ EffectsInit /\ KillsInit /\ ExpiriesInit
-        /\ DeadlinesInit /\ removed = {} /\ guestWriters = <<>>
+        /\ DeadlinesInit /\ GapsInit /\ removed = {} /\ guestWriters = <<>>
         /\ trimmed = [i \in Server |-> 0] /\ heard = [i \in Server |-> [atMs |-> 0, waitMs |-> 0, promisedMs |-> 0]]
 
 -----------------------------------------------------------------------------
@@ -184,7 +184,7 @@ RaftAction(i, e) ==
       [] e.event = "TransferLeadership"          -> TransferLeadership(i, e.to)
       [] e.event = "HandleTimeoutNowRequest"     -> HandleTimeoutNowRequest(i, ShortIn(e, "TimeoutNowRequest"))
       [] e.event = "ClientRequest"               -> LET entries == Entries(e.entries)
-                                                    IN  ReportsAreMade(entries) /\ ClientRequest(i, entries)
+                                                    IN  ReportsAreMade(i, entries) /\ ClientRequest(i, entries)
       [] e.event = "ChangeConfiguration"         -> IF Readmits(i, e) THEN \E j \in ToSet(e.learners) : Readmit(i, j)
                                                     ELSE ChangeConfiguration(i, ToSet(e.voters), ToSet(e.learners))
       [] e.event = "EnterJoint"                  -> EnterJoint(i, ToSet(e.voters), ToSet(e.learners))
@@ -192,7 +192,7 @@ RaftAction(i, e) ==
       [] e.event = "AppendEntries"               -> IF Resumed(i) THEN AppendAssumed(i, e) ELSE AppendEntriesAs(i, e)
       [] e.event = "HandleAppendEntriesRequest"  -> AnswersAsTold(i, e) /\ HandleAppendEntriesRequest(i, AppendEntriesIn(e), e.matchIndex)
       [] e.event = "HandleAppendEntriesResponse" -> HandleAppendEntriesResponse(i, AppendEntriesReplyIn(e))
-      [] e.event = "AdvanceCommitIndex"          -> AdvanceCommitIndex(i, e.commitIndex)
+      [] e.event = "AdvanceCommitIndex"          -> AdvanceCommitIndex(i, e.commitIndex) /\ CommitsAfterGap(i, e.commitIndex)
       [] e.event = "Persist"                     -> Persist(i, e.count)
       [] e.event = "OfferSnapshot"               -> OfferSnapshot(i, e.to)
       [] e.event = "HandleInstallSnapshotRequest" -> HandleInstallSnapshotRequest(i, ShortIn(e, "InstallSnapshotRequest"))
@@ -310,7 +310,7 @@ TaskAction(i, e) ==
                                     ELSE ~IsTask(e.uuid) /\ UNCHANGED taskVars
       [] e.event = "VmReady"     -> BeginTask(e.uuid, e.generation)
       [] e.event = "TimeOutTask" -> TimeOutTask(i, e.vm, e.uuid, e.generation, e.atMs)
-      [] e.event = "ReportVm"    -> ReportTask(e.uuid, e.generation, "timedOut" \in DOMAIN e /\ ~MayBeFromBefore(i, e.uuid))
+      [] e.event = "ReportVm"    -> ReportTask(e.uuid, e.generation, "timedOut" \in DOMAIN e /\ ~MayHaveActedOn(i, e.uuid, e.generation))
       [] OTHER                   -> UNCHANGED taskVars
 
 LinkedIn(e) == IF "linkedSince" \in DOMAIN e THEN e.linkedSince ELSE 0
@@ -328,7 +328,7 @@ ClusterDiskAction(i, e) ==
 HasSeenEnd(i, e) ==
     LET vm == vms[i][e.vm]
     IN  /\ Has(vms[i], e.vm) /\ vm.move.index = e.since
-        /\ IF vm.move.live THEN Still(i, e.uuid, e.since, "got", vm.generation) \in standing \/ Resumed(i)
+        /\ IF vm.move.live THEN Still(i, e.uuid, e.since, "got", vm.generation) \in standing \/ MayHaveHad(i, e.since)
            ELSE vm.desired = "stopped" /\ IsOver(vm)
 
 (* A guest that arrives with its memory continues the run of its stamps.   *)
@@ -431,10 +431,10 @@ FitsCommittedMembers(e) ==
 ResumeAs(i, e) ==
     /\ FitsCommittedMembers(e) /\ IsLatestConfiguration(committedLog, e.configuration.index, e.commitIndex)
     /\ Resume(i, e.term, e.votedFor, e.role, e.leader, e.commitIndex, e.commitTerm, Entries(e.entries),
-              e.configuration.index, ToldConfiguration(e))
-    /\ ResumeRows(i, e.commitIndex, e.digest, ToldTables(e))
+              e.configuration.index, ToldConfiguration(e), e.round)
+    /\ ResumeRows(i, e.commitIndex, e.digest, ToldTables(e), HasRestarted(i))
     /\ ResumeReads(i, e.term, e.round, e.commitIndex, e.electionTimeoutMs)
-    /\ ResumeDisks(e.commitIndex)
+    /\ ResumeDisks(i, e.commitIndex)
     /\ UNCHANGED taskVars
 
 TellsWhatIsKnown(i, e) ==
@@ -465,9 +465,9 @@ TellsWhatIsKnown(i, e) ==
 GoesOnUnknown(e) ==
     /\ e.event \in {"InstallSnapshot", "ApplySnapshot", "RestoreRows"}
     /\ e.index > 0
-    /\ \/ SomeAreAssumed
+    /\ \/ SomeAreAssumed /\ \E j \in Server : IsBelieved(j) \/ MayHaveHad(j, e.index)
        \* All members of a shard but its founder begin with a snapshot.
-       \/ Lost # {} /\ (origin.isShard \/ committedLog = <<>>) /\ e.event # "RestoreRows"
+       \/ (\E j \in Lost : IsBelieved(j)) /\ (origin.isShard \/ committedLog = <<>>) /\ e.event # "RestoreRows"
     /\ IF e.event = "InstallSnapshot" THEN e.index > Len(committedLog)
        ELSE \/ ~AreKnownAt(e.index)
             \/ \E k \in (e.index + 1)..Len(log[e.node]) : log[e.node][k].kind = "assumed"
@@ -675,7 +675,7 @@ MembershipAction(i, e) ==
 -----------------------------------------------------------------------------
 (* What a step is to the images in Ceph.                                   *)
 
-CephEvents == ImageEvents \cup {"Apply", "Resume", "Recover", "LaunchVm", "AwaitVm", "VmReady", "ContinueVm", "VmEnded"}
+CephEvents == ImageEvents \cup {"Apply", "Resume", "LoseLines", "Recover", "LaunchVm", "AwaitVm", "VmReady", "ContinueVm", "VmEnded"}
 
 (* Only the end of a lease is always a SIGKILL.                            *)
 WriterAction(i, e) ==
@@ -688,6 +688,7 @@ WriterAction(i, e) ==
 CephAction(i, e) ==
     CASE e.event = "Recover" -> images' = [NoImages EXCEPT !.past = "recovered"]
       [] e.event = "Resume"  -> IF role[i] = Unknown THEN ResumeImages(i, e.commitIndex) ELSE UNCHANGED images
+      [] e.event = "LoseLines" -> ResumeImages(i, 0)
       [] OTHER ->
             IF role[i] = Unknown \/ e.event = "VmEnded" THEN UNCHANGED images
             ELSE IF e.event = "Apply"
@@ -695,6 +696,27 @@ CephAction(i, e) ==
             ELSE IF e.event \in {"LaunchVm", "AwaitVm"} THEN StartOnImage(i, e.uuid)
             ELSE IF e.event \in {"VmReady", "ContinueVm"} THEN GuestIsAdmitted(i, e.uuid) /\ UNCHANGED images
             ELSE ImageAction(i, e, ToSet(ToldIn(e, "addresses")))
+
+-----------------------------------------------------------------------------
+(* What a step is to the gap of its node.                                  *)
+
+(* No node writes this line.  The verifier gives it when it finds that i   *)
+(* has lost lines, with the disk of the restart if it knows that.          *)
+LoseLinesAs(i, e) ==
+    /\ IF "term" \in DOMAIN e THEN LoseLines(i, e.term, e.votedFor, e.lastLogIndex)
+       ELSE LoseLines(i, durable[i].term, durable[i].votedFor, Len(durable[i].log))
+    /\ ResumeDisks(i, 0)
+    /\ UNCHANGED <<currentTerm, votedFor, role, log, commitIndex, configurationIndex, votes, matchIndex, diskVars, historyVars,
+                   applied, vms, running, ready, standing, reports, finished, outcomes, digests, configurations, leaseVars,
+                   taskVars, readVars>>
+
+GapAction(i, e) ==
+    IF role'[i] = Unknown THEN NoteUnknown(i, e.event)
+    ELSE IF role[i] = Unknown /\ e.event = "Resume" THEN ResumeGap(i, e.commitIndex, vms'[i], Len(log'[i]), e.role = Leader)
+    ELSE IF e.event = "LoseLines" THEN TRUE
+    ELSE IF unseen = <<>> THEN UNCHANGED unseen
+    ELSE IF e.event = "Apply" THEN NoteChanges(e.vmChanges)
+    ELSE IF HasGap(i) THEN StepAfterGap(i, e) ELSE UNCHANGED unseen
 
 -----------------------------------------------------------------------------
 Step(line) ==
@@ -725,11 +747,14 @@ Step(line) ==
        THEN e.index \in (applied[e.node] + 1)..commitIndex[e.node] /\ UNCHANGED <<raftVars, clusterVars, taskVars, fileVars, readVars>>
        ELSE IF e.event = "LeaveEpoch"
        THEN LeaveEpoch(e.node, e)
+       ELSE IF e.event = "LoseLines"
+       THEN LoseLinesAs(e.node, e)
        ELSE /\ RaftAction(e.node, e)
             /\ StateAsTold(e.node, e)
             /\ UNCHANGED <<taskVars, fileVars>>
             /\ IF e.event = "Restart" THEN Forget(e.node) /\ ForgetReads(e.node) ELSE UNCHANGED <<clusterVars, readVars>>
     /\ IF e.event \in HistoryEvents THEN HistoryAction(e.node, e) ELSE UNCHANGED <<quotas, shardSteps>>
+    /\ GapAction(e.node, e)
     /\ CauseAction(e.node, e)
     /\ IF e.event \in LevelEvents THEN LevelAction(e.node, e) ELSE UNCHANGED evidence
     /\ IF e.event \in DeadlineEvents THEN DeadlineAction(e.node, e) ELSE UNCHANGED deadlineVars
@@ -802,7 +827,7 @@ DropHistory ==
     /\ UNCHANGED <<messages, currentTerm, votedFor, role, commitIndex, configurationIndex, votes, matchIndex, leaders,
                    applied, vms, running, ready, doubtful, standing, configurations, leases, holding, lapsed, ownLease, offers, free,
                    readRound, readAcks, readSaid, readLease, readAsked, lastRead, origin, trimmed, heard, causes, kills, resigned, expiries,
-                   removed, guestWriters, evidence>>
+                   removed, guestWriters, evidence, unseen>>
 
 (* What every step must respect besides.                                   *)
 StepsAreSound ==

@@ -176,12 +176,15 @@ FreeAfter(l, fresh) ==
         left == {Process(l[k].command.node, l[k].command.uuid) : k \in gone}
     IN  [p \in DOMAIN free |-> IF p \in left THEN "left" ELSE free[p]]
 
+(* p may have ended in missing lines.                                      *)
+MayHaveEndedUnseen(p) == IsBelieved(p.server) \/ (Resumed(p.server) /\ p \in doubtful)
+
 (* No entry ends the bond of a VM while its process runs without deadline. *)
 KeepBonds(l, fresh) ==
     \A m \in 1..Len(fresh) :
         LET p == Process(fresh[m].owner, fresh[m].uuid)
         IN  Has(free, p) /\ p \in running /\ free[p] = "bound" =>
-                BondIn(fresh[m]) # "" \/ l[fresh[m].index].command.op = "vm-reassign"
+                BondIn(fresh[m]) # "" \/ l[fresh[m].index].command.op = "vm-reassign" \/ MayHaveEndedUnseen(p)
 
 -----------------------------------------------------------------------------
 (* Networks.  The record of a VM in one has `claims`: its addresses, and   *)
@@ -605,7 +608,7 @@ Apply(i, n, changes, checks, told, granted, booked) ==
            /\ lapsed' = LapsedAfter(lapsed, SelectSeq(granted, LAMBDA change : change.index \notin DOMAIN grants))
            /\ IF free = <<>> \/ changes = <<>> THEN UNCHANGED free
               ELSE LET fresh == SelectSeq(changes, LAMBDA change : change.index \notin DOMAIN outcomes)
-                   IN  /\ SomeAreAssumed \/ KeepBonds(log[i], fresh)
+                   IN  /\ KeepBonds(log[i], fresh)
                        /\ free' = FreeAfter(log[i], fresh)
            (* Equal digests at equal indices.                               *)
            /\ \A m \in 1..Len(checks) : checks[m].index \in span /\ Agrees(digests, checks[m].index, checks[m].digest)
@@ -773,7 +776,8 @@ Still(i, uuid, move, kind, generation) ==
 StandingAt(i, uuid) == {p \in standing : p.server = i /\ p.uuid = uuid}
 NoneThere(processes) == \A p \in processes : p.kind \in {"waits", "filled"}
 
-(* Which processes i had started before it resumed is not told.            *)
+(* Which processes i had started before it resumed is not told.  Gaps      *)
+(* limits this and the other conditions that ask for Resumed.              *)
 MayBeFromBefore(i, uuid) == Resumed(i) /\ (Process(i, uuid) \in doubtful \/ Process(i, uuid) \notin running)
 
 HasProcess(i, uuid) == Process(i, uuid) \in running \ doubtful \/ MayBeFromBefore(i, uuid)
@@ -792,13 +796,13 @@ SameOffers(a, b)    == \A w \in DOMAIN a \cup DOMAIN b : OfferAt(a, w) = OfferAt
 
 (* i resumes with the tables of index n.  If they follow from what others   *)
 (* have told, they must be those.  Else nothing earlier is known, and the   *)
-(* history begins here.                                                    *)
-ResumeRows(i, n, digest, told) ==
+(* history begins here.  A daemon that has just started holds no lease.    *)
+ResumeRows(i, n, digest, told, hasRestarted) ==
     LET known  == AreKnownAt(n)
         tables == IF known THEN TablesAt(n) ELSE told
         own    == {vm \in DOMAIN tables.table : tables.table[vm].owner = i}
         up     == {vm \in own : tables.table[vm].observed \in {"running", "paused"}}
-        found  == {Process(i, tables.table[vm].uuid) : vm \in own} \ running
+        found  == {Process(i, tables.table[vm].uuid) : vm \in {name \in own : ~IsOver(tables.table[name])}} \ running
     IN  /\ Agrees(digests, n, digest)
         /\ known => /\ tables.held = told.held
                     /\ AreRecordsAsTold(tables.table, told.table)
@@ -811,7 +815,7 @@ ResumeRows(i, n, digest, told) ==
         /\ leases'   = [leases EXCEPT ![i] = tables.held]
         /\ offers'   = [offers EXCEPT ![i] = tables.offers]
         /\ ownLease' = [ownLease EXCEPT ![i] = IF Has(tables.held, i) THEN tables.held[i] ELSE NoLease]
-        /\ holding'  = [holding EXCEPT ![i] = IF IsHeld(tables.held, i) THEN tables.held[i].epoch ELSE 0]
+        /\ holding'  = [holding EXCEPT ![i] = IF IsHeld(tables.held, i) /\ ~hasRestarted THEN tables.held[i].epoch ELSE 0]
         /\ lapsed'   = IF known THEN lapsed ELSE lapsed \cup {w \in DOMAIN told.held : ~told.held[w].held}
         /\ running'  = running \cup found
         /\ doubtful' = doubtful \cup found
@@ -947,7 +951,8 @@ SuspendVm(i, vm, uuid, generation, move) ==
 (* The daemon of the target knows that all of the memory is there.         *)
 ReceiveVm(j, vm, uuid, generation, move) ==
     /\ \/ Still(j, uuid, move, "filled", generation) \in standing
-       \/ MoveOf(j, vm, uuid).live /\ (vms[j][vm].owner \in Believed \/ Resumed(vms[j][vm].owner) \/ Resumed(j))
+       \/ /\ MoveOf(j, vm, uuid).live
+          /\ vms[j][vm].owner \in Believed \/ \E i \in {j, vms[j][vm].owner} : MayHaveHad(i, vms[j][vm].move.index)
     /\ standing' = (standing \ StandingAt(j, uuid)) \cup {Still(j, uuid, move, "got", generation)}
     /\ UNCHANGED <<running, ready, doubtful, reports, ButStanding>>
 
@@ -957,22 +962,24 @@ HandOver(j, vm, uuid, generation, move) ==
 
 (* The target asks to become the owner.                                    *)
 AskHandOver(j, vm, uuid, generation, move) ==
-    /\ Still(j, uuid, move, "got", generation) \in standing
+    /\ Still(j, uuid, move, "got", generation) \in standing \/ (StandingAt(j, uuid) = {} /\ MayHaveHad(j, move))
     /\ reports' = reports \cup {HandOver(j, vm, uuid, generation, move)}
     /\ UNCHANGED <<running, ready, doubtful, standing, ButStanding>>
 
 (* The guest goes on: at the target once that is the owner by this move;   *)
 (* at the source when the move is over and it still is what was sent, with *)
 (* no owner and no wish in between, but for that to pause it.              *)
+MayGoOn(i, vm, uuid, generation) ==
+    \E p \in StandingAt(i, uuid) :
+        \/ p.kind = "sent" /\ p.generation = generation
+        \/ p.kind = "sent" /\ p.generation + 1 = generation /\ vms[i][vm].desired = "paused"
+        \/ p.kind = "got" /\ p.move = vms[i][vm].carried /\ generation = p.generation + 1
+
 ContinueVm(i, vm, uuid, generation) ==
     /\ IsOwn(i, vm, uuid, generation)
     /\ ~vms[i][vm].move.live
     /\ MayRun(i)
-    /\ \/ HasProcess(i, uuid)
-       \/ \E p \in StandingAt(i, uuid) :
-             \/ p.kind = "sent" /\ p.generation = generation
-             \/ p.kind = "sent" /\ p.generation + 1 = generation /\ vms[i][vm].desired = "paused"
-             \/ p.kind = "got" /\ p.move = vms[i][vm].carried /\ generation = p.generation + 1
+    /\ HasProcess(i, uuid) \/ MayGoOn(i, vm, uuid, generation)
     /\ running'  = running \cup {Process(i, uuid)}
     /\ standing' = standing \ StandingAt(i, uuid)
     /\ ready'    = IF \E p \in StandingAt(i, uuid) : p.kind = "sent" /\ p.generation = generation THEN ready \cup {Guest(i, uuid, generation)} ELSE ready
@@ -1026,7 +1033,8 @@ AskLease(i, epoch) ==
     /\ running'  = {p \in running : ~IsLeased(i, p)}
     /\ doubtful' = {p \in doubtful : p.server # i}
     /\ ready'    = {guest \in ready : ~IsLeased(i, guest)}
-    /\ UNCHANGED <<applied, vms, finished, outcomes, digests, configurations, leaseVars>>
+    /\ holding'  = [holding EXCEPT ![i] = 0]
+    /\ UNCHANGED <<applied, vms, finished, outcomes, digests, configurations, leases, grants, lapsed, ownLease, offers, rooms, free>>
 
 (* The leader has acknowledged the first renewal since i lost its lease or *)
 (* got it.                                                                 *)
@@ -1061,34 +1069,6 @@ LapseReservation(l, vm, uuid, generation) ==
                                  generation |-> generation, observed |-> ""]}
     /\ UNCHANGED <<applied, vms, running, ready, doubtful, standing, finished, outcomes, digests, configurations, leaseVars>>
 
-(* Its VM is gone for so long that its reports were dropped.  No such      *)
-(* entry changes anything.                                                 *)
-IsOfDroppedVm(c) ==
-    DroppedUpTo > 0 /\ c.uuid # "" /\ c.uuid \notin NamedVms(FirstTables.table, outcomes)
-
-(* Its worker may have made it before it resumed: about a generation that    *)
-(* there was by then, or about a lease.                                    *)
-MayBeEarlierReport(c) ==
-    /\ Resumed(c.node)
-    /\ \E r \in messages :
-          /\ r.type = "Earlier" /\ r.from = c.node
-          /\ IF c.uuid = "" THEN c.generation <= r.lastLogIndex
-             ELSE \/ \E vm \in DOMAIN FirstTables.table :
-                        FirstTables.table[vm].uuid = c.uuid /\ c.generation <= FirstTables.table[vm].generation
-                  \/ \E k \in DOMAIN outcomes \ {0} :
-                        /\ k <= r.lastLogIndex /\ outcomes[k] # <<>>
-                        /\ outcomes[k][1].uuid = c.uuid /\ c.generation <= outcomes[k][1].generation
-
-(* A report that stands in a log was made by the executor that it names,   *)
-(* and what takes a right away by a leader that gave the reason.           *)
-ReportsAreMade(entries) ==
-    \A k \in 1..Len(entries) :
-        entries[k].kind = "vm" =>
-            (entries[k].command.op \in {"vm-report", "vm-hand-over", "vm-rollback", "lease-acquire", "lease-expire"} =>
-                \/ entries[k].command \in reports \/ entries[k].command.node \in Believed
-                \/ MayBeEarlierReport(entries[k].command)
-                \/ IsOfDroppedVm(entries[k].command))
-
 -----------------------------------------------------------------------------
 (* What must hold.                                                         *)
 
@@ -1100,7 +1080,7 @@ ReportsAreMade(entries) ==
 (* as ended only if its VM has left by an assertion.                       *)
 HasEndedWithLease(p) ==
     \/ IF Has(free, p) THEN free[p] # "bound" ELSE p.server \in lapsed
-    \/ IsBelieved(p.server) \/ (Resumed(p.server) /\ p \in doubtful)
+    \/ MayHaveEndedUnseen(p)
 
 AtMostOneOwnerRunning ==
     \A a, b \in running :

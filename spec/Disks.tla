@@ -288,10 +288,12 @@ WasFilled(s, disk, files) ==
           [] OTHER -> TRUE
 
 (* The line may lie in a gap of the worker's trace, also if the entry that *)
-(* reports the file is applied after that gap.                             *)
-MayHaveFilled(s) ==
-    \/ IsBelieved(s.node)
-    \/ Resumed(s.node) /\ \E r \in messages : r.type = "Earlier" /\ r.from = s.node /\ s.since <= r.lastLogIndex
+(* reports the file is applied after that gap.  The entry that has asked   *)
+(* for the file comes before the end of the gap, whatever `since` says.    *)
+MayHaveFilled(s, disk) ==
+    LET homes == SelectSeq(disk.changes, LAMBDA c : c.before.home # c.after.home)
+        asked == IF s.op = "volume-copied" THEN LastTurn(disk.changes) ELSE IF homes = <<>> THEN 0 ELSE LastOf(homes).index
+    IN  IsBelieved(s.node) \/ MayHaveHad(s.node, Max(s.since, asked))
 
 (* The history after changes that no node has applied before.  `ok` is     *)
 (* FALSE if one does not begin where the last one of its disk has ended,   *)
@@ -305,7 +307,7 @@ Recorded(history, fresh) ==
              disk == IF Has(history.disks, s.uuid) THEN history.disks[s.uuid] ELSE [first |-> s.index, changes |-> <<>>]
              Over(files) == Without(Without(files, MoveKey(s.uuid, s.before.target)), MoveKey(s.uuid, s.after.target))
          IN  [ok       |-> disk.changes # <<>> => LastOf(disk.changes).after = s.before /\ LastOf(disk.changes).index < s.index,
-              unfilled |-> history.unfilled \cup IF WasFilled(s, disk, history.filled) \/ MayHaveFilled(s) THEN {} ELSE {s.op},
+              unfilled |-> history.unfilled \cup IF WasFilled(s, disk, history.filled) \/ MayHaveFilled(s, disk) THEN {} ELSE {s.op},
               disks    |-> Put(history.disks, s.uuid, [disk EXCEPT !.changes = Append(@, s)]),
               filled   |-> IF s.before.target = s.after.target THEN history.filled ELSE Over(history.filled)]
 
@@ -492,8 +494,11 @@ DisksAfter(k, Keep(_), First(_)) ==
         /\ diskSpan'  = [from |-> MaxOf({k, diskSpan.from}), upTo |-> MaxOf({k, diskSpan.upTo})]
         /\ filled'    = [key \in {x \in DOMAIN filled : x[1] \in kept} |-> filled[key]]
 
-(* A node resumes at index k.  Its earlier lines are not known.            *)
-ResumeDisks(k) == DisksAfter(k, LAMBDA changes : Behind(changes, k), LAMBDA disk : Behind(disk.changes, k)[1].index)
+(* Node i resumes at index k.  Its earlier lines are not known.  If others *)
+(* have listed the changes up to k, only what i has done is forgotten.     *)
+ResumeDisks(i, k) ==
+    IF k > diskSpan.upTo THEN DisksAfter(k, LAMBDA changes : Behind(changes, k), LAMBDA disk : Behind(disk.changes, k)[1].index)
+    ELSE SetFilled([key \in {x \in DOMAIN filled : x \notin {MoveKey(x[1], i), KillKey(x[1], i)}} |-> filled[key]])
 
 (* No member refers to the entries up to k.  The last change before them   *)
 (* stays while something is left of its disk.                              *)

@@ -38,8 +38,33 @@ IsOfImage(change)  == "image" \in DOMAIN change
 
 NoRow == [state |-> "none", writers |-> <<>>, replacing |-> FALSE, inDoubt |-> FALSE]
 
-(* Lines of this worker may be missing.                                    *)
-MayHaveDone(i) == i \in Server => IsBelieved(i) \/ Resumed(i)
+(* The step of worker i may lie in a gap.  unseen' includes the entries    *)
+(* that are being applied.                                                 *)
+MayHaveDone(i, fitsGap) == i \in Server => IsBelieved(i) \/ (HasGap(i) /\ fitsGap)
+
+HadRight(i, row) == row.state # "used" \/ \E a \in unseen'[i].generations : a.uuid = row.uuid
+
+(* Also in `asked`: after its gap, i has admitted its own writer, or has   *)
+(* seen its end.                                                           *)
+SeenWriter(image, address, i) == <<image, address, i, "seen">>
+
+(* The first known change of a row lists writers of any age.               *)
+MayHaveFenced(book, s, w) ==
+    IF w.node = s.node THEN SeenWriter(s.image, w.address, s.node) \notin book.asked
+    ELSE \E n \in 1..Len(book.rows[s.image]) :
+            LET row == book.rows[s.image][n]
+            IN  /\ w \in WritersOf(row) /\ HadRight(s.node, row)
+                /\ \/ row.index <= unseen[s.node].upTo
+                   \/ n = 1 /\ book.past # "whole" /\ row.index > DroppedUpTo /\ (row.op = "writer-admit" => row.node # w.node)
+
+(* OpenImage lies in the gap, or i has not known the row at that line.     *)
+MayHaveOpened(book, b, s) ==
+    LET i    == s.node
+        rows == IF Has(book.rows, s.image) THEN book.rows[s.image] ELSE <<>>
+    IN  \/ /\ HadRight(i, s)
+           /\ Unfenced(b) # {} => s.uuid \in unseen'[i].processes
+           /\ \A n \in 1..Len(rows) : rows[n].index > unseen[i].upTo => rows[n].node # i /\ rows[n].op # "writer-fence"
+        \/ book.past = "unknown" /\ Len(rows) = 1 /\ b.index > DroppedUpTo /\ b.node # i /\ b.op # "shared-draft"
 
 DeletesVm(s, vmChanges) ==
     \E m \in 1..Len(vmChanges) : vmChanges[m].index = s.index /\ vmChanges[m].uuid = s.uuid /\ vmChanges[m].toDesired = "absent"
@@ -60,7 +85,7 @@ KeepsWriters(book, b, s) ==
     s.op # "pool-remove" =>
         \A w \in Unfenced(b) \ Unfenced(s) :
             /\ s.op = "writer-fence" \/ (s.op = "writer-end" /\ s.node = w.node)
-            /\ <<s.image, w.address, s.node>> \in book.harmless \/ MayHaveDone(s.node)
+            /\ <<s.image, w.address, s.node>> \in book.harmless \/ MayHaveDone(s.node, MayHaveFenced(book, s, w))
 
 (* The process has started after the last fence, and no other can write    *)
 (* but the source of its live migration.                                   *)
@@ -70,7 +95,7 @@ AdmitsAlone(book, b, s) ==
                  /\ new # {} /\ ~b.inDoubt /\ s.state # "dropped"
                  /\ \A w \in new : w.node = s.node /\ ~w.fenced /\ w.address \notin AddressesOf(WritersOf(b))
                  /\ \/ \E o \in book.opened : o[1] = s.image /\ o[2] = s.node /\ Unfenced(b) \subseteq o[3]
-                    \/ MayHaveDone(s.node) /\ Cardinality({w.node : w \in Unfenced(b)}) <= 1
+                    \/ MayHaveDone(s.node, MayHaveOpened(book, b, s)) /\ Cardinality({w.node : w \in Unfenced(b)}) <= 1
           [] s.op = "writer-found" -> b.inDoubt /\ \A w \in new : w.node = "" /\ ~w.fenced
           [] OTHER -> \A w \in new : s.op = "writer-fence" /\ [w EXCEPT !.fenced = FALSE] \in Unfenced(b)
 
@@ -180,7 +205,14 @@ FenceWriters(i, e, addresses) ==
     /\ SeesRow(i, e.image) => \A address \in addresses : MayFence(i, e, address)
     /\ images' = [images EXCEPT !.asked = @ \cup Facts(i, e, addresses)]
 
-WritersFenced(i, e, addresses) == images' = [images EXCEPT !.harmless = @ \cup (Facts(i, e, addresses) \cap images.asked)]
+MayHaveAsked(i, image, address) ==
+    /\ HasGap(i) /\ SeenWriter(image, address, i) \notin images.asked
+    /\ Has(images.rows, image) => \E w \in WritersOf(LastOf(images.rows[image])) : w.address = address /\ w.node = i
+
+WritersFenced(i, e, addresses) ==
+    images' = [images EXCEPT !.harmless = @ \cup {f \in Facts(i, e, addresses) : f \in images.asked \/ MayHaveAsked(i, f[1], f[2])}]
+
+WithSeen(i, e) == IF HasGap(i) THEN [images EXCEPT !.asked = @ \cup {SeenWriter(e.image, e.address, i)}] ELSE images
 
 (* No entry has fenced a writer since those that i has applied.            *)
 KnowsLastFence(i, image) == \A n \in 1..Len(images.rows[image]) :
@@ -199,9 +231,9 @@ AddressIsCommitted(i, e) == \E w \in WritersOf(RowAt(i, e.image)) : w.address = 
 AdmitWriter(i, e) ==
     /\ IsOutOfDoubt(i, e.image)
     /\ SeesRow(i, e.image) => AddressIsCommitted(i, e)
-    /\ images' = [images EXCEPT !.waiting = @ \ {<<e.uuid, i>>}]
+    /\ images' = [WithSeen(i, e) EXCEPT !.waiting = @ \ {<<e.uuid, i>>}]
 
-WriterEnded(i, e) == images' = IF e.orderly THEN [images EXCEPT !.harmless = @ \cup Facts(i, e, {e.address})] ELSE images
+WriterEnded(i, e) == images' = IF e.orderly THEN [images EXCEPT !.harmless = @ \cup Facts(i, e, {e.address})] ELSE WithSeen(i, e)
 
 EntryAllows(i, image, state) == IF SeesRow(i, image) THEN RowAt(i, image).state = state ELSE images.past # "recovered"
 
@@ -259,7 +291,7 @@ HasClosedImage(w) == Has(guestWriters, w) => ~guestWriters[w].wasKilled /\ ~IsFo
 (* Node i, of which lines are missing, resumes at index k.                 *)
 ResumeImages(i, k) ==
     images' = IF k > diskSpan.upTo THEN [NoImages EXCEPT !.past = "unknown"]
-              ELSE [images EXCEPT !.waiting = {x \in @ : x[2] # i}]
+              ELSE [images EXCEPT !.waiting = {x \in @ : x[2] # i}, !.asked = {f \in @ : f # SeenWriter(f[1], f[2], i)}]
 
 (* No member refers to the entries up to k.  The last change before them   *)
 (* stays while its row exists.                                             *)

@@ -47,15 +47,19 @@ NoteStop(i, vm, uuid) ==
     /\ kills' = WithReason(Process(i, uuid), "requested")
     /\ UNCHANGED <<killed, resigned>>
 
+IsSettled(i, vm, uuid) ==
+    LET record == vms[i][vm]
+    IN  Owns(i, vm, uuid) /\ IsWanted(record) /\ record.seen = record.generation /\ record.observed = record.desired
+
 (* No line has the health of a guest, or the worker's clock.  An earlier   *)
 (* daemon may have reported a start that this one sees fail.               *)
 ReasonHolds(i, vm, uuid, reason) ==
     LET p       == Process(i, uuid)
         own     == Owns(i, vm, uuid)
         record  == vms[i][vm]
-        settled == own /\ IsWanted(record) /\ record.seen = record.generation /\ record.observed = record.desired
+        settled == IsSettled(i, vm, uuid)
     IN  /\ HasCauses(applied[i])
-        /\ p \in running \/ StandingAt(i, uuid) # {} \/ Resumed(i) \/ reason = "survivor"
+        /\ p \in running \/ StandingAt(i, uuid) # {} \/ MayHaveProcessToEnd(i, vm, uuid) \/ reason = "survivor"
         /\ CASE reason = "requested"      -> own /\ ~settled /\ EntryEndsProcess(i, vm, uuid)
              [] reason = "lease-ended"    -> IsFollowed(p) => ~Has(free, p)
              [] reason = "start-failed"   -> own /\ record.desired = "running"
@@ -74,11 +78,17 @@ KillVm(i, vm, uuid, reason) ==
     /\ resigned' = IF reason = "lease-ended" /\ ~Has(resigned, i) THEN Put(resigned, i, reason) ELSE resigned
     /\ UNCHANGED killed
 
+(* The request may lie in a gap.  If the log was its reason, the log still  *)
+(* has that reason.                                                        *)
+MayHaveAskedToEnd(i, vm, uuid, reason) ==
+    /\ UnseenAt(i).isSameDaemon /\ MayHaveProcessToEnd(i, vm, uuid)
+    /\ reason \in {"requested", "move-over", "reported-ended", "not-owner"} => ~IsSettled(i, vm, uuid)
+
 (* `reason` is "" if the line has none.                                    *)
-EndHasReason(i, uuid, how, reason) ==
+EndHasReason(i, vm, uuid, how, reason) ==
     LET p == Process(i, uuid)
     IN  IF HasCauses(applied[i]) /\ how \in {"host-stop", "host-kill"}
-        THEN reason \in KillsOf(p).reasons \cup {"outside"} \/ (reason # "" /\ Resumed(i) /\ ~IsFollowed(p))
+        THEN reason \in KillsOf(p).reasons \cup {"outside"} \/ (reason # "" /\ ~IsFollowed(p) /\ MayHaveAskedToEnd(i, vm, uuid, reason))
         ELSE reason = ""
 
 (* "outside": the executor has not asked for the end.  An earlier daemon   *)
@@ -86,7 +96,7 @@ EndHasReason(i, uuid, how, reason) ==
 (* other process ends like this only when its machine shuts down.          *)
 NoteEnd(i, vm, uuid, how, reason) ==
     LET p == Process(i, uuid)
-    IN  /\ EndHasReason(i, uuid, how, reason)
+    IN  /\ EndHasReason(i, vm, uuid, how, reason)
         /\ killed'   = IF Owns(i, vm, uuid) /\ how \notin {"guest-shutdown", "exited", "unknown"} THEN killed \cup {p} ELSE killed \ {p}
         /\ kills'    = Without(kills, p)
         /\ resigned' = IF reason = "outside" /\ IsFollowed(p) /\ ~Has(free, p) THEN Put(resigned, i, reason) ELSE resigned

@@ -9,12 +9,12 @@ EXTENDS Images
 
 VARIABLE removed  \* the nodes whose present daemon has learnt that it was removed
 
-(* After its step, i decides by the configuration `used`.  A node that has *)
-(* resumed may use one that no line has shown.                             *)
+(* After its step, i decides by the configuration `used`.  It may be one   *)
+(* that no line has shown, until i has the entries of those who resumed.   *)
 UsesLatestConfiguration(i, used) ==
     /\ used.index \in Max(configurationIndex'[i], 1)..Len(log'[i])
     /\ LET entry == log'[i][used.index]
-       IN  \/ entry.kind = "assumed"
+       IN  \/ entry.kind = "assumed" /\ \E j \in Server : MayHaveHad(j, Len(log'[i]) + 1)
            \/ /\ entry.kind = "configuration"
               /\ entry.voters = used.voters /\ entry.learners = used.learners /\ entry.outgoing = used.outgoing
 

@@ -7,7 +7,7 @@
 (* A change names a `project` and its `limits` after the entry.  If the    *)
 (* entry has changed the share of a VM, it has its `uuid` and its `share`. *)
 (***************************************************************************)
-EXTENDS Disks
+EXTENDS Gaps
 
 VARIABLE quotas  \* by the entries that any node has applied: the `shares` of VMs, their sums for each project
                  \* (`used`), the `limits` of projects, and the changes `at` each index

@@ -163,21 +163,49 @@ IsForgotten(m, committed) ==
 (* What i may have sent before it resumed stands in `messages` as one       *)
 (* record.  What is received from i is believed as far as i can have sent   *)
 (* it by then: in no later term than its own, about no later entry, and no  *)
-(* other vote than the one that it had.                                    *)
+(* other vote than the one that it had.  `round` is its last one for reads. *)
+Earlier(i, term, as, vote, lastLogIndex, highestTerm, round) ==
+    {[type |-> "Resumed", from |-> i],
+     [type |-> "Earlier", from |-> i, term |-> term, role |-> as, votedFor |-> vote,
+      lastLogIndex |-> lastLogIndex, highestTerm |-> highestTerm, round |-> round]}
+
 Resumed(i) == [type |-> "Resumed", from |-> i] \in messages
 
-MayBeEarlier(m) ==
-    /\ Resumed(m.from)
-    /\ \E r \in messages :
-          /\ r.type = "Earlier" /\ r.from = m.from
-          /\ CASE m.type = "AppendEntriesRequest" ->
-                     m.term < r.term \/ (m.term = r.term /\ m.prevLogIndex + Len(m.entries) <= r.lastLogIndex)
-               [] m.type = "AppendEntriesResponse" ->
-                     m.term < r.term \/ (m.term = r.term /\ m.matchIndex <= r.lastLogIndex)
-               [] m.type = "RequestVoteResponse" ->
-                     m.term < r.term \/ (m.term = r.term /\ (m.voteGranted => r.votedFor = m.to))
-               [] m.type \in {"PreVoteRequest", "PreVoteResponse"} -> m.term <= r.highestTerm + 1
-               [] OTHER -> m.term <= r.term
+InGap(i, Fits(_)) == Resumed(i) /\ \E r \in messages : r.type = "Earlier" /\ r.from = i /\ Fits(r)
+
+(* i may have had entry k before it resumed.                               *)
+MayHaveHad(i, k) == InGap(i, LAMBDA r : k <= r.lastLogIndex)
+
+MayHaveCampaigned(r, term) == term < r.term \/ (term = r.term /\ r.votedFor = r.from)
+
+MayHaveLed(r, term) == MayHaveCampaigned(r, term) /\ \A l \in leaders : l.term = term => l.server = r.from
+
+Leads(i, term) == role[i] = Leader /\ currentTerm[i] = term
+
+(* The log and the commit index of a leader only grow.                     *)
+FitsLeader(m) ==
+    Leads(m.from, m.term) =>
+        /\ m.leaderCommit <= commitIndex[m.from]
+        /\ HasTerm(log[m.from], m.prevLogIndex, m.prevLogTerm)
+        /\ Agree(m.entries, SubSeq(log[m.from], m.prevLogIndex + 1, m.prevLogIndex + Len(m.entries)))
+
+(* Within a term, a follower keeps what it has acknowledged.               *)
+FitsFollower(m) ==
+    m.success /\ Leads(m.to, m.term) /\ currentTerm[m.from] = m.term =>
+        m.matchIndex <= Min(Len(log[m.from]), Len(log[m.to])) /\ AgreeAt(log[m.from], log[m.to], m.matchIndex)
+
+MayHaveSent(r, m) ==
+    CASE m.type = "AppendEntriesRequest" ->
+             MayHaveLed(r, m.term) /\ (m.term = r.term => m.prevLogIndex + Len(m.entries) <= r.lastLogIndex /\ FitsLeader(m))
+      [] m.type = "AppendEntriesResponse" ->
+             m.term < r.term \/ (m.term = r.term /\ m.matchIndex <= r.lastLogIndex /\ FitsFollower(m))
+      [] m.type = "RequestVoteRequest" -> MayHaveCampaigned(r, m.term)
+      [] m.type = "RequestVoteResponse" ->
+             m.term < r.term \/ (m.term = r.term /\ (m.voteGranted => r.votedFor = m.to))
+      [] m.type \in {"PreVoteRequest", "PreVoteResponse"} -> m.term <= r.highestTerm + 1
+      [] OTHER -> MayHaveLed(r, m.term)
+
+MayBeEarlier(m) == InGap(m.from, LAMBDA r : MayHaveSent(r, m))
 
 IsSent(m)  == m \in messages \/ IsBelieved(m.from) \/ MayBeEarlier(m)
 WasSent(m) == IsSent(m) \/ IsForgotten(m, committedLog)
@@ -289,14 +317,14 @@ Recover(i, n, term, formerTerm, known) ==
 (* checked again: it tells its term, its vote, the term of the last         *)
 (* committed entry and the entries after it, and the configuration that is  *)
 (* committed at index `at`.  Nothing waits for its disk.  Which entries     *)
-(* others have acknowledged to a leader is not told: as many as there are.  *)
+(* others have acknowledged to a leader is not told: see Gaps.              *)
 SetAt(l, k, entry) == SubSeq(l, 1, k - 1) \o <<entry>> \o SubSeq(l, k + 1, Len(l))
 
 Prefix(n) ==
     IF n <= Len(committedLog) THEN SubSeq(committedLog, 1, n)
     ELSE committedLog \o [k \in 1..(n - Len(committedLog)) |-> Assumed(0)]
 
-Resume(i, term, vote, as, leader, commit, commitTerm, entries, at, configuration) ==
+Resume(i, term, vote, as, leader, commit, commitTerm, entries, at, configuration, round) ==
     LET first == IF commit = 0 THEN <<>>
                  ELSE IF TermAt(Prefix(commit), commit) # 0 THEN Prefix(commit)
                  ELSE SetAt(Prefix(commit), commit, Assumed(commitTerm))
@@ -318,10 +346,7 @@ Resume(i, term, vote, as, leader, commit, commitTerm, entries, at, configuration
         /\ pending'            = [pending EXCEPT ![i] = <<>>]
         /\ committedLog'       = IF commit > Len(committedLog) THEN SubSeq(all, 1, commit) ELSE committedLog
         /\ leaders'            = IF leader = Nil THEN leaders ELSE leaders \cup {[term |-> term, server |-> leader]}
-        /\ messages'           = messages \cup
-                                   {[type |-> "Resumed", from |-> i],
-                                    [type |-> "Earlier", from |-> i, term |-> term, role |-> as, votedFor |-> vote,
-                                     lastLogIndex |-> Len(all), highestTerm |-> MaxOf(known)]}
+        /\ Send(Earlier(i, term, as, vote, Len(all), MaxOf(known), round))
 
 (* A node is not followed any more, until it resumes.                      *)
 LoseTrack(i) ==
@@ -699,7 +724,7 @@ CommittedAgrees ==
 (* Leader completeness, for the leader of the highest term.                *)
 LeaderHasCommitted ==
     \A i \in Server :
-        role[i] = Leader /\ i \notin Lost /\ (\A j \in Server : currentTerm[j] <= currentTerm[i])
+        role[i] = Leader /\ ~IsBelieved(i) /\ (\A j \in Server : currentTerm[j] <= currentTerm[i])
             => /\ Len(log[i]) >= Len(committedLog)
                /\ AgreeAt(log[i], committedLog, Len(committedLog))
 

@@ -59,9 +59,7 @@ ReadIndex(i, number, sentMs) ==
     /\ UNCHANGED <<readAcks, readSaid, readLease, readAsked, readGrants, lastRead>>
 
 (* An earlier round of i, unless i resumed as the leader of this term.      *)
-MayBeEarlierRound(i, term) ==
-    /\ Resumed(i)
-    /\ \E r \in messages : r.type = "Earlier" /\ r.from = i /\ (term < r.term \/ (term = r.term /\ r.role # Leader))
+MayBeEarlierRound(i, term) == InGap(i, LAMBDA r : MayHaveLed(r, term) /\ (term = r.term => r.role # Leader))
 
 (* j follows the leader of its own term, and says so once for each round.  *)
 (* How long it promises is a setting that it has from its start.           *)
@@ -107,10 +105,13 @@ AskReadIndex(i, leader) ==
                                               round |-> readRound[leader]]]
     /\ UNCHANGED <<readRound, readAcks, readSaid, readLease, readGrants, lastRead>>
 
-(* A leader may have given it out before it resumed.                       *)
-MayBeEarlierGrant(grant) ==
-    /\ Resumed(grant.server)
-    /\ \E r \in messages : r.type = "Earlier" /\ r.from = grant.server /\ grant.term <= r.term /\ grant.index <= r.lastLogIndex
+(* A leader may have given it out before it resumed, unless the question   *)
+(* is later.  A checkpoint of level 7 has no `round`.                      *)
+MayBeEarlierGrant(grant, asked) ==
+    /\ grant.index >= asked.floor
+    /\ InGap(grant.server, LAMBDA r :
+                 /\ MayHaveLed(r, grant.term) /\ grant.index <= r.lastLogIndex
+                 /\ grant.term = r.term /\ r.role = Leader /\ "round" \in DOMAIN r => grant.number <= r.round)
 
 (* Only an index that was noted after i had asked will do: an older one,   *)
 (* for example the answer to an earlier attempt, may lack what was         *)
@@ -119,7 +120,7 @@ ServeForwardedRead(i, leader, term, number, index, applied) ==
     LET grant == [server |-> leader, term |-> term, number |-> number, index |-> index]
     IN  /\ readAsked[i].open
         /\ readAsked[i].leader = leader
-        /\ grant \in readGrants \/ IsBelieved(leader) \/ MayBeEarlierGrant(grant)
+        /\ grant \in readGrants \/ IsBelieved(leader) \/ MayBeEarlierGrant(grant, readAsked[i])
         /\ IsLater(grant, readAsked[i].round)
         /\ applied >= index
         /\ readAsked' = [readAsked EXCEPT ![i].open = FALSE]
@@ -168,10 +169,10 @@ ForgetReads(i) ==
     /\ UNCHANGED <<readAcks, readGrants, lastRead>>
 
 (* i resumes: its last round had this number.  It may have acknowledged all *)
-(* rounds that others have begun.                                          *)
+(* rounds that others have begun, but none of a later term.                *)
 ResumeReads(i, term, number, index, promiseMs) ==
     /\ readRound' = [readRound EXCEPT ![i] = [NoRound EXCEPT !.term = IF number > 0 THEN term ELSE 0, !.number = number, !.index = index]]
-    /\ readAcks'  = [j \in Server |-> [readAcks[j] EXCEPT ![i] =
+    /\ readAcks'  = [j \in Server |-> [readAcks[j] EXCEPT ![i] = IF readRound[j].term > term THEN @ ELSE
                         [term |-> readRound[j].term, number |-> readRound[j].number, promiseMs |-> promiseMs]]]
     /\ readSaid'  = [readSaid EXCEPT ![i] = NoAck]
     /\ readLease' = [readLease EXCEPT ![i] = NoRound]

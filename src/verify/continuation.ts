@@ -15,6 +15,7 @@ import { readModules } from "./load-specification.ts";
 import { knownSoFar, lostNodes } from "./lost-nodes.ts";
 import { withMoreServers } from "./more-servers.ts";
 import { OverdueGuests } from "./overdue-guests.ts";
+import { knowsGaps, withFormerGaps } from "./restart-state.ts";
 import type { Restart } from "./restarts.ts";
 import type { ShardsCheckpoint } from "./shards-checkpoint.ts";
 import type { TraceSpecification } from "./trace-specification.ts";
@@ -126,7 +127,8 @@ export class Continuation {
         const reference = references[from.variables.indexOf(name)];
         return reference === undefined ? initial.get(name) : valueOf(reference);
       });
-      return withMoreServers(new State(initial.table, values), initial, former);
+      const state = withMoreServers(new State(initial.table, values), initial, former);
+      return knowsGaps(state) && !from.variables.includes("unseen") ? withFormerGaps(state, specification) : state;
     };
     return new Map(Object.entries(from.groups).map(([group, states]) => [group, states.map(stateOf)]));
   }

@@ -16,6 +16,7 @@
  * undecided then.
  */
 
+import { assert } from "../base/assert.ts";
 import type { State } from "../tla/search/state.ts";
 import { fromJson, type Value } from "../tla/values/values.ts";
 import type { TraceLine } from "../trace/event.ts";
@@ -33,9 +34,9 @@ import {
   indexIn,
   isAhead,
   knowsGaps,
+  lossOfLines,
   nodesOf,
   termOf,
-  withEarlierSteps,
 } from "./restart-state.ts";
 import { contradicts, type DiskState, joinedTerm, type Restart, Restarts } from "./restarts.ts";
 
@@ -151,7 +152,7 @@ export class PowerCuts {
     }
     const assumed = needed.filter(({ loss }) => loss === undefined);
     this.#noteExcuse(placed, assumed);
-    for (const { node, groups } of assumed) checker.change((one) => withEarlierSteps(one, node, groups[line.group]));
+    for (const { node, groups } of assumed) allowEarlierSteps(checker, node, groups[line.group]);
     return assumed.length > 0;
   }
 
@@ -217,7 +218,7 @@ export class PowerCuts {
     const objection = this.#objection(placed, value, checker);
     if (objection === undefined) {
       this.#options.onStep(line, before, checker.frontier[0]);
-      if (mayHaveGap && restart.loss !== undefined) checker.change((state) => withEarlierSteps(state, line.node));
+      if (mayHaveGap && restart.loss !== undefined) allowEarlierSteps(checker, line.node);
       return undefined;
     }
     if (objection.kind === "undecided" || !this.#allowsGaps(before)) return { objection, placed, value };
@@ -349,9 +350,15 @@ function mayVoteAgain(line: TraceLine, found: DiskState): boolean {
   return line.event === "HandleRequestVoteResponse" && found.votedFor === "";
 }
 
-function lose({ node }: TraceLine, checker: GroupChecker): "gap" {
-  checker.change((state) => withUnknown(state, node));
+function lose(line: TraceLine, checker: GroupChecker): "gap" {
+  checker.change((state) => withUnknown(state, line.node));
+  // This line shows that the node has restarted after the gap, so it holds no lease.
+  if (line.event === "RestoreRows") checker.check(fromJson(line));
   return "gap";
+}
+
+function allowEarlierSteps(checker: GroupChecker, node: string, found?: DiskState | null): void {
+  assert(checker.check(lossOfLines(node, found)) === undefined, "a node may lose lines in any state");
 }
 
 function withRole(state: State, node: string, role: Value): State {

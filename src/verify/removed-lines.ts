@@ -96,6 +96,7 @@ const ofUnknownNode: Readonly<Record<string, Value>> = {
  */
 export function withUnknown(state: State, node: string): State {
   const values = state.values.map((value, at) => {
+    if (state.variables[at] === "unseen") return filtered(value, (other) => other !== node);
     const field = processVariables.get(state.variables[at] ?? "");
     return field === undefined ? value : filtered(value, (process) => (process as FunctionValue).get(field) !== node);
   });

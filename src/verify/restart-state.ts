@@ -1,13 +1,14 @@
 /** Reads and changes the state of the specification around the restart of a node that has lost lines. */
 
-import { State } from "../tla/search/state.ts";
-import { type FunctionValue, record, setOf, type SetValue, type Value } from "../tla/values/values.ts";
+import type { State } from "../tla/search/state.ts";
+import { fromJson, type FunctionValue, record, type SetValue, type Value } from "../tla/values/values.ts";
+import type { StepRules } from "./group-checker.ts";
 import { ofNode } from "./late-lines.ts";
 import type { DiskState, RestartLine } from "./restarts.ts";
 
 /** Another specification need not have the variables that these functions use. */
 export function knowsGaps({ variables }: State): boolean {
-  return ["role", "durable", "origin", "doubtful", "trimmed", "digests"].every((name) => variables.includes(name));
+  return ["role", "durable", "origin", "unseen", "trimmed", "digests"].every((name) => variables.includes(name));
 }
 
 export function termOf(state: State, node: string): number {
@@ -59,34 +60,18 @@ export function hasOtherDigest({ index, digest }: { index: number; digest: strin
 }
 
 /**
- * Returns the state in which `node` may have taken steps without a line, as after the action `Resume`: its processes
- * may have begun or ended, and it may have sent what fits its disk.
+ * Returns the step `LoseLines` of the specification, after which `node` may have taken steps without a line: its
+ * processes may have begun or ended, and it may have sent what fits its disk.
  * `found` is that disk at its restart, if that is known.
  */
-export function withEarlierSteps(state: State, node: string, found?: DiskState | null): State {
-  const own = elementsOf(state, "running").filter((process) => (process as FunctionValue).get("server") === node);
-  const durable = ofNode(state, "durable", node) as FunctionValue;
-  const term = found?.term ?? Number(durable.get("term"));
-  const earlier = record({
-    type: "Earlier",
-    from: node,
-    term,
-    role: "Follower",
-    votedFor: found?.votedFor ?? (durable.get("votedFor") as Value),
-    lastLogIndex: found ? indexIn(state, found.lastLogIndex) : (durable.get("log") as FunctionValue).size,
-    highestTerm: term,
-  });
-  return withElements(withElements(state, "doubtful", own), "messages", [
-    record({ type: "Resumed", from: node }),
-    earlier,
-  ]);
+export function lossOfLines(node: string, found?: DiskState | null): Value {
+  return fromJson({ event: "LoseLines", node, ...found });
 }
 
-function elementsOf(state: State, variable: string): readonly Value[] {
-  return (state.get(variable) as SetValue).elements();
-}
-
-function withElements(state: State, variable: string, added: readonly Value[]): State {
-  const set = setOf([...elementsOf(state, variable), ...added]);
-  return new State(state.table, state.values.with(state.variables.indexOf(variable), set));
+/** A checkpoint of level 7 does not say what a gap has left open. So each gap counts as ending at the checkpoint. */
+export function withFormerGaps(state: State, rules: StepRules): State {
+  const messages = state.get("messages") as SetValue;
+  return nodesOf(state)
+    .filter((node) => messages.contains(record({ type: "Resumed", from: node })))
+    .reduce((before, node) => [...rules.successors(before, lossOfLines(node))][0] as State, state);
 }

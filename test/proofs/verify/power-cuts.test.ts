@@ -140,6 +140,36 @@ describe("n1 leads, loses its last entries with its last lines, and restarts", (
     expect([await verified(lie), await followed(lie)]).toMatchObject([expected, expected]);
   });
 
+  /** Returns the run with a further line of n1 about a VM that it has never had. */
+  function withStrangeGuest(all: readonly TraceLine[]): readonly TraceLine[] {
+    const { incarnation, seq, clock } = all.findLast(({ node }) => node === n1)!;
+    const stamps = { group: "meta", node: n1, incarnation, seq: seq + 1, clock: clock + 1 };
+    return [...all, { ...stamps, event: "ReportVm", vm: "other", uuid: "other", generation: 1, observed: "paused" }];
+  }
+
+  test("the gap does not explain a guest that the node cannot have started in it", async () => {
+    const header = whole.findLast(({ node, event }) => node === n1 && event === "Header");
+    const onlyShown = whole.map((line) => (line === header ? { ...line, afterLoss: true as const } : line));
+    const expected = { code: "TRACE_REFUSED", event: { vm: "other" } };
+    for (const lie of [lines, onlyShown].map(withStrangeGuest))
+      expect([await verified(lie), await followed(lie)]).toMatchObject([expected, expected]);
+  });
+
+  test("nor does it after a checkpoint of level 7, which has no variable for gaps", async () => {
+    const first = new Continuation();
+    await verified(lines, { continuation: first });
+    const { variables, groups } = first.next!;
+    const at = variables.indexOf("unseen");
+    const former = {
+      ...first.next!,
+      variables: variables.toSpliced(at, 1),
+      groups: { meta: groups["meta"]!.map((state) => state.toSpliced(at, 1)) },
+    };
+    const continuation = new Continuation({ ...former, number: 1, hash: "1" });
+    const verdict = await verified(withStrangeGuest(lines), { continuation });
+    expect(verdict).toMatchObject({ code: "TRACE_REFUSED", event: { vm: "other" } });
+  });
+
   test.each([{ term: 6 }, { votedFor: "" }, { lastLogIndex: 20, commitIndex: 20 }])(
     "the gap does not explain a restart without what was durable: %j",
     async (fields) => {

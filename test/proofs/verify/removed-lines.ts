@@ -24,7 +24,8 @@ export function withoutFirst(lines: readonly TraceLine[], at: number): readonly 
   return [{ ...header, incarnation, seq: seq - 1, clock: clock - 1 }, ...lines.slice(at)];
 }
 
-export function verifyRest(traces: Traces): Promise<Verdict> {
+/** `lost` contains the nodes whose last lines are missing. */
+export function verifyRest(traces: Traces, lost: readonly string[] = []): Promise<Verdict> {
   const nodes = traces.map((lines) => {
     const { node, seq } = lines[0]!;
     return { node, name: node, lines, removedLines: seq - 1 };
@@ -33,5 +34,5 @@ export function verifyRest(traces: Traces): Promise<Verdict> {
     nodes,
     lines: mergeLines(nodes.map(({ node, lines, removedLines }) => new MemoryLines(node, lines, removedLines))),
   });
-  return checkRun(open, { specDirectory: ownSpecDirectory() });
+  return checkRun(open, { specDirectory: ownSpecDirectory(), lost });
 }

@@ -5,11 +5,14 @@ import { afterAll, expect, test } from "vitest";
 import { parseConfiguration } from "../../../src/tla/parse/configuration.ts";
 import { checkModel, type ModelResult } from "../../../src/tla/search/model.ts";
 import { loadSpecification } from "../../../src/tla/specification.ts";
+import { writeTracePeriod } from "../../../src/trace/trace-period.ts";
 import { loadGrammar } from "../../../src/verify/grammar.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { type ExportedGroup, exportTla, type TlaExportOptions } from "../../../src/verify/tla-export.ts";
 import { recordText } from "../../../src/verify/tla-export-text.ts";
 import { sizeOf } from "../../conformance/sample-files.ts";
+import { linesOf } from "../../unit/audit/page/sample-traces.ts";
+import { writeRun } from "../../unit/verify/lost-ends.ts";
 import { RingTrace } from "../../unit/verify/ring-trace.ts";
 import { samplePath } from "../../samples/sample-path.ts";
 
@@ -81,6 +84,7 @@ test("an accepted trace gives one path with one state more than lines", async ()
     "Effects.tla",
     "Epochs.tla",
     "Expiries.tla",
+    "Gaps.tla",
     "Images.tla",
     "Kills.tla",
     "Levels.tla",
@@ -92,6 +96,7 @@ test("an accepted trace gives one path with one state more than lines", async ()
     "Tasks.tla",
     "trace.ndjson",
   ]);
+  expect(readFileSync(join(group!.directory, "README.md"), "utf8")).not.toContain("partly");
   expect(readFileSync(join(group!.directory, "trace.ndjson"), "utf8").trimEnd().split("\n")).toHaveLength(steps);
   expect(await explore(group!.directory)).toMatchObject({
     distinct: steps + 1,
@@ -105,6 +110,38 @@ test("a damaged trace stops before its end", async () => {
   const { depth } = await explore(refused!.directory);
   expect(depth).toBeGreaterThan(100);
   expect(depth).toBeLessThan(refused!.lines + 1);
+});
+
+test("a node without its last lines is believed only after its last one, and the export says so", async () => {
+  const lines = linesOf("rejected/acknowledged-before-durable");
+  const { node } = lines.find((line) => line.event === "Header" && line.name === "n2")!;
+  const upTo = async (lastSeq: number) => {
+    const run = join(scratch, `up-to-${lastSeq}`);
+    writeRun(
+      run,
+      lines.filter((line) => line.node !== node || line.seq <= lastSeq),
+    );
+    writeTracePeriod(run, { gaps: [{ node, fromSeq: lastSeq + 1, toSeq: null, reason: "it was removed" }] });
+    const [group] = await exported([run]);
+    expect(readFileSync(join(group!.directory, "README.md"), "utf8")).toMatch(/only partly checked[^]*of n2 is lost/);
+    return { lines: group!.lines, ...(await explore(group!.directory)) };
+  };
+  expect((await upTo(150)).depth).toBeLessThan(150);
+  const inGap = await upTo(3);
+  expect(inGap).toMatchObject({ depth: inGap.lines + 1, violation: undefined });
+});
+
+test("a node that has lost lines before a restart is checked after it, and the export names the gap", async () => {
+  const run = join(scratch, "restarted");
+  const lines = linesOf("accepted/every-node-restarted");
+  const { node, seq } = lines.findLast(({ event }) => event === "Header")!;
+  writeRun(run, lines);
+  writeTracePeriod(run, { gaps: [{ node, fromSeq: seq, toSeq: null, reason: "a power cut" }] });
+  const warnings: string[] = [];
+  const [group] = await exported([run], { warn: (text) => warnings.push(text) });
+  expect(warnings).toEqual([expect.stringContaining(`up to ${seq - 1}: its steps before`)]);
+  expect(readFileSync(join(group!.directory, "README.md"), "utf8")).toContain("only partly checked");
+  expect(readFileSync(join(group!.directory, "BlixardTraceFile.cfg"), "utf8")).not.toContain("Lost");
 });
 
 test("the steps of all shards together are exported, too, and so is one that is not allowed", async () => {
