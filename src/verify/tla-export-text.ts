@@ -67,12 +67,25 @@ export function linesFooter(chunks: number): string {
   return `\nLines == ${all}\n${endLine}\n`;
 }
 
-/**
- * Returns the module that TLC checks. `cut` contains the nodes that have removed their first lines, and `lost` those
- * whose last lines are missing.
- */
-export function rootText(module: string, cut: readonly string[], lost: readonly string[] = []): string {
-  const lostNodes = lost.length === 0 ? "" : `\nLostNodes == ${setText(lost)}  \\* their last lines are missing\n`;
+/** No node writes this line. It follows the last known line of a node whose further lines are missing. */
+export const endEvent = "EndOfKnownLines";
+
+/** For each node whose last lines are missing: how many lines are checked before it is believed. */
+export type LostAfter = ReadonlyMap<string, number>;
+
+function lostText(lost: LostAfter): string {
+  if (lost.size === 0) return "";
+  return `
+(* Their last lines are missing.  Each is believed after so many lines.    *)
+LostAfter == ${[...lost].map(([node, lines]) => `(${stringText(node)} :> ${lines})`).join(" @@ ")}
+LostNodes == DOMAIN LostAfter
+IsBelievedSoFar(j) == role[j] = Unknown \\/ (j \\in LostNodes /\\ line >= LostAfter[j])
+`;
+}
+
+/** Returns the module that TLC checks. `cut` contains the nodes that have removed their first lines. */
+export function rootText(module: string, cut: readonly string[], lost: LostAfter): string {
+  const step = "Step(Lines[line + 1])";
   return `${titleLine(`${module}File`)}
 ${edge}
 ${boxed(`Each line in ${module}Lines must be a step that Step in`)}
@@ -81,13 +94,13 @@ ${edge}
 EXTENDS ${module}, ${module}Lines, Naturals, Sequences, TLC
 
 VARIABLE line  \\* how many lines are behind
-${cut.length === 0 ? "" : `\nCutNodes == ${setText(cut)}  \\* they have removed their first lines\n`}${lostNodes}
+${cut.length === 0 ? "" : `\nCutNodes == ${setText(cut)}  \\* they have removed their first lines\n`}${lostText(lost)}
 -----------------------------------------------------------------------------
 FileInit == Init /\\ line = 0
 
 FileNext ==
     /\\ line < Len(Lines)
-    /\\ Step(Lines[line + 1])
+    /\\ ${lost.size === 0 ? step : `IF Lines[line + 1].event = "${endEvent}" THEN UNCHANGED vars ELSE ${step}`}
     /\\ line' = line + 1
 
 (* Afterwards: some behaviour of the specification consumed every line.    *)
@@ -111,10 +124,10 @@ function setText(ids: readonly string[]): string {
 export function configurationText(
   configuration: string,
   servers: readonly string[],
-  cut: readonly string[] = [],
-  lost: readonly string[] = [],
+  cut: readonly string[],
+  lost: LostAfter,
 ): string {
-  const lostNodes = lost.length === 0 ? "" : "CONSTANT Lost <- LostNodes\n";
+  const lostNodes = lost.size === 0 ? "" : "CONSTANT Lost <- LostNodes\nCONSTANT IsBelieved <- IsBelievedSoFar\n";
   const laws = configuration
     .replace(/^(?:INIT|NEXT|SPECIFICATION)\b.*\n/gm, "")
     .replace(/^\\\*.*\n/gm, "")
@@ -132,9 +145,21 @@ The integers of TLC have 32 bits, so the module has smaller clocks and indices t
 no line has are shorter, and every comparison has the same result. \`trace.ndjson\` has the original numbers.
 `;
 
-export function readmeText(module: string, group: string, lines: number, hasSmallNumbers: boolean): string {
-  return `# A trace of group ${group}: ${lines} lines
+interface ReadmeFacts {
+  readonly lines: number;
+  readonly hasSmallNumbers: boolean;
+  /** A sentence for each node of which lines are missing or left out. */
+  readonly gaps: readonly string[];
+}
 
+function gapsText(gaps: readonly string[]): string {
+  if (gaps.length === 0) return "";
+  return `\n**Even if TLC accepts these lines, the run is only partly checked:**\n\n${gaps.map((gap) => `- ${gap}\n`).join("")}`;
+}
+
+export function readmeText(module: string, group: string, { lines, hasSmallNumbers, gaps }: ReadmeFacts): string {
+  return `# A trace of group ${group}: ${lines} lines
+${gapsText(gaps)}
 \`${module}Lines.tla\` holds the lines of all nodes in causal order, as records; \`trace.ndjson\` holds the same as JSON. Line
 n must be a step of the specification beside it (\`Step\` in \`${module}.tla\`) from the state behind line n - 1, and the
 invariants and properties that \`${module}File.cfg\` lists must hold in every state. To check that with TLC (1.8.0 or newer):

@@ -26,7 +26,8 @@ import { LineFile } from "../trace/line-file.ts";
 import { openRun } from "../trace/merge.ts";
 import type { TraceRun } from "../trace/trace-files.ts";
 import { Examination } from "./examination.ts";
-import { lostText } from "./lost-nodes.ts";
+import { KnownGaps } from "./known-gaps.ts";
+import { LostSoFar, lostText } from "./lost-nodes.ts";
 import { ShardCheck, shardsModule } from "./shard-check.ts";
 import { SharedNames } from "./shared-names.ts";
 import { SmallNumbers } from "./small-numbers.ts";
@@ -35,12 +36,14 @@ import {
   chunkTail,
   chunkSize,
   configurationText,
+  endEvent,
   linesFooter,
   linesHead,
   readmeText,
   recordText,
   rootText,
 } from "./tla-export-text.ts";
+import type { TracedNode } from "./traced-node.ts";
 
 export interface TlaExportOptions {
   readonly paths: readonly string[];
@@ -110,14 +113,18 @@ async function exportGroups(
   const traced = nodes.map(({ node }) => node);
   const servers = [...new Set([...traced, ...gaps.map(({ node }) => node)])];
   const cut = nodes.flatMap(({ node, removedLines }) => (removedLines > 0 ? [node] : []));
-  const lost = servers.filter(
-    (id) => !traced.includes(id) || gaps.some((gap) => gap.node === id && gap.toSeq === null),
-  );
-  for (const node of lost) warn(lostText(node, nodes));
+  const lastSeqs = new Map(new KnownGaps(gaps, nodes, () => 0).ended);
+  for (const node of servers) if (!traced.includes(node)) lastSeqs.set(node, 0);
+  const lost = new LostSoFar(lastSeqs, () => 0);
+  const gapTexts = [
+    ...cut.map((node) => cutText(node, nodes)),
+    ...[...lastSeqs.keys()].map((node) => lostText(node, nodes)),
+  ];
+  for (const text of gapTexts) warn(text);
   const writers = new Map<string, GroupWriter>();
   const numbers = new SmallNumbers();
   const add = (name: string, module: string, line: object): void => {
-    if (!writers.has(name)) writers.set(name, new GroupWriter(join(directory, name), name, module));
+    if (!writers.has(name)) writers.set(name, new GroupWriter(join(directory, name), name, module, lost.ids));
     writers.get(name)?.add(line);
     numbers.add({ ...line });
   };
@@ -130,10 +137,12 @@ async function exportGroups(
     const { line } = placed;
     // The exported lines contain no headers, so TLC cannot check the names.
     names.check(placed);
-    if (line.event === "Header" || !isSelected(line.group, group)) continue;
-    add(line.group, "BlixardTrace", line);
-    if (shards.needsLoad(line)) await shards.load();
-    shards.add(placed);
+    if (line.event !== "Header" && isSelected(line.group, group)) {
+      add(line.group, "BlixardTrace", line);
+      if (shards.needsLoad(line)) await shards.load();
+      shards.add(placed);
+    }
+    if (lost.add(line)) for (const writer of writers.values()) writer.endLinesOf(line.node);
   }
   // A step that `verify` rejects comes last, so that TLC rejects it, too.
   const refused = isPartial ? undefined : (await shards.settle(new Set(gaps.map(({ node }) => node))))?.event;
@@ -145,14 +154,21 @@ async function exportGroups(
       next: "Name the directory that holds the .jsonl files of a run.",
     });
   }
-  return [...writers.values()].map((writer) => writer.finish(options.specDirectory, { servers, cut, lost }, numbers));
+  return [...writers.values()].map((writer) =>
+    writer.finish(options.specDirectory, { servers, cut, gapTexts }, numbers),
+  );
 }
 
-/** The values of the constants `Server`, `Cut` and `Lost`. */
+function cutText(node: string, nodes: readonly TracedNode[]): string {
+  const { name, removedLines } = nodes.find((one) => one.node === node) as TracedNode;
+  return `the export lacks the lines of ${name} up to ${removedLines}: its steps before its next line with its state are assumed, not checked`;
+}
+
+/** The values of the constants `Server` and `Cut`, and the warnings about gaps. */
 interface NodeSets {
   readonly servers: readonly string[];
   readonly cut: readonly string[];
-  readonly lost: readonly string[];
+  readonly gapTexts: readonly string[];
 }
 
 /** Writes the directory of one group in portions: the lines as JSON, and as TLA+ when all their numbers are known. */
@@ -161,10 +177,13 @@ class GroupWriter {
   readonly #group: string;
   readonly #module: string;
   readonly #jsonPath: string;
+  readonly #lostAfter: Map<string, number>;
   #waiting: object[] = [];
   #lines = 0;
 
-  constructor(directory: string, group: string, module: string) {
+  /** `lost` contains the nodes whose known lines have ended before the first line of the group. */
+  constructor(directory: string, group: string, module: string, lost: Iterable<string>) {
+    this.#lostAfter = new Map(module === shardsModule ? [] : [...lost].map((node) => [node, 0]));
     this.#directory = directory;
     this.#group = group;
     this.#module = module;
@@ -178,10 +197,18 @@ class GroupWriter {
     if (this.#waiting.length === chunkSize) this.#writeJson();
   }
 
+  /** The node is believed only after a further line, because the laws must hold after its last one, too. */
+  endLinesOf(node: string): void {
+    if (this.#module === shardsModule) return;
+    this.add({ event: endEvent, node });
+    this.#lostAfter.set(node, this.#lines);
+  }
+
   finish(specDirectory: string, nodes: NodeSets, numbers: SmallNumbers): ExportedGroup {
     const module = this.#module;
     // The steps of shards name no nodes.
-    const { servers, cut, lost } = module === shardsModule ? { servers: [], cut: [], lost: [] } : nodes;
+    const { servers, cut } = module === shardsModule ? { servers: [], cut: [] } : nodes;
+    const lost = this.#lostAfter;
     this.#writeJson();
     this.#writeRecords(numbers);
     writeFileSync(join(this.#directory, `${module}File.tla`), rootText(module, cut, lost));
@@ -189,7 +216,8 @@ class GroupWriter {
       copyFileSync(join(specDirectory, `${name}.tla`), join(this.#directory, `${name}.tla`));
     const configuration = readFileSync(join(specDirectory, `${module}.cfg`), "utf8");
     writeFileSync(join(this.#directory, `${module}File.cfg`), configurationText(configuration, servers, cut, lost));
-    writeFileSync(join(this.#directory, "README.md"), readmeText(module, this.#group, this.#lines, numbers.hasChanged));
+    const facts = { lines: this.#lines, hasSmallNumbers: numbers.hasChanged, gaps: nodes.gapTexts };
+    writeFileSync(join(this.#directory, "README.md"), readmeText(module, this.#group, facts));
     return { group: this.#group, directory: this.#directory, lines: this.#lines };
   }
 
