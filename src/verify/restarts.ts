@@ -10,6 +10,11 @@ export type RestartLine = Extract<TraceLine, { readonly event: "Restart" }>;
 /** What a node has found on its disk for one group. */
 export type DiskState = Pick<RestartLine, "term" | "votedFor" | "lastLogIndex">;
 
+interface GroupRestart extends DiskState {
+  /** The first term in which the node has led or followed a leader since. */
+  readonly joinedTerm?: number;
+}
+
 export interface Restart {
   readonly node: string;
   /** The number of the first line that may be lost. The new incarnation usually begins with it. */
@@ -20,7 +25,7 @@ export interface Restart {
    * By group. Absent: the node has written no line of the group since the restart. Null: no further line of the group
    * can depend on the lost lines.
    */
-  readonly groups: Record<string, DiskState | null>;
+  readonly groups: Record<string, GroupRestart | null>;
 }
 
 /** A node that fails again and again must not fill the checkpoints. */
@@ -60,9 +65,12 @@ export class Restarts {
     for (const { node, groups } of this.#all) {
       if (node !== line.node) continue;
       const found = groups[line.group];
+      const joined = joinedTerm(line);
       if (found === undefined) groups[line.group] = line.event === "Restart" ? diskStateOf(line) : null;
+      else if (found === null || joined === undefined) continue;
       // The leader has outlived the restart, so the lines that depend on the lost ones come before this one.
-      else if (found !== null && joinedTerm(line) === found.term) groups[line.group] = null;
+      else if (joined === found.term) groups[line.group] = null;
+      else if (found.joinedTerm === undefined) groups[line.group] = { ...found, joinedTerm: joined };
     }
   }
 
@@ -73,7 +81,7 @@ export class Restarts {
     return this.#all.filter(({ node, groups }) => {
       const found = groups[line.group];
       if (node === line.node || found === null) return false;
-      return found === undefined || (concernsTerm(line, term, found.term) && !contradicts(line, node, found));
+      return found === undefined || (concernsTerm(line, term, found) && !contradicts(line, node, found));
     });
   }
 }
@@ -98,10 +106,13 @@ export function joinedTerm(line: TraceLine): number | undefined {
 }
 
 /** A node makes a term durable before it acts in it. Only a pre-vote is about a later term. */
-function concernsTerm(line: TraceLine, term: number, durableTerm: number): boolean {
+function concernsTerm(line: TraceLine, term: number, found: GroupRestart): boolean {
+  // A granted pre-vote has the term of the question, however far its sender is behind.
+  if (line.event === "HandlePreVoteResponse" && line.granted)
+    return line.messageTerm <= (found.joinedTerm ?? Infinity) + 1;
   const concerned = "messageTerm" in line ? line.messageTerm : term;
   const isPreVote = line.event === "HandlePreVoteRequest" || line.event === "HandlePreVoteResponse";
-  return concerned <= durableTerm + (isPreVote ? 1 : 0);
+  return concerned <= found.term + (isPreVote ? 1 : 0);
 }
 
 /** Returns whether the line receives a vote or an acknowledgement of `node` that its disk did not have afterwards. */
