@@ -47,7 +47,10 @@ test.skipIf(missingForQemu("qemu-nbd") !== null)(
     const old = roundsOn(n2);
     await eventually(runsOn(n1, "n3"), waitMs, "db has failed over");
     await eventually(() => roundsOn(n3) > old + 3, waitMs, "the guest has written there");
-    for (const node of [n1, n3]) await turnOff(node);
+    // After a kill, n3 may not know that its last entry about db is committed. Then an operator must choose the disk.
+    await n3.stop();
+    await endProcessesIn(n3.dataDir);
+    await turnOff(n1);
     const newest = roundsOn(n3);
 
     succeeded(await run.cli(["cluster", "recover", "--data-dir", n2.dataDir, "--yes"]));
