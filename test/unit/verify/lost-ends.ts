@@ -6,7 +6,7 @@ import type { TraceLine } from "../../../src/trace/event.ts";
 import { traceFileName } from "../../../src/trace/trace-file-name.ts";
 
 /** Steps without a sender that follow a message nevertheless. */
-const afterMessages = new Set(["ServeRead", "ClientRequest", "InstallSnapshot", "Removed"]);
+const afterMessages = new Set(["ReadIndex", "ServeRead", "ClientRequest", "InstallSnapshot", "Removed"]);
 
 /**
  * Returns the lines as the nodes would have written them. `lostOf` says how many lines an incarnation loses, if another
