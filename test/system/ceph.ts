@@ -3,7 +3,16 @@
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { randomBytes, randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -142,7 +151,16 @@ export class TestCeph {
       if (this.#servers.has(name)) this.#servers.get(name)?.kill("SIGCONT");
       else this.#launch(name);
     }
-    await this.admin("rbd", "namespace", "ls", this.pool);
+    await this.admin("rbd", "namespace", "ls", this.pool).catch((cause: unknown) => {
+      throw new Error(`Ceph does not answer after it was resumed\n${this.#stateOfServers()}`, { cause });
+    });
+  }
+
+  /** The directory is deleted after the test, so an error must include the logs. */
+  #stateOfServers(): string {
+    const ends = [...this.#servers].map(([name, it]) => `${name}: ${it.exitCode ?? it.signalCode ?? "runs"}`);
+    const logs = readdirSync(this.directory).filter((name) => /^(osd\.0|cluster)\.log$/.test(name));
+    return [...ends, ...logs.map((name) => readFileSync(join(this.directory, name), "utf8").slice(-3_000))].join("\n");
   }
 
   /** Starts another OSD in this place, which keeps its data in memory. Resolves when it has taken over all data. */
