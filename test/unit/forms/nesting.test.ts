@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { parseDocument } from "yaml";
+import { type Document, parseDocument } from "yaml";
 import { readItems } from "../../../src/commands/apply.ts";
 import { cloudInitOf } from "../../../src/forms/cloud-init-flags.ts";
 import { parseYaml } from "../../../src/forms/yaml-document.ts";
@@ -83,7 +83,7 @@ test("long gaps of comments and empty lines change neither the values nor the pl
     "       t",
     "g: '#'",
   ];
-  const facts = (document: ReturnType<typeof parseDocument>) => ({
+  const facts = (document: Document.Parsed) => ({
     value: document.errors.length === 0 && document.toJS(),
     last: (document.get("g", true) as { range: number[] } | undefined)?.range[0],
   });

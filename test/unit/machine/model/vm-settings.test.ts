@@ -29,7 +29,6 @@ import { withNvramBehind } from "../../../../src/machine/model/volume-layout.ts"
 import { withNextSettings } from "../../../../src/machine/model/vm-size.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { vmSpecOf } from "../../../../src/node/services/vms/requested-spec.ts";
-import type { ServiceParts } from "../../../../src/node/services/service-parts.ts";
 import { vmView } from "../../../../src/node/services/views.ts";
 import { planOf } from "../../../../src/node/services/vms/vm-plan.ts";
 import { patchFor } from "../../../../src/node/services/vms/vm-settings.ts";
@@ -118,7 +117,11 @@ const inRecordAtOnce: readonly string[] = ["failover", "storage"];
 class Stage {
   readonly log = MachineLog.started(newestLevel);
   /** Plans and requests need nothing of a daemon but its state. */
-  readonly #parts = { replica: { machine: this.log.state }, clusterId: () => "c" } as unknown as ServiceParts;
+  readonly #parts = {
+    replica: { machine: this.log.state },
+    clusterId: () => "c",
+    askOwner: async () => ({ hasData: true }),
+  } as unknown as Parameters<typeof planOf>[0];
 
   constructor() {
     this.log.accept({
@@ -186,8 +189,8 @@ class Stage {
     });
   }
 
-  differences(flags: unknown): readonly string[] {
-    const { differences, change } = planOf(this.#parts, this.command(flags));
+  async differences(flags: unknown): Promise<readonly string[]> {
+    const { differences, change } = await planOf(this.#parts, this.command(flags), { deadlineMs: 5_000 } as never);
     expect(change?.refusal).toBeNull();
     return [...differences!, ...change!.further].map(({ setting }) => setting);
   }
@@ -216,24 +219,24 @@ test.each(changeableSettings)("%s is created, compared, changed, shown and expor
   expect(differingSettings(before, created.vm.spec)).toEqual([setting]);
   expect(created.status).not.toBe(status);
 
-  expect(stage.differences(flags)).toEqual([setting]);
+  expect(await stage.differences(flags)).toEqual([setting]);
   stage.set(setting, flags);
   expect(withoutOffsets(withNextSettings(stage.vm).spec)).toEqual(withoutOffsets(created.vm.spec));
   const isAtOnce = needs === "nothing" || inRecordAtOnce.includes(setting);
   expect(differingSettings(before, stage.vm.spec)).toEqual(isAtOnce ? [setting] : []);
   if (needs === "first-boot") expect(stage.status).not.toContain("next start");
   else if (!isAtOnce) expect(stage.status).toMatch(new RegExp(`^next start +${setting} `, "m"));
-  expect(stage.differences(flags)).toEqual([]);
+  expect(await stage.differences(flags)).toEqual([]);
   expect(JSON.stringify([stage.view, created.view])).not.toMatch(/secret|\$2y\$/);
 
   const yaml = clusterYaml(exportCluster([stage.view], []), omissionsOf([stage.view]));
   const [exported] = await readClusterFile(file("cluster.yaml", yaml), { vm: vmFlags, service: {} });
-  expect(stage.differences(exported!.flags)).toEqual([]);
+  expect(await stage.differences(exported!.flags)).toEqual([]);
   if (comesFromFile(setting)) expect(yaml).toContain(`  # Not in this file: ${setting}.`);
   else expect(new Stage().create(exported!.flags).vm.spec).toEqual(created.vm.spec);
 
   if (setting === "disk" || setting === "volume") return;
-  expect(stage.differences(without)).toEqual(isKept === true ? [] : [setting]);
+  expect(await stage.differences(without)).toEqual(isKept === true ? [] : [setting]);
   stage.set(setting, without);
   // The NVRAM stays, with its content.
   expect(stage.vm.spec).toEqual(created.vm.spec.nvram === undefined ? before : withNvramBehind(before));

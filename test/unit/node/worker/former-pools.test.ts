@@ -40,12 +40,9 @@ class Site {
     const site = new Site(await TestPools.with(["fast"]));
     const { log } = site;
     for (const node of ["owner", "holder"]) site.#register(node);
-    log.accept({
-      ...create("db", { node: "owner", diskMib: 2, driver: "qemu", replicas: 2, storage: name("fast") }),
-      uuid,
-    });
+    log.accept(create("db", { uuid, node: "owner", diskMib: 2, driver: "qemu", replicas: 2, storage: name("fast") }));
     log.accept({ kind: "volume-made", name: db, uuid, node: "owner", made: true });
-    log.accept({ ...report("db", "running", 1, { node: "owner" }), uuid });
+    log.accept(report("db", "running", 1, { node: "owner", uuid }));
     const since = secondCopyOf(log.state, uuid)!.sinceIndex;
     log.accept({ kind: "volume-in-sync", name: db, uuid, node: "owner", since });
     site.#register("n1");

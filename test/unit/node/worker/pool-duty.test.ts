@@ -23,7 +23,7 @@ test("the last report about a pool stands until a new daemon has checked it", as
       requests: { execute: async ({ command }: { command: Command }) => log.accept(command) },
     };
     const mover = { maintainShared: () => undefined };
-    const duty = new PoolDuty(options as never, mover as never, { usedMib: () => new Map() }, {} as never);
+    const duty = new PoolDuty(options as never, mover as never, { usedMib: () => new Map() } as never, {} as never);
     const problems = () => (log.state.workers.get("n1")?.pools ?? []).map(({ problem }) => problem ?? "none");
     const before = await duty.report().then(problems);
     await machine.pools.named("fast")?.watch.check();

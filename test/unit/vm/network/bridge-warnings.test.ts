@@ -9,7 +9,7 @@ function machine(
   ports: Readonly<Record<string, readonly [kind: string, ...vlans: number[][]]>>,
 ): Bridges {
   const data = { stp_state: 0, forward_delay: 1_500, vlan_filtering: 1, vlan_default_pvid: 1, ...settings };
-  const all = Object.entries({ blx0: ["tun", [7]] as const, ...ports });
+  const all = Object.entries<(typeof ports)[string]>({ blx0: ["tun", [7]], ...ports });
   return {
     links: [
       { ifname: "br0", linkinfo: { info_kind: "bridge", info_data: data } },
