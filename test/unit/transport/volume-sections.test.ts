@@ -25,6 +25,7 @@ const request = {
   first: 256,
   forSecondCopy: false,
   hashes: randomBytes(32 * 256),
+  sparse: null,
 };
 
 async function received(address: string): Promise<readonly VmDiskPiece[]> {
