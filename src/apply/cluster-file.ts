@@ -11,9 +11,9 @@ import { type Entry, SettingsFile } from "../forms/settings-file.ts";
 import { settingNames, vmSettings } from "../machine/model/vm-settings.ts";
 import { parseName } from "../client/values/name.ts";
 import { comesFromFile } from "../forms/setting-forms.ts";
-import { readBoundedFile, smallFileMib } from "../system/bounded-file.ts";
+import { readBoundedFile } from "../system/bounded-file.ts";
 import { writtenText } from "../system/text-file.ts";
-import { isUnlimited, mostObjects, mostTokens, sizeAdvice } from "./file-limits.ts";
+import { isUnlimited, mostFileMib, mostObjects, mostTokens, sizeAdvice } from "./file-limits.ts";
 import { readSecret, type Secret } from "./secret-reference.ts";
 
 type Flags = Interfaces.FlagInput;
@@ -49,9 +49,6 @@ export type ItemFlags = { readonly [Kind in ItemKind]?: Flags };
 /** The names of the secrets of each kind. Those of a service are its variables. */
 export type SecretNames = { readonly [Kind in ItemKind]?: readonly string[] };
 
-/** V8 has no longer strings. */
-const longestTextMib = 500;
-
 const fileFlags = new Set<string>(settingNames.filter(comesFromFile));
 const vmSecrets = settingNames.filter((name) => vmSettings[name].isSecret === true);
 
@@ -63,7 +60,7 @@ export async function readClusterFile(
 ): Promise<readonly WantedItem[]> {
   const next = "Nothing was changed. Correct the file, then try again.";
   const file = new SettingsFile(path, { code: "INVALID_ARGUMENT", next, fileFlags });
-  const bytes = readBoundedFile(path, (beginning) => (isUnlimited(beginning) ? longestTextMib : smallFileMib));
+  const bytes = readBoundedFile(path, mostFileMib);
   const hasLimits = !isUnlimited(bytes);
   const root = file.read(writtenText(bytes, path), { mostTokens: hasLimits ? mostTokens : Infinity, sizeAdvice });
   const items: WantedItem[] = [];

@@ -1,11 +1,15 @@
 /** The size of the file of `apply`. A cluster has no limit of its own, so a larger export lifts these limits. */
 
 import { hasMoreTokens } from "../forms/yaml-document.ts";
+import { smallFileMib } from "../system/bounded-file.ts";
+import { encodingOf } from "../system/text-file.ts";
 
 export const mostObjects = 50_000;
 export const mostTokens = 2_000_000;
-/** A shell that saves an export as UTF-16, with other line ends, more than doubles its size. */
-const mostExportBytes = 6 * 1024 * 1024;
+/** V8 has no longer strings. */
+const longestTextMib = 500;
+/** A shell may save an export with longer line ends. Programs that read a smaller export find only its sections. */
+const mostExportBytes = 14 * 1024 * 1024;
 
 /** The first setting of a file without these limits. All releases ignore sections that begin with `x-`. */
 export const unlimited = { "x-limits": "off" } as const;
@@ -16,6 +20,12 @@ export const sizeAdvice = `Split the file. If it is meant to be so large, make \
 export function isUnlimited(beginning: Buffer): boolean {
   const text = beginning.toString("latin1", 0, 200).replaceAll(/[^!-~]/g, "");
   return /^(?:x-limits:off|\{"x-limits":"off")/.test(text);
+}
+
+/** A shell may save an export as UTF-16, which doubles its size. */
+export function mostFileMib(beginning: Buffer): number {
+  if (isUnlimited(beginning)) return longestTextMib;
+  return encodingOf(beginning) === "utf-8" ? smallFileMib : 2 * smallFileMib;
 }
 
 /** Whether the file of this export must lift the limits. */

@@ -46,6 +46,11 @@ test.for([
   });
 });
 
+test("a file in UTF-16 may have twice the size", async () => {
+  const yaml = `# ${"a".repeat(13 * mib)}\nvms:\n  web: {}\n`;
+  expect(await read(Buffer.from(`\ufeff${yaml}`, "utf16le"))).toHaveLength(1);
+});
+
 test("an export of more than 16 MiB is read, as YAML, as JSON, and as PowerShell saves it", async () => {
   const cluster = { vms: {}, services: named(600, () => ({ command: ["echo", "x".repeat(30_000)] })) };
   const yaml = clusterYaml(cluster, new Map(), "a comment");
