@@ -88,8 +88,8 @@ test.each(Object.entries(lies))("%s", async (_what, [law, lie]) => {
 const mistakes: Readonly<Record<string, SourceMistake>> = {
   "a change of a VM is not held against the limits": {
     file: "machine/decisions/project.ts",
-    right: '"vm-create", "vm-set", ',
-    wrong: '"vm-create", ',
+    right: '"vm-create",\n  "vm-set",',
+    wrong: '"vm-create",',
     caughtBy: ["StaysWithinLimits"],
   },
   "a VM gets the address of a worker": {

@@ -24,6 +24,14 @@ test("each test file that `npm test` does not run is in test/parts.json exactly 
   expect(parts.flatMap(({ tests }) => Object.keys(tests)).sort()).toEqual(files.sort());
 });
 
+test("a part whose tests need the QEMU of the other Debian installs it", () => {
+  const needing = parts.filter(({ tests }) =>
+    Object.keys(tests).some((file) => textOf(file).includes("/other-qemu.ts")),
+  );
+  expect(needing.map(({ name }) => name)).toContain("disks");
+  expect(needing.filter(({ setUp }) => !(".ci/root --other" in setUp)).map(({ name }) => name)).toEqual([]);
+});
+
 test("no command is in two parts", () => {
   expect(commands).toEqual([...new Set(commands)]);
 });
