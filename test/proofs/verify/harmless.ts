@@ -163,6 +163,8 @@ export const reasons: Readonly<Record<string, string>> = {
   "hidden drop StepDown": `${lastLine}; who leads no more does nothing that only a leader may`,
   "hidden drop HoldLease":
     "no line follows for which the worker must hold its lease, or which says that it does: to launch or resume a VM, to report of one, or to lose the lease is refused without the line",
+  "field HoldLease.event":
+    "cannot be seen: a restarted worker may ask for a new lease instead, the request may be lost, and no line follows for which it must hold one",
   "hidden drop LoseLease":
     "no process was left under the lease, and none is launched before the worker holds it again: a worker that asks for another lease while one runs is refused",
   "field ExpireLease.silentMs": waitedEnough,
