@@ -78,6 +78,13 @@ function overwrite(path: string, position: number, data: Buffer): void {
   fs.closeSync(file);
 }
 
+/** Keeps the size, because a file that is shorter than its stamp says is truncated. */
+function emptyDisk(): void {
+  const { size } = fs.statSync(diskPath());
+  fs.truncateSync(diskPath(), 0);
+  fs.truncateSync(diskPath(), size);
+}
+
 function targetIn(kind: string, schedule: string) {
   const s3 = kind === "S3" ? { endpoint: server!.endpoint, region: "us-east-1", ...s3Key } : undefined;
   const to = s3 === undefined ? root : "s3://backups/site";
@@ -122,8 +129,7 @@ describe.for(["a directory", "S3"])("in %s", (kind) => {
   const inTarget = (title: string, schedule: string, body: (target: ReturnType<typeof targetIn>) => Promise<void>) =>
     test(title, async ({ skip }) => {
       skip(kind === "S3" && withoutS3 !== null, withoutS3 ?? "");
-      fs.truncateSync(diskPath(), 0);
-      fs.truncateSync(diskPath(), 12 * mib);
+      emptyDisk();
       overwrite(diskPath(), 0, randomBytes(1_000));
       await body(targetIn(kind, schedule));
     });
@@ -278,8 +284,7 @@ test("a large chain is read once a week; only then do files expire, and damage l
   const weekly = await night({ lastGood: { ...unread.good, verifiedMs: Date.now() - 7 * 86_400_000 } });
   expect([weekly.note, weekly.readMib > 65]).toEqual([expect.stringMatching(/a full backup, .* is damaged/), true]);
   expect(target.files()).toEqual([basename(weekly.good.file)]);
-  fs.truncateSync(diskPath(), 0);
-  fs.truncateSync(diskPath(), 12 * mib);
+  emptyDisk();
 });
 
 test("a turn keeps the bandwidth of its schedule", async () => {
@@ -315,8 +320,7 @@ describe("in a bucket with rules", () => {
       const { good, ...rest } = await run({ settings: { ...settings, keep }, ...more });
       return { key: good!.file.slice("s3://bucket/".length), ...rest };
     };
-    fs.truncateSync(diskPath(), 0);
-    fs.truncateSync(diskPath(), 12 * mib);
+    emptyDisk();
     return { bucket, backUp };
   }
 
