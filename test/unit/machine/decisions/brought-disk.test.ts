@@ -268,7 +268,7 @@ describe("a VM of the recovered node", () => {
     expect(startsOn(cluster)).toBe("s2");
   });
 
-  test("is told once that a late machine has brought a newer disk, and no advice is to delete that", () => {
+  test("a newer disk of a late machine is reported once, and no advice deletes it", () => {
     const cluster = recovered().dead("n2", "n3");
     expect(startsOn(cluster)).toBe("n1");
     expect(startsOn(cluster.join("n2", afterFailover))).toBe("n1");
@@ -281,7 +281,7 @@ describe("a VM of the recovered node", () => {
     expect(advice + damages![0]!.detail).not.toMatch(/forget/);
   });
 
-  test("is told nothing about a late disk that was only its copy", () => {
+  test("a late disk that was only the second copy is not reported", () => {
     const cluster = recovered().dead("n2", "n3");
     startsOn(cluster);
     expect([startsOn(cluster.join("n2")), cluster.story.vm.damages]).toEqual(["n1", undefined]);
@@ -292,7 +292,7 @@ describe("a VM of the recovered node", () => {
   });
 });
 
-test("a VM that went on from its second copy is told when its owner brings the log of a later exclusion", () => {
+test("the disk of a late owner is reported as newer if its log has excluded the copy that the VM uses", () => {
   const cluster = new Recovered(undefined, 8).join("n2").dead("n1", "n3");
   expect(cluster.settle()).toBe("s2");
   cluster.join("n1", { view: viewAfter(exclude) }).settle();
