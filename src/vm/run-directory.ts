@@ -14,6 +14,7 @@
  *     booted                the runner from which the VM was started
  *     program.json          the program of a service or a task; up: exists when it runs
  *     lease                 until when the VM may run; watchdog.json: its watchdog; fenced.json: what that killed
+ *     lease.new             the newest deadline and the time of its renewal, written before `lease`
  *     watchdog.log          errors of watchdog and guard, and when the process was last seen (`last-sighting.ts`)
  *     guard                 the processes of the VM and its guard, and the exit status: see guard.sh
  *     disk.raw              the volume, sparse; or pool: a link to the directory that has it (`volume-directory.ts`)
@@ -99,6 +100,7 @@ const staleFiles = [
   "up",
   "ready.line",
   "lease",
+  "lease.new",
   "fenced.json",
   "watchdog.json",
   "watchdog.log",

@@ -4,8 +4,8 @@
  */
 
 import { spawn } from "node:child_process";
-import { closeSync, existsSync, openSync } from "node:fs";
-import { open, readFile, stat, writeFile } from "node:fs/promises";
+import { closeSync, constants, existsSync, openSync } from "node:fs";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -25,6 +25,9 @@ import { commandLine, optionValue, processState } from "./vm-process.ts";
  * on the load of the machine.
  */
 export const fenceMs = 400;
+
+/** The newest deadline and its time. Former releases take a file with another ending for data of a runner. */
+const renewalFile = "lease.new";
 
 interface WatchdogProcess {
   readonly pid: number;
@@ -114,26 +117,14 @@ export class Watchdog {
   }
 
   /**
-   * Writes the lease in place, always with the same length: a reader gets the old lease, the new one, or one that it
-   * recognises as incomplete. The modification time is set by `sinceBootMs`, which never jumps; the watchdogs of
-   * former releases allow no further field in the file.
+   * Records the time of the renewal first, so that a killed daemon leaves no deadline without it. The time has a file
+   * of its own, because the watchdogs of former releases allow no further field in `lease`.
    */
   async #write(): Promise<void> {
-    const digits = String(this.#untilMs).padStart(15, "0");
-    const text = `${digits} ${digits}\n`;
-    const path = join(this.#dir.path, "lease");
-    const file = await open(path, "r+").catch(async (error: NodeJS.ErrnoException) => {
-      if (error.code !== "ENOENT") throw error;
-      await writeFile(path, "", { mode: 0o600 });
-      return open(path, "r+");
-    });
-    try {
-      await file.write(text, 0);
-      const seconds = Math.ceil(sinceBootMs() / 1000);
-      await file.utimes(seconds, seconds).catch(() => undefined); // a later time only says less
-    } finally {
-      await file.close();
-    }
+    const untilMs = this.#untilMs;
+    const renewedMs = Math.ceil(sinceBootMs() / 1000) * 1000;
+    await writeNumbers(this.#dir, renewalFile, [untilMs, renewedMs]).catch(() => undefined);
+    await writeNumbers(this.#dir, "lease", [untilMs]);
   }
 
   #launch(uuid: string): WatchdogProcess {
@@ -176,14 +167,27 @@ export async function hasNoDeadline(dir: RunDir): Promise<boolean> {
 
 /** Returns the deadline of the latest process, and when it was written. Null if it has none, or that is unknown. */
 export async function readDeadline(dir: RunDir): Promise<Pick<VmSighting, "untilMs" | "renewedMs"> | null> {
-  const path = join(dir.path, "lease");
-  try {
-    // The time is read last, so that it is never that of an earlier deadline.
-    const untilMs = Number(/^(\d+) \1\n/.exec(await readFile(path, "latin1"))?.[1]);
-    return untilMs < noDeadlineMs ? { untilMs, renewedMs: (await stat(path)).mtimeMs } : null;
-  } catch {
-    return null;
-  }
+  const [untilMs] = await readNumbers(dir, "lease");
+  if (untilMs === undefined || untilMs >= noDeadlineMs) return null;
+  // The time of an earlier deadline would accuse the worker. That of a later one only says less.
+  const [recordedUntilMs = 0, renewedMs] = await readNumbers(dir, renewalFile);
+  return renewedMs === undefined || recordedUntilMs < untilMs ? { untilMs } : { untilMs, renewedMs };
+}
+
+/**
+ * Writes the numbers twice, in place and always with the same length: a reader gets the old ones, the new ones, or a
+ * text that it recognises as incomplete.
+ */
+async function writeNumbers(dir: RunDir, name: string, numbers: readonly number[]): Promise<void> {
+  const text = numbers.map((number) => String(number).padStart(15, "0")).join(",");
+  const flag = constants.O_RDWR | constants.O_CREAT;
+  await writeFile(join(dir.path, name), `${text} ${text}\n`, { flag, mode: 0o600 });
+}
+
+/** Returns no numbers if the file is unreadable or incomplete. */
+async function readNumbers(dir: RunDir, name: string): Promise<readonly number[]> {
+  const text = await readFile(join(dir.path, name), "latin1").catch(() => "");
+  return /^([\d,]+) \1\n/.exec(text)?.[1]?.split(",").map(Number) ?? [];
 }
 
 /** Returns the pid of the process that the watchdog killed; null if it killed none. */

@@ -54,8 +54,8 @@ async function recordedGuest(): Promise<Guest> {
 /** Puts a named pipe in the place of the lease. It blocks its readers, as a disk that hangs does. */
 function blockLease({ dir }: Guest): string {
   const lease = join(dir.path, "lease");
-  execFileSync("mkfifo", [`${lease}.new`]);
-  renameSync(`${lease}.new`, lease);
+  execFileSync("mkfifo", [`${lease}.pipe`]);
+  renameSync(`${lease}.pipe`, lease);
   return lease;
 }
 
