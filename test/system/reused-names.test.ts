@@ -1,7 +1,7 @@
 /**
- * Two teams share a few names for their VMs, projects, users, networks, schedules, images and labels (row Y8). On one
- * real daemon, random steps create, rename, move and delete them, and make requests that are refused. VMs, targets and
- * requests have markers, and no answer to a team may contain a marker that a plain model does not give to it.
+ * Two teams share a few names for their VMs, projects, users, networks, schedules, images, pools and labels (row Y8). On
+ * one real daemon, random steps create, rename, move and delete them, and make requests that are refused. VMs, targets,
+ * pools and requests have markers. No answer to a team may contain a marker that a plain model does not give to it.
  */
 
 import { randomUUID } from "node:crypto";
@@ -236,6 +236,25 @@ class World {
     await this.#site.admin(`image import ${this.#site.path("shared.raw")} --name shared --memory 32 --new-version`);
   }
 
+  /** The name of a pool gets another directory. The team creates a VM there, and the other one is refused. */
+  async lendPool(team: Team): Promise<void> {
+    const marker = this.#marker();
+    const path = this.#site.path(marker);
+    team.markers.add(marker);
+    mkdirSync(path);
+    await this.#site.admin(`pool add fast ${path} --size 100`);
+    for (const one of this.teams)
+      await this.#site.admin(`project set ${one.project} --pools ${one === team ? "default,fast" : "default"}`);
+    for (const one of this.teams) {
+      const settings = { name: "d", driver: "qemu", image: "shared", storage: "fast" };
+      expect(await this.#ask(one, "create", one.client.vm.create({ ...newId(), ...settings }))).toBe(one === team);
+    }
+    this.#vms.set("d", { uuid: (await this.#admin.vm.get({ name: "d" })).vm!.uuid, team, markers: new Set() });
+    await this.readAll();
+    await this.#delete(team, "d");
+    await this.#site.admin("pool remove fast");
+  }
+
   async step(): Promise<void> {
     const team = this.#pick(this.teams);
     const name = this.#pick(vmNames);
@@ -288,6 +307,7 @@ describe.skipIf(missingForQemu() !== null)("reused names", () => {
     for (const project of ["red", "blue"]) await world.found(project);
     for (let count = 1; count <= steps; count++) {
       await world.step();
+      if (count % 30 === 0) await world.lendPool(world.teams[(count / 30) % 2]!);
       if (count % 4 === 0) await world.readAll();
     }
     await world.listFiles();
