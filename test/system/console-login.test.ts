@@ -83,6 +83,18 @@ describe.skipIf(!hasBrowser)("in a browser", () => {
     await site.web("--url", "none", "--proxy", "none");
   });
 
+  test("a viewer cannot fill the history with logins", async () => {
+    const { name, password } = await site.addUser("vic", "viewer");
+    const other = await site.addUser("val", "viewer");
+    const ask = (body: object) => site.ask("/session/password", { as: null, body });
+    let logins = 0;
+    let answer = await ask({ name, password });
+    while (answer.status === 200 && (logins += 1) < 100) answer = await ask({ name, password });
+    expect(answer.text).toContain("you have logged in too often");
+    expect(logins).toBeGreaterThanOrEqual(60);
+    expect((await ask({ name: other.name, password: other.password })).status).toBe(200);
+  });
+
   test("a login goes on at another node after its node was killed", async () => {
     const n1 = site.cluster.node("n1");
     const n3 = site.cluster.node("n3");

@@ -10,6 +10,7 @@ import type { LoginOpened, OidcSettings, WebCommand } from "../../../machine/mod
 import { holderOf, oidcUserOf, webSettingsOf } from "../../../machine/state/logins.ts";
 import { getUser } from "../../../machine/state/query.ts";
 import type { Clock } from "../../../shell/ports.ts";
+import { Allowance } from "../../../transport/allowance.ts";
 import type {
   LoginTicket,
   OidcLoginRequest,
@@ -97,10 +98,14 @@ export function loginHandlers(parts: LoginParts): LoginHandlers {
   };
 }
 
+/** Each login is an event. Without a limit, a viewer could push all other events out of the history. */
+const loginLimit = { atOnce: 60, perSecond: 1 / 60 };
+
 class Logins {
   readonly #parts: LoginParts;
   readonly #clock: Clock;
   readonly #limit = new GuessLimit();
+  readonly #allowances = new Map<string, Allowance>();
   readonly #queue = new LoginQueue();
   readonly #provider = new OidcProvider();
 
@@ -201,6 +206,17 @@ class Logins {
     throw new UserError("OVERLOADED", "too many logins have failed from your address", { next });
   }
 
+  /** Each kind of login counts separately, so that a stolen cookie cannot block the password of its user. */
+  #count(user: number, kind: WebCommand["kind"]): void {
+    const key = `${user} ${kind}`;
+    const allowance = this.#allowances.get(key) ?? new Allowance(loginLimit.atOnce, loginLimit.perSecond);
+    this.#allowances.set(key, allowance);
+    if (allowance.use(this.#clock())) return;
+    throw new UserError("OVERLOADED", "you have logged in too often at this node", {
+      next: "Try again in a minute. A program should use an API token.",
+    });
+  }
+
   /** `number` is that of the user, unless the login adds one. Returns when this node knows the login. */
   async #open(
     commandWith: (login: string) => WebCommand,
@@ -212,8 +228,10 @@ class Logins {
     const secret = createSecret();
     const client = number === undefined ? undefined : clientOfUser(number, randomUUID());
     const login = hashOfSecret(secret);
+    const command = commandWith(login);
+    if (number !== undefined) this.#count(number, command.kind);
     const sender = { credential: credentialId("login", login), source };
-    const envelope = withOrigin(replica.machine, oneTimeEnvelope(commandWith(login), client), sender);
+    const envelope = withOrigin(replica.machine, oneTimeEnvelope(command, client), sender);
     const { value } = await requests.execute<LoginOpened>(envelope, timeoutOf(context));
     await requests.linearize(timeoutOf(context));
     log.info("a user has logged in", { user: value.name, source });
