@@ -1,6 +1,7 @@
 /** Identifies the time since this machine or container was started. */
 
 import { readFileSync } from "node:fs";
+import { sinceBootMs } from "./boot-clock.ts";
 import { processState } from "./vm-process.ts";
 
 /**
@@ -10,6 +11,12 @@ import { processState } from "./vm-process.ts";
 export function presentBoot(): string {
   boot ??= `${readFileSync("/proc/sys/kernel/random/boot_id", "latin1").trim()} ${processState(1)?.startTime ?? ""}`;
   return boot;
+}
+
+/** Returns when that time began, by the wall clock. A container starts later than its kernel. */
+export function bootDateMs(): number {
+  const msPerTick = 10;
+  return Date.now() - sinceBootMs() + Number(processState(1)?.startTime ?? 0) * msPerTick;
 }
 
 /** Whether the machine has restarted since the process of a stored identity was started. */

@@ -7,7 +7,6 @@
 
 import { constants } from "node:fs";
 import { open, readFile, rename, stat, writeFile } from "node:fs/promises";
-import { uptime } from "node:os";
 import { join } from "node:path";
 
 import { assert } from "../base/assert.ts";
@@ -15,7 +14,7 @@ import { SerialQueues } from "../base/serial-queue.ts";
 import type { FileFacts, StampedFile, StampNote } from "../machine/model/stamp-note.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 import type { RunDir } from "./driver.ts";
-import { presentBoot } from "./present-boot.ts";
+import { bootDateMs, presentBoot } from "./present-boot.ts";
 import { confirmPool, volumeDirectory, volumeFile } from "./volume-directory.ts";
 
 export const stampFile = `${volumeFile}.stamp.json`;
@@ -32,7 +31,7 @@ export function readStamped(dir: RunDir): Promise<Omit<StampedFile, "isOpen"> | 
   return queues.run(dir.path, async () => {
     const note = await readNote(dir);
     const facts = await factsOf(dir).catch((error: unknown) => ifLost(dir, error));
-    return facts === null ? null : { note, facts, bootedMs: Date.now() - uptime() * 1_000 };
+    return facts === null ? null : { note, facts, bootedMs: bootDateMs() };
   });
 }
 

@@ -1,0 +1,34 @@
+/** A container that restarts keeps the uptime of the kernel. Its stamps must count from its own start (row D2). */
+
+import { execFileSync } from "node:child_process";
+import { utimesSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { stampVerdict } from "../../src/machine/model/stamp-note.ts";
+import { readStamped, writeStampNote } from "../../src/vm/stamp-file.ts";
+import { missingForMachines } from "./power.ts";
+import { programUnderTest } from "./program.ts";
+import { useRun } from "./run.ts";
+
+const run = useRun();
+const uuid = "3f0c1a52-8c1e-4c58-9d0b-2a6f0e7b9c11";
+const stamp = { run: 1, tick: 0 };
+
+function verdictInNewContainer(): string {
+  const script = `import(process.argv[1]).then((it) => it.readStamped({ path: "." })).then(JSON.stringify).then(console.log)`;
+  const program = [process.execPath, "-e", script, join(programUnderTest, "dist/vm/stamp-file.js")];
+  const read = execFileSync("unshare", ["--pid", "--fork", "--mount-proc", ...program], { cwd: run.directory });
+  return stampVerdict(uuid, { ...stamp, node: "n1" }, { ...JSON.parse(read.toString()), isOpen: false });
+}
+
+test.skipIf(missingForMachines() !== null)("only a write after the restart of a container is foreign", async () => {
+  const dir = { path: run.directory };
+  const disk = join(dir.path, "disk.raw");
+  const dateAt = (ms: number): void => utimesSync(disk, new Date(ms), new Date(ms));
+  writeFileSync(disk, "content");
+  dateAt(Date.now() - 1_000);
+  await writeStampNote(dir, { uuid, stamp, file: (await readStamped(dir))!.facts });
+  expect(verdictInNewContainer()).toBe("matches");
+  dateAt(Date.now() + 600_000);
+  expect(verdictInNewContainer()).toBe("written");
+});
