@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { sinceBootMs } from "./boot-clock.ts";
-import { processState } from "./vm-process.ts";
+import { processState, startedMs } from "./vm-process.ts";
 
 /**
  * Returns a text that differs after every restart, which ends all processes. The id of the kernel is not sufficient,
@@ -15,8 +15,7 @@ export function presentBoot(): string {
 
 /** Returns when that time began, by the wall clock. A container starts later than its kernel. */
 export function bootDateMs(): number {
-  const msPerTick = 10;
-  return Date.now() - sinceBootMs() + Number(processState(1)?.startTime ?? 0) * msPerTick;
+  return Date.now() - sinceBootMs() + startedMs(processState(1) ?? { startTime: "0" });
 }
 
 /** Whether the machine has restarted since the process of a stored identity was started. */
