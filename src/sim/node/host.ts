@@ -464,6 +464,17 @@ export class Host {
     }
   }
 
+  /** Returns a function that puts the present run directories back while the machine is off. */
+  saveRunDirectories(): () => void {
+    const saved = [...this.#ended.values(), ...this.processes.values()].map((process) => ({ ...process }));
+    return () => {
+      this.processes.clear();
+      this.#ended.clear();
+      for (const process of saved) this.processes.set(process.uuid, process);
+      this.losePower();
+    };
+  }
+
   /** Ends the processes without a deadline, as a daemon does that was removed from the cluster. */
   endFree(): void {
     for (const { uuid, untilMs } of this.alive()) if (untilMs === noDeadlineMs) this.end(uuid, "host-kill");
