@@ -36,6 +36,7 @@ import { identify } from "./host/identify.ts";
 import { loadGroup, openReplica } from "./host/load-group.ts";
 import { makeLog, type Log } from "./host/log.ts";
 import type { MachineState } from "../machine/state/state.ts";
+import { lastingIndex } from "../raft/forgotten.ts";
 import { Loop } from "../shell/loop.ts";
 import { usualTerms } from "../worker/lease/lease-terms.ts";
 import { type IntroducedKeys, nodeSecurity } from "./host/node-security.ts";
@@ -200,6 +201,8 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     ...executorSettings(config, confines),
     pacer: pacerOf(node, inForce, () => network.transport),
     mayRun: () => leases.worker.mayRun() && !node.replica.isRemoved,
+    restoredIndex: node.replica.raft.log.lastIndex,
+    lastingIndex: () => lastingIndex(node.replica.raft),
     slowestWriteMs: () => node.replica.raft.writePeak.ms,
     log: log.for("executor", group),
     vmCount: monitoring.vmCount,

@@ -29,3 +29,9 @@ export function hasForgotten({ currentTerm, log }: RaftState, { term, index, ent
   if (currentTerm !== term) return currentTerm < term;
   return index > log.lastIndex || (entryTerm !== null && index > log.startIndex && log.termAt(index) !== entryTerm);
 }
+
+/** Returns an index that the log of this node has after every restart, unless its disk goes back in time. */
+export function lastingIndex({ commitIndex, durableIndex, durableTerm, currentTerm }: RaftState): number {
+  // The leader of a new term may have replaced durable entries.
+  return durableTerm === currentTerm ? Math.min(commitIndex, durableIndex) : 0;
+}

@@ -4,10 +4,11 @@ import { UserError } from "../base/errors.ts";
 import type { Damage } from "../machine/model/damage-record.ts";
 import type { NodeId } from "../machine/model/records.ts";
 import { isAheadOfLog, isDoubt, isMismatch, copyVerdict, stampIn, unsealed } from "../machine/model/stamp-note.ts";
+import { hasLostRecord, provesLostEntries } from "../machine/model/stamp-note.ts";
 import type { StampedFile, StampNote, StampVerdict } from "../machine/model/stamp-note.ts";
 import { isBefore, latestRun, recordedStamp, type Stamp } from "../machine/model/stamp-record.ts";
 import { copyInSync, getVmByUuid, isAlive, secondCopyOf } from "../machine/state/query.ts";
-import { mismatchDamage } from "../machine/texts/stamp-wording.ts";
+import { aheadCopyDamage, mismatchDamage } from "../machine/texts/stamp-wording.ts";
 import type { TracedResync } from "../trace/traced-disk.ts";
 import type { GivenStamp, StampAnswer, StampPorts } from "./stamp-ports.ts";
 import { type Task, tried, wait } from "./task.ts";
@@ -74,6 +75,9 @@ export class CopyStamps {
     const present = stampIn(uuid, file);
     const isTrusted = verdict === "matches" || (isDoubt(verdict) && isCompared === true);
     if (!isTrusted) return { verdict, stamp: present };
+    // Either the log went back, or this node has not applied it yet. `beforeFill` can tell, and needs the note.
+    if (hasLostRecord(uuid, file, recordedStamp(getVmByUuid(this.#ports.machine(), uuid), this.#ports.self)))
+      throw new UserError("CONFLICT", "the disk on this worker is newer than its record");
     // A late request must neither take the stamp back, nor end the link of the next run.
     const isLate = present !== undefined && !isBefore(present, stamp);
     if (isLate && (file.note?.isSealed !== true || seals === true)) return { verdict, stamp: present };
@@ -107,12 +111,13 @@ export class CopyStamps {
     const { file } = examined;
     const stamp = stampIn(uuid, file);
     // Only here, this node is known to have applied the entry from which the owner acts.
-    const verdict = isAheadOfLog(stamp, record, latestRun(vm)) ? "newer" : examined.verdict;
+    const isAhead = provesLostEntries(uuid, file, record, latestRun(vm));
+    const verdict = isAhead ? "newer" : examined.verdict;
     const isKept = mayBeNewer.has(verdict) || (stamp?.run ?? 0) < (vm?.forkedRun ?? 0);
     if (verdict !== "matches") yield* wait(ports.forgetBase(uuid));
     if (isKept) yield* wait(ports.keep(uuid, verdict === "newer" || !mayBeNewer.has(verdict) ? "newer" : "damaged"));
-    // A file that was only copied is no damage, and the resync compares it.
-    if (verdict !== "copied") yield* this.#report(uuid, verdict);
+    if (isAhead) yield* wait(ports.report(uuid, aheadCopyDamage(ports.pathOf(uuid)), {}));
+    else if (verdict !== "copied") yield* this.#report(uuid, verdict);
     const isCurrent = verdict === "matches" && file.note?.isSealed !== true;
     if (file.note !== null && !isCurrent && !isMismatch(verdict))
       yield* wait(ports.write(uuid, unsealed(file.note, file.facts)));
@@ -146,7 +151,8 @@ export class CopyStamps {
     const confirmed = source?.stamp?.run === own?.stamp?.run ? source?.stamp : undefined;
     const isBehind = confirmed !== undefined && own?.stamp !== undefined && own.stamp.tick < confirmed.tick - 1;
     if (isBehind) yield* this.#report(uuid, "older");
-    if (source !== undefined && [own?.verdict, source.verdict].some((it) => it !== undefined && it !== "matches")) {
+    const isInDoubt = [own?.verdict, source?.verdict].some((it) => it !== undefined && it !== "matches");
+    if (source !== undefined && (isInDoubt || isAheadOfLog(source.stamp, recordedStamp(vm, vm.owner), latestRun(vm)))) {
       yield* ask("verify");
       yield* wait(ports.catchUp());
     }

@@ -10,12 +10,12 @@ import { levelOf, stampLevel } from "../machine/model/level.ts";
 import type { VmRecord } from "../machine/model/records.ts";
 import { isAheadOfLog, isDoubt, isMismatch, stampVerdict, nextStamp, stampIn } from "../machine/model/stamp-note.ts";
 import { type Doubt, type Mismatch, type StampedFile, type StampNote } from "../machine/model/stamp-note.ts";
-import { type StampVerdict, unsealed } from "../machine/model/stamp-note.ts";
+import { provesLostEntries, type StampVerdict, unsealed } from "../machine/model/stamp-note.ts";
 import { isBefore, isSameStamp, latestRun, recordedStamp } from "../machine/model/stamp-record.ts";
 import type { PlacedStamp, Stamp, StampReport } from "../machine/model/stamp-record.ts";
 import { type CopyRecord, hasVolume, holdsData } from "../machine/model/volume-record.ts";
 import { copyInSync, getVmByUuid, isAlive, listCopies, secondCopyOf } from "../machine/state/query.ts";
-import { aheadDamage, changedDamage, mismatchDamage } from "../machine/texts/stamp-wording.ts";
+import { aheadDamage, changedDamage, mismatchDamage, overtakenDamage } from "../machine/texts/stamp-wording.ts";
 import type { GivenStamp, StampAnswer, StampPorts } from "./stamp-ports.ts";
 import { type Task, tried, wait } from "./task.ts";
 import { Turns } from "./turns.ts";
@@ -89,15 +89,22 @@ export class OwnStamps {
     if (recordedStamp(getVmByUuid(machine(), uuid), self) === undefined) return null;
     const examined = yield* this.#turns.run(uuid, this.#examine(uuid));
     if (examined === null) return null;
-    const { vm, file, verdict } = examined;
+    const { file, verdict } = examined;
     const isOnlyFile = !file.isOpen && !listCopies(machine(), uuid).some(holdsData);
     if (verdict === "unstamped" && isOnlyFile) return yield* this.#goOn(uuid, this.#damageOf(uuid, verdict));
     if (isMismatch(verdict)) return yield* this.#refuse(uuid, verdict);
     if (file.isOpen) return null;
-    if (isAheadOfLog(stampIn(uuid, file), recordedStamp(vm, self), latestRun(vm)))
+    if (yield* this.#holdsInLatestState(uuid, (vm) => provesLostEntries(uuid, file, recordedStamp(vm, self), latestRun(vm))))
       return yield* this.#goOn(uuid, aheadDamage(this.#ports.pathOf(uuid)));
     const isCertain = verdict === "matches" && file.note?.isSealed === true;
     return isCertain && !withCopy ? null : yield* this.#checkWithCopy(uuid, file, verdict);
+  }
+
+  /** A file is also ahead of a node that has not applied its log yet, as after a restart. */
+  *#holdsInLatestState(uuid: string, holds: (vm: VmRecord | undefined) => boolean): Task<boolean> {
+    if (!holds(getVmByUuid(this.#ports.machine(), uuid))) return false;
+    yield* wait(this.#ports.catchUp());
+    return holds(getVmByUuid(this.#ports.machine(), uuid));
   }
 
   /** A run that no seal has ended may have gone back to an earlier moment of itself. Only the copy shows that. */
@@ -110,6 +117,10 @@ export class OwnStamps {
     const isOvertaken = own !== undefined && shown?.stamp?.run === own.run && isBefore(own, shown.stamp);
     if (copy?.state === "in-sync" && (isOvertaken || shown?.verdict === "newer"))
       return yield* this.#refuse(uuid, "older");
+    const isCopyAhead = (vm: VmRecord | undefined): boolean =>
+      copy?.state === "in-sync" && isAheadOfLog(shown?.stamp, recordedStamp(vm, copy.node), latestRun(vm));
+    if (yield* this.#holdsInLatestState(uuid, isCopyAhead))
+      return yield* this.#refuse(uuid, "older", overtakenDamage(ports.pathOf(uuid)));
     const isCopyInDoubt = shown !== undefined && shown.verdict !== "damaged" && isDoubt(shown.verdict);
     if (verdict === "matches" && !isCopyInDoubt) return null;
     const isComparable = copy !== undefined && (isCopyInDoubt || shown?.verdict === "matches");
@@ -138,9 +149,8 @@ export class OwnStamps {
   }
 
   /** The VM will go on with its copy in sync, whose resync replaces the file here. So that file is kept. */
-  *#refuse(uuid: string, verdict: Mismatch): Task<Damage> {
+  *#refuse(uuid: string, verdict: Mismatch, damage = this.#damageOf(uuid, verdict)): Task<Damage> {
     const ports = this.#ports;
-    const damage = this.#damageOf(uuid, verdict);
     const mayBeNewer = verdict !== "older" && copyInSync(ports.machine(), { uuid }) !== undefined;
     if (mayBeNewer) yield* tried(wait(ports.keep(uuid, "damaged")));
     yield* tried(wait(ports.report(uuid, damage, {})));
@@ -211,7 +221,7 @@ export class OwnStamps {
     const shared =
       copy !== undefined && record !== undefined && found !== undefined && this.#sharedWith(copy, file.note);
     const stamp = nextStamp(found, record, latestRun(vm));
-    const note: StampNote = { uuid, stamp, file: facts, ...(seals && { isSealed: true }), ...(shared && { shared }) };
+    const note: StampNote = { uuid, stamp, file: facts, ...(seals && { isSealed: true }), ...(shared && { shared }), ...(record && { recordedRun: record.run }) };
     yield* this.#write(note);
     return { note, found };
   }
@@ -270,6 +280,20 @@ export class OwnStamps {
   *#noteFilled(uuid: string, shared: PlacedStamp): Task<void> {
     const note = (yield* wait(this.#ports.read(uuid)))?.note;
     if (note?.uuid === uuid) yield* this.#write({ ...note, shared });
+  }
+
+  /** The log has an exclusion, and the guest goes on alone. If the log loses that entry, only the note shows it. */
+  noteRecorded(uuid: string): Task<void> {
+    return this.#turns.run(uuid, this.#noteRecorded(uuid));
+  }
+
+  *#noteRecorded(uuid: string): Task<void> {
+    const ports = this.#ports;
+    const record = recordedStamp(getVmByUuid(ports.machine(), uuid), ports.self);
+    if (record === undefined) return;
+    const file = yield* wait(ports.read(uuid));
+    if (file?.isOpen === true && file.note?.uuid === uuid && (file.note.recordedRun ?? 0) < record.run)
+      yield* wait(ports.write(uuid, { ...file.note, recordedRun: record.run }));
   }
 
   /** Runs `change`, with which this worker itself writes a file that may be at rest. */

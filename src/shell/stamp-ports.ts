@@ -37,6 +37,10 @@ export interface StampAnswer {
 export interface StampPorts {
   readonly self: NodeId;
   machine(): MachineState;
+  /** The end of the log that this daemon has found at its start. */
+  readonly restoredIndex: number;
+  /** See `raft/forgotten.ts`. */
+  lastingIndex(): number;
   /** For people: where the file is. */
   pathOf(uuid: string): string;
   /** Gives null if the file is missing, truncated or unreadable. */

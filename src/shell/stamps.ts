@@ -4,6 +4,7 @@ import { UserError } from "../base/errors.ts";
 import type { NodeId } from "../machine/model/records.ts";
 import { getVmByUuid } from "../machine/state/query.ts";
 import { CopyStamps } from "./copy-stamps.ts";
+import { withRollbackCheck } from "./log-rollback.ts";
 import { OwnStamps } from "./own-stamps.ts";
 import type { StampAnswer, StampPorts, StampQuestion } from "./stamp-ports.ts";
 import type { Task } from "./task.ts";
@@ -17,8 +18,9 @@ export class Stamps {
   constructor(ports: StampPorts) {
     // One task at a time reads and changes the note of a file.
     const turns = new Turns();
-    this.own = new OwnStamps(ports, turns);
-    this.copies = new CopyStamps(ports, turns);
+    const checked = withRollbackCheck(ports);
+    this.own = new OwnStamps(checked, turns);
+    this.copies = new CopyStamps(checked, turns);
     this.#ports = ports;
   }
 

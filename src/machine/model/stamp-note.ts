@@ -29,6 +29,10 @@ export interface StampNote {
   readonly isCopy?: true;
   /** The latest stamp that the second copy has confirmed. */
   readonly shared?: PlacedStamp;
+  /** A run that the log had recorded for this file. No record goes back, unless the log does. */
+  readonly recordedRun?: number;
+  /** An index that the log of this worker had for good (`shell/log-rollback.ts`). */
+  readonly logIndex?: number;
 }
 
 export interface StampedFile {
@@ -125,13 +129,23 @@ export function isAheadOfLog(stamp: Stamp | undefined, record: StampRecord | und
   return stamp !== undefined && isComplete(record) && stamp.run > latestRun + 1;
 }
 
+/** Like `isAheadOfLog`, but the note also shows the loss of a single run, and after the log has got other ones. */
+export function provesLostEntries(uuid: string, file: StampedFile, record: StampRecord | undefined, latestRun: number): boolean {
+  return hasLostRecord(uuid, file, record) || isAheadOfLog(stampIn(uuid, file), record, latestRun);
+}
+
+export function hasLostRecord(uuid: string, { note }: StampedFile, record: StampRecord | undefined): boolean {
+  return note?.uuid === uuid && isComplete(record) && (note.recordedRun ?? 0) > (record?.run ?? 0);
+}
+
 /** A run that the log has not got is used again, because no guest has written in it. */
 export function nextStamp(present: Stamp | undefined, record: StampRecord | undefined, latestRun: number): Stamp {
   if (present !== undefined && isComplete(record) && present.run === latestRun + 1) return present;
   return { run: Math.max(latestRun, present?.run ?? 0) + 1, tick: 0 };
 }
 
-function isComplete(record: StampRecord | undefined): boolean {
+/** Whether the log has all stamps that it was given for this file. */
+export function isComplete(record: StampRecord | undefined): boolean {
   return record !== undefined && record.isRecovered !== true;
 }
 

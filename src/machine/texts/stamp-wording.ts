@@ -42,6 +42,28 @@ export function aheadDamage(path: string): Damage {
   };
 }
 
+/** The VM starts from its second copy. */
+export function overtakenDamage(path: string): Damage {
+  return {
+    kind: "outdated",
+    detail: `the disk ${path} and the records of the cluster are older than the second copy, so the data directory went back in time`,
+  };
+}
+
+export function aheadCopyDamage(path: string): Damage {
+  return {
+    kind: "diverged",
+    detail: `the disk ${path} is newer than the records of the cluster, so the data directory went back in time; the VM went on with another disk, and this one becomes a snapshot before its resync`,
+  };
+}
+
+export function rolledBackLogDamage(path: string): Damage {
+  return {
+    kind: "diverged",
+    detail: `the data directory went back in time, but the disk ${path} did not: its stamp is newer than the log with which this worker has started`,
+  };
+}
+
 /** A former worker has brought a log that proves this. */
 export function newerDiskDamage(vm: string, worker: string): Damage {
   return {

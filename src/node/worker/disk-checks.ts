@@ -24,9 +24,9 @@ import type { VolumeStore } from "../../vm/volume-store.ts";
 import { volumeFiles, volumeOf } from "../host/concrete.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
-import { localStampPorts } from "./local-stamps.ts";
+import { localStampPorts, type StampOptions } from "./local-stamps.ts";
 
-export type DiskCheckOptions = Pick<ExecutorOptions, "self" | "runs" | "machine" | "requests" | "dialNode" | "log">;
+export type DiskCheckOptions = StampOptions & Pick<ExecutorOptions, "log">;
 
 export interface DiskUsers {
   /** Whether a process here may write the volume. */
@@ -216,6 +216,8 @@ export class DiskChecks {
     const diskMib = getVmByUuid(machine(), uuid)?.spec.diskMib ?? 0;
     const found = diskMib === 0 ? undefined : await stat(runs.volumeOf(dir)).catch(() => undefined);
     if (found !== undefined && found.size >= diskMib * 2 ** 20) await volumeFiles.noteSize(dir);
+    // The first read of a stamp shows whether the data directory went back in time (`shell/log-rollback.ts`).
+    if (getVmByUuid(machine(), uuid)?.stamps !== undefined) await promiseOf(this.stamps.own.show(uuid));
   }
 
   /** Makes the file here a snapshot whose name begins with `prefix`. Returns the name, or null if there is no file. */

@@ -27,6 +27,9 @@ export interface ExecutorOptions {
   readonly images: Pick<LocalImages, "recordOf" | "ensure" | "cdOf" | "cdPath">;
   readonly networks: Pick<LocalNetworks, "prepare" | "connect" | "reach">;
   readonly machine: () => MachineState;
+  /** The end of the log at the start of this daemon, and an index that the next daemon must find. */
+  readonly restoredIndex: number;
+  readonly lastingIndex: () => number;
   readonly requests: Requests;
   readonly trace: TraceWriter;
   readonly log: Log;

@@ -17,7 +17,7 @@ import { isFileError, listDataAt, poolFiles, stampFiles, syncVolume, volumeFiles
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 
-export type StampOptions = Pick<ExecutorOptions, "self" | "runs" | "machine" | "requests" | "dialNode">;
+export type StampOptions = Pick<ExecutorOptions, "self" | "runs" | "machine" | "requests" | "dialNode" | "restoredIndex" | "lastingIndex">;
 type Users = Pick<StampPorts, "keep" | "report"> & { readonly isRunning: (uuid: string) => boolean };
 
 /** A start or a stop waits this long for the worker of the copy. */
@@ -50,7 +50,7 @@ export function parseQuestion(text: string): StampQuestion {
 }
 
 export function localStampPorts(options: StampOptions, { isRunning, keep, report }: Users): StampPorts {
-  const { self, runs, machine } = options;
+  const { self, runs, machine, restoredIndex, lastingIndex } = options;
   const explain = (error: unknown): never => {
     if (!isFileError(error)) throw error;
     throw new UserError("DISK_FAILED", `the disk cannot be checked against its stamp: ${error.message}`, {
@@ -67,6 +67,8 @@ export function localStampPorts(options: StampOptions, { isRunning, keep, report
   return {
     self,
     machine,
+    restoredIndex,
+    lastingIndex,
     report,
     keep: (uuid, prefix) => onFiles(uuid, async () => keep(uuid, prefix)),
     pathOf: (uuid) => runs.volumeOf(runs.of(uuid)),

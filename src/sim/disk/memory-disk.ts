@@ -100,6 +100,12 @@ export class MemoryDisk implements NodeDisk {
     this.#damage = this.#disk.flipBit(lot) ?? this.#damage;
   }
 
+  /** Returns a function that puts the present content back while the node is down, as a rollback of its disk does. */
+  save(): () => void {
+    const saved = this.#disk.copy();
+    return () => void (this.#disk = saved.copy());
+  }
+
   wipe(): void {
     this.#disk = new Disk();
     this.#beforeFailure = null;

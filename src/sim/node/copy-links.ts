@@ -44,6 +44,7 @@ export class CopyLinks {
       return this.#watch(request, waiting);
     }
     if (request.kind === "take-equal-mark") return waiting.done(this.#takeMark(request.uuid) === request.since);
+    stamps.beforeUnlink();
     this.unlink(request.uuid);
     waiting.done();
   }

@@ -8,7 +8,7 @@ import { type FoundCopy, tracedResync } from "../../shell/copy-stamps.ts";
 import { tickEveryMs } from "../../shell/own-stamps.ts";
 import type { GivenStamp } from "../../shell/stamp-ports.ts";
 import type { Stamps } from "../../shell/stamps.ts";
-import { type Task, wait } from "../../shell/task.ts";
+import { spawn, type Task, wait } from "../../shell/task.ts";
 import type { CopyFilled } from "../../worker/vms/event.ts";
 import { mayFill } from "../../worker/vms/second-copy.ts";
 import type { SimulatedNode } from "./node.ts";
@@ -99,6 +99,10 @@ export class LinkStamps {
       if (answer !== undefined && answer.verdict !== "matches") throw new UserError("CONFLICT", "it must be compared");
     }
     runFor(this.#waiting, give(), reopen);
+  }
+
+  beforeUnlink(): void {
+    spawn(this.#stamps.own.noteRecorded(this.#uuid));
   }
 
   /** Also watches the own file, for as long as the request is open. */

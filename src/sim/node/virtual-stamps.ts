@@ -7,6 +7,7 @@ import { type Damage, hasDamage } from "../../machine/model/damage-record.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { Stamp } from "../../machine/model/stamp-record.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
+import { lastingIndex } from "../../raft/forgotten.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type { FoundCopy } from "../../shell/copy-stamps.ts";
 import type { Pending } from "../../shell/ports.ts";
@@ -37,6 +38,8 @@ export function virtualStamps(node: SimulatedNode, replica: Replica): Stamps {
   const ports: StampPorts = {
     self,
     machine: () => replica.machine,
+    restoredIndex: replica.raft.log.lastIndex,
+    lastingIndex: () => lastingIndex(replica.raft),
     pathOf: (uuid) => `${node.member.name}/${uuid}`,
     read: (uuid) =>
       now(() => host.volumes.stamped(uuid, host.processes.get(uuid)?.exit === null || host.links.hasServer(uuid))),
