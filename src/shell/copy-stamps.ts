@@ -1,14 +1,14 @@
 /** The stamp of a file whose VM belongs to another worker: a second copy, an older one, or the target of a move. */
 
 import { UserError } from "../base/errors.ts";
-import type { Damage } from "../machine/model/damage-record.ts";
+import { type Damage, hasDamage } from "../machine/model/damage-record.ts";
 import type { NodeId } from "../machine/model/records.ts";
 import { isAheadOfLog, isDoubt, isMismatch, copyVerdict, stampIn, unsealed } from "../machine/model/stamp-note.ts";
-import { hasLostRecord, provesLostEntries } from "../machine/model/stamp-note.ts";
+import { hasLostRecord, mayBeOnlyCopied, provesLostEntries } from "../machine/model/stamp-note.ts";
 import type { StampedFile, StampNote, StampVerdict } from "../machine/model/stamp-note.ts";
 import { isBefore, latestRun, recordedStamp, type Stamp } from "../machine/model/stamp-record.ts";
 import { copyInSync, getVmByUuid, isAlive, secondCopyOf } from "../machine/state/query.ts";
-import { aheadCopyDamage, mismatchDamage } from "../machine/texts/stamp-wording.ts";
+import { aheadCopyDamage, mismatchDamage, unverifiedDamage } from "../machine/texts/stamp-wording.ts";
 import type { TracedResync } from "../trace/traced-disk.ts";
 import type { GivenStamp, StampAnswer, StampPorts } from "./stamp-ports.ts";
 import { type Task, tried, wait } from "./task.ts";
@@ -93,6 +93,8 @@ export class CopyStamps {
   *distrust(uuid: string): Task<void> {
     const examined = yield* this.#turns.run(uuid, this.#examine(uuid));
     if (examined === null || !isDoubt(examined.verdict)) return;
+    // After a crash, two intact copies differ, too. A file in doubt takes no stamp, so a resync follows.
+    if (mayBeOnlyCopied(examined.verdict) && examined.file.note?.isSealed !== true) return;
     yield* wait(this.#ports.keep(uuid, "damaged"));
     yield* this.#report(uuid, examined.verdict);
   }
@@ -113,11 +115,14 @@ export class CopyStamps {
     // Only here, this node is known to have applied the entry from which the owner acts.
     const isAhead = provesLostEntries(uuid, file, record, latestRun(vm));
     const verdict = isAhead ? "newer" : examined.verdict;
-    const isKept = mayBeNewer.has(verdict) || (stamp?.run ?? 0) < (vm?.forkedRun ?? 0);
+    // An operator may have replaced the VM's own file on purpose, before the VM went on without it.
+    const isUnknown = mayBeNewer.has(verdict) || (verdict === "copied" && file.note?.isCopy !== true);
+    const isKept = isUnknown || (stamp?.run ?? 0) < (vm?.forkedRun ?? 0);
     if (verdict !== "matches") yield* wait(ports.forgetBase(uuid));
-    if (isKept) yield* wait(ports.keep(uuid, verdict === "newer" || !mayBeNewer.has(verdict) ? "newer" : "damaged"));
+    if (isKept) yield* wait(ports.keep(uuid, verdict === "newer" || !isUnknown ? "newer" : "damaged"));
     if (isAhead) yield* wait(ports.report(uuid, aheadCopyDamage(ports.pathOf(uuid)), {}));
-    else if (verdict !== "copied") yield* this.#report(uuid, verdict);
+    else if (verdict === "copied") yield* this.#reportUnverified(uuid, isKept);
+    else if (verdict !== "relocated") yield* this.#report(uuid, verdict);
     const isCurrent = verdict === "matches" && file.note?.isSealed !== true;
     if (file.note !== null && !isCurrent && !isMismatch(verdict))
       yield* wait(ports.write(uuid, unsealed(file.note, file.facts)));
@@ -164,6 +169,14 @@ export class CopyStamps {
     const record = recordedStamp(getVmByUuid(this.#ports.machine(), uuid), this.#ports.self);
     const file = yield* wait(this.#ports.read(uuid));
     return file === null ? null : { file, verdict: copyVerdict(uuid, record, file, confirmed) };
+  }
+
+  /** The file is behind, so it differs from the owner's also if it was only copied. */
+  *#reportUnverified(uuid: string, isKept: boolean): Task<void> {
+    const ports = this.#ports;
+    const path = ports.pathOf(uuid);
+    const isProven = hasDamage(getVmByUuid(ports.machine(), uuid)?.damages, ports.self, mismatchDamage("copied", path));
+    if (!isProven) yield* wait(ports.report(uuid, unverifiedDamage(path, isKept ? "kept" : "compared"), {}));
   }
 
   *#report(uuid: string, verdict: StampVerdict): Task<void> {

@@ -10,12 +10,18 @@ import { levelOf, stampLevel } from "../machine/model/level.ts";
 import type { VmRecord } from "../machine/model/records.ts";
 import { isAheadOfLog, isDoubt, isMismatch, stampVerdict, nextStamp, stampIn } from "../machine/model/stamp-note.ts";
 import { type Doubt, type Mismatch, type StampedFile, type StampNote } from "../machine/model/stamp-note.ts";
-import { provesLostEntries, type StampVerdict, unsealed } from "../machine/model/stamp-note.ts";
+import { mayBeOnlyCopied, provesLostEntries, type StampVerdict, unsealed } from "../machine/model/stamp-note.ts";
 import { isBefore, isSameStamp, latestRun, recordedStamp } from "../machine/model/stamp-record.ts";
 import type { PlacedStamp, Stamp, StampReport } from "../machine/model/stamp-record.ts";
 import { type CopyRecord, hasVolume, holdsData } from "../machine/model/volume-record.ts";
 import { copyInSync, getVmByUuid, isAlive, listCopies, secondCopyOf } from "../machine/state/query.ts";
-import { aheadDamage, changedDamage, mismatchDamage, overtakenDamage } from "../machine/texts/stamp-wording.ts";
+import {
+  aheadDamage,
+  changedDamage,
+  mismatchDamage,
+  overtakenDamage,
+  unverifiedDamage,
+} from "../machine/texts/stamp-wording.ts";
 import type { GivenStamp, StampAnswer, StampPorts } from "./stamp-ports.ts";
 import { type Task, tried, wait } from "./task.ts";
 import { Turns } from "./turns.ts";
@@ -45,7 +51,7 @@ const advances = {
   rest: { shares: "in-sync", seals: true },
   /** A move has brought the file, or an operator has replaced or accepted it. */
   placed: { isTrusted: true, seals: true },
-  compared: { isTrusted: true, shares: "in-sync", seals: true, isCompared: true },
+  compared: { isTrusted: true, shares: "any", seals: true, isCompared: true },
 } as const satisfies Readonly<Record<string, Advance>>;
 
 export type StampOccasion = keyof typeof advances;
@@ -94,7 +100,11 @@ export class OwnStamps {
     if (verdict === "unstamped" && isOnlyFile) return yield* this.#goOn(uuid, this.#damageOf(uuid, verdict));
     if (isMismatch(verdict)) return yield* this.#refuse(uuid, verdict);
     if (file.isOpen) return null;
-    if (yield* this.#holdsInLatestState(uuid, (vm) => provesLostEntries(uuid, file, recordedStamp(vm, self), latestRun(vm))))
+    if (
+      yield* this.#holdsInLatestState(uuid, (vm) =>
+        provesLostEntries(uuid, file, recordedStamp(vm, self), latestRun(vm)),
+      )
+    )
       return yield* this.#goOn(uuid, aheadDamage(this.#ports.pathOf(uuid)));
     const isCertain = verdict === "matches" && file.note?.isSealed === true;
     return isCertain && !withCopy ? null : yield* this.#checkWithCopy(uuid, file, verdict);
@@ -111,7 +121,8 @@ export class OwnStamps {
   *#checkWithCopy(uuid: string, file: StampedFile, verdict: "matches" | Doubt): Task<Damage | null> {
     const ports = this.#ports;
     // A copy that is behind may still be equal, and so resolve a doubt.
-    const copy = this.#reachableCopy(uuid, verdict === "matches" ? "in-sync" : "any");
+    const isAtSameRest = this.#isBehindAtSameRest(uuid, file.note);
+    const copy = this.#reachableCopy(uuid, verdict === "matches" && !isAtSameRest ? "in-sync" : "any");
     const shown = copy && (yield* tried(wait(ports.ask(copy.node, uuid, { kind: "show" }))));
     const own = stampIn(uuid, file);
     const isOvertaken = own !== undefined && shown?.stamp?.run === own.run && isBefore(own, shown.stamp);
@@ -125,19 +136,30 @@ export class OwnStamps {
     if (verdict === "matches" && !isCopyInDoubt) return null;
     const isComparable = copy !== undefined && (isCopyInDoubt || shown?.verdict === "matches");
     const isEqual = isComparable ? yield* tried(wait(ports.isEqual(copy))) : undefined;
+    // After a crash, two intact copies differ in what the guest had not flushed.
+    const isProven = isEqual === false && file.note?.isSealed === true && (copy?.state === "in-sync" || isAtSameRest);
     if (isEqual === true) yield* this.#tryRenew(uuid, "compared");
-    else if (verdict !== "matches") yield* this.#acceptChange(uuid, verdict);
+    else if (verdict !== "matches") yield* this.#acceptChange(uuid, verdict, isProven);
     else if (copy !== undefined && isEqual === false)
       yield* tried(wait(ports.ask(copy.node, uuid, { kind: "distrust" })));
     return null;
   }
 
+  /** Whether the copy was excluded after both files had come to rest, so that they should still be equal. */
+  #isBehindAtSameRest(uuid: string, note: StampNote | null | undefined): boolean {
+    const machine = this.#ports.machine();
+    const copy = secondCopyOf(machine, uuid);
+    if (copy?.state !== "behind" || note?.isSealed !== true) return false;
+    return isSameStamp(note.stamp, recordedStamp(getVmByUuid(machine, uuid), copy.node));
+  }
+
   /** An operator may have changed the file on purpose. Without a copy, only an earlier time proves a change. */
-  *#acceptChange(uuid: string, verdict: Doubt): Task<void> {
+  *#acceptChange(uuid: string, verdict: Doubt, isProven: boolean): Task<void> {
     const copy = secondCopyOf(this.#ports.machine(), uuid);
     const hasCopy = copy !== undefined && holdsData(copy);
-    if (hasCopy || verdict === "backdated")
-      yield* this.#goOn(uuid, changedDamage(verdict, this.#ports.pathOf(uuid), hasCopy));
+    const path = this.#ports.pathOf(uuid);
+    if (hasCopy && mayBeOnlyCopied(verdict) && !isProven) yield* this.#goOn(uuid, unverifiedDamage(path, "used"));
+    else if (hasCopy || verdict === "backdated") yield* this.#goOn(uuid, changedDamage(verdict, path, hasCopy));
     else yield* this.#tryRenew(uuid, "placed");
   }
 
@@ -221,7 +243,14 @@ export class OwnStamps {
     const shared =
       copy !== undefined && record !== undefined && found !== undefined && this.#sharedWith(copy, file.note);
     const stamp = nextStamp(found, record, latestRun(vm));
-    const note: StampNote = { uuid, stamp, file: facts, ...(seals && { isSealed: true }), ...(shared && { shared }), ...(record && { recordedRun: record.run }) };
+    const note: StampNote = {
+      uuid,
+      stamp,
+      file: facts,
+      ...(seals && { isSealed: true }),
+      ...(shared && { shared }),
+      ...(record && { recordedRun: record.run }),
+    };
     yield* this.#write(note);
     return { note, found };
   }
@@ -268,7 +297,12 @@ export class OwnStamps {
     if (recordedStamp(getVmByUuid(ports.machine(), uuid), ports.self) === undefined)
       yield* this.renew(uuid, "exclusion");
     const ticked = isRound ? yield* this.#turns.run(uuid, this.#writeTick(copy, true)) : undefined;
-    const note = ticked?.note ?? (yield* wait(ports.read(uuid)))?.note;
+    let note = ticked?.note ?? (yield* wait(ports.read(uuid)))?.note;
+    if (this.#isBehindAtSameRest(uuid, note)) {
+      // The resync would end the chance to resolve a doubt about the copy.
+      yield* this.check(uuid, true);
+      note = (yield* wait(ports.read(uuid)))?.note;
+    }
     return note?.uuid === uuid ? { stamp: note.stamp, confirmed: this.#confirmedBy(copy, note) } : undefined;
   }
 

@@ -7,7 +7,7 @@ import { CopyStamps } from "./copy-stamps.ts";
 import { withRollbackCheck } from "./log-rollback.ts";
 import { OwnStamps } from "./own-stamps.ts";
 import type { StampAnswer, StampPorts, StampQuestion } from "./stamp-ports.ts";
-import type { Task } from "./task.ts";
+import { type Task, wait } from "./task.ts";
 import { Turns } from "./turns.ts";
 
 export class Stamps {
@@ -21,7 +21,12 @@ export class Stamps {
     const checked = withRollbackCheck(ports);
     this.own = new OwnStamps(checked, turns);
     this.copies = new CopyStamps(checked, turns);
-    this.#ports = ports;
+    this.#ports = checked;
+  }
+
+  /** Must be called for each file when the daemon starts. The first read of a note checks the log against it. */
+  *adopt(uuid: string): Task<void> {
+    if (getVmByUuid(this.#ports.machine(), uuid)?.stamps !== undefined) yield* wait(this.#ports.read(uuid));
   }
 
   isOwner(uuid: string): boolean {

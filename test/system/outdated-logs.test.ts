@@ -1,6 +1,7 @@
 /** The log knows less than the disks: after a recovery (row O7), and after a rollback of a data directory (row D2). */
 
-import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { journalDisk, journalOn } from "./boot-disk.ts";
@@ -24,6 +25,15 @@ const must = (node: TestNode, line: string, ...more: string[]) => node.json([...
 async function turnOff(node: TestNode): Promise<void> {
   await node.kill9();
   await endProcessesIn(node.dataDir);
+}
+
+function saveDataDirectory({ dataDir }: TestNode): void {
+  execFileSync("cp", ["-a", dataDir, `${dataDir}.saved`]);
+}
+
+function restoreDataDirectory({ dataDir }: TestNode): void {
+  rmSync(dataDir, { recursive: true });
+  renameSync(`${dataDir}.saved`, dataDir);
 }
 
 test.skipIf(missingForQemu("qemu-nbd") !== null)(
@@ -86,21 +96,58 @@ test("the data directory of a single machine goes back without its pool: the new
   const { uuid } = (await must(n1, "vm create db --driver process --disk 4 --storage fast", ...waits)).vm;
   await must(n1, "vm stop db", ...waits);
   await n1.stop();
-  cpSync(n1.dataDir, `${n1.dataDir}.saved`, {
-    recursive: true,
-    verbatimSymlinks: true,
-    filter: (path) => !path.endsWith(".sock"),
-  });
+  saveDataDirectory(n1);
   await n1.start();
   await must(n1, "vm start db", ...waits);
   const disk = join(filesIn(pool, n1, uuid), "disk.raw");
   writeFileSync(disk, "newer", { flag: "r+" });
   await must(n1, "vm stop db", ...waits);
   await n1.stop();
-  rmSync(n1.dataDir, { recursive: true });
-  renameSync(`${n1.dataDir}.saved`, n1.dataDir);
+  restoreDataDirectory(n1);
   await n1.start();
+  const isNamed = async () => /newer than the log/.test((await n1.cli(["cluster", "health"])).stderr);
+  await eventually(isNamed, waitMs, "health names the rollback before the disk is used");
   await must(n1, "vm start db", ...waits);
   expect(readFileSync(disk, "latin1")).toMatch(/^newer/);
-  expect((await n1.cli(["cluster", "health"])).stderr).toMatch(/the data directory went back in time/);
+  expect((await n1.cli(["cluster", "health"])).stderr).toMatch(/so the data directory went back in time/);
 });
+
+test.skipIf(missingForQemu("qemu-nbd") !== null)(
+  "all data directories go back to before a failover: the VM goes on with the newer disk",
+  async () => {
+    const cluster = await run.cluster(3, { flags: shortLeases().flags });
+    const [n1, n2, n3] = cluster.nodes as [TestNode, TestNode, TestNode];
+    const onAll = (act: (node: TestNode) => unknown) => Promise.all(cluster.nodes.map(act));
+    const pools = new Map([n2, n3].map((node) => [node, poolPath(run.directory, `pool-${node.name}`)]));
+    for (const [node, pool] of pools) {
+      await must(node, "worker register");
+      await must(node, `pool add fast ${pool}`);
+    }
+    writeFileSync(join(run.directory, "counting.raw"), journalDisk());
+    await must(n2, `image import ${join(run.directory, "counting.raw")} --name counting --memory 16`);
+    const flags = "--image counting --memory 16 --offline --node n2 --boot-deadline 3m --replicas 2 --storage fast";
+    const { uuid } = (await must(n1, `vm create db ${flags}`, ...waits)).vm;
+    const diskOn = (node: TestNode): Buffer => readFileSync(join(filesIn(pools.get(node)!, node, uuid), "disk.raw"));
+    const roundsOn = (node: TestNode): number => journalOn(diskOn(node)).reduce((sum, { rounds }) => sum + rounds, 0);
+    await onAll(turnOff);
+    await onAll(saveDataDirectory);
+    const old = roundsOn(n2);
+    await Promise.all([n1.start(), n3.start()]);
+    await eventually(() => roundsOn(n3) > old + 3, waitMs, "the guest has written after its failover");
+    await Promise.all([n1, n3].map(turnOff));
+    const newest = roundsOn(n3);
+
+    await onAll(restoreDataDirectory);
+    // The quorum needs n3, so it answers when n2 asks for its stamp.
+    await Promise.all([n2.start(), n3.start()]);
+    await n1.start();
+    const isRepaired = async (): Promise<boolean> => {
+      const { ownerName, observed, secondCopy } = await cluster.vm("db", n1);
+      return ownerName === "n3" && observed === "running" && secondCopy.state === "in-sync";
+    };
+    await eventually(isRepaired, waitMs, "db runs on n3 with two copies");
+    await must(n1, "vm pause db", ...waits);
+    expect([roundsOn(n3) >= newest, diskOn(n2).equals(diskOn(n3))]).toEqual([true, true]);
+    expect((await n1.cli(["cluster", "health"])).stderr).toMatch(/so the data directory went back in time/);
+  },
+);

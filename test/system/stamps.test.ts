@@ -4,7 +4,7 @@
  */
 
 import { execFileSync } from "node:child_process";
-import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { journalDisk, journalOn } from "./boot-disk.ts";
@@ -68,7 +68,8 @@ async function expectNamed(worker: string, kind: string, text: RegExp): Promise<
   await until(async () => (await vm()).damages !== undefined, "the damage is recorded");
   expect((await vm()).damages[0]).toMatchObject({ worker, kind, detail: expect.stringMatching(text) });
   expect((await give("vm status db")).stdout).toMatch(text);
-  expect((await give("cluster health")).stderr).toContain("a disk of VM db was found damaged");
+  const finding = kind === "unverified" ? "could not be verified" : "was found damaged";
+  expect((await give("cluster health")).stderr).toContain(`a disk of VM db ${finding}`);
   const isIncident = ({ kind: found, text: said }: Json): boolean => found === "disk-damaged" && text.test(said);
   await until(async () => (await must("notify list")).incidents.some(isIncident), "the incident has begun");
 }
@@ -130,6 +131,23 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("stamps", () => {
     await n2.start();
     await expectEqualCopies();
     await expectNamed("n2", "outdated", /went back in time/);
+  });
+
+  test("another file in the place of a copy that is behind is named, and compared whole", async () => {
+    await create();
+    const n2 = cluster.node("n2");
+    await n2.kill9();
+    await endProcessesIn(n2.dataDir);
+    await until(async () => (await vm()).secondCopy.state === "behind", "the copy is excluded");
+    await until(() => Date.now() - statSync(diskOn("n2")).mtimeMs > 3_000, "a new time is not that of the run");
+    const other = `${diskOn("n2")}.tmp`;
+    copy(diskOn("n2"), other);
+    writeAt(other, 1_500_000, "another content");
+    renameSync(other, diskOn("n2"));
+    await n2.start();
+    await expectEqualCopies();
+    await expectNamed("n2", "unverified", /copied or replaced the disk/);
+    expect(snapshotsOn("n2")).toEqual([]);
   });
 
   const older = join(saved, "disk.raw");

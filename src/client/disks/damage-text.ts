@@ -10,7 +10,8 @@ export function damageText({ worker, detail, timeMs }: DiskDamage): string {
 export function damageWarning(one: DiskDamage): string {
   const effect = one.kind === "differs" ? ", which lets a worker without room delete the other version" : "";
   const next = `Check its data and that worker, then run \`blixard volume acknowledge ${one.vm}\`${effect}`;
-  return `a disk of VM ${one.vm} was found damaged; ${damageText(one)}. ${next}`;
+  const finding = one.kind === "unverified" ? "could not be verified" : "was found damaged";
+  return `a disk of VM ${one.vm} ${finding}; ${damageText(one)}. ${next}`;
 }
 
 /** Returns the warnings of `cluster health`. */

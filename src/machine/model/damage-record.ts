@@ -12,6 +12,7 @@ import type { Name, NodeId } from "./names.ts";
  *
  * Stamps show the others, from level 8 on. `outdated`: the file went back in time. `foreign`: it is another one.
  * `diverged`: it is newer than the moment from which the VM or the log has gone on.
+ * `unverified`: it was copied or replaced, and no comparison can show which.
  */
 const damageKinds = [
   "missing",
@@ -22,6 +23,7 @@ const damageKinds = [
   "outdated",
   "foreign",
   "diverged",
+  "unverified",
 ] as const;
 
 export interface Damage {

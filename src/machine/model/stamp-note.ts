@@ -55,8 +55,9 @@ export type Mismatch = "older" | "newer" | "unstamped" | "foreign" | "replaced" 
 /**
  * The stamp is right, but the file is not as its note says. Only a comparison shows whether its content has changed.
  * `backdated`: its time is earlier. `written`: its time is later. `copied`: so is the file itself.
+ * `relocated`: only the file is a later one, as after `cp -a` of a disk whose guest has crashed.
  */
-export type Doubt = "backdated" | "written" | "copied";
+export type Doubt = "backdated" | "written" | "copied" | "relocated";
 
 export type StampVerdict = "matches" | Mismatch | Doubt;
 
@@ -66,7 +67,12 @@ const lostTimeMs = 60_000;
 const coarseTimeMs = 2_000;
 
 export function isDoubt(verdict: StampVerdict): verdict is Doubt {
-  return verdict === "backdated" || verdict === "written" || verdict === "copied";
+  return verdict === "backdated" || verdict === "written" || mayBeOnlyCopied(verdict);
+}
+
+/** A copy of the recorded file gets these verdicts, and so does another file with the same time. */
+export function mayBeOnlyCopied(verdict: StampVerdict): verdict is "copied" | "relocated" {
+  return verdict === "copied" || verdict === "relocated";
 }
 
 export function isMismatch(verdict: StampVerdict): verdict is Mismatch {
@@ -113,10 +119,14 @@ function fileVerdict({ file: noted, isSealed }: StampNote, { facts, bootedMs, is
   const lostMs = isSealed === true || isSameBoot ? 0 : lostTimeMs;
   const roundedMs = facts.modifiedMs % 1_000 === 0 ? coarseTimeMs : 0;
   if (facts.modifiedMs < noted.modifiedMs - lostMs - roundedMs) return "backdated";
-  const hasBirths = noted.birth !== "" && facts.birth !== "";
-  if (hasBirths ? noted.birth !== facts.birth : noted.inode !== facts.inode) return "copied";
   // No guest has written the file since the machine has booted, or the note would be of this boot.
-  return isSealed === true || (!isSameBoot && facts.modifiedMs > bootedMs) ? "written" : "matches";
+  const isAfterBoot = !isSameBoot && facts.modifiedMs > bootedMs;
+  const hasBirths = noted.birth !== "" && facts.birth !== "";
+  if (hasBirths ? noted.birth === facts.birth : noted.inode === facts.inode)
+    return isSealed === true || isAfterBoot ? "written" : "matches";
+  // A guest may have written for a moment after the last note.
+  const laterMs = isSealed === true ? roundedMs : Math.max(lostMs, coarseTimeMs);
+  return isAfterBoot || facts.modifiedMs > noted.modifiedMs + laterMs ? "copied" : "relocated";
 }
 
 /** Returns the stamp of the file, unless it has none, or that of another VM. */
@@ -130,7 +140,12 @@ export function isAheadOfLog(stamp: Stamp | undefined, record: StampRecord | und
 }
 
 /** Like `isAheadOfLog`, but the note also shows the loss of a single run, and after the log has got other ones. */
-export function provesLostEntries(uuid: string, file: StampedFile, record: StampRecord | undefined, latestRun: number): boolean {
+export function provesLostEntries(
+  uuid: string,
+  file: StampedFile,
+  record: StampRecord | undefined,
+  latestRun: number,
+): boolean {
   return hasLostRecord(uuid, file, record) || isAheadOfLog(stampIn(uuid, file), record, latestRun);
 }
 

@@ -24,15 +24,30 @@ export function mismatchDamage(verdict: Mismatch | Doubt, path: string): Damage 
       return { kind: "truncated", detail: `${disk} is truncated: it is shorter than its stamp says` };
     case "written":
     case "copied":
+    case "relocated":
       return { kind: "changed", detail: `another program has changed or replaced ${disk}` };
   }
 }
 
 /** The VM goes on with its own file. */
 export function changedDamage(verdict: Doubt, path: string, hasCopy: boolean): Damage {
-  const what = verdict === "backdated" ? "an older file has replaced" : "another program has changed";
+  const verb = verdict === "written" ? "changed" : "replaced";
+  const what = verdict === "backdated" ? "an older file has replaced" : `another program has ${verb}`;
   const kept = hasCopy ? "; the second copy becomes a snapshot before its resync" : "";
   return { kind: "changed", detail: `${what} the disk ${path} while the VM was stopped${kept}` };
+}
+
+const fates = {
+  used: "the VM goes on with it, and the second copy becomes a snapshot before its resync",
+  kept: "it becomes a snapshot before its resync",
+  compared: "it is a second copy, so its resync compares it whole and repairs it",
+} as const;
+
+export function unverifiedDamage(path: string, fate: keyof typeof fates): Damage {
+  return {
+    kind: "unverified",
+    detail: `another program has copied or replaced the disk ${path}, and no copy of the same moment shows whether its content has changed; ${fates[fate]}`,
+  };
 }
 
 export function aheadDamage(path: string): Damage {

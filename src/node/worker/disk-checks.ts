@@ -216,8 +216,7 @@ export class DiskChecks {
     const diskMib = getVmByUuid(machine(), uuid)?.spec.diskMib ?? 0;
     const found = diskMib === 0 ? undefined : await stat(runs.volumeOf(dir)).catch(() => undefined);
     if (found !== undefined && found.size >= diskMib * 2 ** 20) await volumeFiles.noteSize(dir);
-    // The first read of a stamp shows whether the data directory went back in time (`shell/log-rollback.ts`).
-    if (getVmByUuid(machine(), uuid)?.stamps !== undefined) await promiseOf(this.stamps.own.show(uuid));
+    await promiseOf(this.stamps.adopt(uuid));
   }
 
   /** Makes the file here a snapshot whose name begins with `prefix`. Returns the name, or null if there is no file. */

@@ -17,7 +17,10 @@ import { isFileError, listDataAt, poolFiles, stampFiles, syncVolume, volumeFiles
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 
-export type StampOptions = Pick<ExecutorOptions, "self" | "runs" | "machine" | "requests" | "dialNode" | "restoredIndex" | "lastingIndex">;
+export type StampOptions = Pick<
+  ExecutorOptions,
+  "self" | "runs" | "machine" | "requests" | "dialNode" | "restoredIndex" | "lastingIndex"
+>;
 type Users = Pick<StampPorts, "keep" | "report"> & { readonly isRunning: (uuid: string) => boolean };
 
 /** A start or a stop waits this long for the worker of the copy. */

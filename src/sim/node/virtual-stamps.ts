@@ -13,7 +13,7 @@ import type { FoundCopy } from "../../shell/copy-stamps.ts";
 import type { Pending } from "../../shell/ports.ts";
 import type { StampPorts } from "../../shell/stamp-ports.ts";
 import { Stamps } from "../../shell/stamps.ts";
-import { run, type Task } from "../../shell/task.ts";
+import { run, spawn, type Task } from "../../shell/task.ts";
 import { VmCommands } from "../../shell/vm-commands.ts";
 import type { SimulatedNode } from "./node.ts";
 import { shellPorts } from "./shell-ports.ts";
@@ -62,7 +62,9 @@ export function virtualStamps(node: SimulatedNode, replica: Replica): Stamps {
     record: (uuid, stamps) => after(submit({ kind: "volume-stamp", uuid, node: self, stamps })),
     catchUp: () => after(commands.catchUp(never)),
   };
-  return new Stamps(ports);
+  const started = new Stamps(ports);
+  for (const uuid of host.volumes.notes.keys()) spawn(started.adopt(uuid));
+  return started;
 }
 
 // oxlint-disable-next-line require-yield -- a simulated comparison takes no time

@@ -1,22 +1,24 @@
 /** The rows "went back in time" and "is another one" of the table of damage, each followed by every operation. */
 
-import { copyInSync } from "../../../src/machine/state/query.ts";
+import type { Damage } from "../../../src/machine/model/damage-record.ts";
+import { copyInSync, isAlive } from "../../../src/machine/state/query.ts";
 import { run } from "../../../src/shell/task.ts";
 import type { GuestVolume } from "../../../src/sim/node/guest-volumes.ts";
 import type { SimulatedNode } from "../../../src/sim/node/node.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import { awayMs, type Steps } from "./bound-vms.ts";
+import { makeLeader, mustRetire, rejoinWithPool, saveDataDirectory, switchOff } from "./data-directories.ts";
 import { CopyOperator, type Mistake, name, uuid } from "./second-copies.ts";
 
-/** What a host has of the VM at one moment. */
-function imageOf({ host: { volumes } }: SimulatedNode) {
+/** What a host has of the VM at one moment, and the data directories of all hosts. */
+function imageOf({ host: { volumes }, world }: SimulatedNode) {
   const { note, facts } = volumes.stamped(uuid, false)!;
-  const { records, equalSince } = volumes.fileOf(uuid)!;
-  return { note: note!, facts, records, equalSince, base: volumes.bases.get(uuid) };
+  const directories = new Map([...world.nodes.values()].map((node) => [node, saveDataDirectory(node)]));
+  return { note: note!, facts, records: volumes.fileOf(uuid)!.records, directories };
 }
 
 type Image = ReturnType<typeof imageOf>;
-type Change = (node: SimulatedNode, earlier: Image) => void;
+type Change = (node: SimulatedNode, earlier: Image, flushed: number) => void;
 
 /** The mark of equality lies in the data directory, so it stays. */
 function put(node: SimulatedNode, file: Pick<GuestVolume, "records" | "origin" | "modifiedMs">, inode?: string): void {
@@ -45,13 +47,24 @@ export const changes = {
     put(node, fresh(node));
     node.host.volumes.notes.set(uuid, { ...note, uuid: "uuid-of-web", stamp: { run: 1_000, tick: 0 } });
   },
-  "data directory went back in time"({ host: { volumes } }, { equalSince, base }) {
-    volumes.fileOf(uuid)!.equalSince = equalSince;
-    if (base !== undefined) volumes.bases.set(uuid, base);
+  "data directory of a follower went back in time": (node, { directories }) => directories.get(node)!(),
+  /** The next leader does not know what this node has acknowledged. */
+  "data directory of the leader went back in time": (node, { directories }) => directories.get(node)!(),
+  /** So it is in a cluster with one voter: no member has the lost entries. */
+  "all data directories went back in time"({ world }, { directories }, flushed) {
+    for (const restore of directories.values()) restore();
+    // A guest that goes on from a file which is behind writes other records than the lost ones.
+    for (const file of [...world.nodes.values()].flatMap(({ host }) => host.volumes.fileOf(uuid) ?? []))
+      if (file.records < flushed) file.origin = "earlier";
   },
-  "data directory is another one"({ host: { volumes } }) {
-    volumes.fileOf(uuid)!.equalSince = undefined;
-    volumes.bases.delete(uuid);
+  "data directory is another one"(node) {
+    switchOff(node);
+    node.disk.wipe();
+    node.state = "lost";
+  },
+  "file was only copied, with its time"(node) {
+    const { records, modifiedMs = 0 } = node.host.volumes.fileOf(uuid)!;
+    put(node, { records, modifiedMs });
   },
   "file was only copied"(node) {
     put(node, { ...fresh(node), records: imageOf(node).records, origin: undefined });
@@ -75,11 +88,6 @@ function* move(ops: CopyOperator, { id: to }: SimulatedNode, isLive = false): St
   if (isLive) yield* start(ops);
   ops.give(isLive ? { kind: "vm-carry", name, to, disk: true } : { kind: "vm-migrate", name, to });
   yield 4_000;
-}
-
-function switchOff(node: SimulatedNode): void {
-  node.crash("lost");
-  node.host.losePower();
 }
 
 const operations = {
@@ -122,10 +130,16 @@ const moments = ["while the VM is stopped", "in a short outage", "in a long outa
 export interface Cell {
   readonly change: keyof typeof changes;
   readonly place: "owner" | "copy";
-  /** After an outage of both, the other machine returns only when the VM has gone on without it. */
-  readonly moment: (typeof moments)[number] | "in an outage of both";
+  readonly moment:
+    | (typeof moments)[number]
+    | "in a short outage of both"
+    /** In these two, the other machine fails, too, and returns only when the VM has gone on without it. */
+    | "in an outage of both"
+    | "after the other has gone on alone";
   readonly operation: keyof typeof operations;
 }
+
+export const isAboutLog = ({ change }: Cell): boolean => change.includes("data director");
 
 export const titleOf = ({ place, change, moment, operation }: Cell): string =>
   `${place}: ${change} ${moment}; ${operation}`;
@@ -144,34 +158,46 @@ export interface Outcome {
   readonly isRepaired: boolean;
   /** Whether the disk of the VM comes from the changed file. */
   readonly usesChanged: boolean;
-  readonly damages: readonly string[];
+  readonly damages: readonly Damage[];
+  /** Whether the node has learned from the leader that it was rolled back. */
+  readonly hasRetired: boolean;
+  /** Whether the state has the worker as failed. */
+  readonly hasFailed: boolean;
   readonly snapshots: number;
 }
 
-function* steps(ops: CopyOperator, { change, place, moment, operation }: Cell): Steps<Outcome> {
+function* steps(parts: SimulationParts, ops: CopyOperator, cell: Cell): Steps<Outcome> {
+  const { change, place, moment, operation } = cell;
   const { nodes, written } = ops.world;
   yield* ops.createWithCopy();
   const [owner, copy] = [ops.ownerOf(name)!, ops.keeper!];
   const roles = { owner, copy, third: [...nodes.values()].find((node) => node !== owner && node !== copy)! };
   const node = roles[place];
+  const other = node === owner ? copy : owner;
+  if (change.startsWith("data directory of")) makeLeader(change.includes("leader") ? node : roles.third);
   yield 1_200;
   const earlier = imageOf(node);
+  // Otherwise a log that goes back may lose nothing.
+  if (isAboutLog(cell)) ops.give({ kind: "kv-put", key: "/later", value: "" });
   yield 4_500;
   if (moment === "while the VM is stopped") yield* stop(ops);
   else switchOff(node);
-  const other = node === owner ? copy : owner;
-  if (moment === "in an outage of both") switchOff(other);
+  if (moment === "in a long outage" || moment === "after the other has gone on alone") yield awayMs;
+  if (!(moments as readonly string[]).includes(moment)) switchOff(other);
   const { flushed } = written.get(uuid)!;
-  if (moment === "in a long outage") yield awayMs;
-  changes[change](node, earlier);
+  changes[change](node, earlier, flushed);
   // The simulator would end the run for the loss that the change itself is.
   written.clear();
   written.set = () => written;
-  if (moment !== "while the VM is stopped") {
-    node.start();
-    yield 4_000;
-  }
-  if (moment === "in an outage of both") {
+  // No message outlasts the restore of a data directory.
+  if (isAboutLog(cell)) yield 100;
+  const isOtherLate = moment === "in an outage of both" || moment === "after the other has gone on alone";
+  const hasReboot = node.state !== "up";
+  for (const one of nodes.values()) if (one !== other || !isOtherLate) one.start();
+  const hasRetired = node.state === "up" && mustRetire(node);
+  if (hasRetired || node.state === "lost") roles[place] = yield* rejoinWithPool(parts, node, !hasRetired);
+  if (hasReboot) yield 4_000;
+  if (isOtherLate) {
     yield 2 * awayMs;
     other.start();
     yield 4_000;
@@ -191,19 +217,21 @@ function* steps(ops: CopyOperator, { change, place, moment, operation }: Cell): 
     isEqual: !isRepaired || (own?.records === second?.records && own?.origin === second?.origin),
     isRepaired,
     usesChanged: own?.origin !== undefined,
-    damages: ops.vm(name)?.damages?.map(({ kind }) => kind) ?? [],
+    damages: ops.vm(name)?.damages?.map(({ kind, detail }) => ({ kind, detail })) ?? [],
+    hasRetired,
+    hasFailed: !isAlive(ops.machine!, node.id),
     snapshots: kept.length,
   };
 }
 
 export function playCell(cell: Cell, mistake: Mistake = {}) {
   let outcome: Outcome | undefined;
-  function* whole(ops: CopyOperator): Steps {
-    outcome = yield* steps(ops, cell);
+  function* whole(parts: SimulationParts, ops: CopyOperator): Steps {
+    outcome = yield* steps(parts, ops, cell);
   }
   const script = (parts: SimulationParts): void => {
     const ops = new CopyOperator(parts);
-    ops.run(whole(ops));
+    ops.run(whole(parts, ops));
   };
   const planted = { name: "stamps", caughtBy: [], ...mistake };
   const isOver = (): boolean => outcome !== undefined;

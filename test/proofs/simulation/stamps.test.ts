@@ -5,39 +5,103 @@ import { copyInSync } from "../../../src/machine/state/query.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import type { Steps } from "./bound-vms.ts";
 import { CopyOperator, name, uuid } from "./second-copies.ts";
-import { type Cell, cells, changes, playCell, titleOf } from "./stamp-table.ts";
-import { expectValidResult } from "./valid-result.ts";
+import { type Cell, cells, changes, isAboutLog, type Outcome, playCell, titleOf } from "./stamp-table.ts";
+import { expectValidResult, verifyResult } from "./valid-result.ts";
 
-const isHarmless = ({ change }: Cell): boolean => /^data directory|only copied/.test(change);
+const kindsOf = ({ damages }: Outcome): readonly string[] => damages.map(({ kind }) => kind);
+const costOf = (outcome: Outcome) => ({ kinds: kindsOf(outcome), snapshots: outcome.snapshots });
+const free = { kinds: [], snapshots: 0 };
+const namesRollback = ({ damages }: Outcome): boolean =>
+  damages.some(({ detail }) => detail.includes("the data directory went back in time"));
 
-/** Nothing tells this file from one that was only copied: it is behind before it is used, so it differs anyway. */
-function looksCopied({ change, place, moment, operation }: Cell): boolean {
-  const isBehind =
-    moment === "while the VM is stopped"
-      ? operation === (place === "owner" ? "failover" : "resync")
-      : moment === "in a long outage" || place === "copy";
-  return /renamed/.test(change) && isBehind;
+/** A comparison needs a second file of the same moment. An outage leaves none, and a failover cannot reach it. */
+function isComparable({ moment, operation }: Cell): boolean {
+  return moment === "while the VM is stopped" && operation !== "failover";
 }
 
-/** No comparison can clear this file: a power cut has taken unflushed writes, or the other machine is dead. */
-function staysInDoubt({ change, place, moment, operation }: Cell): boolean {
-  const isAlone = moment === "while the VM is stopped" && operation === "failover";
-  return /only copied/.test(change) && (place === "owner" ? moment === "in a short outage" : isAlone);
+/** Whether the VM goes on with the changed file, or had it as its own. Then either version may be the wanted one. */
+function isOwnFile({ place, moment }: Cell): boolean {
+  return place === "owner" || moment === "while the VM is stopped";
 }
+
+/** Without a comparison, a copied file and another one are the same to a worker. So both must have this outcome. */
+function unverifiedCost(cell: Cell) {
+  return { kinds: ["unverified"], snapshots: isOwnFile(cell) ? 1 : 0 };
+}
+
+type Expectation = (outcome: Outcome, cell: Cell) => void;
+
+function named(kind: RegExp): Expectation {
+  return (outcome, cell) => expect.soft(kindsOf(outcome).join(), titleOf(cell)).toMatch(kind);
+}
+
+/** What health must say in each row, and what the row may cost. */
+const expectations: Record<Cell["change"], Expectation> = {
+  "file went back in time": named(/outdated|changed/),
+  "file is another one, written in its place": named(/changed/),
+  "file is another one, renamed to its place"(outcome, cell) {
+    if (isComparable(cell)) named(/^changed$/)(outcome, cell);
+    else expect.soft(costOf(outcome), titleOf(cell)).toEqual(unverifiedCost(cell));
+  },
+  "pool went back in time": named(/outdated/),
+  "pool is another one, without stamps": named(/foreign/),
+  "pool is another one, of another VM": named(/foreign/),
+  "data directory of a follower went back in time": (outcome, cell) =>
+    expect.soft(outcome, titleOf(cell)).toMatchObject({ hasRetired: true, hasFailed: true, snapshots: 0 }),
+  "data directory of the leader went back in time": (outcome, cell) =>
+    expect.soft([namesRollback(outcome), outcome.snapshots], titleOf(cell)).toEqual([true, 0]),
+  "all data directories went back in time": (outcome, cell) =>
+    expect.soft([namesRollback(outcome), outcome.usesChanged], titleOf(cell)).toEqual([true, false]),
+  "data directory is another one": (outcome, cell) =>
+    expect.soft(outcome, titleOf(cell)).toMatchObject({ hasFailed: true, damages: [], snapshots: 0 }),
+  "file was only copied, with its time"(outcome, cell) {
+    // A crash leaves no exact time, so the VM may go on with an earlier moment of its run.
+    const isUsedAfterCrash = cell.place === "owner" && cell.moment === "in a short outage";
+    expect.soft(costOf(outcome), titleOf(cell)).toEqual(isUsedAfterCrash ? unverifiedCost(cell) : free);
+  },
+  "file was only copied": (outcome, cell) =>
+    expect.soft(costOf(outcome), titleOf(cell)).toEqual(isComparable(cell) ? free : unverifiedCost(cell)),
+};
 
 test.each(Object.keys(changes))("%s", { timeout: 900_000 }, async (change) => {
   for (const [at, cell] of cells.filter((one) => one.change === change).entries()) {
     const { outcome, result } = playCell(cell);
     const title = titleOf(cell);
-    expect(result.problems, title).toEqual([]);
-    expect(outcome, title).toMatchObject({ hasNewest: true, isEqual: true });
-    if (!isHarmless(cell) && !looksCopied(cell)) expect(outcome?.damages, title).not.toEqual([]);
-    if (isHarmless(cell) && !staysInDoubt(cell))
-      expect(outcome, title).toMatchObject({ damages: [], snapshots: 0, isRepaired: true });
+    expect.soft(result.problems, title).toEqual([]);
+    expect.soft(outcome, title).toMatchObject({ hasNewest: true, isEqual: true });
+    if (outcome === undefined) continue;
+    expectations[cell.change](outcome, cell);
+    if (isAboutLog(cell) || change.includes("only copied")) expect.soft(outcome.isRepaired, title).toBe(true);
     // After a failover to such a copy, the VM does not start, and has no second copy.
-    if (change.startsWith("pool") && outcome?.isRepaired === true) expect(outcome.usesChanged, title).toBe(false);
-    if (at % 13 === 0) await expectValidResult(result);
+    if (change.startsWith("pool") && outcome.isRepaired) expect.soft(outcome.usesChanged, title).toBe(false);
+    if (at % 13 !== 0) continue;
+    // A node that restarts without its entries breaks a law of Raft.
+    if (isAboutLog(cell) && change.includes("went back"))
+      expect.soft((await verifyResult(result)).kind, title).toBe("rejected");
+    else await expectValidResult(result);
   }
+});
+
+test.each(["owner", "copy"] as const)(
+  "all logs forget that the VM went on without its %s, and it starts there: the newer file is kept when it returns",
+  (place) => {
+    const change = "all data directories went back in time";
+    const { outcome, result } = playCell({
+      change,
+      place,
+      moment: "after the other has gone on alone",
+      operation: "start",
+    });
+    expect(result.problems).toEqual([]);
+    expect(outcome).toMatchObject({ usesChanged: true, hasNewest: true, isEqual: true, isRepaired: true });
+    expect(outcome?.damages.at(-1)?.detail).toMatch(/data directory went back in time.*becomes a snapshot/);
+  },
+);
+
+test("a second copy that is copied with its time after a power cut of both machines costs only a comparison", () => {
+  const change = "file was only copied, with its time";
+  const { outcome } = playCell({ change, place: "copy", moment: "in a short outage of both", operation: "start" });
+  expect(outcome).toMatchObject({ hasNewest: true, isEqual: true, isRepaired: true, damages: [], snapshots: 0 });
 });
 
 test.each(["owner", "copy"] as const)(
@@ -45,7 +109,12 @@ test.each(["owner", "copy"] as const)(
   async (place) => {
     const cell: Cell = { change: "pool went back in time", place, moment: "in an outage of both", operation: "start" };
     const { outcome, result } = playCell(cell);
-    expect(outcome).toMatchObject({ usesChanged: true, hasNewest: true, isEqual: true, damages: ["diverged"] });
+    expect(outcome).toMatchObject({
+      usesChanged: true,
+      hasNewest: true,
+      isEqual: true,
+      damages: [{ kind: "diverged" }],
+    });
     await expectValidResult(result);
   },
 );

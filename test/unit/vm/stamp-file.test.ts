@@ -28,6 +28,15 @@ async function verdict(): Promise<string> {
   return stampVerdict(uuid, { ...stamp, node: "n1" }, { ...(await readStamped(dir))!, isOpen: false });
 }
 
+test("the largest note fits into its sector", async () => {
+  const { note, facts } = (await readStamped(dir))!;
+  const most = Number.MAX_SAFE_INTEGER;
+  const file = { ...facts, inode: String(2n ** 64n), birth: String(2n ** 64n), bytes: most };
+  const largest = { ...note!, file, isCopy: true, recordedRun: most, logIndex: most } as const;
+  await writeStampNote(dir, largest);
+  expect((await readStamped(dir))?.note).toEqual(largest);
+});
+
 test("a stamp changes nothing of the volume", async () => {
   const before = statSync(at("disk.raw"), { bigint: true });
   await writeStampNote(dir, { uuid, stamp: { run: 1, tick: 0 } });

@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 import { copyVerdict, isAheadOfLog, nextStamp, stampVerdict } from "../../../../src/machine/model/stamp-note.ts";
+import { provesLostEntries } from "../../../../src/machine/model/stamp-note.ts";
 import type { FileFacts, StampedFile, StampNote } from "../../../../src/machine/model/stamp-note.ts";
 
 const record = { node: "n1", run: 5, tick: 0 };
@@ -27,8 +28,11 @@ test.each<[string, StampedFile, string]>([
   [
     "tar, which keeps whole seconds",
     fileOf({ ...sealed, isCopy: true }, { ...other, modifiedMs: 1_000_000 }),
-    "copied",
+    "relocated",
   ],
+  ["a power cut, and cp -a", fileOf(open, { ...rebooted, ...other, modifiedMs: 1_000_900 }), "relocated"],
+  ["a power cut, and cp", fileOf(open, { ...rebooted, ...other, modifiedMs: 2_500_001 }), "copied"],
+  ["a power cut, and cp in a rescue system", fileOf(open, { ...rebooted, ...other, modifiedMs: 1_500_001 }), "copied"],
   ["truncate", fileOf(sealed, { modifiedMs: 1_500_001, bytes: 512 }), "shorter"],
   ["cp in place", fileOf(sealed, { modifiedMs: 1_500_001 }), "written"],
   ["rsync -a of an older file", fileOf(sealed, { ...other, modifiedMs: 1_000_100 }), "backdated"],
@@ -51,6 +55,13 @@ test("a copy may differ by one tick from the end of its run, and by none from wh
   const at = (tick: number) => copyVerdict("db", { ...record, tick, isLast: true }, fileOf(open));
   expect([18, 19, 20, 21, 22].map(at)).toEqual(["newer", "matches", "matches", "matches", "older"]);
   expect(copyVerdict("db", record, fileOf(open), { run: 5, tick: 21 })).toBe("older");
+});
+
+test("a note proves that the log has lost a run, also after other files have got later runs", () => {
+  const ahead = (recordedRun: number) => fileOf({ ...open, stamp: { run: 6, tick: 0 }, recordedRun });
+  expect([5, 6].map((run) => provesLostEntries("db", ahead(run), record, 9))).toEqual([false, true]);
+  expect(provesLostEntries("db", ahead(6), { ...record, isRecovered: true }, 9)).toBe(false);
+  expect(provesLostEntries("web", ahead(6), record, 9)).toBe(false);
 });
 
 test("crashes before the log has a stamp never make the file look newer than the log", () => {
