@@ -273,6 +273,11 @@ export class TestCeph {
   }
 }
 
+/**
+ * The read lease lasts for a day, not for 16 s. If a request reaches an OSD of Ceph 16 after the lease has expired, as
+ * after `freeze` or on a busy machine, its placement group becomes `laggy`. Only the answer of a replica ends that
+ * state, so in these pools with one copy, all later requests to that group would hang.
+ */
 function serverSettings(directory: string, { sizeMib = 4_096, place }: CephOptions): string {
   const host = place?.host ?? "127.0.0.1";
   return `keyring = ${directory}/keyring
@@ -291,6 +296,7 @@ mon_warn_on_pool_no_redundancy = false
 paxos_propose_interval = 0.05
 paxos_min_wait = 0.01
 osd_pool_default_size = 1
+osd_pool_default_read_lease_ratio = 4320
 osd_pool_default_pg_autoscale_mode = off
 osd_crush_chooseleaf_type = 0
 bluestore_block_size = ${sizeMib * 2 ** 20}
