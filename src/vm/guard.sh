@@ -63,6 +63,11 @@ lives() {
   case ${stat##*) } in [ZX]*) return 1 ;; esac
 }
 
+# Succeeds if the next process of the VM has a guard already. This one was then frozen with its scope, and must leave that process alone.
+is_replaced() {
+  read -r _ latest 2>/dev/null <guard && [ "${latest:-$guard}" != "$guard" ]
+}
+
 case $role in
 lease)
   guard=$$ group=$1
@@ -81,6 +86,7 @@ lease)
     thousandths=$((1000 + leftMs % 1000))
     sleep "$((leftMs / 1000)).${thousandths#1}" || sleep 1
   done
+  if is_replaced; then finish; fi
   tries=0
   until read -r vm _ <guard || [ $((tries += 1)) -gt 250 ]; do sleep 0.02; done # the VM may be starting
   # The watchdog may have killed the VM already, and then the daemon reads this file. So it is never empty.
@@ -109,7 +115,7 @@ parent)
     status=$?
     if [ -z "$interrupted" ] || ! kill -0 "$vm"; then break; fi
   done
-  echo "$status" >>guard
+  is_replaced || echo "$status" >>guard
   kill -KILL "-$vm"
   finish
   ;;
@@ -117,7 +123,7 @@ sweeper)
   guard=$1
   trap '' HUP INT TERM
   read -r _ # returns when "parent" has ended, which never writes
-  read -r vm _ <guard && kill -KILL "-$vm"
+  read -r vm _ <guard && ! is_replaced && kill -KILL "-$vm"
   finish
   ;;
 vm)
@@ -137,7 +143,7 @@ vm)
   echo "$$ $guard" >guard || exit
   read -r stat </proc/$$/stat
   trap - HUP INT TERM # from here on the daemon may send its only SIGTERM, which this shell must not swallow
-  echo "$stat" >&3
+  echo "$stat" >&3 || exit # the daemon has died, and the next one may not have seen this process
   unset PWD OLDPWD
   exec "$@" <&4 >&5 2>&5 3>&- 4<&- 5>&-
   ;;

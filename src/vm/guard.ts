@@ -98,7 +98,7 @@ export async function startGuarded(command: VmCommand, name: string, dir: RunDir
 
 function spawnGuard(
   argv: readonly string[],
-  { stdin = "/dev/null", stdout = "driver.log" }: VmCommand,
+  { stdin = "/dev/null", stdout = "driver.log", scope = [] }: VmCommand,
   dir: RunDir,
 ): ChildProcess {
   const script = fileURLToPath(new URL("./guard.sh", import.meta.url));
@@ -110,7 +110,8 @@ function spawnGuard(
   const [log, input, output] = files;
   try {
     const stdio = ["ignore", log, log, "pipe", input, output] as const;
-    const child = spawn("/bin/sh", [script, ...argv], {
+    const [program = "", ...words] = [...scope, "/bin/sh", script, ...argv];
+    const child = spawn(program, words, {
       cwd: dir.path,
       detached: true,
       shell: false,
@@ -151,8 +152,7 @@ export async function guardedEnd(
 ): Promise<{ readonly waited: Evidence["waited"]; readonly orphaned: boolean } | null> {
   const end = performance.now() + statusMs;
   for (;;) {
-    const guard = Number((await readText(dir, "guard")).split(/\s/)[1]);
-    const isGone = !(guard > 1) || !isGuard(guard, dir);
+    const isGone = (await runningGuard(dir)) === null;
     const isLate = performance.now() >= end;
     const [first = "", status = ""] = (await readText(dir, "guard")).split("\n");
     if (first === "") return null;
@@ -166,6 +166,12 @@ export async function guardedEnd(
 function asWaited(status: number): Evidence["waited"] {
   const signal = Object.entries(constants.signals).find(([, number]) => number === status - 128)?.[0];
   return signal === undefined ? { code: status, signal: null } : { code: null, signal };
+}
+
+/** Returns the first process of the guard in this directory; null if there is none, or it has ended. */
+export async function runningGuard(dir: RunDir): Promise<number | null> {
+  const pid = Number((await readText(dir, "guard")).split(/\s/)[1]);
+  return pid > 1 && isGuard(pid, dir) ? pid : null;
 }
 
 function isGuard(pid: number, dir: RunDir): boolean {

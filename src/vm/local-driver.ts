@@ -36,6 +36,7 @@ import {
 } from "./run-directory.ts";
 import { spawned, SupervisedVm } from "./supervised-vm.ts";
 import { checkSpec } from "./vm-name.ts";
+import { moveGuardIntoScope } from "./vm-scope.ts";
 import { Watchdog } from "./watchdog.ts";
 import { findVmProcess, isRunning, processState, recognize, signalVm } from "./vm-process.ts";
 import { kindOf, titleOf } from "../base/workload-name.ts";
@@ -169,7 +170,10 @@ class LocalDriver implements VmDriver {
   async adopt(dir: RunDir): Promise<Adoption> {
     await this.#starting.get(uuidOf(dir))?.handle.catch(() => undefined);
     const running = await this.#running(dir);
-    if (running !== null) return { kind: "running", handle: running };
+    if (running !== null) {
+      await moveGuardIntoScope(running.identity, dir);
+      return { kind: "running", handle: running };
+    }
     if (!(await runDirectoryExists(dir))) return { kind: "absent" };
     const stored = await readIdentity(dir);
     const mismatch = stored === null ? null : this.#mismatch(stored, dir);
@@ -266,9 +270,10 @@ interface Launch {
 async function run(command: VmCommand, name: string, dir: RunDir, hasLease: boolean): Promise<StartedVm> {
   const { available, link } = await guardSupport();
   if (hasLease && available) return startGuarded(command, name, dir, link);
-  const child = launch(command, dir);
+  const scoped = wrapped(command, (words) => [...(command.scope ?? []), ...words]);
+  const child = launch(scoped, dir);
   await spawned(child).catch((error: NodeJS.ErrnoException) => {
-    const why = `${command.file} cannot be run: ${error.code ?? error.message}`;
+    const why = `${scoped.file} cannot be run: ${error.code ?? error.message}`;
     throw new UserError("DRIVER_UNAVAILABLE", `${titleOf(name)}: ${why}`);
   });
   const { pid } = child;

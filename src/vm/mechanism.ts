@@ -33,6 +33,8 @@ export interface VmCommand {
   readonly stdin?: string;
   /** Group of the process. Default: that of the daemon. Needs `guardSupport().link`. */
   readonly group?: number;
+  /** A command that runs its further arguments in a scope of systemd. It precedes the guard, if the VM has one. */
+  readonly scope?: readonly string[];
 }
 
 /** Returns the command that `wrap` makes of the words of `command`. It must run them in its own process. */

@@ -2,19 +2,23 @@
  * Gives a VM a scope of systemd, with a share of the processors and a limit of tasks. Cgroups below the service of the
  * daemon would keep systemd from restarting it. Memory has no limit, because the page cache of a move or a backup
  * counts towards it, and a limit that is too low kills the guest.
+ *
+ * The guard runs in the scope, and the watchdog in the service. So if an admin freezes either unit, a process in the
+ * other one ends the guest with its lease.
  */
 
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { readFile } from "node:fs/promises";
-import { basename } from "node:path";
+import { readFile, writeFile } from "node:fs/promises";
+import { basename, join } from "node:path";
 import { promisify } from "node:util";
 
 import { hangMs } from "../base/time-limits.ts";
 import { titleOf } from "../base/workload-name.ts";
 import type { VmSpec } from "../machine/model/records.ts";
-import { vmEnvironment } from "./guard.ts";
-import { type VmCommand, wrapped } from "./mechanism.ts";
+import type { RunDir, VmIdentity } from "./driver.ts";
+import { runningGuard, vmEnvironment } from "./guard.ts";
+import type { VmCommand } from "./mechanism.ts";
 
 export interface Systemd {
   /** The service of which the daemon is the main process. */
@@ -31,7 +35,33 @@ export async function inScope(command: VmCommand, spec: Sizes, uuid: string): Pr
   if (systemd === null) return command;
   // The scope of the former run may still exist for a moment.
   const unit = `blixard-vm-${uuid}-${randomBytes(3).toString("hex")}.scope`;
-  return wrapped(command, (words) => [...scopeCommand(systemd, unit, spec), ...words]);
+  return { ...command, scope: scopeCommand(systemd, unit, spec) };
+}
+
+/**
+ * Moves the guard of a running VM into its scope, because release 0.4.0 has left guards in the service. systemd adds no
+ * process to such a scope, so this writes to the cgroup. Only the unified hierarchy matters: systemd freezes no other.
+ */
+export async function moveGuardIntoScope({ pid, uuid }: VmIdentity, dir: RunDir): Promise<void> {
+  const scope = await cgroupOf(pid);
+  if (!basename(scope).startsWith(`blixard-vm-${uuid}-`)) return;
+  const guard = await runningGuard(dir);
+  if (guard !== null) await moveWithChildren(guard, pid, scope);
+}
+
+/** A parent moves first, so that its later children begin in the scope. A `sleep` of the guard may end at any time. */
+async function moveWithChildren(pid: number, guest: number, scope: string): Promise<void> {
+  if (pid === guest) return;
+  if ((await cgroupOf(pid)) !== scope)
+    await writeFile(join("/sys/fs/cgroup", scope, "cgroup.procs"), String(pid), { flag: "r+" }).catch(() => undefined);
+  const children = await readFile(`/proc/${pid}/task/${pid}/children`, "utf8").catch(() => "");
+  for (const child of children.match(/\d+/g) ?? []) await moveWithChildren(Number(child), guest, scope);
+}
+
+/** Returns the path in the unified hierarchy; empty if there is none, or the process has ended. */
+async function cgroupOf(pid: number): Promise<string> {
+  const cgroups = await readFile(`/proc/${pid}/cgroup`, "utf8").catch(() => "");
+  return /^0::(.*)$/m.exec(cgroups)?.[1] ?? "";
 }
 
 /** `systemd-run` becomes the program. The scope is removed when its last process has ended. */

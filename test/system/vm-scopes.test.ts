@@ -1,7 +1,8 @@
-/** The scopes of VMs, with the Debian package under a systemd of its own (row Y8). */
+/** The scopes of VMs, with the Debian package under a systemd of its own (rows Y8 and W6). */
 
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, expect } from "vitest";
 import { bootDisk } from "./boot-disk.ts";
 import { eventually } from "./eventually.ts";
@@ -21,7 +22,8 @@ let machine: Machine;
 
 const json = (topic: string, verb: string, ...rest: readonly string[]): Json =>
   machine.json(topic, verb, "--addr", address, ...rest);
-const pidOfVm = (): Promise<number> => eventually(() => json("vm", "status", "db").pid, waitMs, "db has a process");
+const pidOfVm = (name = "db"): Promise<number> =>
+  eventually(() => json("vm", "status", name).pid, waitMs, `${name} has a process`);
 const property = (unit: string, name: string): string => machine.do("systemctl", "show", "-P", name, unit);
 const scopes = (): readonly string[] =>
   machine.do("systemctl", "list-units", "--all", "--plain", "blixard-vm-*").match(/blixard-vm-\S+\.scope/g) ?? [];
@@ -65,6 +67,63 @@ step("it outlives a restart of the daemon, and ends with its process", async () 
     waitMs,
     "only the new scope exists",
   );
+});
+
+function createWithLease(name: string): Promise<number> {
+  const flags = ["--image", "loader", "--memory", "32", "--failover", "lease", "--stop-timeout", "1s", "--wait"];
+  json("vm", "create", name, ...flags);
+  return pidOfVm(name);
+}
+
+/** Release 0.4.0 has left the guard in the service. The guard's processes have a process group of their own. */
+function moveGuardToService(guest: number): void {
+  const [, guard = ""] = machine.do("cat", `/proc/${guest}/cwd/guard`).split(" ");
+  const move = 'for pid in $(pgrep -g "$0"); do echo $pid >/sys/fs/cgroup$1/cgroup.procs; done';
+  machine.run("sh", "-c", move, guard, property("blixard", "ControlGroup"));
+  expect(machine.do("cat", `/proc/${guard}/cgroup`)).toMatch(/^0::.*blixard\.service$/m);
+}
+
+const runs = (pid: number): boolean => /^State:\s+[^ZX\s]/m.test(machine.run("cat", `/proc/${pid}/status`).stdout);
+
+step("while the service is frozen, a guest ends with its lease, also one that 0.4.0 has started", async () => {
+  const bound = await pidOfVm();
+  const former = await createWithLease("former");
+  moveGuardToService(former);
+  machine.do("systemctl", "restart", "blixard");
+  const guests = { former, recent: await createWithLease("recent") };
+  const running = () => Object.entries(guests).flatMap(([name, pid]) => (runs(pid) ? [name] : []));
+  machine.do("systemctl", "freeze", "blixard");
+  try {
+    expect(running()).toEqual(["former", "recent"]);
+    const haveEnded = async (): Promise<true> => {
+      await delay(1_000); // a lease lasts 20 s
+      expect(running()).toEqual([]);
+      return true;
+    };
+    await eventually(haveEnded, 60_000, "the guests with a lease have ended");
+    expect(runs(bound)).toBe(true);
+  } finally {
+    machine.do("systemctl", "thaw", "blixard");
+  }
+  for (const name of Object.keys(guests))
+    await eventually(async () => runs(await pidOfVm(name)), waitMs, `${name} runs again`);
+});
+
+step("in a frozen scope, a guest ends with its lease, and the thaw leaves its next process alone", async () => {
+  json("vm", "delete", "former", "--yes", "--wait");
+  const pid = await pidOfVm("recent");
+  const scope = scopes().find((unit) => property(unit, "Description") === "VM recent") ?? "";
+  machine.do("systemctl", "freeze", scope);
+  machine.do("systemctl", "stop", "blixard");
+  await eventually(() => delay(1_000).then(() => !runs(pid)), 60_000, "the guest has ended");
+  machine.do("systemctl", "start", "blixard");
+  const next = await eventually(() => pidOfVm("recent").then((it) => runs(it) && it), waitMs, "the VM runs again");
+  // The former guard continues in the run directory of the next process.
+  machine.run("systemctl", "thaw", scope);
+  await eventually(() => !scopes().includes(scope), waitMs, "the former scope is gone");
+  expect(runs(next)).toBe(true);
+  expect(machine.do("cat", `/proc/${next}/cwd/guard`)).toMatch(/^\d+ \d+$/);
+  json("vm", "delete", "recent", "--yes", "--wait");
 });
 
 const poolMount = String.raw`mnt-my\x2dpool.mount`;
