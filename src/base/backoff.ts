@@ -46,6 +46,12 @@ export class GrowingPauses {
     return ms;
   }
 
+  /** Begins a pause of a given length, after a refusal that is known to last. */
+  hold(key: string, nowMs: number, ms: number): void {
+    this.#clean(nowMs);
+    this.#pauses.set(key, { ms, untilMs: nowMs + ms });
+  }
+
   isPaused(key: string, nowMs: number): boolean {
     return nowMs < (this.#pauses.get(key)?.untilMs ?? -Infinity);
   }
