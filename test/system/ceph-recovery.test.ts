@@ -1,5 +1,6 @@
 /** A restored cluster beside the living one, with the same Ceph (row D7). `ceph-disks.ts` explains pictures. */
 
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect } from "vitest";
 
@@ -57,6 +58,17 @@ async function stateOfCeph(name = "db") {
   };
 }
 
+/** A trial undoes its changes, so only the log of the monitor shows them. */
+async function expectSettingsWithoutTrial(cluster: Cluster): Promise<void> {
+  const log = join(living.ceph.directory, "cluster.log");
+  const trials = () => new Set(readFileSync(log, "utf8").match(/blixard-trial-\d+-\w+/g));
+  const before = trials();
+  expect(before.size).toBe(1);
+  const { stderr } = succeeded(await cluster.any.cli(["pool", "add", "big", ...living.ceph.flags]));
+  expect(trials()).toEqual(before);
+  expect(stderr).toMatch(/no disk was tried.*blixard pool confirm big/s);
+}
+
 step("after the backup, two VMs get new writers, two get other disks, and a new VM is created", async () => {
   living = await CephDisks.start(run, 1, { flags: shortLeases().flags });
   db = await living.create("db", "La...");
@@ -112,6 +124,7 @@ step("the restored cluster changes nothing in Ceph, whatever it is asked", async
     expect(status, line).not.toBe(0);
   }
   expect((await node.cli(["vm", "status", "db"])).stdout).toContain("blixard pool confirm big");
+  await expectSettingsWithoutTrial(trial);
   await draw(db, "   c");
   expect(await stateOfCeph()).toEqual(before);
   expect(guestsIn(node.dataDir)).toEqual([]);
@@ -171,6 +184,7 @@ step("the former machine boots again, changes nothing, and says why", async () =
   await untilSays(living.cluster, "db", "has confirmed pool big last");
   for (const line of ["snapshot create newer one", "snapshot delete db one --yes"])
     expect((await living.attempt(line)).stderr, line).toContain("has confirmed pool big last");
+  await expectSettingsWithoutTrial(living.cluster);
   expect(guestsIn(node.dataDir)).toEqual([]);
   const { blocklist, ...after } = await stateOfCeph();
   expect({ ...after, blocklist: before.blocklist }).toEqual(before);

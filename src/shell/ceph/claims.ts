@@ -36,6 +36,12 @@ export function* claimPool(pool: PoolPort, epoch: number, wallMs: number): Task<
   }
 }
 
+/** Returns whether another cluster than that of `epoch` has confirmed the pool last. */
+export function* hasLostPool(pool: PoolPort, epoch: number): Task<boolean> {
+  const { claim } = parsePoolNotes(yield* wait(pool.list()));
+  return claim !== null && claim.epoch !== epoch;
+}
+
 export function* readPoolNotes({ ceph }: ImageSite): Task<PoolNotes> {
   return parsePoolNotes(yield* wait(ceph.pool.list()));
 }

@@ -11,9 +11,12 @@ import type { CephRunner } from "./ceph-runner.ts";
 import { findAddresses } from "./image-client.ts";
 import { ImageServer, type ServerMode } from "./image-server.ts";
 import { RbdImage } from "./rbd-image.ts";
+import { ProtectedInTrash } from "./rbd-trash.ts";
 
 export interface CephFacts {
   readonly fsid: string;
+  /** No disk was tried. */
+  readonly isReadOnly: boolean;
   readonly space: CephSpace | null;
 }
 
@@ -32,16 +35,19 @@ export async function accessProblem(ceph: CephRunner): Promise<string | null> {
   return failure === null ? null : diagnose(ceph, failure, options);
 }
 
-/** Asks what is the same for all machines. With `mayWrite`, it also does once all that a VM will do, and undoes it. */
+/** Asks what is the same for all machines. If `mayWrite` agrees, it does once all that a VM will do, and undoes it. */
 export async function examineCeph(
   ceph: CephRunner,
-  mayWrite: boolean,
+  mayWrite: () => Promise<boolean>,
 ): Promise<CephFacts | { readonly problem: string }> {
   try {
     const fsid = await fsidOf(ceph, options);
-    const problem = fsidProblem(ceph, fsid) ?? (mayWrite ? await trialProblem(ceph) : null);
+    const foreign = fsidProblem(ceph, fsid);
+    if (foreign !== null) return { problem: foreign };
+    const isReadOnly = !(await mayWrite());
+    const problem = isReadOnly ? null : await trialProblem(ceph);
     if (problem !== null) return { problem };
-    return { fsid, space: spaceIn(await usageOf(ceph, options), ceph.access.cephPool) };
+    return { fsid, isReadOnly, space: spaceIn(await usageOf(ceph, options), ceph.access.cephPool) };
   } catch (error) {
     return { problem: problemOf(ceph, error) };
   }
@@ -60,7 +66,9 @@ async function trialProblem(ceph: CephRunner): Promise<string | null> {
     await image.remove().catch(() => undefined); // a later trial removes it
     return (await dataPoolProblem(ceph)) ?? `fails the trial of a disk: ${error.message}`;
   }
-  await image.remove();
+  await image.remove().catch((error: unknown) => {
+    if (!(error instanceof ProtectedInTrash)) throw error; // otherwise a later trial removes it
+  });
   return null;
 }
 

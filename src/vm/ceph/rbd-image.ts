@@ -10,7 +10,7 @@
  */
 
 import { UserError } from "../../base/errors.ts";
-import { CephError, ifAbsent, ifRefused } from "./ceph-error.ts";
+import { CephError, ifAbsent, ifRefused, isRefusal } from "./ceph-error.ts";
 import {
   blocklist,
   breakLock,
@@ -33,6 +33,7 @@ import {
 import type { CephRunner } from "./ceph-runner.ts";
 import { ChunkSet } from "./chunk-set.ts";
 import { PoolObject } from "./pool-object.ts";
+import { removeFromTrash } from "./rbd-trash.ts";
 
 const mebibyte = 1024 * 1024;
 const features = ["layering", "exclusive-lock", "object-map", "fast-diff", "deep-flatten"];
@@ -193,7 +194,8 @@ export class RbdImage {
 
   /**
    * Deletes the image with its snapshots, its namespace and its key. Throws `CONFLICT`, and deletes nothing, if the
-   * image is not of this cluster. A namespace in which somebody has put another image stays.
+   * image is not of this cluster. A namespace in which somebody has put another image stays. It resolves only
+   * when the image is gone, also from Ceph's trash.
    */
   async remove(): Promise<void> {
     if ((await this.ownNotes()) !== null) await this.ceph.rbd(["snap", "purge", "--no-progress", this.spec], unlimited);
@@ -201,6 +203,11 @@ export class RbdImage {
     await this.ceph.rbd(["rm", "--no-progress", this.spec], unlimited).catch(ifAbsent);
     this.#key = null;
     await removeVmKey(this.ceph, this.name.namespace);
-    await removeNamespace(this.ceph, this.name.namespace).catch(ifRefused("EBUSY"));
+    // Ceph removes only a namespace without images, which proves the deletion.
+    await removeNamespace(this.ceph, this.name.namespace).catch(async (error: unknown) => {
+      if (!isRefusal(error, "EBUSY")) throw error;
+      await removeFromTrash(this.ceph, this.name, { key: `${prefix}cluster`, value: this.#clusterId });
+      await removeNamespace(this.ceph, this.name.namespace).catch(ifRefused("EBUSY"));
+    });
   }
 }

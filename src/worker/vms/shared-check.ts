@@ -21,6 +21,8 @@ const idleDraftMs = 3_600_000;
 const lostDraftMs = 600_000;
 /** The report of a stop waits this long for the release, so that the next owner need not fence the process. */
 const releaseWaitMs = 3_000;
+/** Ceph's trash may protect an image for weeks, and each attempt to delete it is an entry of the log. */
+const deferredDeletionMs = 3_600_000;
 
 export function checkSharedVolumes(worker: Worker): void {
   const { machine, options, heldImages } = worker;
@@ -82,7 +84,13 @@ function* deleteImage(worker: Worker, image: string): Steps {
   yield* beginTurn(worker, image);
   const volume = accessibleRow(worker, image);
   traceImage(worker, volume, { event: "DeleteImage" });
-  yield* request(worker, { kind: "delete-image", volume });
+  try {
+    yield* request(worker, { kind: "delete-image", volume });
+  } catch (error) {
+    if (!(error instanceof RequestFailed) || error.code !== "WRONG_STATE") throw error;
+    log(worker, "info", "the deletion of a volume in Ceph is deferred", { image, reason: error.message });
+    return worker.poolPauses.hold(image, worker.nowMs, deferredDeletionMs);
+  }
   yield* commit(worker, { kind: "shared-deleted", image, node: worker.options.self });
   log(worker, "info", "a volume in Ceph was deleted, as the cluster allowed", { image, pool: volume.pool });
 }

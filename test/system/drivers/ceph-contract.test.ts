@@ -15,6 +15,7 @@ import { imagePort } from "../../../src/sim/node/ceph-port.ts";
 import { Ceph } from "../../../src/sim/world/ceph.ts";
 import { Chance } from "../../../src/sim/world/chance.ts";
 import { poolCaps } from "../../../src/vm/ceph/ceph-rights.ts";
+import { examineCeph } from "../../../src/vm/ceph/ceph-trial.ts";
 import { findAddresses } from "../../../src/vm/ceph/image-client.ts";
 import { ImageServer } from "../../../src/vm/ceph/image-server.ts";
 import { RbdImage } from "../../../src/vm/ceph/rbd-image.ts";
@@ -212,14 +213,47 @@ describe.skipIf(missingForCeph() !== null)("a real Ceph", () => {
     expect(JSON.parse(await ceph.admin("rbd", "lock", "ls", "--format", "json", image.spec))).toEqual([]);
   });
 
-  test("an image in the trash is missing, and stays there when its VM is deleted", async () => {
+  const trashOf = ({ name }: RbdImage) => ceph.admin("rbd", "trash", "ls", `${ceph.pool}/${name.namespace}`);
+  const namespaces = () => ceph.admin("rbd", "namespace", "ls", ceph.pool);
+
+  async function trashed(...flags: readonly string[]): Promise<RbdImage> {
     const image = real().port as RbdImage;
     await image.create();
-    await ceph.admin("rbd", "trash", "mv", image.spec);
+    await ceph.admin("rbd", "snap", "create", `${image.spec}@one`);
+    await ceph.admin("rbd", "trash", "mv", ...flags, image.spec);
+    return image;
+  }
+
+  test("an image in the trash is missing, and only its own cluster deletes it there", async () => {
+    const image = await trashed();
     expect(await image.state()).toBe("absent");
+    await new RbdImage(ceph.runner(), image.name, "another").remove();
+    expect(await trashOf(image)).toContain("disk");
     await image.remove();
-    const trash = await ceph.admin("rbd", "trash", "ls", `${ceph.pool}/${image.name.namespace}`);
-    expect(trash).toContain("disk");
+    expect(await namespaces()).not.toContain(image.name.namespace);
+  });
+
+  test("a deletion is pending, and keeps the snapshots, while the trash protects the image", async () => {
+    const image = await trashed("--expires-at", "2099-01-01");
+    await expect(image.remove()).rejects.toMatchObject({ code: "WRONG_STATE" });
+    const [id] = (await trashOf(image)).split(" ");
+    await ceph.admin("rbd", "trash", "restore", `${ceph.pool}/${image.name.namespace}/${id}`);
+    expect(await image.snapshots()).toMatchObject([{ name: "one" }]);
+  });
+
+  test("if `rbd rm` only moves images to the trash, a deletion is complete, and the pool passes its trial", async () => {
+    const setting = "rbd_move_to_trash_on_remove";
+    const set = async (name: string, value: string): Promise<void> => {
+      await ceph.admin("rbd", "config", "pool", "set", ceph.pool, name, value);
+      onTestFinished(async () => void (await ceph.admin("rbd", "config", "pool", "remove", ceph.pool, name)));
+    };
+    await set(setting, "true");
+    const image = real().port as RbdImage;
+    await image.create();
+    await image.remove();
+    expect(await namespaces()).not.toContain(image.name.namespace);
+    await set(`${setting}_expire_seconds`, String(hour));
+    expect(await examineCeph(ceph.runner(), async () => true)).toMatchObject({ fsid: ceph.fsid });
   });
 
   test("creation, growth and deletion may be repeated, and leave an image of another cluster alone", async () => {

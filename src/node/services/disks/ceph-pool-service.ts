@@ -9,7 +9,7 @@ import type { Command } from "../../../machine/model/commands.ts";
 import type { Name, NodeId, WorkerRecord } from "../../../machine/model/records.ts";
 import { listWorkers, workerName } from "../../../machine/state/query.ts";
 import { listSharedVolumes, reachesPool } from "../../../machine/state/shared-volumes.ts";
-import { claimPool } from "../../../shell/ceph/claims.ts";
+import { claimPool, hasLostPool } from "../../../shell/ceph/claims.ts";
 import type { AddPoolRequest, CephSource, PoolResponse } from "../../../transport/messages.generated.ts";
 import type { TryCephRequest, TryCephResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
@@ -82,6 +82,11 @@ export async function addCephPool(
   await waitUntil(haveReported, Math.min(reportsMs, leftMs() / 2));
   const { machine } = parts.replica;
   const notes = causesOf(name, trials).map((cause) => `${cause}; its VMs run on the other workers`);
+  if (found.readOnly === true)
+    notes.push(
+      `no disk was tried, because another cluster may use pool ${name}; ` +
+        `this one changes nothing there until \`blixard pool confirm ${name}\` takes the disks over`,
+    );
   return { index: machine.lastIndex, pool: sharedPoolView(machine, name), notes };
 }
 
@@ -147,10 +152,13 @@ export function tryCeph(parts: CephParts, asked: TryCephRequest): Promise<Init<T
   if (asked.claims) return claimHere(parts, asked.name);
   return parts.poolDuty.cephPools.withTrial(checkedAccess(asked.name, asked.ceph), async (ceph) => {
     if (!asked.examines) return { problem: (await accessProblem(ceph)) ?? "" };
-    // A cluster that may be a trial beside the living one changes nothing in Ceph.
-    const mayWrite = parts.replica.machine.sharedPools.get(asked.name)?.isUnconfirmed !== true;
+    // A cluster that may be a trial beside the living one changes nothing in Ceph, nor does one that has lost the pool.
+    const mayWrite = async (): Promise<boolean> =>
+      parts.replica.machine.sharedPools.get(asked.name)?.isUnconfirmed !== true &&
+      !(await promiseOf(hasLostPool(rbdVolumes.pool(ceph, parts.clusterId()), parts.epoch())));
     const found = await examineCeph(ceph, mayWrite);
-    return "problem" in found ? found : { fsid: found.fsid, freeMib: found.space?.freeMib ?? 0 };
+    if ("problem" in found) return found;
+    return { fsid: found.fsid, freeMib: found.space?.freeMib ?? 0, readOnly: found.isReadOnly };
   });
 }
 

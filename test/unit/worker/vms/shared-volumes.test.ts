@@ -325,6 +325,19 @@ describe("an image", () => {
     expect(scenario.ask(scenario.cluster.reassignment())).toEqual(lines);
   });
 
+  test("that Ceph's trash protects stays listed, and is tried again only after an hour", () => {
+    const scenario = new SharedScenario();
+    scenario.held.add("delete-image");
+    scenario.log.accept({ kind: "shared-draft", uuid: "a", pool: big, node: "n1", diskMib: 1 });
+    scenario.changed();
+    scenario.fail("delete-image", "Ceph protects the image in its trash", "WRONG_STATE");
+    expect(scenario.pass(3_500_000)).not.toContain("delete-image");
+    expect(scenario.log.state.sharedVolumes.size).toBe(1);
+    expect(scenario.pass(200_000)).toContain("delete-image");
+    scenario.succeed("delete-image");
+    expect(scenario.log.state.sharedVolumes.size).toBe(0);
+  });
+
   test("that cannot be deleted does not hold up the others", () => {
     const scenario = new SharedScenario();
     scenario.held.add("delete-image");

@@ -1,0 +1,55 @@
+/**
+ * Completes the deletion of an image in Ceph's trash. An admin may have moved it there, and with the setting
+ * `rbd_move_to_trash_on_remove`, `rbd rm` does so and reports success.
+ */
+
+import { UserError } from "../../base/errors.ts";
+import { ifAbsent, isRefusal } from "./ceph-error.ts";
+import type { ImageName } from "./ceph-operations.ts";
+import type { CephRunner } from "./ceph-runner.ts";
+
+/** The entry of the metadata that shows who owns an image. */
+interface OwnerMark {
+  readonly key: string;
+  readonly value: string;
+}
+
+export class ProtectedInTrash extends UserError {
+  constructor(place: string, image: string) {
+    super("WRONG_STATE", `Ceph protects the image ${place}/${image} in its trash`, {
+      next: `\`rbd trash ls --long ${place}\` shows until when.`,
+    });
+  }
+}
+
+/** Leaves an image without the mark alone. Throws `ProtectedInTrash` until the time that the admin has set has passed. */
+export async function removeFromTrash(
+  ceph: CephRunner,
+  { namespace, image }: ImageName,
+  mark: OwnerMark,
+): Promise<void> {
+  const place = ["--pool", ceph.access.cephPool, "--namespace", namespace];
+  const entries = await ceph.rbdJson<readonly { id: string; name: string }[]>(["trash", "ls", "--all", ...place]);
+  for (const { id } of entries.filter(({ name }) => name === image)) {
+    if (await isForeign(ceph, place, id, mark)) continue;
+    const run = (...verb: readonly string[]) =>
+      ceph.rbd([...verb, "--no-progress", ...place, "--image-id", id], { timeoutMs: Infinity });
+    // Ceph checks the time first, so the snapshots stay as long as the image.
+    await run("trash", "rm").catch(async (error: unknown) => {
+      if (isRefusal(error, "EPERM")) throw new ProtectedInTrash(`${ceph.access.cephPool}/${namespace}`, image);
+      if (!isRefusal(error, "ENOTEMPTY")) throw error;
+      await run("snap", "purge");
+      await run("trash", "rm");
+    });
+  }
+}
+
+/** `rbd image-meta` opens no image in the trash, so this reads its header. An interrupted removal may have left none. */
+async function isForeign(ceph: CephRunner, place: readonly string[], id: string, mark: OwnerMark): Promise<boolean> {
+  const header = `rbd_header.${id}`;
+  const key = `metadata_${mark.key}`;
+  const keys = await ceph.rados([...place, "listomapkeys", header]).catch(ifAbsent);
+  if (keys === undefined) return false;
+  if (!keys.split("\n").includes(key)) return true;
+  return (await ceph.rados([...place, "getomapval", header, key, "-"])) !== mark.value;
+}
