@@ -16,6 +16,7 @@ import type { Storage } from "../../../storage/storage.ts";
 import type { RunningServer } from "../../../transport/server.ts";
 import type { NodeKeys } from "../../../transport/tls/node-keys.ts";
 import { kindOf } from "../../../base/workload-name.ts";
+import { spareAfterLoss } from "../../../usage/spare-capacity.ts";
 import { build, traceBytes } from "../../host/concrete.ts";
 import type { DaemonConfig } from "../../host/config.ts";
 import type { CheckDuty } from "../../membership/check-duty.ts";
@@ -182,8 +183,8 @@ export function reportRoom(workers: readonly WorkerRoom[], report: Report): void
     sum(({ usage }) => usage.cpus),
   );
   if (workers.length < 2) return;
-  const largest = Math.max(...workers.map(({ worker }) => worker.memoryMib));
-  report("blixard_cluster_spare_memory_bytes", {}, (memory - largest - reserved) * mib);
+  const loads = workers.map(({ worker, usage: { memoryMib: needs } }) => ({ free: worker.memoryMib - needs, needs }));
+  report("blixard_cluster_spare_memory_bytes", {}, Math.min(...spareAfterLoss(loads)) * mib);
 }
 
 function reportWorkers({ replica, health }: ReportParts, report: Report): void {
