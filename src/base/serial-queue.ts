@@ -10,6 +10,11 @@ export class SerialQueue {
     return result;
   }
 
+  /** For work that is no function, such as a generator. Waits for its turn, and returns the function that ends it. */
+  takeTurn(): Promise<() => void> {
+    return new Promise((begin) => void this.run(() => new Promise<void>((end) => begin(end))));
+  }
+
   /** Resolves when all work that is queued now has ended, successfully or not. */
   settled(): Promise<void> {
     return this.#last;

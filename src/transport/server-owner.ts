@@ -5,6 +5,7 @@
 
 import type { Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
+import { nextBackoffMs } from "../base/backoff.ts";
 import { UserError } from "../base/errors.ts";
 import { isFromHere } from "./local-caller.ts";
 import { type Ends, SocketOwners } from "./socket-owner.ts";
@@ -18,8 +19,7 @@ export interface Trust {
 }
 
 const owners = new SocketOwners();
-const firstPauseMs = 10;
-const longestPauseMs = 250;
+const pauses = { firstMs: 10, lastMs: 250, factor: 1.5 };
 
 /** Returns a check that accepts processes of trusted users on this machine. */
 export function checkServerOwner({ uid: trusted, next }: Trust): CheckServer {
@@ -45,7 +45,7 @@ export function checkServerOwner({ uid: trusted, next }: Trust): CheckServer {
  * owner of the listening socket would prove nothing: it may have changed since the connection was made.
  */
 async function ownerOf(socket: Socket, ends: Ends): Promise<number | null> {
-  for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(longestPauseMs, pauseMs * 1.5)) {
+  for (let pauseMs = pauses.firstMs; ; pauseMs = nextBackoffMs(pauses, pauseMs)) {
     const uid = await owners.find(ends);
     if (socket.destroyed) throw new Error("the connection closed");
     if (uid !== "unaccepted") return uid;

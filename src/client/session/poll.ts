@@ -1,5 +1,6 @@
 /** Polls a state until it is reached or the time limit has passed. */
 
+import { nextBackoffMs } from "../../base/backoff.ts";
 import { UserError } from "../../base/errors.ts";
 import type { Clock } from "./clock.ts";
 import { formatDuration } from "../values/duration.ts";
@@ -32,8 +33,7 @@ export interface PollOptions {
   readonly next: string;
 }
 
-const firstPauseMs = 50;
-const longestPauseMs = 500;
+const pauses = { firstMs: 50, lastMs: 500, factor: 1.5 };
 /** Minimum time for the last check. With less time it would only fail. */
 const leastCheckMs = 250;
 
@@ -58,7 +58,7 @@ export async function pollUntil<T>(
   let endMs = clock.now() + timeoutMs;
   let state = "";
   let extraMs = 0;
-  for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(longestPauseMs, pauseMs * 1.5)) {
+  for (let pauseMs = pauses.firstMs; ; pauseMs = nextBackoffMs(pauses, pauseMs)) {
     const seen = await attempt(check, Math.max(leastCheckMs, endMs + extraMs - clock.now()));
     if (seen.done) return seen.value;
     if (seen.state !== state) onState(seen.state);

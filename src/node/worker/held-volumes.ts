@@ -6,6 +6,7 @@
 import { randomUUID } from "node:crypto";
 import { dirname } from "node:path";
 import { atNode, UserError } from "../../base/errors.ts";
+import { SerialQueue } from "../../base/serial-queue.ts";
 import { mayHaveData } from "../../machine/decisions/local-volume.ts";
 import { lastingMarksLevel } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
@@ -43,8 +44,8 @@ type Reader = JobClient & { readonly signal: AbortSignal };
 
 interface Held {
   readonly volume: HeldVolume;
-  /** The last read. A volume has one buffer, so reads run one after another. */
-  turn: Promise<unknown>;
+  /** A volume has one buffer, so reads run one after another. */
+  readonly reads: SerialQueue;
 }
 
 export class HeldVolumes {
@@ -143,7 +144,8 @@ export class HeldVolumes {
     grant?: Grant,
   ): AsyncGenerator<Init<HeldDisk>> {
     const { frozen = false, warning = "" } = volume;
-    this.#held.set(id, { volume, turn: Promise.resolve() });
+    const reads = new SerialQueue();
+    this.#held.set(id, { volume, reads });
     try {
       yield {
         ...described,
@@ -156,9 +158,8 @@ export class HeldVolumes {
     } finally {
       grant?.noteEnding();
       if (grant?.cancelled.aborted === true) this.#cancelled.add(id);
-      const held = this.#held.get(id);
       this.#held.delete(id);
-      await held?.turn.catch(() => undefined);
+      await reads.settled();
       await volume.release();
     }
   }
@@ -174,13 +175,7 @@ export class HeldVolumes {
    */
   async use<T>(id: string, work: (volume: HeldVolume | undefined) => Promise<T>): Promise<T> {
     const held = this.#held.get(id);
-    if (held === undefined) return work(undefined);
-    const end = await takeTurn(held);
-    try {
-      return await work(held.volume);
-    } finally {
-      end();
-    }
+    return held === undefined ? work(undefined) : held.reads.run(() => work(held.volume));
   }
 
   /** Holds the volume of a VM until the result is released. */
@@ -232,7 +227,7 @@ export class HeldVolumes {
         node: this.#options.self,
         next: "Run the command again.",
       });
-    const end = await takeTurn(held);
+    const end = await held.reads.takeTurn();
     try {
       for await (const piece of sectionOf(held.volume, held.volume.bytes, request)) {
         if (piece.kind === "end") await held.volume.check();
@@ -244,15 +239,6 @@ export class HeldVolumes {
       end();
     }
   }
-}
-
-/** Waits for the earlier reads. Returns a function that ends this one. */
-async function takeTurn(held: Held): Promise<() => void> {
-  const before = held.turn;
-  let end = (): void => undefined;
-  held.turn = new Promise<void>((resolve) => (end = resolve));
-  await before;
-  return end;
 }
 
 /** False if the VM has no volume, or did not need it yet. Throws if its volume cannot be read here. */

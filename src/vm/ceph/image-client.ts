@@ -4,6 +4,7 @@ import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
+import { backoffMs } from "../../base/backoff.ts";
 import { grant, ownPath, readOwn } from "../confined-directory.ts";
 import type { RunDir } from "../driver.ts";
 import { markSettings } from "../qemu/ceph-connections.ts";
@@ -16,7 +17,7 @@ import type { RbdImage } from "./rbd-image.ts";
 const clientFiles = { config: "ceph.conf", keyring: "ceph.keyring", log: "ceph.log" } as const;
 const mostLogBytes = 16 * 1024 * 1024;
 /** The log of a client lags by a moment. */
-const search = { attempts: 8, firstPauseMs: 20 } as const;
+const search = { attempts: 8, firstMs: 20, lastMs: Infinity } as const;
 
 /**
  * The key of a VM cannot blocklist, so its client could never take the lock of a dead one otherwise. The lock is no
@@ -57,7 +58,7 @@ export function rbdNode({ ceph, name }: RbdImage, base = ".", snapshot?: string)
 /** Returns the addresses of the process of `dir`, which has the image open `count` times. Throws if in doubt. */
 export async function findAddresses(dir: RunDir, image: RbdImage, count: number): Promise<readonly string[]> {
   for (let attempt = 0; attempt < search.attempts; attempt += 1) {
-    if (attempt > 0) await delay(search.firstPauseMs * 2 ** attempt);
+    if (attempt > 0) await delay(backoffMs(search, attempt));
     const watchers = await image.watchers();
     const log = await readOwn(dir, clientFiles.log, mostLogBytes).catch(() => "");
     const addresses = addressesIn(String(log), watchers, count);

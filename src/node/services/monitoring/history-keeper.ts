@@ -1,6 +1,7 @@
 /** Keeps the history of events on a voter: records new events, writes and deletes files, and copies what it lacks. */
 
 import { join } from "node:path";
+import { nextBackoffMs } from "../../../base/backoff.ts";
 import { withAdvice } from "../../../base/errors.ts";
 import { hungDaemonMs } from "../../../base/time-limits.ts";
 import { EventHistory } from "../../../history/event-history.ts";
@@ -36,8 +37,7 @@ const checkEveryMs = 1_000;
 const longestTailMs = 86_400_000;
 /** A learner that is about to replace a voter keeps the history for this time. */
 const standbyMs = 600_000;
-const firstRetryMs = 1_000;
-const longestRetryMs = 600_000;
+const retryPause = { firstMs: 1_000, lastMs: 600_000 };
 
 export class HistoryKeeper {
   readonly history: EventHistory;
@@ -52,7 +52,7 @@ export class HistoryKeeper {
   #nextRound: Promise<void> | null = null;
   /** The voters and the holes after the last round. If they change, another round is due. */
   #situation: string | null = null;
-  #retry = { atMs: 0, pauseMs: firstRetryMs };
+  #retry = { atMs: 0, pauseMs: retryPause.firstMs };
 
   static async open(parts: KeeperParts): Promise<HistoryKeeper> {
     const { self, replica, inForce, epoch, log } = parts;
@@ -186,8 +186,8 @@ export class HistoryKeeper {
     }
     const situation = this.#situationNow();
     this.#situation = before === this.#causesOfHoles() ? situation : null;
-    const pauseMs = hasFailed && situation !== "" ? this.#retry.pauseMs : longestRetryMs;
-    const nextPauseMs = hasFailed ? Math.min(2 * this.#retry.pauseMs, longestRetryMs) : firstRetryMs;
+    const pauseMs = hasFailed && situation !== "" ? this.#retry.pauseMs : retryPause.lastMs;
+    const nextPauseMs = hasFailed ? nextBackoffMs(retryPause, this.#retry.pauseMs) : retryPause.firstMs;
     this.#retry = { atMs: clock() + pauseMs, pauseMs: nextPauseMs };
   }
 
