@@ -1,18 +1,20 @@
-/** Exponential backoff: the pause after a failure doubles with each further one, up to a limit. */
+/** Exponential backoff: the pause after a failure grows with each further one, up to a limit. */
 
 export interface Backoff {
   readonly firstMs: number;
   readonly lastMs: number;
+  /** Default: 2. */
+  readonly factor?: number;
 }
 
 /** Returns the pause that follows so many earlier pauses. */
-export function backoffMs({ firstMs, lastMs }: Backoff, earlierPauses: number): number {
-  return Math.min(lastMs, firstMs * 2 ** Math.min(earlierPauses, 32));
+export function backoffMs({ firstMs, lastMs, factor = 2 }: Backoff, earlierPauses: number): number {
+  return Math.min(lastMs, firstMs * factor ** Math.min(earlierPauses, 32));
 }
 
 /** Returns the pause that follows one of `pauseMs`. */
-export function nextBackoffMs({ lastMs }: Backoff, pauseMs: number): number {
-  return backoffMs({ firstMs: pauseMs, lastMs }, 1);
+export function nextBackoffMs(backoff: Backoff, pauseMs: number): number {
+  return backoffMs({ ...backoff, firstMs: pauseMs }, 1);
 }
 
 interface Pause {
