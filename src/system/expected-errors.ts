@@ -56,6 +56,20 @@ export function recover<T>(value: T, ...expected: readonly Expected[]): (error: 
   };
 }
 
+/** Like `.catch`, for synchronous work. */
+export function tryOr<T, U>(work: () => T, handler: (error: unknown) => U): T | U {
+  try {
+    return work();
+  } catch (error) {
+    return handler(error);
+  }
+}
+
+/** Returns whether the work succeeds, and logs an error that is not expected. */
+export function succeeds(work: Promise<unknown>, ...expected: readonly Expected[]): Promise<boolean> {
+  return work.then(() => true, fallBack(false, ...expected));
+}
+
 /** The handler for a promise whose error also reaches another place, which awaits or reports it. */
 export function reportedElsewhere(): undefined {}
 

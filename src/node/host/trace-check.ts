@@ -3,19 +3,17 @@
  * `node status` shows it.
  */
 
-import { type ChildProcess, spawn } from "node:child_process";
-import { getPriority, setPriority } from "node:os";
 import { createInterface } from "node:readline";
 import { nextBackoffMs } from "../../base/backoff.ts";
 import { catchingUpDetail } from "../../base/check-details.ts";
 import { counted } from "../../base/counted.ts";
+import { parseJson } from "../../base/json.ts";
 import type { TraceCheck as TraceCheckStatus } from "../../transport/messages.generated.ts";
+import { ChildProgram } from "./child-program.ts";
 import type { Log } from "./log.ts";
 
 /** After a failure the check starts again, for example when the cluster has a leader. Each pause is twice as long. */
 const restartPause = { firstMs: 30_000, lastMs: 600_000 };
-/** Lower than the priority of the daemon. */
-const niceness = 10;
 const latestGaps = 3;
 /** The process reports every few seconds. After this time, its last report does not speak for the present. */
 const freshMs = 10_000;
@@ -64,7 +62,7 @@ const starting: TraceCheckStatus = {
 export class TraceCheck {
   readonly #command: readonly string[];
   readonly #log: Log;
-  #child: ChildProcess | undefined;
+  #child: ChildProgram | undefined;
   #restart: NodeJS.Timeout | undefined;
   #isStopped = false;
   #pauseMs: number = restartPause.firstMs;
@@ -104,53 +102,36 @@ export class TraceCheck {
     this.#child = undefined;
     this.#status = starting;
     // It may still try to report the violation.
-    child?.kill("SIGKILL");
+    child?.kill();
     void this.#ended.then(() => this.#begin());
   }
 
   #begin(): void {
     if (this.#isStopped) return;
-    const again = (reason: string): void => {
-      if (this.#isStopped || this.status.state === "violation") return;
-      this.#fail(reason);
+    const child = (this.#child = new ChildProgram([...this.#command, ...this.#place], { hasLowPriority: true }));
+    this.#error = "";
+    let said = "";
+    child.stderr.setEncoding("utf8").on("data", (text: string) => (said = (said + text).slice(-1_000)));
+    createInterface(child.stdout).on("line", (line) => this.#receive(line));
+    this.#ended = child.ended.then(({ how }) => {
+      if (child !== this.#child || this.#isStopped || this.status.state === "violation") return;
+      this.#fail(this.#error || said.trim().split("\n")[0] || `it ${how}`);
       clearTimeout(this.#restart);
       this.#restart = setTimeout(() => this.#begin(), this.#pauseMs).unref();
       this.#pauseMs = nextBackoffMs(restartPause, this.#pauseMs);
-    };
-    try {
-      this.#run(this.#place, again);
-    } catch (error) {
-      again((error as Error).message); // the machine may have no memory for another process
-    }
-  }
-
-  #run(args: readonly string[], onEnd: (reason: string) => void): void {
-    const [program = "", ...rest] = [...this.#command, ...args];
-    // The process ends when its stdin is closed, so also if the daemon is killed.
-    const child = spawn(program, rest, { stdio: "pipe" });
-    this.#child = child;
-    this.#error = "";
-    this.#ended = new Promise((resolve) => child.once("close", () => resolve()));
-    let said = "";
-    child.once("error", (error) => (said = error.message));
-    child.once("close", (status) => {
-      if (child === this.#child) onEnd(this.#error || said.trim().split("\n")[0] || `it ended with status ${status}`);
     });
-    child.stderr.setEncoding("utf8").on("data", (text: string) => (said = (said + text).slice(-1_000)));
-    createInterface(child.stdout).on("line", (line) => this.#receive(line));
-    if (child.pid !== undefined) setPriority(child.pid, Math.max(niceness, getPriority()));
   }
 
   /** The files of the check survive its sudden end, and the daemon need not wait for a process of low priority. */
   stop(): Promise<void> {
     this.#isStopped = true;
     clearTimeout(this.#restart);
-    this.#child?.kill("SIGKILL");
+    this.#child?.kill();
     return this.#ended;
   }
 
   #receive(line: string): void {
-    const report = parsed(line);
+    const report = parseJson<Report>(line);
     if (report?.kind === "following") {
       const { steps: lines = 0, behindMs = 0, checked: nodes = [], gaps = [] } = report;
       const { without = [], skipped = [], resuming = [] } = report;
@@ -205,13 +186,4 @@ function gapsOf({ gaps = [], formerGaps = [] }: Report): readonly string[] {
 function violationOf({ error, explanation, nodes = [] }: Report): string {
   const text = `${error?.message ?? ""}${explanation === undefined ? "" : `. ${explanation.sentence.slice(0, -1)}`}`;
   return nodes.reduce((named, { node, name }) => named.replaceAll(node, name), text);
-}
-
-/** Returns undefined for a line of an answer over several lines. */
-function parsed(line: string): Report | undefined {
-  try {
-    return JSON.parse(line) as Report;
-  } catch {
-    return undefined;
-  }
 }

@@ -1,7 +1,9 @@
 /** Runs the process of the web console. It gets its orders on stdin, and ends when that is closed. */
 
-import { type ChildProcessWithoutNullStreams, execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { promisify } from "node:util";
+import { parseJson } from "../../base/json.ts";
+import { ChildProgram } from "./child-program.ts";
 import type { Log } from "./log.ts";
 
 export interface WebAccount {
@@ -59,11 +61,11 @@ export class WebProcess {
   hasEnded = false;
   hasServed = false;
   readonly ended: Promise<void>;
-  readonly #child: ChildProcessWithoutNullStreams;
+  readonly #child: ChildProgram;
   #orders = "";
 
-  constructor([program = "", ...args]: readonly string[], place: WebPlace, log: Log) {
-    const child = (this.#child = spawn(program, args, { cwd: "/", env: webEnvironment() }));
+  constructor(command: readonly string[], place: WebPlace, log: Log) {
+    const child = (this.#child = new ChildProgram(command, { cwd: "/", env: webEnvironment() }));
     let printed = "";
     let said = "";
     child.stdout.setEncoding("utf8").on("data", (text: string) => {
@@ -77,26 +79,22 @@ export class WebProcess {
       said += text;
       log.warn("the web process has printed an error", { error: text.slice(0, mostPrinted) });
     });
-    child.once("error", (error) => (this.report = { problem: `its process did not start: ${error.message}` }));
-    this.ended = new Promise((resolve) =>
-      child.once("close", (status, signal) => {
-        if (this.report === null || "port" in this.report)
-          this.report = { problem: `its process has ended with ${signal ?? `status ${status}`}` };
-        this.hasEnded = true;
-        resolve();
-      }),
-    );
-    child.stdin.on("error", () => undefined).write(`${JSON.stringify(place)}\n`);
+    this.ended = child.ended.then(({ how }) => {
+      if (this.report === null || "port" in this.report) this.report = { problem: `its process ${how}` };
+      this.hasEnded = true;
+    });
+    child.send(place);
   }
 
   /** Sends the orders if they have changed. */
   order(orders: WebOrders): void {
-    const line = `${JSON.stringify(orders)}\n`;
-    if (line !== this.#orders) this.#child.stdin.write((this.#orders = line));
+    const text = JSON.stringify(orders);
+    if (text !== this.#orders) this.#child.send(orders);
+    this.#orders = text;
   }
 
   stop(): Promise<void> {
-    this.#child.kill("SIGKILL");
+    this.#child.kill();
     return this.ended;
   }
 }
@@ -108,10 +106,7 @@ function webEnvironment(): NodeJS.ProcessEnv {
 }
 
 function reportIn(printed: string): WebReport {
-  try {
-    const { port, problem } = JSON.parse(printed) as { readonly port?: unknown; readonly problem?: unknown };
-    return Number.isInteger(port) ? { port: port as number } : { problem: String(problem).slice(0, 400) };
-  } catch {
-    return { problem: "its process gave no answer" };
-  }
+  const { port, problem } = parseJson<Record<string, unknown>>(printed) ?? {};
+  if (Number.isInteger(port)) return { port: port as number };
+  return { problem: typeof problem === "string" ? problem.slice(0, 400) : "its process gave no answer" };
 }

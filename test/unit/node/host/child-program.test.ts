@@ -1,0 +1,34 @@
+import { getPriority } from "node:os";
+import { text } from "node:stream/consumers";
+import { expect, test } from "vitest";
+import { ChildProgram } from "../../../../src/node/host/child-program.ts";
+
+test("a program gets its order on stdin, and answers although it fills stderr", async () => {
+  const child = new ChildProgram(["sh", "-c", "head -c 1000000 /dev/zero >&2; cat"]);
+  child.send({ text: "a\nb" });
+  child.endInput();
+  expect(await child.answer()).toEqual({ value: { text: "a\nb" }, how: "ended with status 0" });
+});
+
+test.each([
+  ["/does/not/exist", "did not start: spawn /does/not/exist ENOENT"],
+  ["\0", "did not start"],
+  ["false", "ended with status 1"],
+])("the program %j ends without an exception", async (program, how) => {
+  const child = new ChildProgram([program], { hasLowPriority: true });
+  child.send("x".repeat(1_000_000));
+  expect(await text(child.stdout)).toBe("");
+  expect((await child.ended).how).toContain(how);
+  child.kill();
+});
+
+test("a program can have a lower priority", async () => {
+  const child = new ChildProgram(["sh", "-c", "read order; nice"], { hasLowPriority: true });
+  child.send("go");
+  expect((await child.answer()).value).toBe(Math.max(10, getPriority()));
+});
+
+test("a silent program is reported", async () => {
+  const child: ChildProgram = new ChildProgram(["cat"], { silence: { ms: 20, act: () => child.kill() } });
+  expect(await child.ended).toEqual({ status: null, how: "ended with SIGKILL" });
+});
