@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import { uninterrupted } from "../system/start-thread.ts";
+import { writeWholeSync } from "../system/whole-file.ts";
 import { completeLines } from "../trace/archive/complete-lines.ts";
 import { extentOf, type FileExtent } from "../trace/archive/file-extent.ts";
 import { compareFiles, type Copies, type HeldTrace } from "../trace/archive/held-file.ts";
@@ -15,7 +16,6 @@ import { configuredIn, namedIn } from "../trace/named-nodes.ts";
 import { parseLine } from "../trace/parse-line.ts";
 import { compressedSuffix } from "../trace/trace-bytes.ts";
 import { traceFilesIn } from "../trace/trace-pieces.ts";
-import { writeWhole } from "../trace/whole-file.ts";
 
 /** Each line that lists members has this key. */
 const membersKey = Buffer.from('"voters"');
@@ -136,7 +136,7 @@ export class PeriodFiles {
 /** Writes a file again with its first `count` lines. */
 function shortened(path: string, count: number): FileExtent {
   let left = count;
-  writeWhole(path, (append) => {
+  writeWholeSync(path, (append) => {
     for (const lines of completeLines(path)) {
       let end = 0;
       for (; left > 0 && end < lines.length; left--) end = lines.indexOf(newline, end) + 1;

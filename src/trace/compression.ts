@@ -7,10 +7,10 @@ import { existsSync, readdirSync, rmSync, statfsSync, statSync, utimesSync } fro
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { uninterrupted } from "../system/start-thread.ts";
+import { writeWholeSync } from "../system/whole-file.ts";
 import { compressedSuffix, TraceBytes } from "./trace-bytes.ts";
 import { isBefore, parseTraceFileName, traceFileName, type TraceFileName } from "./trace-file-name.ts";
 import { fullerForm } from "./trace-forms.ts";
-import { writeWhole } from "./whole-file.ts";
 
 const level = 6;
 /** Each piece becomes its own gzip stream; a file may contain several (RFC 1952, 2.2). */
@@ -36,7 +36,7 @@ export function compressFile(path: string): void {
   // incomplete or not synced.
   const source = existsSync(compressed) ? fullerForm(path, compressed) : path;
   const { atime, mtime } = statSync(source);
-  writeWhole(compressed, (append) => compress(source, append));
+  writeWholeSync(compressed, (append) => compress(source, append));
   // The time of the file says when its last line was written.
   utimesSync(compressed, atime, mtime);
   pause(bothFormsMs);

@@ -8,13 +8,13 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { uninterrupted } from "../system/start-thread.ts";
 import { UserError } from "../base/errors.ts";
+import { writeWholeSync } from "../system/whole-file.ts";
 import { TraceFault } from "./fault.ts";
 import { removeOldFiles } from "./removal.ts";
 import { lastRemoved, recordRemoval } from "./removed-files.ts";
 import { compressedSuffix, TraceBytes } from "./trace-bytes.ts";
 import { parseTraceFileName, unfinishedSuffix } from "./trace-file-name.ts";
 import { firstSeq, traceFilesIn, type TracePiece, type TracePlace } from "./trace-pieces.ts";
-import { writeWhole } from "./whole-file.ts";
 
 const pieceBytes = 256 * 1024;
 /** By this time, the voters have the checked files in their archives (`archive/`). */
@@ -118,7 +118,10 @@ function repairedLength(path: string): number {
 
 function recompress(from: string, to: string): number {
   let length = 0;
-  writeWhole(to, (append) => (length = readAll(from, (bytes) => append(uninterrupted(() => gzipSync(bytes)))).bytes));
+  writeWholeSync(
+    to,
+    (append) => (length = readAll(from, (bytes) => append(uninterrupted(() => gzipSync(bytes)))).bytes),
+  );
   return length;
 }
 

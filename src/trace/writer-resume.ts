@@ -2,6 +2,7 @@
 
 import { closeSync, existsSync, fstatSync, ftruncateSync, openSync, readdirSync, unlinkSync } from "node:fs";
 import { join } from "node:path";
+import { writeWholeSync } from "../system/whole-file.ts";
 import type { TraceLine } from "./event.ts";
 import { lineBefore, lineBreakBefore } from "./last-line.ts";
 import { parseLine } from "./parse-line.ts";
@@ -14,7 +15,6 @@ import {
   unfinishedSuffix,
 } from "./trace-file-name.ts";
 import { fullerForm } from "./trace-forms.ts";
-import { writeWhole } from "./whole-file.ts";
 
 const chunkBytes = 64 * 1024;
 
@@ -54,7 +54,7 @@ function decompress(path: string): void {
   const compressed = path + compressedSuffix;
   if (!existsSync(compressed)) return;
   const source = existsSync(path) ? fullerForm(path, compressed) : compressed;
-  writeWhole(path, (append) => readAll(source, append));
+  writeWholeSync(path, (append) => readAll(source, append));
   unlinkSync(compressed);
 }
 

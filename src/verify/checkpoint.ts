@@ -6,6 +6,7 @@
 import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { writeWholeSync } from "../system/whole-file.ts";
 import {
   checkpointBeginning,
   checkpointEnd,
@@ -15,7 +16,6 @@ import {
   keptCheckpointFiles,
 } from "../trace/checkpoint-files.ts";
 import { TraceFault } from "../trace/fault.ts";
-import { writeWhole } from "../trace/whole-file.ts";
 import type { ValueRecord, ValueReference } from "../tla/values/value-records.ts";
 import type { TracePosition } from "./line-chain.ts";
 import type { Restart } from "./restarts.ts";
@@ -90,7 +90,7 @@ export function writeCheckpoint(directory: string, content: CheckpointContent): 
   const hash = hashOf(text);
   mkdirSync(directory, { recursive: true });
   const path = join(directory, `checkpoint-${String(body.number).padStart(6, "0")}.json`);
-  writeWhole(path, (append) => append(Buffer.from(checkpointBeginning(hash) + text + checkpointEnd)));
+  writeWholeSync(path, (append) => append(Buffer.from(checkpointBeginning(hash) + text + checkpointEnd)));
   for (const old of checkpointFiles(directory).slice(0, -keptCheckpointFiles))
     rmSync(join(directory, old), { force: true });
   return { ...body, hash };

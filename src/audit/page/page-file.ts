@@ -1,6 +1,6 @@
 import { closeSync, openSync, readSync, statSync } from "node:fs";
 import { UserError } from "../../base/errors.ts";
-import { writeWhole } from "../../trace/whole-file.ts";
+import { writeWholeSync } from "../../system/whole-file.ts";
 import { pageBeginning } from "./report-page.ts";
 
 /** Replaces a former page, but no other file: a typo must not destroy an export. */
@@ -9,7 +9,7 @@ export function writePageFile(path: string, page: string): void {
     throw new UserError("ALREADY_EXISTS", `${path} exists already, and is no HTML page`, {
       next: "Name a new file with --html.",
     });
-  writeWhole(path, (append) => append(Buffer.from(page)));
+  writeWholeSync(path, (append) => append(Buffer.from(page)));
 }
 
 function isReplaceable(path: string): boolean {

@@ -15,11 +15,11 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { syncDirectorySync } from "../../system/own-directory.ts";
+import { writeWholeSync } from "../../system/whole-file.ts";
 import { checkpointOf } from "../checkpoint-files.ts";
 import { TraceFault } from "../fault.ts";
 import { unfinishedSuffix } from "../trace-file-name.ts";
 import { copiesMark } from "../trace-files.ts";
-import { writeWhole } from "../whole-file.ts";
 import { archivedTraces, checkCopies, checkpointPath, tracePath } from "./archive-paths.ts";
 import { completeLines } from "./complete-lines.ts";
 import { extentOf } from "./file-extent.ts";
@@ -80,7 +80,7 @@ function admitCheckpoint(dataDir: string, expected: HeldCheckpoint): boolean {
   if (checkpointOf(content.toString())?.hash !== expected.hash) return false;
   const path = join(dataDir, checkpointPath(expected));
   makeDirectory(dataDir, dirname(path));
-  writeWhole(path, (append) => append(content));
+  writeWholeSync(path, (append) => append(content));
   return true;
 }
 

@@ -1,18 +1,17 @@
 import { randomUUID } from "node:crypto";
 import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { syncDirectorySync } from "../system/own-directory.ts";
-import { unfinishedSuffix } from "./trace-file-name.ts";
+import { syncDirectorySync } from "./own-directory.ts";
 
 /**
  * Writes a file atomically: `write` passes the content to `append`, and the file appears as `path` when it is complete
  * and synced.
  */
-export function writeWhole(path: string, write: (append: (bytes: Buffer) => void) => void): void {
+export function writeWholeSync(path: string, write: (append: (bytes: Buffer) => void) => void): void {
   const directory = dirname(path);
   // The name is hidden, so that `verify traces/*` does not read the file. It is random, because a daemon that is just
   // ending may write the same file.
-  const unfinished = join(directory, `.${basename(path)}.${randomUUID()}${unfinishedSuffix}`);
+  const unfinished = join(directory, `.${basename(path)}.${randomUUID()}.new`);
   try {
     withDescriptor(openSync(unfinished, "wx", 0o600), (descriptor) => {
       write((bytes) => {
