@@ -6,9 +6,11 @@
  *     notes.json
  */
 
-import { open, readFile, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
+import { open, readFile, readdir, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { makeOwnDirectory, syncDirectory } from "../system/own-directory.ts";
+import { recover } from "../system/expected-errors.ts";
+import { makeOwnDirectory } from "../system/own-directory.ts";
+import { writeWhole } from "../system/whole-file.ts";
 import { type Notes, noNotes, parseNotes } from "./notes.ts";
 import { filterIn, longestHeadBytes } from "./segment-format.ts";
 import type { IndexRange, Segment } from "./segment.ts";
@@ -45,7 +47,7 @@ export class HistoryDirectory {
   async list(): Promise<Listing> {
     const files: SegmentFile[] = [];
     const damaged: IndexRange[] = [];
-    for (const name of (await readdir(this.path).catch(ifAbsent<string[]>([]))).sort()) {
+    for (const name of (await readdir(this.path).catch(recover<string[]>([], "ENOENT"))).sort()) {
       const match = nameForm.exec(name);
       if (match === null) continue;
       const [after = 0, upTo = 0, fromMs = 0, toMs = 0, epoch = 0] = match.slice(1, 6).map(Number);
@@ -104,7 +106,7 @@ export class HistoryDirectory {
 
   async setAside({ name }: SegmentFile, reason: "damaged" | "lost"): Promise<void> {
     this.#forgetFilter(name);
-    await rename(join(this.path, name), join(this.path, `${name}.${reason}`)).catch(ifAbsent(undefined));
+    await rename(join(this.path, name), join(this.path, `${name}.${reason}`)).catch(recover(undefined, "ENOENT"));
   }
 
   #forgetFilter(name: string): void {
@@ -114,16 +116,6 @@ export class HistoryDirectory {
 
   async #writeDurably(name: string, content: Buffer | string): Promise<void> {
     makeOwnDirectory(this.path);
-    const unfinished = join(this.path, unfinishedName);
-    await writeFile(unfinished, content, { mode: 0o600, flush: true });
-    await rename(unfinished, join(this.path, name));
-    await syncDirectory(this.path);
+    await writeWhole(join(this.path, name), content, "durable", join(this.path, unfinishedName));
   }
-}
-
-function ifAbsent<T>(otherwise: T): (error: NodeJS.ErrnoException) => T {
-  return (error) => {
-    if (error.code === "ENOENT") return otherwise;
-    throw error;
-  };
 }

@@ -4,10 +4,11 @@
  */
 
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, realpathSync, renameSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { syncDirectorySync } from "./own-directory.ts";
 import { findHomeDirectory } from "./user-account.ts";
+import { writeWholeSync } from "./whole-file.ts";
 
 export interface NodeNote {
   readonly path: string;
@@ -39,9 +40,8 @@ export function writeNote(notes: string, dataDir: string): void {
   if (existsSync(path) && readFileSync(path, "utf8") === text) return;
   // The service may run as another user than root.
   mkdirSync(notes, { recursive: true, mode: notes === serviceNotes ? 0o755 : 0o700 });
-  writeFileSync(`${path}.new`, text, { flush: true });
-  renameSync(`${path}.new`, path);
-  for (const directory of [notes, dirname(notes)]) syncDirectorySync(directory);
+  writeWholeSync(path, text, 0o666);
+  syncDirectorySync(dirname(notes));
 }
 
 /** Returns the notes about a directory in which the data of a node is missing; none if it is there. */

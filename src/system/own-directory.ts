@@ -4,9 +4,9 @@
  */
 
 import { closeSync, fsyncSync, mkdirSync, openSync, statSync } from "node:fs";
-import { open } from "node:fs/promises";
 import { dirname } from "node:path";
 import { UserError } from "../base/errors.ts";
+import { withFile } from "./open-file.ts";
 
 /**
  * Creates `path` and its missing parents with mode 0700. A directory that exists is not changed. Throws `UserError` if
@@ -42,13 +42,8 @@ function make(path: string, mayLackParent = true): void {
 }
 
 /** Syncs `directory`, so that files created, renamed or removed in it survive a power failure. */
-export async function syncDirectory(directory: string): Promise<void> {
-  const handle = await open(directory, "r");
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
+export function syncDirectory(directory: string): Promise<void> {
+  return withFile(directory, "r", (handle) => handle.sync());
 }
 
 /** Synchronous version of `syncDirectory`. Ignores a directory without read permission, which cannot be synced. */

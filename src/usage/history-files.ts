@@ -3,12 +3,13 @@
  * it stays complete while the disk is full, and a crash loses only what came after the last `save`.
  */
 
-import { mkdir, open, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { mkdir, open, readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { SerialQueues } from "../base/serial-queue.ts";
+import { recover } from "../system/expected-errors.ts";
+import { draftSuffix, writeWhole } from "../system/whole-file.ts";
 import { History } from "./history.ts";
 
-const draftEnding = ".new";
 /** A history leaves the memory after it was not used between so many calls of `save`. */
 const idleSaves = 3;
 
@@ -24,8 +25,8 @@ export class HistoryFiles {
 
   /** Returns the ids of all histories. */
   async list(): Promise<readonly string[]> {
-    const names = await readdir(this.#directory).catch((error: unknown) => whenAbsent(error, []));
-    const ids = names.map((name) => (name.endsWith(draftEnding) ? name.slice(0, -draftEnding.length) : name));
+    const names = await readdir(this.#directory).catch(recover([], "ENOENT"));
+    const ids = names.map((name) => (name.endsWith(draftSuffix) ? name.slice(0, -draftSuffix.length) : name));
     return [...new Set([...ids, ...this.#loaded.keys()])];
   }
 
@@ -49,7 +50,7 @@ export class HistoryFiles {
     return this.#queues.run(id, async () => {
       if (send !== undefined) await send((await this.#load(id)).encode());
       this.#loaded.delete(id);
-      for (const ending of ["", draftEnding]) await rm(join(this.#directory, id + ending), { force: true });
+      for (const ending of ["", draftSuffix]) await rm(join(this.#directory, id + ending), { force: true });
     });
   }
 
@@ -73,7 +74,7 @@ export class HistoryFiles {
   async #load(id: string): Promise<History> {
     let entry = this.#loaded.get(id);
     if (entry === undefined) {
-      const bytes = await readFile(join(this.#directory, id)).catch((error: unknown) => whenAbsent(error, null));
+      const bytes = await readFile(join(this.#directory, id)).catch(recover(null, "ENOENT"));
       entry = { history: (bytes && History.decode(bytes)) ?? new History(), unusedSaves: 0 };
       this.#loaded.set(id, entry);
     }
@@ -87,12 +88,9 @@ export class HistoryFiles {
     try {
       if (changes !== null) return await writeInPlace(path, changes);
       await mkdir(this.#directory, { recursive: true, mode: 0o700 });
-      await writeFile(path + draftEnding, history.encode(), { mode: 0o600, flush });
-      await rename(path + draftEnding, path);
+      await writeWhole(path, history.encode(), flush ? "intact" : "volatile");
     } catch (error) {
       history.noteUnwritten();
-      // A part of a draft would take the last free space from the log.
-      await rm(path + draftEnding, { force: true }).catch(() => undefined);
       throw error;
     }
   }
@@ -105,9 +103,4 @@ async function writeInPlace(path: string, changes: NonNullable<ReturnType<Histor
   } finally {
     await file.close();
   }
-}
-
-function whenAbsent<T>(error: unknown, value: T): T {
-  if ((error as NodeJS.ErrnoException).code === "ENOENT") return value;
-  throw error;
 }

@@ -90,7 +90,7 @@ export function writeCheckpoint(directory: string, content: CheckpointContent): 
   const hash = hashOf(text);
   mkdirSync(directory, { recursive: true });
   const path = join(directory, `checkpoint-${String(body.number).padStart(6, "0")}.json`);
-  writeWholeSync(path, (append) => append(Buffer.from(checkpointBeginning(hash) + text + checkpointEnd)));
+  writeWholeSync(path, checkpointBeginning(hash) + text + checkpointEnd);
   for (const old of checkpointFiles(directory).slice(0, -keptCheckpointFiles))
     rmSync(join(directory, old), { force: true });
   return { ...body, hash };

@@ -45,6 +45,7 @@ import { basename, dirname, join } from "node:path";
 import { assert } from "../base/assert.ts";
 import type { VmExit } from "../machine/model/records.ts";
 import { syncDirectory } from "../system/own-directory.ts";
+import { writeWhole } from "../system/whole-file.ts";
 import { confinedUser, connectOwn, grant, releaseDirectory } from "./confined-directory.ts";
 import type { RunDir, VmIdentity } from "./driver.ts";
 import { isUuid } from "./vm-name.ts";
@@ -249,9 +250,7 @@ export async function runDirectoryExists(dir: RunDir): Promise<boolean> {
  */
 export async function writeJson(dir: RunDir, file: string, value: unknown, how?: "durable"): Promise<void> {
   const draft = join(dir.path, `${file}.${++drafts}.new`);
-  await writeFile(draft, `${JSON.stringify(value)}\n`, { mode: 0o600, flush: how === "durable" });
-  await rename(draft, join(dir.path, file));
-  if (how === "durable") await syncDirectory(dir.path);
+  await writeWhole(join(dir.path, file), `${JSON.stringify(value)}\n`, how ?? "volatile", draft);
 }
 
 /**

@@ -6,13 +6,13 @@
  */
 
 import { constants } from "node:fs";
-import { open, readFile, rename, stat, writeFile } from "node:fs/promises";
+import { open, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 
 import { assert } from "../base/assert.ts";
 import { SerialQueues } from "../base/serial-queue.ts";
 import type { FileFacts, StampedFile, StampNote } from "../machine/model/stamp-note.ts";
-import { syncDirectory } from "../system/own-directory.ts";
+import { writeWhole } from "../system/whole-file.ts";
 import type { RunDir } from "./driver.ts";
 import { bootDateMs, presentBoot } from "./present-boot.ts";
 import { confirmPool, volumeDirectory, volumeFile } from "./volume-directory.ts";
@@ -90,11 +90,7 @@ async function writeNote(dir: RunDir, note: StampNote): Promise<void> {
   const sector = Buffer.from(`${JSON.stringify(note).padEnd(sectorBytes - 1)}\n`);
   assert(sector.length === sectorBytes, "a note fits into one sector");
   const path = notePath(dir);
-  if ((await stat(path).catch(() => undefined))?.size !== sectorBytes) {
-    await writeFile(`${path}.new`, sector, { mode: 0o600, flush: true });
-    await rename(`${path}.new`, path);
-    return syncDirectory(volumeDirectory(dir));
-  }
+  if ((await stat(path).catch(() => undefined))?.size !== sectorBytes) return writeWhole(path, sector, "durable");
   const file = await open(path, constants.O_WRONLY);
   try {
     await file.write(sector, 0, sectorBytes, 0);

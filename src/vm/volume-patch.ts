@@ -13,13 +13,14 @@
 
 import { execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { type FileHandle, open, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { type FileHandle, open, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 
 import { UserError } from "../base/errors.ts";
 import { SerialQueues } from "../base/serial-queue.ts";
 import { syncDirectory } from "../system/own-directory.ts";
+import { writeWhole } from "../system/whole-file.ts";
 import { writeAll } from "../system/write-all.ts";
 import { chunkBytes, zeros } from "./chunk-reader.ts";
 import { blockExtents, chunkExtents, damagedPatch, type Extent, readExactly } from "./patch-files.ts";
@@ -95,10 +96,7 @@ export function commitPatch(volume: string, mark: PatchMark, requireOwnFile: () 
     if (mark.chunks + mark.blocks === 0 && mark.formerBytes === mark.bytes) return;
     // Each write may need a new block, in a hole or on a file system that never overwrites.
     await requirePatchRoom(volume, writtenBytes);
-    const path = join(patchDirectory(volume), markFile);
-    await writeFile(`${path}.new`, JSON.stringify(mark), { mode: 0o600, flush: true });
-    await rename(`${path}.new`, path);
-    await syncDirectory(patchDirectory(volume));
+    await writeWhole(join(patchDirectory(volume), markFile), JSON.stringify(mark), "durable");
     await apply(volume, mark);
   });
 }

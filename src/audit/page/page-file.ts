@@ -9,7 +9,7 @@ export function writePageFile(path: string, page: string): void {
     throw new UserError("ALREADY_EXISTS", `${path} exists already, and is no HTML page`, {
       next: "Name a new file with --html.",
     });
-  writeWholeSync(path, (append) => append(Buffer.from(page)));
+  writeWholeSync(path, page);
 }
 
 function isReplaceable(path: string): boolean {

@@ -1,12 +1,12 @@
 /** `brought.json`: what the log of a former member says about the files that its successor has. */
 
-import { readFile, rename, writeFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
 import { UserError } from "../../base/errors.ts";
 import type { DiskView, FormerWorker } from "../../machine/model/former-record.ts";
 import type { ImageRecord } from "../../machine/model/image-record.ts";
 import type { VmSpec, WorkerRecord } from "../../machine/model/records.ts";
-import { syncDirectory } from "../../system/own-directory.ts";
+import { writeWhole } from "../../system/whole-file.ts";
 
 export interface BroughtVm {
   /** The name of its directory in `vms`. */
@@ -51,9 +51,6 @@ export async function readBrought(directory: string): Promise<Brought | null> {
 }
 
 /** The file has the secrets of VMs. */
-export async function writeBrought(directory: string, brought: Brought): Promise<void> {
-  const path = join(directory, broughtName);
-  await writeFile(`${path}.new`, `${JSON.stringify(brought)}\n`, { mode: 0o600, flush: true });
-  await rename(`${path}.new`, path);
-  await syncDirectory(dirname(path));
+export function writeBrought(directory: string, brought: Brought): Promise<void> {
+  return writeWhole(join(directory, broughtName), `${JSON.stringify(brought)}\n`, "durable");
 }

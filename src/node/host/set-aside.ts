@@ -4,13 +4,14 @@
  */
 
 import { existsSync } from "node:fs";
-import { readFile, readdir, rename, rm, writeFile } from "node:fs/promises";
+import { readFile, readdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { UserError } from "../../base/errors.ts";
 import { parseName } from "../../machine/model/names.ts";
 import { viewOf } from "../../machine/state/former-disks.ts";
 import { getVmByUuid, listImages, listVms, listWorkers } from "../../machine/state/query.ts";
 import { makeOwnDirectory, syncDirectory } from "../../system/own-directory.ts";
+import { writeWhole } from "../../system/whole-file.ts";
 import { type Brought, broughtName, readBrought, writeBrought } from "./brought-file.ts";
 import { lockDirectory, openRunDirectories, poolFiles } from "./concrete.ts";
 import { type EndedVm, endLocalVms } from "./end-vms.ts";
@@ -30,9 +31,7 @@ export async function setFormerNodeAside(dataDir: string): Promise<readonly Ende
     const target = join(dataDir, "former", own.nodeId);
     makeOwnDirectory(target);
     await writeBrought(target, await describe(own));
-    await writeFile(`${markerOf(dataDir)}.new`, own.nodeId, { mode: 0o600, flush: true });
-    await rename(`${markerOf(dataDir)}.new`, markerOf(dataDir));
-    await syncDirectory(join(dataDir, "former"));
+    await writeWhole(markerOf(dataDir), own.nodeId, "durable");
     return vms;
   });
   await finishSettingAside(dataDir);

@@ -2,10 +2,8 @@
 
 import {
   appendFileSync,
-  closeSync,
   fsyncSync,
   mkdirSync,
-  openSync,
   renameSync,
   rmSync,
   statfsSync,
@@ -14,6 +12,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
+import { withFileSync } from "../../system/open-file.ts";
 import { syncDirectorySync } from "../../system/own-directory.ts";
 import { writeWholeSync } from "../../system/whole-file.ts";
 import { checkpointOf } from "../checkpoint-files.ts";
@@ -62,12 +61,7 @@ function admitTrace(dataDir: string, expected: HeldTrace): boolean {
   const { node, firstSeq, lastSeq, isWhole } = extentOf(arriving);
   if (node !== expected.node || firstSeq !== expected.firstSeq || !isWhole) return false;
   utimesSync(arriving, expected.timeMs / 1000, expected.timeMs / 1000);
-  const descriptor = openSync(arriving, "r");
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
+  withFileSync(arriving, "r", fsyncSync);
   const path = join(dataDir, tracePath({ ...expected, lastSeq }));
   makeDirectory(dataDir, dirname(path));
   renameSync(arriving, path);
@@ -80,7 +74,7 @@ function admitCheckpoint(dataDir: string, expected: HeldCheckpoint): boolean {
   if (checkpointOf(content.toString())?.hash !== expected.hash) return false;
   const path = join(dataDir, checkpointPath(expected));
   makeDirectory(dataDir, dirname(path));
-  writeWholeSync(path, (append) => append(content));
+  writeWholeSync(path, content);
   return true;
 }
 

@@ -1,10 +1,11 @@
 /** Files with the keys of a node, or of a user of the command line. Only their owner can read them. */
 
 import { constants } from "node:fs";
-import { open, rename, rm } from "node:fs/promises";
+import { open, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { UserError } from "../../base/errors.ts";
 import { makeOwnDirectory, syncDirectory } from "../../system/own-directory.ts";
+import { draftSuffix, writeWhole } from "../../system/whole-file.ts";
 
 /** Larger files are no keys or certificates. */
 const mostBytes = 64 * 1024;
@@ -56,15 +57,8 @@ export class KeyFiles<Name extends string> {
 
   async #replace(name: string, content: string): Promise<void> {
     const path = join(this.#directory, name);
-    const handle = await open(`${path}.new`, "w", 0o600);
-    try {
-      // The file may exist after a crash, with another mode.
-      await handle.chmod(0o600);
-      await handle.writeFile(content);
-      await handle.sync();
-    } finally {
-      await handle.close();
-    }
-    await rename(`${path}.new`, path);
+    // A draft may exist after a crash, with another mode.
+    await rm(path + draftSuffix, { force: true });
+    await writeWhole(path, content, "intact");
   }
 }

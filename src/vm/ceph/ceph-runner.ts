@@ -5,11 +5,12 @@
 
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { chmod, mkdir, rename, writeFile } from "node:fs/promises";
+import { chmod, mkdir } from "node:fs/promises";
 import { join } from "node:path";
 
 import { SerialQueue } from "../../base/serial-queue.ts";
 import { withOrdinaryOomScore } from "../../system/oom-score.ts";
+import { writeWhole } from "../../system/whole-file.ts";
 import { toolPath } from "../network/tools.ts";
 import { CephError, errnoOfStatus } from "./ceph-error.ts";
 import { type CephAccess, configText, keyringText } from "./ceph-files.ts";
@@ -152,9 +153,7 @@ export class CephRunner {
 }
 
 async function replaceFile(path: string, text: string): Promise<void> {
-  const draft = `${path}.${randomUUID()}`;
-  await writeFile(draft, text, { mode: 0o600 });
-  await rename(draft, path);
+  await writeWhole(path, text, "volatile", `${path}.${randomUUID()}`);
 }
 
 function runInGroup([file = "", ...args]: readonly string[], cwd: string, options: RunOptions): Promise<Outcome> {

@@ -8,11 +8,12 @@
  */
 
 import { constants } from "node:fs";
-import { chmod, mkdir, open, readdir, readFile, rename, rm, rmdir, statfs, writeFile } from "node:fs/promises";
+import { chmod, mkdir, open, readdir, readFile, rm, rmdir, statfs } from "node:fs/promises";
 import { join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
+import { writeWhole } from "../../system/whole-file.ts";
 
 const markerFile = "pool.json";
 export const probeFile = "probe";
@@ -53,10 +54,8 @@ export async function makePoolDirectory(directory: string, marker: PoolMarker): 
       next: `Name another directory, or call the pool ${other}.`,
     });
   await chmod(directory, 0o700);
-  const path = join(directory, markerFile);
-  await writeFile(`${path}.new`, `${JSON.stringify(marker)}\n`, { mode: 0o600, flush: true });
-  await rename(`${path}.new`, path);
-  for (const made of [directory, join(directory, "..")]) await syncDirectory(made);
+  await writeWhole(join(directory, markerFile), `${JSON.stringify(marker)}\n`, "durable");
+  await syncDirectory(join(directory, ".."));
 }
 
 /** Deletes the directory if it has nothing but its own files. */

@@ -6,11 +6,12 @@
 
 import { createHash, randomUUID } from "node:crypto";
 import { constants, existsSync } from "node:fs";
-import { access, mkdir, open, readFile, readdir, rename } from "node:fs/promises";
+import { access, mkdir, open, readFile, readdir } from "node:fs/promises";
 import { basename, join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
 import type { DiskBoot } from "../../machine/model/image-record.ts";
+import { writeWhole } from "../../system/whole-file.ts";
 import { type CpioEntry, cpioArchive } from "./cpio-archive.ts";
 import { guestCommands, guestInit } from "./guest-init.ts";
 import { installAdvice, kernelAdvice, unpackedKernels } from "./install-advice.ts";
@@ -237,21 +238,10 @@ async function initrdEntries({
   ];
 }
 
-/**
- * Writes a draft and renames it, so that the file is always either complete or absent, and simultaneous writers do not
- * interfere.
- */
+/** The file is never verified again, so a power failure must leave it complete or absent. */
 async function writeOnce(path: string, content: Buffer): Promise<void> {
   await mkdir(join(path, ".."), { recursive: true, mode: 0o700 });
-  const draft = `${path}.${randomUUID()}.new`;
-  const file = await open(draft, "w", 0o600);
-  try {
-    await file.writeFile(content);
-    await file.sync(); // it is never verified again, so it must survive a power failure
-  } finally {
-    await file.close();
-  }
-  await rename(draft, path);
+  await writeWhole(path, content, "intact", `${path}.${randomUUID()}.new`);
 }
 
 async function isReadable(path: string): Promise<boolean> {

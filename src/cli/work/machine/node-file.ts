@@ -4,14 +4,14 @@
  */
 
 import { Parser, type Interfaces } from "@oclif/core";
-import { accessSync, constants, existsSync, renameSync, statSync, writeFileSync } from "node:fs";
+import { accessSync, constants, existsSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { type Node, parseDocument } from "yaml";
 
 import { UserError } from "../../../base/errors.ts";
 import type { SettingSource } from "../../../node/host/config.ts";
-import { syncDirectorySync } from "../../../system/own-directory.ts";
 import { readTextFileSync } from "../../../system/text-file.ts";
+import { writeWholeSync } from "../../../system/whole-file.ts";
 import { formatAddress, parseAddress } from "../../../transport/address.ts";
 import { systemErrorOf } from "../../../client/session/user-error.ts";
 import { type Entry, SettingsFile } from "../../../forms/settings-file.ts";
@@ -106,13 +106,7 @@ export function storeSettings(path: string, place: NodePlace, dataDirText: strin
     else if (place[key] === undefined) document.delete(key);
     else document.set(key, place[key]);
   }
-  const staged = `${path}.new`;
-  writeFileSync(staged, document.toString({ lineWidth: 0 }), {
-    mode: isNew ? 0o600 : statSync(path).mode,
-    flush: true,
-  });
-  renameSync(staged, path);
-  syncDirectorySync(dirname(path));
+  writeWholeSync(path, document.toString({ lineWidth: 0 }), isNew ? 0o600 : statSync(path).mode);
 }
 
 /** Returns the flags in `argv` with their texts. Their values are not checked. */

@@ -1,0 +1,26 @@
+/** Opens a file for the time of some work. A file that this creates is only for its owner. */
+
+import { closeSync, openSync } from "node:fs";
+import { type FileHandle, open } from "node:fs/promises";
+
+export async function withFile<T>(
+  path: string,
+  flags: string | number,
+  use: (file: FileHandle) => Promise<T>,
+): Promise<T> {
+  const file = await open(path, flags, 0o600);
+  try {
+    return await use(file);
+  } finally {
+    await file.close();
+  }
+}
+
+export function withFileSync<T>(path: string, flags: string, use: (descriptor: number) => T, mode = 0o600): T {
+  const descriptor = openSync(path, flags, mode);
+  try {
+    return use(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+}
