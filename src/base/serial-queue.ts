@@ -1,4 +1,4 @@
-/** Asynchronous work that must not overlap. */
+/** Asynchronous work that must not overlap, or only up to a limit. */
 
 /** Runs one piece of work at a time, in the order of the calls. A failure reaches only its own caller. */
 export class SerialQueue {
@@ -38,6 +38,19 @@ export class SerialQueues<Key> {
   get size(): number {
     return this.#queues.size;
   }
+}
+
+/** Calls `work` for all items, for some of them at a time. */
+export async function inParallel<T>(
+  items: Iterable<T>,
+  atOnce: number,
+  work: (item: T) => Promise<void>,
+): Promise<void> {
+  const waiting = [...items].values();
+  const worker = async (): Promise<void> => {
+    for (const item of waiting) await work(item);
+  };
+  await Promise.all(Array.from({ length: atOnce }, worker));
 }
 
 function ignore(): void {}

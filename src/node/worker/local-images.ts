@@ -12,12 +12,12 @@ import { builtInImage, imageParts, type ImageBlob, type ImageRecord } from "../.
 import { getImage, listImages } from "../../machine/state/query.ts";
 import type { NodeId, VmSpec } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
+import { withSilenceLimit } from "../../system/silence-limit.ts";
 import type { GuestImage } from "../../vm/qemu/guest-image.ts";
 import type { BlobState, ImageStore } from "../../vm/images/image-store.ts";
 import type { DialNode } from "../host/concrete.ts";
 import type { Log } from "../host/log.ts";
 import type { Requests } from "../requests/requests.ts";
-import { withSilenceLimit } from "../requests/silence-limit.ts";
 
 export interface LocalImageOptions {
   readonly self: NodeId;

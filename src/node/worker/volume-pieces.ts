@@ -1,8 +1,8 @@
 /** The chunks of a volume that another worker sends. */
 
 import { pieceOf, type VolumePiece } from "../../system/disk-section.ts";
+import { withSilenceLimit } from "../../system/silence-limit.ts";
 import type { VmDiskPiece } from "../../transport/messages.generated.ts";
-import { withSilenceLimit } from "../requests/silence-limit.ts";
 
 /**
  * Guards against a source whose disk hangs; the pings of the connection detect one that is gone. The source is silent

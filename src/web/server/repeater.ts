@@ -36,16 +36,3 @@ export function reportBug(error: unknown): void {
   const isExpected = userErrorOf(error) !== null || (error instanceof Error && error.name === "AbortError");
   if (!isExpected) printError(`this is a bug of blixard: ${error instanceof Error ? error.stack : String(error)}`);
 }
-
-/** Calls `work` for all items, for some of them at a time. */
-export async function inParallel<T>(
-  items: readonly T[],
-  atOnce: number,
-  work: (item: T) => Promise<void>,
-): Promise<void> {
-  const waiting = items.values();
-  const worker = async (): Promise<void> => {
-    for (const item of waiting) await work(item);
-  };
-  await Promise.all(Array.from({ length: atOnce }, worker));
-}

@@ -1,6 +1,7 @@
 /** Reads the parts of the traces that pages show, once for all tabs, and follows them while they are in sight. */
 
 import { setTimeout as delay } from "node:timers/promises";
+import { inParallel } from "../../base/serial-queue.ts";
 import type { TraceLine } from "../../trace/event.ts";
 import { isShard } from "../../trace/group-names.ts";
 import { type Landmark, Landmarks } from "../timeline/landmarks.ts";
@@ -9,7 +10,7 @@ import { membersOf, votes } from "../views/cluster-state.ts";
 import type { Reading } from "../views/timeline-page.ts";
 import type { DaemonLink } from "./daemon-link.ts";
 import { NodeLines, type TraceStart } from "./node-lines.ts";
-import { inParallel, reportBug } from "./repeater.ts";
+import { reportBug } from "./repeater.ts";
 
 const roundMs = 2_000;
 const inSightMs = 5_000;

@@ -1,6 +1,7 @@
 /** The users of the HTTPS console. Each login has its own connection and mirror, so none sees more than it may. */
 
 import { UserError } from "../../base/errors.ts";
+import { inParallel } from "../../base/serial-queue.ts";
 import { userErrorOf } from "../../client/session/user-error.ts";
 import { type DaemonEndpoint, connectForLogins, sessionOfLogin } from "../../client/logins/web-connection.ts";
 import type { Role } from "../../machine/model/role.ts";
@@ -9,7 +10,7 @@ import type { CallerStatus } from "../../transport/messages.generated.ts";
 import { WebRefusal } from "../api/web-refusal.ts";
 import { DaemonLink } from "./daemon-link.ts";
 import type { RefusedRequest } from "./refused-request.ts";
-import { Repeater, inParallel, reportBug } from "./repeater.ts";
+import { Repeater, reportBug } from "./repeater.ts";
 import { requestSource } from "./request-source.ts";
 import type { Exchange } from "./route.ts";
 import { Visitor } from "./visitor.ts";

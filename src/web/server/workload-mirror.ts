@@ -1,5 +1,6 @@
 /** Keeps the lists of VMs, services and tasks. It reads them once, and then what events name and what is in sight. */
 
+import { inParallel } from "../../base/serial-queue.ts";
 import { userErrorOf } from "../../client/session/user-error.ts";
 import { listWorkloads } from "../../client/vms/workload-list.ts";
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
@@ -9,7 +10,7 @@ import { workloadKindOf } from "../timeline/event-rows.ts";
 import { hostOfMember, kinds } from "../views/cluster-state.ts";
 import { Workloads } from "../views/workloads.ts";
 import type { DaemonLink } from "./daemon-link.ts";
-import { inParallel, Repeater } from "./repeater.ts";
+import { Repeater } from "./repeater.ts";
 import { unreachableNote } from "../../client/snapshots/snapshot-notes.ts";
 import { type ListedSnapshots, noSnapshots } from "../views/workload-page.ts";
 

@@ -1,6 +1,6 @@
 /** Timeout for streams that stop sending. */
 
-import { UserError } from "../../base/errors.ts";
+import { UserError } from "../base/errors.ts";
 
 /**
  * Passes on all messages of a stream. Throws `TIMEOUT` if no message arrives for `silenceMs`, and the reason of
