@@ -1,6 +1,8 @@
 /** Finds out to which project and cluster the backups of deleted VMs belong. The name of a file says neither. */
 
+import { inParallel } from "../base/serial-queue.ts";
 import type { TargetFile } from "../schedule/target-task.ts";
+import { ignore } from "../system/expected-errors.ts";
 import type { ArchiveHead } from "./archive-format.ts";
 import { type FileStore, firstLine } from "./file-store.ts";
 
@@ -18,13 +20,10 @@ export async function withOwners(
     ofDeleted.sort((one, other) => one.takenMs - other.takenMs).map(({ tag, file }) => [tag, file]),
   );
   const owners = new Map<string, TargetFile["owner"]>();
-  const waiting = newest.entries();
-  const readAll = async (): Promise<void> => {
+  await inParallel(newest, readsAtOnce, async ([tag, file]) => {
     // A file that cannot be read belongs to no project. It must not hide the others.
-    for (const [tag, file] of waiting)
-      owners.set(tag, await ownerOf(store, `${folder}/${file}`).catch(() => undefined));
-  };
-  await Promise.all(Array.from({ length: readsAtOnce }, readAll));
+    owners.set(tag, await ownerOf(store, `${folder}/${file}`).catch(ignore("UserError", "absent")));
+  });
   return files.map((file) => (file.vm === "" ? file : { ...file, owner: owners.get(file.tag) }));
 }
 

@@ -4,10 +4,11 @@ import { setMaxListeners } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { inParallel } from "../base/serial-queue.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
 import { UserError } from "../base/errors.ts";
-import { SilenceTimer } from "../base/silence-timer.ts";
+import { withSilenceLimit } from "../system/silence-limit.ts";
 import { traceCopies } from "../trace/archive/held-file.ts";
 import { storedBytes } from "../trace/removal.ts";
 import { TraceCopy } from "../trace/trace-copy.ts";
@@ -105,12 +106,9 @@ export class ClusterCopies implements TraceSource {
     this.isFull = this.#failures.hasAny && this.#exceedsLimit();
     const isAsked = ({ node, failure }: Member): boolean => isWanted(node) && (!this.isFull || failure !== undefined);
     const found = new Map<Member, MemberCopy>();
-    const waiting = [...this.#members];
-    const work = async (): Promise<void> => {
-      for (let member = waiting.shift(); member !== undefined; member = waiting.shift())
-        found.set(member, await this.#round(member, isAsked(member), signal));
-    };
-    await Promise.all(Array.from({ length: requestsAtOnce }, work));
+    await inParallel(this.#members, requestsAtOnce, async (member) => {
+      found.set(member, await this.#round(member, isAsked(member), signal));
+    });
     const members = this.#members.flatMap((member) => found.get(member) ?? []);
     return this.#options.findsFailed === true ? this.#failures.marked(members, this.#session) : members;
   }
@@ -185,41 +183,30 @@ export class ClusterCopies implements TraceSource {
 
   /** Returns whether the member has sent all that it had. */
   async #request(member: Member, signal: AbortSignal): Promise<boolean> {
-    const { silenceMs = defaultTimes.silenceMs } = this.#options;
-    const cancel = new AbortController();
-    const abort = (): void => cancel.abort();
-    const silence = new SilenceTimer(silenceMs, abort);
     const ends = [signal, this.#closed.signal];
-    for (const end of ends) end.addEventListener("abort", abort);
     member.notBeforeMs = Infinity;
     try {
-      signal.throwIfAborted();
-      const isComplete = await this.#receive(member, cancel.signal, () => silence.restart());
+      const isComplete = await this.#receive(member, ends);
       Object.assign(member, { failure: undefined, notBeforeMs: 0 });
       return isComplete;
     } catch (thrown) {
       member.notBeforeMs = performance.now() + retryMs;
-      if (ends.some(({ aborted }) => aborted)) return false;
-      member.failure = cancel.signal.aborted ? `it has sent nothing for ${silenceMs / 1000} s` : reasonOf(thrown);
+      if (!ends.some(({ aborted }) => aborted)) member.failure = reasonOf(thrown);
       return false;
-    } finally {
-      silence.stop();
-      for (const end of ends) end.removeEventListener("abort", abort);
     }
   }
 
-  async #receive(member: Member, signal: AbortSignal, onPart: () => void): Promise<boolean> {
+  async #receive(member: Member, ends: readonly AbortSignal[]): Promise<boolean> {
+    const { silenceMs = defaultTimes.silenceMs } = this.#options;
     const { node, copy } = member;
     const request = { node, ...copy.resume() };
+    const read = (signal: AbortSignal) =>
+      this.#session.stream((daemon, call) => daemon.cluster.trace(request, { ...call, signal }));
     let bytes = 0;
-    for await (const part of this.#session.stream((daemon, call) =>
-      daemon.cluster.trace(request, { ...call, signal }),
-    )) {
-      signal.throwIfAborted();
+    for await (const part of withSilenceLimit(read, silenceMs, ...ends)) {
       // `fetchFormer` continues the copy of a member that was removed meanwhile.
       if (!this.#members.includes(member)) return false;
       copy.add(part);
-      onPart();
       bytes += part.data.length;
       if (bytes >= bytesInRound && !part.continues) return false;
     }

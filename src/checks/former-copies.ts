@@ -29,12 +29,8 @@ export async function continueCopy(
 async function fetchFile(copy: TraceCopy, copies: Copies<HeldTrace>, survey: HeldSurvey): Promise<boolean> {
   for (const held of copies) {
     const { file, offset } = copy.resume();
-    try {
-      for await (const piece of survey.read(held, file === held.file ? offset : 0)) copy.add(piece);
+    if (await survey.fetch(held, (piece) => copy.add(piece), file === held.file ? offset : 0))
       return held.lastSeq === copies[0].lastSeq;
-    } catch (error) {
-      survey.reasonOf(error);
-    }
   }
   return false;
 }

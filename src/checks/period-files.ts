@@ -67,11 +67,8 @@ export class PeriodFiles {
     for (const copy of copies) {
       if (copy.lastSeq <= Math.max(this.#afterSeq(node), this.#files.get(node)?.get(file)?.lastSeq ?? 0)) return;
       try {
-        for await (const { data } of survey.read(copy)) appendFileSync(arriving, data, { mode: 0o600 });
-        if (existsSync(arriving)) this.#take(node, file, arriving);
-      } catch (error) {
-        // Another member may have the file. Otherwise its lines are a gap.
-        survey.reasonOf(error);
+        const isSent = await survey.fetch(copy, ({ data }) => appendFileSync(arriving, data, { mode: 0o600 }));
+        if (isSent && existsSync(arriving)) this.#take(node, file, arriving);
       } finally {
         rmSync(arriving, { force: true });
       }

@@ -149,11 +149,7 @@ async function fetchCheckpoint(copies: Copies<HeldCheckpoint>, survey: HeldSurve
   const [{ hash, timeMs }] = copies;
   for (const copy of copies) {
     const pieces: Buffer[] = [];
-    try {
-      for await (const { data } of survey.read(copy)) pieces.push(gunzipSync(data));
-    } catch (error) {
-      survey.reasonOf(error);
-    }
+    await survey.fetch(copy, ({ data }) => pieces.push(gunzipSync(data)));
     const text = Buffer.concat(pieces).toString();
     const places = checkpointOf(text);
     if (places?.hash === hash) return { text, hash, timeMs, places };

@@ -1,46 +1,44 @@
-/** Timeout for streams that stop sending. */
+/** The timeout for streams from other nodes: of disks, images, traces and the history. */
 
 import { UserError } from "../base/errors.ts";
+import { SilenceTimer } from "../base/silence-timer.ts";
+import { ignore } from "./expected-errors.ts";
 
 /**
- * Passes on all messages of a stream. Throws `TIMEOUT` if no message arrives for `silenceMs`, and the reason of
- * `signal` if that is aborted.
+ * Passes on all messages of a stream. Throws `TIMEOUT` if none arrives for `silenceMs`, not counting the time that the
+ * reader takes. Throws the reason of any of `ends` that aborts. In both cases the signal of `open` aborts, and this
+ * does not rely on the stream to react: it may hang, or end like a complete one.
  */
 export async function* withSilenceLimit<T>(
-  stream: AsyncIterable<T>,
+  open: (signal: AbortSignal) => AsyncIterable<T>,
   silenceMs: number,
-  signal: AbortSignal,
+  ...ends: readonly AbortSignal[]
 ): AsyncGenerator<T> {
-  const source = stream[Symbol.asyncIterator]();
+  for (const end of ends) end.throwIfAborted();
+  const cancel = new AbortController();
+  const source = open(cancel.signal)[Symbol.asyncIterator]();
+  let endWait: ((reason: unknown) => void) | undefined;
+  const abort = (reason: unknown): void => {
+    endWait?.(reason);
+    cancel.abort(reason);
+  };
+  const onSilence = (): void => abort(new UserError("TIMEOUT", `it has sent nothing for ${silenceMs / 1000} s`));
+  const onEnd = ({ target }: Event): void => abort((target as AbortSignal).reason);
+  for (const end of ends) end.addEventListener("abort", onEnd);
   try {
     for (;;) {
-      signal.throwIfAborted();
-      const next = await withinLimit(source.next(), silenceMs, signal);
+      const timer = new SilenceTimer(silenceMs, onSilence);
+      const next = await new Promise<IteratorResult<T>>((resolve, reject) => {
+        cancel.signal.throwIfAborted();
+        endWait = reject;
+        source.next().then(resolve, reject);
+      }).finally(() => timer.stop());
+      cancel.signal.throwIfAborted();
       if (next.done === true) return;
       yield next.value;
     }
   } finally {
-    // Do not wait for this: a source that sends nothing may not react to it either.
-    void source.return?.()?.then(undefined, () => undefined);
+    for (const end of ends) end.removeEventListener("abort", onEnd);
+    source.return?.().catch(ignore("UserError", "AbortError"));
   }
-}
-
-function withinLimit<T>(next: Promise<T>, silenceMs: number, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const settle = (act: () => void) => (): void => {
-      clearTimeout(timer);
-      signal.removeEventListener("abort", aborted);
-      act();
-    };
-    const timer = setTimeout(
-      settle(() => reject(new UserError("TIMEOUT", `nothing came for ${silenceMs / 1000} s`))),
-      silenceMs,
-    );
-    const aborted = settle(() => reject(signal.reason as Error));
-    signal.addEventListener("abort", aborted);
-    next.then(
-      (value) => settle(() => resolve(value))(),
-      (error: unknown) => settle(() => reject(error as Error))(),
-    );
-  });
 }

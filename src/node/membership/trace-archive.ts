@@ -19,6 +19,7 @@ import type { HeldCalls } from "../../trace/archive/held-survey.ts";
 import { type DialNode, HeldSurvey, missingFiles, StoreError, surplusFiles } from "../host/concrete.ts";
 import type { DaemonConfig } from "../host/config.ts";
 import type { Log } from "../host/log.ts";
+import { tryCall } from "../host/member-call.ts";
 import type { TraceNotices } from "../host/trace-notices.ts";
 import { ClosingWatch } from "./closing-watch.ts";
 import { longestClosingMs, TraceClosing, type TraceClosingOptions } from "./trace-closing.ts";
@@ -94,8 +95,7 @@ export class TraceArchive {
     const voters = allVoters(this.#configuration).map(({ id }) => id);
     const ask = async (node: NodeId): Promise<void> => {
       if (node === self) return this.keep(leaving);
-      const member = dialNode(node, waitMs);
-      await member?.cluster.keepTraces({ leaving: [...leaving] }).finally(() => member.close());
+      await tryCall(dialNode(node, waitMs), ({ cluster }) => cluster.keepTraces({ leaving: [...leaving] }));
     };
     const asked = [...new Set([...voters, ...entering])].filter((node) => !leaving.includes(node)).map(ask);
     if ((await within(waitMs, Promise.allSettled(asked), null)) === null)

@@ -17,6 +17,7 @@ import type { GuestImage } from "../../vm/qemu/guest-image.ts";
 import type { BlobState, ImageStore } from "../../vm/images/image-store.ts";
 import type { DialNode } from "../host/concrete.ts";
 import type { Log } from "../host/log.ts";
+import { streamAndClose } from "../host/member-call.ts";
 import type { Requests } from "../requests/requests.ts";
 
 export interface LocalImageOptions {
@@ -208,12 +209,10 @@ export class LocalImages {
   async *#ask(node: NodeId, { sha256 }: ImageBlob, offset: number, signal: AbortSignal): AsyncGenerator<Uint8Array> {
     const connection = this.#options.dialNode(node, dialMs);
     if (connection === null) throw new UserError("UNREACHABLE", "it is no member any more");
-    try {
-      for await (const { data } of withSilenceLimit(connection.image.fetch({ sha256, offset }), silenceMs, signal))
-        yield data;
-    } finally {
-      connection.close();
-    }
+    const pieces = streamAndClose(connection, ({ image }) =>
+      withSilenceLimit(() => image.fetch({ sha256, offset }), silenceMs, signal),
+    );
+    for await (const { data } of pieces) yield data;
   }
 
   /** Updates the catalogue if this node has got or lost the image. A failure is only logged. */

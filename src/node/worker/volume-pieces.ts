@@ -15,5 +15,5 @@ export async function* volumePieces(
   answer: AsyncIterable<VmDiskPiece>,
   signal: AbortSignal,
 ): AsyncGenerator<VolumePiece> {
-  for await (const piece of withSilenceLimit(answer, silenceMs, signal)) yield pieceOf(piece);
+  for await (const piece of withSilenceLimit(() => answer, silenceMs, signal)) yield pieceOf(piece);
 }

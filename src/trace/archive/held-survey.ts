@@ -1,7 +1,8 @@
 /** Asks members which trace files and checkpoints they hold, and reads these. Daemons and commands do it alike. */
 
-import { UserError } from "../../base/errors.ts";
-import { SilenceTimer } from "../../base/silence-timer.ts";
+import { setMaxListeners } from "node:events";
+import { inParallel } from "../../base/serial-queue.ts";
+import { withSilenceLimit } from "../../system/silence-limit.ts";
 import type { TracePiece } from "../trace-pieces.ts";
 import {
   type HeldCheckpoint,
@@ -35,6 +36,8 @@ export class HeldSurvey {
     this.#calls = calls;
     this.#silenceMs = silenceMs;
     this.#signal = signal;
+    // Each call listens.
+    setMaxListeners(0, signal);
   }
 
   /** The last file of the nodes in `closedOnly` is left out, unless it is in an archive. */
@@ -49,23 +52,26 @@ export class HeldSurvey {
         for (const file of part.checkpoints) if (isWellFormed(file)) checkpoints.push({ ...file, holder });
       }
     };
-    const waiting = [...holders];
-    const work = async (): Promise<void> => {
-      for (let holder = waiting.shift(); holder !== undefined; holder = waiting.shift()) {
-        try {
-          await ask(holder);
-        } catch (error) {
-          silent.set(holder, this.reasonOf(error));
-        }
-      }
-    };
-    await Promise.all(Array.from({ length: requestsAtOnce }, work));
+    await inParallel(holders, requestsAtOnce, (holder) =>
+      ask(holder).catch((error: unknown) => void silent.set(holder, this.reasonOf(error))),
+    );
     return { traces, checkpoints, silent };
   }
 
   /** Returns the compressed pieces of a file after its first `offset` bytes. */
   read({ holder, path }: Offer<{ readonly path: string }>, offset = 0): AsyncIterable<TracePiece> {
     return this.#watched((signal) => this.#calls.read({ holder, path, offset }, signal));
+  }
+
+  /** Passes the pieces of a file to `take`. Returns false if its holder fails; another member may have the file. */
+  async fetch(file: Offer<{ readonly path: string }>, take: (piece: TracePiece) => void, offset = 0): Promise<boolean> {
+    try {
+      for await (const piece of this.read(file, offset)) take(piece);
+      return true;
+    } catch (error) {
+      this.reasonOf(error);
+      return false;
+    }
   }
 
   /** Returns the text of an error that says that a member cannot be read. Throws all others. */
@@ -76,26 +82,7 @@ export class HeldSurvey {
     throw error;
   }
 
-  /** A stream that is cancelled may end like a complete one, so this throws in its place. */
-  async *#watched<T>(open: (signal: AbortSignal) => AsyncIterable<T>): AsyncGenerator<T> {
-    this.#signal.throwIfAborted();
-    const silence = new AbortController();
-    const signal = AbortSignal.any([this.#signal, silence.signal]);
-    const end = (): void =>
-      silence.abort(new UserError("TIMEOUT", `it has sent nothing for ${this.#silenceMs / 1000} s`));
-    let timer = new SilenceTimer(this.#silenceMs, end);
-    try {
-      for await (const item of open(signal)) {
-        timer.stop();
-        signal.throwIfAborted();
-        yield item;
-        timer = new SilenceTimer(this.#silenceMs, end);
-      }
-    } catch (error) {
-      if (!signal.aborted) throw error;
-    } finally {
-      timer.stop();
-    }
-    signal.throwIfAborted();
+  #watched<T>(open: (signal: AbortSignal) => AsyncIterable<T>): AsyncIterable<T> {
+    return withSilenceLimit(open, this.#silenceMs, this.#signal);
   }
 }

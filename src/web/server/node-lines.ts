@@ -4,7 +4,7 @@ import { Readable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 import { createGunzip } from "node:zlib";
 import { UserError } from "../../base/errors.ts";
-import { SilenceTimer } from "../../base/silence-timer.ts";
+import { withSilenceLimit } from "../../system/silence-limit.ts";
 import type { TraceLine } from "../../trace/event.ts";
 import type { DaemonLink } from "./daemon-link.ts";
 
@@ -32,32 +32,22 @@ export class NodeLines {
 
   /** Passes on the lines that the node has written so far. If `take` returns false, the reading ends for good. */
   async read(take: (line: TraceLine) => boolean, ended: AbortSignal): Promise<void> {
-    const silent = new AbortController();
-    const timer = new SilenceTimer(silenceMs, () => silent.abort());
-    const signal = AbortSignal.any([silent.signal, ended, this.#link.signal]);
+    const end = AbortSignal.any([ended, this.#link.signal]);
     const request = { node: this.#node, ...this.#place };
+    const read = (signal: AbortSignal) =>
+      this.#link.session.stream(({ cluster }) => cluster.trace(request, { signal }));
     let pieces: Uint8Array[] = [];
-    try {
-      for await (const part of this.#link.session.stream((daemon) => daemon.cluster.trace(request, { signal }))) {
-        timer.restart();
-        pieces.push(part.data);
-        if (part.continues) continue;
-        if (part.offset === 0) {
-          this.#decoder = new StringDecoder();
-          this.#rest = "";
-        }
-        for await (const bytes of Readable.from(pieces).pipe(createGunzip())) {
-          timer.restart();
-          if (!this.#takeLines(bytes as Buffer, take)) return;
-        }
-        pieces = [];
-        this.#place = { file: part.file, offset: part.nextOffset };
+    for await (const part of withSilenceLimit(read, silenceMs, end)) {
+      pieces.push(part.data);
+      if (part.continues) continue;
+      if (part.offset === 0) {
+        this.#decoder = new StringDecoder();
+        this.#rest = "";
       }
-    } catch (error) {
-      if (!silent.signal.aborted) throw error;
-      throw new UserError("TIMEOUT", `the node has sent nothing for ${silenceMs / 1000} s`);
-    } finally {
-      timer.stop();
+      for await (const bytes of Readable.from(pieces).pipe(createGunzip()))
+        if (!this.#takeLines(bytes as Buffer, take)) return;
+      pieces = [];
+      this.#place = { file: part.file, offset: part.nextOffset };
     }
   }
 

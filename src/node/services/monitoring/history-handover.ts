@@ -5,8 +5,10 @@ import type { NodeId } from "../../../machine/model/records.ts";
 import { eventFloor } from "../../../machine/state/events.ts";
 import { allVoters, members } from "../../../raft/configuration.ts";
 import { configurationInForce } from "../../../raft/state.ts";
+import { succeeds } from "../../../system/expected-errors.ts";
 import type { CopyHistoryResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
+import { tryCall } from "../../host/member-call.ts";
 import { memberTimeOf } from "../service-parts.ts";
 import { copyHistory, type HistoryParts } from "./history-service.ts";
 
@@ -46,10 +48,7 @@ async function handOver(
     if (isCopying) copying.push(name);
     if (!isDone) throw new Error(`${name} does not have the whole history`);
   });
-  const isKept = await Promise.any(copies).then(
-    () => true,
-    () => false,
-  );
+  const isKept = await succeeds(Promise.any(copies), AggregateError);
   if (!isKept && copying.length > 0)
     throw new UserError("CHANGE_PENDING", `the history of events is still being copied to ${copying.join(", ")}`, {
       next: "Nothing was changed, and the copy goes on. Repeat the command in a moment.",
@@ -61,10 +60,5 @@ async function handOver(
 async function askToCopy(parts: HistoryParts, node: NodeId, timeoutMs: number): Promise<CopyHistoryResponse> {
   if (node === parts.replica.raft.self) return copyHistory(parts, { deadlineMs: timeoutMs });
   const member = parts.dialNode(node, timeoutMs);
-  if (member === null) return { isDone: false, isCopying: false };
-  try {
-    return await member.cluster.copyHistory({});
-  } finally {
-    member.close();
-  }
+  return (await tryCall(member, ({ cluster }) => cluster.copyHistory({}))) ?? { isDone: false, isCopying: false };
 }

@@ -213,12 +213,12 @@ export class HistoryKeeper {
   async #copyFrom(node: NodeId, wanted: readonly IndexRange[]): Promise<void> {
     const member = this.#parts.dialNode(node, hungDaemonMs);
     if (member === null) return;
-    const { signal } = this.#stopped;
     try {
       // An empty range asks only for the notes.
       for (const { after, upTo } of wanted.length === 0 ? [{ after: 0, upTo: 0 }] : wanted.toReversed()) {
-        const pieces = member.cluster.readHistory({ afterIndex: after, upToIndex: upTo }, { signal });
-        for await (const { notes, file } of withSilenceLimit(pieces, hungDaemonMs, signal)) {
+        const read = (signal: AbortSignal) =>
+          member.cluster.readHistory({ afterIndex: after, upToIndex: upTo }, { signal });
+        for await (const { notes, file } of withSilenceLimit(read, hungDaemonMs, this.#stopped.signal)) {
           const parsed = notes.length === 0 ? null : parseNotes(notes.toString());
           if (parsed !== null) this.history.addNotes(parsed);
           if (file.length === 0) continue;
