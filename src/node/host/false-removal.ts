@@ -8,6 +8,7 @@ import { configurationOf, isMember, type Member } from "../../raft/configuration
 import type { StoredGroup, StoredIdentity } from "../../storage/storage.ts";
 import type { IdentifyResponse } from "../../transport/messages.generated.ts";
 import type { DialNode } from "./concrete.ts";
+import { tryCall } from "./member-call.ts";
 import type { OwnIdentity } from "./own-identity.ts";
 import { joinWithDisks } from "./retirement.ts";
 
@@ -34,9 +35,7 @@ export async function revokeRemoval(identity: OwnIdentity, members: readonly Mem
   const { nodeId, name, removedAt = 0 } = identity.stored;
   const others = members.filter(({ id }) => id !== nodeId);
   const ask = async ({ id }: Member): Promise<readonly IdentifyResponse[]> => {
-    const member = dial(id, answerMs);
-    const answer = await member?.cluster.identify({ nodeId }).catch(() => undefined);
-    member?.close();
+    const answer = await tryCall(dial(id, answerMs), ({ cluster }) => cluster.identify({ nodeId }));
     return answer?.clusterId === identity.clusterId && answer.epoch === identity.epoch ? [answer] : [];
   };
   const answers = (await Promise.all(others.map(ask))).flat();

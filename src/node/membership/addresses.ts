@@ -16,6 +16,7 @@ import { formatAddress, isSameAddress, parseAddress } from "../../transport/addr
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { dial, insecure, knock, securityByPin } from "../host/concrete.ts";
 import type { Log } from "../host/log.ts";
+import { tryCall } from "../host/member-call.ts";
 import type { OwnIdentity } from "../host/own-identity.ts";
 import type { Requests } from "../requests/requests.ts";
 
@@ -73,8 +74,7 @@ export async function requireVacated({ id, from, to }: AddressChange, name: stri
     answerMs,
     keys.own === null ? insecure : { ...securityByPin(keys.own.tls, ""), ...anybody },
   );
-  const answer = await client.cluster.identify({}).catch(() => null);
-  client.close();
+  const answer = await tryCall(client, ({ cluster }) => cluster.identify({}));
   if (answer !== null && (answer.nodeId !== id || isSameAddress(answer.address, to))) return;
   throw answer === null
     ? stillThere(name, `a program still answers at ${from}`)

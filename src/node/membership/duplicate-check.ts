@@ -12,6 +12,7 @@ import type { NodeId } from "../../raft/message.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { Caller } from "../../transport/caller.ts";
 import type { IdentifyRequest } from "../../transport/messages.generated.ts";
+import { tryCall } from "../host/member-call.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import { memberName, type PastParts } from "./past-parts.ts";
 
@@ -55,8 +56,7 @@ export class DuplicateCheck {
   async instanceAt(node: NodeId): Promise<string | null> {
     const { self, identity, dialNode } = this.#parts;
     const client = dialNode(node, answerMs);
-    const answer = await client?.cluster.identify({ nodeId: self, instance: this.instance }).catch(() => null);
-    client?.close();
+    const answer = await tryCall(client, ({ cluster }) => cluster.identify({ nodeId: self, instance: this.instance }));
     const isNode = answer?.nodeId === node && answer.epoch === identity.epoch && !answer.isRetired;
     return isNode && answer.instance !== "" ? answer.instance : null;
   }

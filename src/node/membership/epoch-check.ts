@@ -5,6 +5,7 @@
  */
 
 import type { NodeId } from "../../raft/message.ts";
+import { tryCall } from "../host/member-call.ts";
 import type { PastParts } from "./past-parts.ts";
 
 const answerMs = 10_000;
@@ -32,9 +33,7 @@ export class EpochCheck {
     const member = addresses.members().find((one) => one.id === id);
     // Without both keys, the connection would not prove who answers.
     if (member === undefined || keys.own === null || security.isPlain(id)) return;
-    const client = dialNode(id, answerMs);
-    const answer = await client?.cluster.identify({}).catch(() => null);
-    client?.close();
+    const answer = await tryCall(dialNode(id, answerMs), ({ cluster }) => cluster.identify({}));
     if (answer?.nodeId === id && answer.clusterId === identity.clusterId && answer.epoch > identity.epoch)
       retire({ cause: "superseded", member: member.name, epoch: answer.epoch });
   }

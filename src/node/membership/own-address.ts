@@ -7,6 +7,7 @@ import type { Security } from "../../transport/security.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { dial } from "../host/concrete.ts";
 import type { DaemonConfig } from "../host/config.ts";
+import { tryCall } from "../host/member-call.ts";
 import type { OwnIdentity } from "../host/own-identity.ts";
 import { type StoredAddresses, requireVacated } from "./addresses.ts";
 
@@ -50,8 +51,7 @@ export async function checkedListen(node: StartingNode): Promise<string> {
 /** Returns an empty text if the member does not say it. */
 async function addressKnownTo({ id, address }: Member, { identity, security }: StartingNode): Promise<string> {
   const client = dial(address, answerMs, security, id);
-  const answer = await client.cluster.identify({ nodeId: identity.stored.nodeId }).catch(() => null);
-  client.close();
+  const answer = await tryCall(client, ({ cluster }) => cluster.identify({ nodeId: identity.stored.nodeId }));
   return answer?.clusterId === identity.clusterId && answer.epoch === identity.epoch ? answer.memberAddress : "";
 }
 

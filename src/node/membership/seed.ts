@@ -9,6 +9,7 @@ import type { Init } from "../../transport/wire.ts";
 import type { Clock } from "../../shell/ports.ts";
 import { pinOf } from "../../transport/invitation.ts";
 import type { Security } from "../../transport/security.ts";
+import { tryCall } from "../host/member-call.ts";
 
 const explainMs = 10_000;
 /** A seed that restarts is back before this. */
@@ -43,10 +44,8 @@ export async function explainSeed(address: string, error: unknown): Promise<unkn
   if (!(error instanceof UserError) || error.code !== "UNREACHABLE") return error;
   if (error.message.includes(noWayBack)) return error;
   if (error instanceof NoAnswer) return tryAnotherSeed(error);
-  const seed = dial(address, explainMs, insecure);
-  const { clusterId } = await seed.cluster.identify({}).catch(() => ({ clusterId: null }));
-  seed.close();
-  if (clusterId === "")
+  const answer = await tryCall(dial(address, explainMs, insecure), ({ cluster }) => cluster.identify({}));
+  if (answer?.clusterId === "")
     return new UserError("NOT_INITIALIZED", `the node at ${address} belongs to no cluster yet`, {
       next: "Join at a member.",
     });

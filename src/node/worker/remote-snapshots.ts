@@ -1,9 +1,9 @@
 /** Requests about the snapshots that other workers store. */
 
-import { UserError } from "../../base/errors.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { Connection } from "../../transport/client.ts";
 import { type DialNode, parseDescription, type SnapshotSource, type VolumeSnapshot } from "../host/concrete.ts";
+import { callAndClose, requireConnection } from "../host/member-call.ts";
 import { volumePieces } from "./volume-pieces.ts";
 
 const requestMs = 30_000;
@@ -50,12 +50,6 @@ export class RemoteSnapshots {
   }
 
   async #at<T>(node: NodeId, timeoutMs: number, ask: (worker: Connection) => Promise<T>): Promise<T> {
-    const worker = this.#dialNode(node, timeoutMs);
-    if (worker === null) throw new UserError("UNREACHABLE", `the address of node ${node} is not known`);
-    try {
-      return await ask(worker);
-    } finally {
-      worker.close();
-    }
+    return callAndClose(requireConnection(this.#dialNode(node, timeoutMs), node), ask);
   }
 }

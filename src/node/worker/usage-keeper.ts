@@ -14,6 +14,7 @@ import { type Move, MoveFinder } from "../../usage/moves.ts";
 import { type DialNode, isUuid } from "../host/concrete.ts";
 import type { DaemonConfig } from "../host/config.ts";
 import type { Log } from "../host/log.ts";
+import { callAndClose, requireConnection } from "../host/member-call.ts";
 import type { Requests } from "../requests/requests.ts";
 import { type SamplerParts, UsageSampler, workerId } from "./usage-sampler.ts";
 
@@ -145,8 +146,7 @@ export class UsageKeeper {
   }
 
   async #send(owner: string, uuid: string, samples: Buffer): Promise<void> {
-    const connection = this.#parts.dialNode(owner, briefMs);
-    if (connection === null) throw new Error(`the address of ${owner} is not known`);
-    await connection.worker.handOverSamples({ uuid, samples }).finally(() => connection.close());
+    const connection = requireConnection(this.#parts.dialNode(owner, briefMs), owner);
+    await callAndClose(connection, ({ worker }) => worker.handOverSamples({ uuid, samples }));
   }
 }

@@ -20,10 +20,10 @@ import type {
   VmResponse,
   VmRestoreRequest,
 } from "../../../transport/messages.generated.ts";
-import type { Connection } from "../../../transport/client.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { kindOf, titleOf } from "../../../base/workload-name.ts";
+import { forwardCall, forwardStream } from "../forwarded-call.ts";
 import { withBoundVolume } from "../vms/bound-vms.ts";
 import { recordAccess } from "../logins/access-record.ts";
 import { growthHandlers } from "../disks/disk-growth.ts";
@@ -69,18 +69,13 @@ export function archiveHandlers(parts: VmServiceParts, changeVm: ChangeVm): Arch
     async *readHeldDisk(request, context) {
       requireCluster(parts);
       if (request.nodeId === parts.self) return yield* parts.heldVolumes.read(request);
-      const worker = dialWorker(parts, request.nodeId, context);
-      try {
-        yield* worker.vm.readHeldDisk(request);
-      } finally {
-        worker.close();
-      }
+      yield* forwardStream(parts, request.nodeId, context, (worker) => worker.vm.readHeldDisk(request));
     },
     receiveDisk: (request, context) => receiveDisk(parts, spare, request, context),
     async writeDisk(chunk, context) {
       requireCluster(parts);
       if (chunk.nodeId === parts.self) await parts.incomingVolumes.write(chunk);
-      else await atWorker(parts, chunk.nodeId, context, (worker) => worker.vm.writeDisk(chunk));
+      else await forwardCall(parts, chunk.nodeId, context, (worker) => worker.vm.writeDisk(chunk));
       return {};
     },
     createWithDisk: (request, context) => createWithDisk(parts, request, context, changeVm),
@@ -131,12 +126,9 @@ async function* holdSnapshot(
     const volume = await parts.snapshots.storeOf(vm.uuid, chosen.name);
     return yield* parts.heldVolumes.holdSnapshot(vm, volume, chosen.name, chosen.description?.layout, context.signal);
   }
-  const worker = dialWorker(parts, chosen.node, context);
-  try {
-    yield* worker.vm.holdDisk({ name: vm.spec.name, snapshot: `${chosen.name}@${chosen.nodeName}` });
-  } finally {
-    worker.close();
-  }
+  yield* forwardStream(parts, chosen.node, context, (worker) =>
+    worker.vm.holdDisk({ name: vm.spec.name, snapshot: `${chosen.name}@${chosen.nodeName}` }),
+  );
 }
 
 /** Holds a copy that a former worker of the VM keeps. */
@@ -156,12 +148,7 @@ async function* holdCopy(
     await recordAccess(parts, context, "vm-read-disk", name);
     return yield* parts.heldVolumes.holdCopy(vm, jobClientOf(context));
   }
-  const worker = dialWorker(parts, node, context);
-  try {
-    yield* worker.vm.holdDisk({ name, node });
-  } finally {
-    worker.close();
-  }
+  yield* forwardStream(parts, node, context, (worker) => worker.vm.holdDisk({ name, node }));
 }
 
 async function* receiveDisk(
@@ -188,12 +175,7 @@ async function* receiveDisk(
       release();
     }
   }
-  const worker = dialWorker(parts, node, context);
-  try {
-    yield* worker.vm.receiveDisk({ ...request, node });
-  } finally {
-    worker.close();
-  }
+  yield* forwardStream(parts, node, context, (worker) => worker.vm.receiveDisk({ ...request, node }));
 }
 
 /**
@@ -245,7 +227,7 @@ async function createWithDisk(
   const spec = specOf(parts, request.spec);
   requireResources(context.caller, spec);
   if (node !== parts.self)
-    return atWorker(parts, node, context, (worker, timeoutMs) => worker.vm.createWithDisk(request, { timeoutMs }));
+    return forwardCall(parts, node, context, ({ vm }) => vm.createWithDisk(request, { timeoutMs: timeoutOf(context) }));
   const asked = { kind: "vm-create", spec, uuid, start, node } as const;
   const timed = request.choosesStopTimeout ? withStopTimeout(parts.replica.machine, asked) : asked;
   const command = request.bindsDisk ? withBoundVolume(parts.replica.machine, timed) : timed;
@@ -256,24 +238,4 @@ async function createWithDisk(
     return parts.replica.machine.vmUuids.has(uuid);
   };
   return parts.incomingVolumes.completeFor(uuid, { chunks, diskMib: spec.diskMib }, create, exists);
-}
-
-async function atWorker<T>(
-  parts: VmServiceParts,
-  node: NodeId,
-  context: CallContext,
-  ask: (worker: Connection, timeoutMs: number) => Promise<T>,
-): Promise<T> {
-  const worker = dialWorker(parts, node, context);
-  try {
-    return await ask(worker, timeoutOf(context));
-  } finally {
-    worker.close();
-  }
-}
-
-function dialWorker(parts: VmServiceParts, node: NodeId, context: CallContext): Connection {
-  const worker = parts.dialNode(node, timeoutOf(context), context.caller);
-  if (worker === null) throw new UserError("UNREACHABLE", `the address of node ${node} is not known`);
-  return worker;
 }

@@ -6,7 +6,6 @@ import { parseName } from "../../../machine/model/names.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import type { SavedVmHead, TargetFile, TargetOfSchedule } from "../../../schedule/target-task.ts";
-import type { Connection } from "../../../transport/client.ts";
 import type {
   BackupFileView,
   ListBackupFilesRequest,
@@ -16,9 +15,10 @@ import type {
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { DialNode } from "../../host/concrete.ts";
 import type { Restore, TargetReadings } from "../../worker/target-readings.ts";
+import { forwardCall } from "../forwarded-call.ts";
 import { recordAccess } from "../logins/access-record.ts";
 import { requireResources } from "../consoles/host-access.ts";
-import { readAs, requireCluster, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { readAs, requireCluster, requireLevel, type ServiceParts } from "../service-parts.ts";
 import { isOwnFile, mayListFile, requireRestore } from "../projects/backup-rights.ts";
 import { ProjectScope } from "../projects/project-scope.ts";
 import { maySeeSchedule, missingSchedule } from "../projects/schedule-rights.ts";
@@ -59,7 +59,7 @@ export function restoreHandlers(parts: Parts): RestoreHandlers {
       const order = orderOf(parts, asked, context);
       const target = await targetOf(parts, asked.schedule, context);
       if (node === parts.self.id) return restoreHere(parts, target, order, context);
-      return atWorker(parts, node, context, (worker) => worker.cluster.restoreBackup(asked));
+      return forwardCall(parts, node, context, (worker) => worker.cluster.restoreBackup(asked));
     },
     async listRestores({ onlyHere }, context) {
       requireCluster(parts);
@@ -72,7 +72,9 @@ export function restoreHandlers(parts: Parts): RestoreHandlers {
       const others = readersOf(machine, isLocal).filter((node) => node !== parts.self.id);
       const brief = { ...context, deadlineMs: Math.min(context.deadlineMs, restoresMs) };
       const answers = await Promise.allSettled(
-        others.map((node) => atWorker(parts, node, brief, (worker) => worker.cluster.listRestores({ onlyHere: true }))),
+        others.map((node) =>
+          forwardCall(parts, node, brief, (worker) => worker.cluster.listRestores({ onlyHere: true })),
+        ),
       );
       const all = [...own, ...answers.flatMap((answer) => ("value" in answer ? answer.value.restores : []))];
       return { restores: all.sort((one, other) => other.begunMs - one.begunMs) };
@@ -97,12 +99,6 @@ function readersOf({ workers, leases }: MachineState, isLocal: boolean): readonl
   return alive
     .sort((one, other) => nameOf(one).localeCompare(nameOf(other)))
     .slice(0, isLocal ? Infinity : sharedReaders);
-}
-
-async function atWorker<T>(parts: Parts, node: NodeId, context: CallContext, ask: (to: Connection) => Promise<T>) {
-  const worker = parts.dialNode(node, Math.ceil(timeoutOf(context)), context.caller);
-  if (worker === null) throw new UserError("UNREACHABLE", `the address of node ${node} is not known`);
-  return ask(worker).finally(() => worker.close());
 }
 
 /** Returns the page after the key `after`, the newest file first. Workers may list the same file. */
@@ -162,7 +158,7 @@ async function allFiles(parts: Parts, target: TargetOfSchedule, asked: ListBacku
       answers.push(
         await (node === parts.self.id
           ? ownFiles(parts, target, asked, context)
-          : atWorker(parts, node, each, (worker) => worker.cluster.listBackupFiles({ ...asked, onlyHere: true }))),
+          : forwardCall(parts, node, each, (worker) => worker.cluster.listBackupFiles({ ...asked, onlyHere: true }))),
       );
     } catch (error) {
       if (!(error instanceof UserError)) throw error;

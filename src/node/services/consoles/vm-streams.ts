@@ -10,6 +10,7 @@ import type { VmExecChunk, VmExecRequest, VmTypeRequest } from "../../../transpo
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import type { GuestOutput } from "../../../vm/driver.ts";
+import { callAndClose, streamAndClose } from "../../host/member-call.ts";
 import type { GuestConsole } from "../../worker/local-vms.ts";
 import { type ConsoleRecords, recordAccess } from "../logins/access-record.ts";
 import type { ExecInputs } from "./exec-input.ts";
@@ -114,12 +115,7 @@ export async function callOwner<T>(
   context: CallContext,
   ask: (owner: Connection) => Promise<T>,
 ): Promise<T> {
-  const owner = dialOwner(parts, vm, context);
-  try {
-    return await ask(owner);
-  } finally {
-    owner.close();
-  }
+  return callAndClose(dialOwner(parts, vm, context), ask);
 }
 
 /** Opens a stream to the worker of the VM and returns its messages. It ends when the client has gone. */
@@ -129,10 +125,5 @@ export async function* askOwner<Chunk>(
   context: CallContext,
   ask: (owner: Connection, options: StreamOptions) => AsyncIterable<Chunk>,
 ): AsyncIterable<Chunk> {
-  const owner = dialOwner(parts, vm, context);
-  try {
-    yield* ask(owner, { signal: context.signal });
-  } finally {
-    owner.close();
-  }
+  yield* streamAndClose(dialOwner(parts, vm, context), (owner) => ask(owner, { signal: context.signal }));
 }

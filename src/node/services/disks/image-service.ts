@@ -30,6 +30,7 @@ import type { CallContext, ServiceHandlers } from "../../../transport/service.ts
 import type { Init } from "../../../transport/wire.ts";
 import { type BuiltInImage, type DialNode, manifestDigest, prepareSpare } from "../../host/concrete.ts";
 import type { LocalImages, ImageProgress as Progress } from "../../worker/local-images.ts";
+import { forwardStream } from "../forwarded-call.ts";
 import { hashedEnvelope, readAs, requireCluster, timeoutOf } from "../service-parts.ts";
 import type { Asked, ServiceParts } from "../service-parts.ts";
 
@@ -287,11 +288,5 @@ async function* pullThere(
   target: NodeId,
   context: CallContext,
 ): AsyncGenerator<Init<ImageProgress>> {
-  const connection = parts.dialNode(target, timeoutOf(context), context.caller);
-  if (connection === null) throw new UserError("UNREACHABLE", `the address of node ${target} is not known`);
-  try {
-    yield* connection.image.pull({ name, node: "" });
-  } finally {
-    connection.close();
-  }
+  yield* forwardStream(parts, target, context, ({ image }) => image.pull({ name, node: "" }));
 }

@@ -6,12 +6,12 @@ import { storageLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import { addedPools, defaultPool, mostPools, poolOn } from "../../../machine/model/pool-record.ts";
 import type { Name, NodeId, WorkerRecord } from "../../../machine/model/records.ts";
-import type { Connection } from "../../../transport/client.ts";
 import type { AddPoolRequest, PoolResponse, RemovePoolRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { clientEnvelope } from "../../requests/client-envelope.ts";
 import type { PoolDuty, SubmitReport } from "../../worker/pool-duty.ts";
+import { forwardCall } from "../forwarded-call.ts";
 import { readAs, requireLevel, timeoutOf } from "../service-parts.ts";
 import { addCephPool, type CephParts, changeCephPool, tryCeph } from "./ceph-pool-service.ts";
 import { addLocalPool, type AdditionParts } from "./pool-addition.ts";
@@ -53,7 +53,7 @@ async function addPool(parts: Parts, asked: AddPoolRequest, context: CallContext
     throw new UserError("ALREADY_EXISTS", `${name} is the name of a Ceph pool`, { next: "Choose another name." });
   const worker = workerAskedFor(parts, asked);
   const { node } = worker;
-  if (node !== parts.self.id) return atWorker(parts, node, context, (to) => to.worker.addPool({ ...asked, node }));
+  if (node !== parts.self.id) return forwardCall(parts, node, context, (to) => to.worker.addPool({ ...asked, node }));
   if (poolOn(worker, name) === undefined && addedPools(worker).length >= mostPools)
     throw new UserError("OVERLOADED", `worker ${worker.name} has ${mostPools} pools, which is the limit`, {
       next: "Join disks to larger pools, for example with LVM.",
@@ -83,7 +83,8 @@ async function removePool(parts: Parts, asked: RemovePoolRequest, context: CallC
   }
   const worker = workerAskedFor(parts, asked);
   const { node } = worker;
-  if (node !== parts.self.id) return atWorker(parts, node, context, (to) => to.worker.removePool({ ...asked, node }));
+  if (node !== parts.self.id)
+    return forwardCall(parts, node, context, (to) => to.worker.removePool({ ...asked, node }));
   if (poolOn(worker, name) === undefined)
     throw new UserError("NOT_FOUND", `worker ${worker.name} has no pool ${name}`, { next: "See `blixard pool list`." });
   const users = poolUsers(parts.replica.machine, node, name);
@@ -119,10 +120,4 @@ function workerAskedFor(parts: Parts, asked: { readonly node: string }): WorkerR
 
 function submitAs({ requests, replica }: Parts, context: CallContext): SubmitReport {
   return (command) => requests.execute(clientEnvelope(replica.machine, command, context.caller), timeoutOf(context));
-}
-
-async function atWorker<T>(parts: Parts, node: NodeId, context: CallContext, ask: (to: Connection) => Promise<T>) {
-  const worker = parts.dialNode(node, Math.ceil(timeoutOf(context)), context.caller);
-  if (worker === null) throw new UserError("UNREACHABLE", `the address of node ${node} is not known`);
-  return ask(worker).finally(() => worker.close());
 }

@@ -7,6 +7,7 @@ import { createHmac } from "node:crypto";
 import { UserError } from "../../../base/errors.ts";
 import type { NodeId } from "../../../raft/message.ts";
 import type { DialNode } from "../../host/concrete.ts";
+import { tryCall } from "../../host/member-call.ts";
 import { isSame } from "./passwords.ts";
 
 /** Detects a failed console. If its node was only slow, a login with a valid ticket moves needlessly. */
@@ -22,9 +23,7 @@ export function ticketOf(login: string, node: NodeId, sealKey: Buffer): string {
 export async function loginOfTicket(ticket: string, sealKey: Buffer | null, dialNode: DialNode): Promise<string> {
   const [login = "", node = ""] = ticket.split(".");
   if (sealKey === null || !isSame(ticketOf(login, node, sealKey), ticket)) throw notMoved("its ticket is not valid");
-  const member = dialNode(node, answerMs);
-  const status = await member?.cluster.nodeStatus({}).catch(() => undefined);
-  member?.close();
+  const status = await tryCall(dialNode(node, answerMs), ({ cluster }) => cluster.nodeStatus({}));
   if (status?.web?.state === "serving") throw notMoved(`${status.name} still serves the console`);
   return login;
 }

@@ -15,6 +15,7 @@ import type * as messages from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import type { DialNode } from "../../host/concrete.ts";
+import { tryCall } from "../../host/member-call.ts";
 import type { Certificates } from "../../membership/certificates.ts";
 import type { WebDuty } from "../../membership/web-duty.ts";
 import { certificateOf } from "../../membership/web-keys.ts";
@@ -104,8 +105,8 @@ function serversOf(
   const settingsIndex = replica.machine.web.get(webKey)?.settingsIndex ?? 0;
   const ask = async ({ id, name }: Member): Promise<Partial<messages.WebServer>> => {
     const member = id === replica.raft.self ? null : dialNode(id, memberTimeOf(context));
-    const asked = member?.cluster.nodeStatus({}).finally(() => member.close());
-    const web = id === replica.raft.self ? webDuty.status : (await asked?.catch(() => undefined))?.web;
+    const status = await tryCall(member, ({ cluster }) => cluster.nodeStatus({}));
+    const web = id === replica.raft.self ? webDuty.status : status?.web;
     if (web === undefined || web === null) return { name, state: "unknown" };
     return web.state === "off" || web.settingsIndex < settingsIndex ? { name, state: "starting" } : { ...web, name };
   };

@@ -5,6 +5,7 @@ import type { WorkerView } from "../../../transport/messages.generated.ts";
 import { usualLeaseMs } from "../../../machine/decisions/lease-terms.ts";
 import { overdueShare } from "../../../worker/duties/lease-book.ts";
 import type { DialNode } from "../../host/concrete.ts";
+import { tryCall } from "../../host/member-call.ts";
 import { lagOf } from "../../requests/freshness.ts";
 import type { ServiceParts } from "../service-parts.ts";
 import type { Silence } from "../views.ts";
@@ -24,16 +25,10 @@ export async function healthByNode(parts: HealthParts, timeoutMs: number): Promi
   const { raft } = parts.replica;
   if (raft.role === "Leader") return parts.health;
   const leader = raft.leader === null ? null : parts.dialNode(raft.leader, timeoutMs);
-  if (leader === null) return unknownHealth;
-  try {
-    const { workers } = await leader.worker.list({ read: { consistent: false } }, { timeoutMs });
-    const byNode = new Map(workers.map(({ nodeId, health, silentMs }) => [nodeId, { health, silentMs }]));
-    return (node) => byNode.get(node) ?? unknownHealth(node);
-  } catch {
-    return unknownHealth;
-  } finally {
-    leader.close();
-  }
+  const listed = await tryCall(leader, ({ worker }) => worker.list({ read: { consistent: false } }, { timeoutMs }));
+  if (listed === null) return unknownHealth;
+  const byNode = new Map(listed.workers.map(({ nodeId, health, silentMs }) => [nodeId, { health, silentMs }]));
+  return (node) => byNode.get(node) ?? unknownHealth(node);
 }
 
 /** Returns why the reports of a worker may be outdated; no field if nothing indicates that. */

@@ -24,6 +24,7 @@ import type { KvmObstacle } from "../../../vm/driver.ts";
 import { isDeviceName } from "../../../machine/model/vm-network.ts";
 import { kindOf, shortName } from "../../../base/workload-name.ts";
 import { bridgesHere } from "../../host/concrete.ts";
+import { callAndClose, requireConnection } from "../../host/member-call.ts";
 import { releaseBoundVms } from "../vms/bound-vms.ts";
 import { awaitedWorker } from "../disks/brought-view.ts";
 import { clientEnvelope } from "../../requests/client-envelope.ts";
@@ -217,13 +218,8 @@ async function registerAt(
   // The node may have joined a moment ago.
   await requests.linearize(timeoutOf(context));
   const node = resolveNode(asked.node);
-  const there = dialNode(node, timeoutOf(context), context.caller);
-  if (there === null) throw new UserError("UNREACHABLE", `the address of node ${asked.node} is not known`);
-  try {
-    return await there.worker.register({ ...asked, node });
-  } finally {
-    there.close();
-  }
+  const there = requireConnection(dialNode(node, timeoutOf(context), context.caller), asked.node);
+  return callAndClose(there, ({ worker }) => worker.register({ ...asked, node }));
 }
 
 /**
