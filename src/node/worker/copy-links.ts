@@ -23,6 +23,7 @@ import type { Init } from "../../transport/wire.ts";
 import type { CopyTarget, OnProgress, VmLink, VolumeGrowth } from "../../vm/driver.ts";
 import type { CopyFilled, Request, VmEvent } from "../../worker/vms/event.ts";
 import { knock, poolFiles } from "../host/concrete.ts";
+import { tryCall } from "../host/member-call.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { watchLink } from "./link-watch.ts";
@@ -93,11 +94,10 @@ export class CopyLinks {
   async #breakFromAfar(uuid: string, link: VmLink): Promise<void> {
     const name = await link.storedName().catch(() => null);
     if (name === null) return;
-    for (const { node } of listCopies(this.#options.machine(), uuid)) {
-      const peer = this.#options.dialNode(node, checkMs);
-      await peer?.vm.linkCopy({ step: "break", uuid, link: name }).catch(() => undefined);
-      peer?.close();
-    }
+    for (const { node } of listCopies(this.#options.machine(), uuid))
+      await tryCall(this.#options.dialNode(node, checkMs), ({ vm }) =>
+        vm.linkCopy({ step: "break", uuid, link: name }),
+      );
   }
 
   /** Lets the other worker fetch the volume of a stopped VM. */

@@ -22,6 +22,7 @@ import { Stamps } from "../../shell/stamps.ts";
 import { type Task, wait } from "../../shell/task.ts";
 import type { VolumeStore } from "../../vm/volume-store.ts";
 import { volumeFiles, volumeOf } from "../host/concrete.ts";
+import { tryCall } from "../host/member-call.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { localStampPorts, type StampOptions } from "./local-stamps.ts";
@@ -191,13 +192,7 @@ export class DiskChecks {
     const { machine, dialNode } = this.#options;
     const copy = copyInSync(machine(), { uuid });
     const peer = copy === undefined ? null : dialNode(copy.node, briefMs);
-    try {
-      return (await peer?.vm.linkCopy({ step: "inspect", uuid }))?.bytes ?? null;
-    } catch {
-      return null;
-    } finally {
-      peer?.close();
-    }
+    return (await tryCall(peer, ({ vm }) => vm.linkCopy({ step: "inspect", uuid })))?.bytes ?? null;
   }
 
   /**

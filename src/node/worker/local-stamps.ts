@@ -14,6 +14,7 @@ import type { GivenStamp, StampAnswer, StampPorts, StampQuestion } from "../../s
 import type { Connection } from "../../transport/client.ts";
 import type { RunDir } from "../../vm/driver.ts";
 import { isFileError, listDataAt, poolFiles, stampFiles, syncVolume, volumeFiles } from "../host/concrete.ts";
+import { callAndClose } from "../host/member-call.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 
@@ -149,9 +150,5 @@ export async function digestFrom(
 async function withPeer<T>({ dialNode }: StampOptions, node: NodeId, use: (peer: Connection) => Promise<T>) {
   const peer = dialNode(node, hangMs);
   if (peer === null) throw new UserError("UNREACHABLE", `node ${node} is no member of the cluster`);
-  try {
-    return await use(peer);
-  } finally {
-    peer.close();
-  }
+  return callAndClose(peer, use);
 }

@@ -9,6 +9,7 @@ import type { VmInspectResponse, VmNameRequest } from "../../../transport/messag
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { inspectRun } from "../../host/concrete.ts";
+import { callAndClose } from "../../host/member-call.ts";
 import { visibleTo } from "../monitoring/event-message.ts";
 import { timeoutOf } from "../service-parts.ts";
 import { vmView, workerNames } from "../views.ts";
@@ -53,10 +54,6 @@ async function runOf(
   if (owner === parts.self) return { run: JSON.stringify(await inspectRun(parts.runDirectory(uuid))), missing: "" };
   const asked = parts.dialNode(owner, timeoutOf(context) / 2, context.caller);
   if (asked === null) throw new UserError("UNREACHABLE", `the address of its owner ${owner} is not known`);
-  try {
-    const { run, missing } = await asked.vm.inspect({ name: spec.name });
-    return { run, missing };
-  } finally {
-    asked.close();
-  }
+  const { run, missing } = await callAndClose(asked, ({ vm }) => vm.inspect({ name: spec.name }));
+  return { run, missing };
 }
