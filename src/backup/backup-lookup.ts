@@ -6,6 +6,7 @@ import { UserError } from "../base/errors.ts";
 import type { BackupTime } from "../client/backups/schedule-values.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
+import { fallBack } from "../system/expected-errors.ts";
 import { notify } from "./program-output.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
 import { TimeZone } from "../schedule/time-zone.ts";
@@ -144,7 +145,7 @@ async function withOrigins(files: readonly FoundBackup[]): Promise<readonly (Fou
 
 /** Ignores unreadable headers; the restore reports them. */
 async function originOf({ store, file }: FoundBackup): Promise<Origin | null> {
-  const head = await headOf(store, file).catch(() => null);
+  const head = await headOf(store, file).catch(fallBack(null, "UserError", "absent"));
   if (head?.blixard === undefined) return null;
   const [scheduleId, epoch = head.epoch ?? 1] = head.schedule?.id.split("/") ?? [];
   return { clusterId: head.clusterId ?? head.schedule?.clusterId, scheduleId, epoch: Number(epoch) };

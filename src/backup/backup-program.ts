@@ -1,9 +1,11 @@
 /** The program that writes one backup for a daemon (`node/worker/backup-process.ts`). Its argument is the address. */
 
 import { DaemonSession, unattendedRequestMs } from "../client/session/daemon-session.ts";
-import { notify, sendJson } from "./program-output.ts";
+import { logUnexpectedErrors } from "../system/expected-errors.ts";
+import { notify, sendJson, sendToLog } from "./program-output.ts";
 import { runJobOfDaemon } from "./scheduled-backup.ts";
 
+logUnexpectedErrors(sendToLog);
 const daemon = new DaemonSession({
   address: process.argv[2] ?? "",
   timeoutMs: null,

@@ -3,6 +3,7 @@
 import { lstat, open, readdir, rm, stat } from "node:fs/promises";
 import { UserError } from "../base/errors.ts";
 import type { Clock } from "../client/session/clock.ts";
+import { ignore, isError, recover } from "../system/expected-errors.ts";
 import type { ArchiveHead } from "./archive-format.ts";
 import { NewFile } from "./new-file.ts";
 
@@ -76,11 +77,11 @@ export function beside(path: string, name: string): string {
 }
 
 export function isMissing(error: unknown): boolean {
-  return ["ENOENT", "NOT_FOUND"].includes((error as NodeJS.ErrnoException).code ?? "");
+  return isError(error, "ENOENT", "NOT_FOUND");
 }
 
 export function isFull(error: unknown): boolean {
-  return ["ENOSPC", "EDQUOT", "DISK_FULL"].includes((error as NodeJS.ErrnoException).code ?? "");
+  return isError(error, "disk-full");
 }
 
 /** `beforePublish` may throw, to keep a complete file from getting its name. */
@@ -127,9 +128,8 @@ export function directoryStore(beforePublish = async (): Promise<void> => {}): F
       for (const name of await readdir(folder)) {
         const path = `${folder}/${name}`;
         // A link may lead nowhere, and another worker may have deleted the file meanwhile.
-        const found = await stat(path)
-          .catch(() => lstat(path))
-          .catch((error: unknown) => (isMissing(error) ? null : Promise.reject(error)));
+        const found =
+          (await stat(path).catch(ignore("absent", "ELOOP"))) ?? (await lstat(path).catch(recover(null, "ENOENT")));
         if (found !== null) entries.push({ name, bytes: found.size, isFolder: found.isDirectory() });
       }
       return entries;

@@ -7,6 +7,7 @@ import { randomUUID } from "node:crypto";
 import { type FileHandle, link, open, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import { UserError } from "../base/errors.ts";
+import { succeeds } from "../system/expected-errors.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 
 export class NewFile {
@@ -62,11 +63,7 @@ export class NewFile {
 
 /** Throws if the file exists. */
 export async function refuseExisting(path: string): Promise<void> {
-  const exists = await stat(path).then(
-    () => true,
-    () => false,
-  );
-  if (exists) throw alreadyExists(path);
+  if (await succeeds(stat(path), "absent")) throw alreadyExists(path);
 }
 
 function alreadyExists(path: string): UserError {

@@ -9,6 +9,11 @@ export function notify(line: string): void {
   process.stderr.write(`${printable(line)}\n`);
 }
 
+/** Passes an unexpected error to the log of the daemon. */
+export function sendToLog(unexpected: string): void {
+  process.stderr.write(`${JSON.stringify({ unexpected })}\n`);
+}
+
 /** Resolves when the line has been written. A program whose daemon has gone ends with the end of its stdin. */
 export function sendJson(value: unknown): Promise<void> {
   if (process.stdout.listenerCount("error") === 0) process.stdout.on("error", () => undefined);

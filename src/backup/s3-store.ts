@@ -7,6 +7,7 @@ import { UserError } from "../base/errors.ts";
 import type { S3Access } from "../machine/model/schedule-record.ts";
 import { realClock } from "../client/session/clock.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
+import { fallBack, logUnexpected } from "../system/expected-errors.ts";
 import { notify } from "./program-output.ts";
 import {
   ArchivedFileError,
@@ -127,7 +128,7 @@ export class S3Store implements FileStore {
       },
       close: async () => {
         // The next backup of the VM removes an upload that is left.
-        if (!isComplete) await client.abortMultipartUpload(this.#keyOf(path), id).catch(() => undefined);
+        if (!isComplete) await client.abortMultipartUpload(this.#keyOf(path), id).catch(logUnexpected);
       },
     };
   }
@@ -137,7 +138,7 @@ export class S3Store implements FileStore {
     try {
       await this.#ask("write", path, (key) => this.#client.completeMultipartUpload(key, id, parts));
     } catch (error) {
-      const stored = isMissing(error) ? await this.open(path).catch(() => null) : null;
+      const stored = isMissing(error) ? await this.open(path).catch(fallBack(null, "UserError")) : null;
       if (stored?.bytes !== bytes) throw error;
     }
   }
@@ -171,7 +172,7 @@ export class S3Store implements FileStore {
   /** Returns none if the server or the key cannot list uploads. */
   async remnants(folder: string): Promise<readonly Remnant[]> {
     const prefix = this.#keyOf(`${folder}/`);
-    const answer = (await this.#client.listMultipartUploads("/", "", "GET", { prefix }).catch(() => ({}))) as {
+    const answer = (await this.#client.listMultipartUploads("/", "", "GET", { prefix }).catch(fallBack({}))) as {
       readonly ListMultipartUploadsResult?: { readonly Upload?: Upload | Upload[] };
     };
     return [answer.ListMultipartUploadsResult?.Upload ?? []]
@@ -179,7 +180,7 @@ export class S3Store implements FileStore {
       .filter(({ Key }) => Key.startsWith(prefix))
       .map(({ Key, UploadId }) => ({
         name: Key.slice(prefix.length),
-        remove: async () => void (await this.#client.abortMultipartUpload(Key, UploadId).catch(() => undefined)),
+        remove: async () => void (await this.#client.abortMultipartUpload(Key, UploadId).catch(logUnexpected)),
       }));
   }
 

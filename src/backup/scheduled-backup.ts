@@ -17,6 +17,7 @@ import { exitStatus, UserError } from "../base/errors.ts";
 import type { BackupFile } from "../machine/model/schedule-record.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
+import { logUnexpected } from "../system/expected-errors.ts";
 import { abandonedAmong } from "./abandoned-files.ts";
 import { writeBackupFile } from "./backup-file.ts";
 import { type FileStore, isFull, type Remnant } from "./file-store.ts";
@@ -163,7 +164,7 @@ class Turn {
     await confirm();
     for (const remnant of remnants.filter(isOwn)) await remnant.remove();
     // The files of others must not make this backup fail. The next one tries again.
-    await this.#removeAbandoned(remnants.filter((remnant) => !isOwn(remnant))).catch(() => undefined);
+    await this.#removeAbandoned(remnants.filter((remnant) => !isOwn(remnant))).catch(logUnexpected);
     // An earlier turn may have ended between its file and its report.
     for (const { name, takenMs, bytes } of own.filter(({ runMs }) => runMs === job.runMs))
       if ((await this.#files.defectOf(name)) === null)

@@ -7,7 +7,8 @@ import { createInterface } from "node:readline";
 import { exitStatus, UserError } from "../base/errors.ts";
 import { DaemonSession, unattendedRequestMs } from "../client/session/daemon-session.ts";
 import { systemErrorOf, userErrorOf } from "../client/session/user-error.ts";
-import { notify, sendJson } from "./program-output.ts";
+import { logUnexpectedErrors } from "../system/expected-errors.ts";
+import { notify, sendJson, sendToLog } from "./program-output.ts";
 import type { TargetLine, TargetTask } from "../schedule/target-task.ts";
 import { listTarget, restoreFromTarget } from "./target-reading.ts";
 import { ProgressLines } from "../client/session/progress.ts";
@@ -54,5 +55,6 @@ function failureOf(thrown: unknown): TargetLine {
   return { kind: "failed", code, message, next: place.next };
 }
 
+logUnexpectedErrors(sendToLog);
 await send(await carryOut(JSON.parse((await lines.next()).value as string) as TargetTask).catch(failureOf));
 process.exit(0);

@@ -9,6 +9,7 @@ import { userErrorOf } from "../client/session/user-error.ts";
 import { shareDone, type ProgressReport } from "../client/session/progress.ts";
 import type { Chain } from "../schedule/weekly-work.ts";
 import type { BackupKey } from "../system/backup-key.ts";
+import { fallBack } from "../system/expected-errors.ts";
 import {
   type ArchivedFile,
   type ArchiveHead,
@@ -130,7 +131,7 @@ export class VmArchive {
     }
     const stored = await this.#file.read(entry.offset, entry.length);
     const content = entry.isCompressed
-      ? await inflate(stored, { maxOutputLength: pieceBytes }).catch(() => Buffer.alloc(0))
+      ? await inflate(stored, { maxOutputLength: pieceBytes }).catch(fallBack(Buffer.alloc(0)))
       : stored;
     if (sha256Of(content).equals(sha256)) return content;
     throw wrong;

@@ -10,6 +10,7 @@ import type { ImageManifest } from "../machine/model/image-record.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { BackupKey } from "../system/backup-key.ts";
 import { pieceOf, type Section, SectionClient, type SectionRequest, type VolumePiece } from "../system/disk-section.ts";
+import { fallBack } from "../system/expected-errors.ts";
 import type { HeldDisk } from "../transport/messages.generated.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { shareDone, type ProgressReport } from "../client/session/progress.ts";
@@ -83,10 +84,7 @@ export async function backUpVm(
   progress = daemon.newProgress(),
 ): Promise<VmBackup> {
   const { vm, path, replace = false, key } = options;
-  const isDirectory = await stat(path).then(
-    (it) => it.isDirectory(),
-    () => false,
-  );
+  const isDirectory = await stat(path).then((it) => it.isDirectory(), fallBack(false, "absent"));
   if (!isDirectory) await (replace ? refuseNeeded(resolve(path)) : refuseExisting(path));
   const fileAt = (timeMs: number): string =>
     isDirectory ? join(path, `${vm}-${stampOf(timeMs)}${archiveEnding}`) : path;

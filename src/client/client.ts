@@ -2,6 +2,7 @@
 /** What the package exports: `import { connect } from "blixard"`. See docs/how-to/typescript.md. */
 
 import { UserError } from "../base/errors.ts";
+import { ignore } from "../system/expected-errors.ts";
 import {
   type AnyCall,
   type ServiceName,
@@ -103,7 +104,7 @@ export async function connect(options: ConnectOptions = {}): Promise<Client> {
   // The context still works if it cannot be updated, for example on a read-only file system.
   await destination.context
     ?.update(() => nodes.lend(({ cluster }) => cluster.contacts({}, { timeoutMs: updateMs })))
-    .catch(() => undefined);
+    .catch(ignore("UserError", "denied", "EROFS"));
   return clientOf(destination, nodes, timeoutMs);
 }
 

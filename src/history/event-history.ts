@@ -12,6 +12,7 @@ import { UserError } from "../base/errors.ts";
 import { SerialQueue } from "../base/serial-queue.ts";
 import { eventFloor, eventLimit, eventsAfter, type ShownEvent } from "../machine/state/events.ts";
 import type { MachineState } from "../machine/state/state.ts";
+import { ignore, logUnexpected } from "../system/expected-errors.ts";
 import { HistoryDirectory, type Listing, type SegmentFile } from "./history-directory.ts";
 import { mayHave } from "./key-filter.ts";
 import { epochBegunBy, type Notes, withEpoch, withEvent, withNotesOf } from "./notes.ts";
@@ -207,7 +208,7 @@ export class EventHistory {
     this.#segments = this.#segments.filter((other) => other !== file);
     this.#damaged.push(file);
     // If this fails, the next start finds the damage again.
-    const moved = this.#writes.run(() => this.#directory.setAside(file, "damaged")).catch(() => undefined);
+    const moved = this.#writes.run(() => this.#directory.setAside(file, "damaged")).catch(logUnexpected);
     this.#options.onDamage(file.name, reason);
     await moved;
   }
@@ -219,7 +220,7 @@ export class EventHistory {
     this.#notes = { ...this.#notes, deleted };
     this.#segments = this.#segments.filter(({ upTo }) => upTo > deleted.upTo);
     // The note should be durable first, so that the gap has its reason after a crash. A full disk may refuse it.
-    await this.#saveNotes().catch(() => undefined);
+    await this.#saveNotes().catch(ignore("disk-full"));
     for (const file of files) if (file.upTo <= deleted.upTo) await this.#directory.remove(file);
   }
 

@@ -8,7 +8,7 @@
 
 import { open, readFile, readdir, rename, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { recover } from "../system/expected-errors.ts";
+import { fallBack, logUnexpected, recover } from "../system/expected-errors.ts";
 import { makeOwnDirectory } from "../system/own-directory.ts";
 import { writeWhole } from "../system/whole-file.ts";
 import { type Notes, noNotes, parseNotes } from "./notes.ts";
@@ -55,7 +55,7 @@ export class HistoryDirectory {
       else files.push({ name, after, upTo, fromMs, toMs, epoch, bytes: (await stat(join(this.path, name))).size });
     }
     // The other voters have the notes, too.
-    const notes = parseNotes(await readFile(join(this.path, notesName), "utf8").catch(() => ""));
+    const notes = parseNotes(await readFile(join(this.path, notesName), "utf8").catch(fallBack("", "absent")));
     return { files, damaged, notes: notes ?? noNotes };
   }
 
@@ -84,7 +84,7 @@ export class HistoryDirectory {
       return buffer.subarray(0, length);
     } finally {
       // Nothing was written, so the reader need not wait for this.
-      handle.close().catch(() => undefined);
+      handle.close().catch(logUnexpected);
     }
   }
 
@@ -92,7 +92,7 @@ export class HistoryDirectory {
   async filterOf(file: SegmentFile): Promise<Buffer | null> {
     const cached = this.#filters.get(file.name);
     if (cached !== undefined) return cached;
-    const filter = await this.read(file, longestHeadBytes).then(filterIn, () => null);
+    const filter = await this.read(file, longestHeadBytes).then(filterIn, fallBack(null, "absent"));
     if (filter === null || this.#filters.has(file.name) || this.#filterBytes >= mostCachedFilterBytes) return filter;
     this.#filters.set(file.name, filter);
     this.#filterBytes += filter.length;

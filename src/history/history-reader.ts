@@ -3,6 +3,7 @@
 import { setImmediate } from "node:timers/promises";
 import { workloadOf } from "../machine/state/event-subject.ts";
 import type { ShownEvent } from "../machine/state/events.ts";
+import { reportedElsewhere } from "../system/expected-errors.ts";
 import type { EventHistory, KeptSegment } from "./event-history.ts";
 import { type Gap, gap, gapsOfHole, gapsOfRecoveries } from "./gaps.ts";
 import { epochAt } from "./notes.ts";
@@ -222,7 +223,7 @@ class Reads {
     const read = this.#begin(segment);
     this.#begun = new Map(ahead.map((next) => [next, this.#begin(next)]));
     // The caller gets an error when it takes that file.
-    for (const next of this.#begun.values()) next.catch(() => undefined);
+    for (const next of this.#begun.values()) next.catch(reportedElsewhere);
     return read;
   }
 

@@ -8,6 +8,7 @@ import { pipeline } from "node:stream/promises";
 
 import { UserError } from "../base/errors.ts";
 import type { DiskBoot } from "../machine/model/image-record.ts";
+import { ignore, reportedElsewhere } from "../system/expected-errors.ts";
 import {
   bootCatalogOf,
   firmwareInCatalog,
@@ -245,10 +246,10 @@ async function run(
     files === undefined
       ? child.stdin.end()
       : Promise.all([
-          pipeline(createReadStream(files.from), child.stdin).catch(() => undefined), // the exit status tells why
+          pipeline(createReadStream(files.from), child.stdin).catch(ignore("EPIPE", "ERR_STREAM_PREMATURE_CLOSE")), // the exit status tells why
           pipeline(child.stdout, createWriteStream(files.to, { mode: 0o600 })),
         ]);
-  Promise.resolve(moved).catch(() => undefined); // it is awaited when the program has ended
+  Promise.resolve(moved).catch(reportedElsewhere); // it is awaited when the program has ended
   const status = await ended.catch((error: NodeJS.ErrnoException) => {
     signal?.throwIfAborted();
     if (error.code !== "ENOENT") throw error;

@@ -11,6 +11,7 @@ import { formatBytes } from "../client/values/size.ts";
 import { fileNameIn, shownUrl } from "../client/values/url.ts";
 import { systemErrorOf, userErrorOf } from "../client/session/user-error.ts";
 import { progressBar, type ProgressReport } from "../client/session/progress.ts";
+import { ignore } from "../system/expected-errors.ts";
 import type { AddressGuard } from "./address-guard.ts";
 import type { RequestOptions, Response } from "./http-request.ts";
 
@@ -189,5 +190,5 @@ function originOf(path: string): Origin | undefined {
 }
 
 async function sizeOf(path: string): Promise<number> {
-  return (await stat(path).catch(() => undefined))?.size ?? 0;
+  return (await stat(path).catch(ignore("absent")))?.size ?? 0;
 }

@@ -5,6 +5,7 @@ import { lstat, mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
+import { fallBack, logUnexpected } from "../system/expected-errors.ts";
 import { isRunning } from "./download-directory.ts";
 
 const onDisk = "/var/tmp";
@@ -47,12 +48,12 @@ export async function withScratch<T>(use: (directory: string) => Promise<T>): Pr
  * stay: their process may run in another pid namespace.
  */
 async function removeAbandoned(parent: string): Promise<void> {
-  for (const name of await readdir(parent).catch(() => [])) {
+  for (const name of await readdir(parent).catch(fallBack([], "absent", "denied"))) {
     const pid = new RegExp(`^${prefix}(\\d+)-\\w{6}$`).exec(name)?.[1];
     if (pid === undefined || isRunning(Number(pid))) continue;
     const path = join(parent, name);
-    const found = await lstat(path).catch(() => null);
+    const found = await lstat(path).catch(fallBack(null, "absent"));
     if (found === null || found.uid !== process.geteuid?.() || Date.now() - found.mtimeMs < dayMs) continue;
-    await rm(path, { recursive: true, force: true }).catch(() => undefined);
+    await rm(path, { recursive: true, force: true }).catch(logUnexpected);
   }
 }

@@ -8,6 +8,7 @@ import type { GuestMachine } from "../machine/model/qemu-record.ts";
 import { StateLoader } from "../machine/state/state.ts";
 import type { GroupId, NodeId, RaftMessage } from "../raft/message.ts";
 import type { Storage } from "../storage/storage.ts";
+import { reportedElsewhere } from "../system/expected-errors.ts";
 import type { TraceWriter } from "../trace/writer-contract.ts";
 import type { PeerHandlers, PeerTransport, SnapshotPage } from "../transport/transport.ts";
 import type { KeyQuestion } from "./membership/certificates.ts";
@@ -327,7 +328,7 @@ export async function fetchSnapshot(
       // The previous page is written to disk while this one is received and loaded.
       await staged;
       staged = storage.stageSnapshot(group, token, packed ?? page.rows, first);
-      staged.catch(() => undefined);
+      staged.catch(reportedElsewhere);
       if (packed === null) loader.add(page.rows);
       else loader.addPacked(packed);
       count += (packed ?? page.rows).length;

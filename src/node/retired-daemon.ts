@@ -46,7 +46,9 @@ export async function startRetired(
   try {
     const bound = await server.bind(listenOf(config, own));
     address = config.advertise ?? bound;
-    await server.bindSocket(bound).catch(() => log.warn("there is no Unix socket for administrators"));
+    await server
+      .bindSocket(bound)
+      .catch((error: unknown) => log.warn("there is no Unix socket for administrators", { error: String(error) }));
   } catch (thrown) {
     await server.close(0);
     throw thrown;

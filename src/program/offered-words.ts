@@ -5,6 +5,7 @@ import { type CompletedCommand, complete } from "../cli/terminal/completion.ts";
 import { namesFrom } from "../cli/work/integrations/completion-names.ts";
 import { writeLine } from "../cli/terminal/output.ts";
 import { exitStatus } from "../base/errors.ts";
+import { fallBack } from "../system/expected-errors.ts";
 import { registry } from "./registry.ts";
 
 /** Words that every shell reads as they are. */
@@ -43,7 +44,7 @@ export function offerWords([request = "", ...args]: readonly string[]): Promise<
 }
 
 async function print(answer: Promise<readonly string[]>): Promise<number> {
-  const words = (await answer.catch(() => [])).filter((word) => !controlCharacter.test(word));
+  const words = (await answer.catch(fallBack([], "UserError"))).filter((word) => !controlCharacter.test(word));
   if (words.length > 0) await writeLine(words.join("\n"));
   return exitStatus.ok;
 }

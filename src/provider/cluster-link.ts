@@ -4,6 +4,7 @@ import { UserError } from "../base/errors.ts";
 import { DaemonSession } from "../client/session/daemon-session.ts";
 import { connectInTurn, findDestination } from "../client/destination.ts";
 import { NodeConnections, roamingConnection } from "../client/node-connections.ts";
+import { ignore } from "../system/expected-errors.ts";
 import type { Attribute } from "./attributes.ts";
 import { isKnown, textIn, type Values } from "./values.ts";
 
@@ -50,7 +51,7 @@ export async function linkFor(config: Values): Promise<ClusterLink> {
   const daemon = link();
   await destination.context
     ?.update(() => daemon.once((asked, options) => asked.cluster.contacts({}, options), updateMs))
-    .catch(() => undefined);
+    .catch(ignore("UserError", "denied", "EROFS"));
   daemon.close();
   return link;
 }

@@ -5,6 +5,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { UserError } from "../base/errors.ts";
+import { ignore } from "../system/expected-errors.ts";
 import { Chance } from "./world/chance.ts";
 import { simulateOnDisks } from "./simulate.ts";
 import type { SimulationOptions, SimulationResult } from "./simulation.ts";
@@ -48,7 +49,7 @@ export async function simulateWithSql(options: SimulationOptions): Promise<Simul
       },
     });
   } finally {
-    for (const disk of disks) await disk.close().catch(() => undefined);
+    for (const disk of disks) await disk.close().catch(ignore("UserError"));
     await rm(root, { recursive: true, force: true });
   }
 }

@@ -9,6 +9,7 @@ import { open, type FileHandle } from "node:fs/promises";
 
 import { present } from "../base/assert.ts";
 import { settlesWithin } from "../base/time-limits.ts";
+import { reportedElsewhere } from "../system/expected-errors.ts";
 import type { Connection } from "./disk/connection.ts";
 
 const pageBytes = 4096;
@@ -81,7 +82,7 @@ export class Checkpointer {
       await this.#copy();
     } catch (error) {
       // Rejects the promise in the queue of writes, so that no further write begins.
-      return await this.#between(() => Promise.reject(error)).catch(() => undefined);
+      return await this.#between(() => Promise.reject(error)).catch(reportedElsewhere);
     }
     await this.#between(async () => {
       await this.#progress("PASSIVE");
@@ -89,7 +90,7 @@ export class Checkpointer {
       // pages again.
       this.#pages = 0;
       await this.#shrink();
-    }).catch(() => undefined);
+    }).catch(reportedElsewhere);
   }
 
   /**

@@ -8,6 +8,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 
 import type { GroupId } from "../raft/message.ts";
+import { reportedElsewhere } from "../system/expected-errors.ts";
 import type { Connection } from "./disk/connection.ts";
 import type { Lane } from "./lane.ts";
 import type { RowFile } from "./rows/row-file.ts";
@@ -127,7 +128,7 @@ export class Gatherer {
     this.#running ??= this.#gatherAll()
       // Rejects a job in the queue of writes, so that no further write begins.
       .catch((error: unknown) =>
-        this.#parts.lane.run("gathering rows", () => Promise.reject(error)).catch(() => undefined),
+        this.#parts.lane.run("gathering rows", () => Promise.reject(error)).catch(reportedElsewhere),
       )
       .finally(() => {
         this.#running = undefined;

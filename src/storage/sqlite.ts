@@ -11,6 +11,7 @@ import { join } from "node:path";
 import { assert } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
 import type { GroupId } from "../raft/message.ts";
+import { logUnexpected } from "../system/expected-errors.ts";
 import { journalBytes } from "./checkpoint.ts";
 import { Connection } from "./disk/connection.ts";
 import { keepReserve, lockDirectory, prepareDirectory, touchPrivate, type DirectoryLock } from "./disk/directory.ts";
@@ -125,7 +126,7 @@ export async function openSqliteStorage(options: SqliteStorageOptions): Promise<
     );
     return new OpenStorage({ options, lock, connection, format, background, log, files, states });
   } catch (error) {
-    for (const part of opened) await part.close().catch(() => undefined);
+    for (const part of opened) await part.close().catch(logUnexpected);
     await lock.release();
     throw fromDisk(directory, "opening the database", error);
   }

@@ -12,6 +12,7 @@
 
 import { open, stat } from "node:fs/promises";
 
+import { ignore } from "../system/expected-errors.ts";
 import { writeAgain } from "./disk/write-again.ts";
 
 const headerBytes = 32;
@@ -33,7 +34,7 @@ const holds = (sums: readonly [number, number], bytes: Buffer, at: number): bool
   sums[0] === bytes.readUInt32BE(at) && sums[1] === bytes.readUInt32BE(at + 4);
 
 async function sizeOf(path: string): Promise<number> {
-  return (await stat(path).catch(() => undefined))?.size ?? 0;
+  return (await stat(path).catch(ignore("absent")))?.size ?? 0;
 }
 
 /**

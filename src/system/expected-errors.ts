@@ -7,20 +7,22 @@ import { setTimeout as delay } from "node:timers/promises";
 import { debuglog } from "node:util";
 import type { ErrorCode } from "../base/errors.ts";
 
+const noAnswer = ["UNREACHABLE", "TIMEOUT", "OUTCOME_UNKNOWN", "OVERLOADED"];
 const groups = {
   absent: ["ENOENT", "ENOTDIR"],
   denied: ["EACCES", "EPERM"],
   "disk-full": ["ENOSPC", "EDQUOT", "DISK_FULL"],
   /** For files in /proc. */
   "process-ended": ["ENOENT", "ESRCH"],
-  "no-answer": ["UNREACHABLE", "TIMEOUT", "OUTCOME_UNKNOWN", "OVERLOADED"],
-  "no-quorum": ["NO_LEADER", "NOT_LEADER", "NOT_INITIALIZED", "NO_QUORUM", "TIMEOUT", "OUTCOME_UNKNOWN"],
+  "no-answer": noAnswer,
+  "no-quorum": ["NO_LEADER", "NOT_LEADER", "NOT_INITIALIZED", "NO_QUORUM", ...noAnswer],
 } as const;
 
-/** A group from above, a code of blixard or of the system, the `name` of an error, or its class. */
+/** A group from above, a code of blixard or of the system, an exit status, or the name or class of an error. */
 export type Expected =
   | keyof typeof groups
   | ErrorCode
+  | number
   | `E${Uppercase<string>}`
   | `${string}Error`
   | (abstract new (...args: never[]) => Error);
@@ -29,7 +31,7 @@ export type Expected =
 export function isError(error: unknown, ...kinds: readonly Expected[]): boolean {
   const { code, name } = (error ?? {}) as { code?: unknown; name?: unknown };
   return kinds.some((kind) => {
-    if (typeof kind !== "string") return error instanceof kind;
+    if (typeof kind === "function") return error instanceof kind;
     const names: readonly unknown[] = kind in groups ? groups[kind as keyof typeof groups] : [kind];
     return names.includes(code) || names.includes(name);
   });

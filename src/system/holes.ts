@@ -7,6 +7,7 @@ import { spawn } from "node:child_process";
 import type { FileHandle } from "node:fs/promises";
 import { text } from "node:stream/consumers";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { fallBack } from "./expected-errors.ts";
 
 /** The holes from some position up to `until`, in order. Each has its first byte and the byte behind its last one. */
 export interface FoundHoles {
@@ -95,7 +96,7 @@ async function seekHoles(file: FileHandle, from: number, dataMib: number): Promi
   const args = ["-e", seeker, String(from), String(dataMib)];
   const child = spawn("perl", args, { stdio: [file.fd, "pipe", "ignore"], env });
   const ended = new Promise((resolve) => child.once("error", resolve).once("close", resolve));
-  const [status, output] = await Promise.all([ended, child.stdout ? text(child.stdout).catch(() => "") : ""]);
+  const [status, output] = await Promise.all([ended, child.stdout ? text(child.stdout).catch(fallBack("")) : ""]);
   const lines = output.split("\n");
   const until = Number(lines.pop());
   if (status !== 0 || !(until > from)) return null;

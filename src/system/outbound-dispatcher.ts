@@ -11,6 +11,7 @@ import type { ConnectionOptions } from "node:tls";
 import { Agent, Client, type Dispatcher, ProxyAgent, buildConnector } from "undici";
 import { within } from "../base/time-limits.ts";
 import { trustingContext } from "./authorities.ts";
+import { reportedElsewhere } from "./expected-errors.ts";
 import { hasPrivateHost, proxyFor } from "./proxy-choice.ts";
 import { proxyAuthorization } from "./proxy-variables.ts";
 
@@ -70,14 +71,15 @@ async function connectFlexibly(url: URL, trust: ServerTrust): Promise<Socket> {
     });
   const decided = new AbortController();
   const tunnel = connectByTunnel(url, proxy, trust, decided.signal);
-  const early = await within(headStartMs, tunnel, null).catch(() => null);
-  if (early !== null) return early;
+  const early = await within(headStartMs, tunnel, undefined).catch(reportedElsewhere);
+  if (early !== undefined) return early;
   const attempts = [tunnel, openSocket(url, trust)];
   const socket = await Promise.any(attempts).catch(({ errors }: AggregateError) => {
     throw new ProxyError(`${reasonOf(errors[0])}; a direct connection fails too: ${reasonOf(errors[1])}`, errors);
   });
   decided.abort();
-  for (const attempt of attempts) void attempt.then((other) => other === socket || other.destroy()).catch(() => {});
+  for (const attempt of attempts)
+    void attempt.then((other) => other === socket || other.destroy()).catch(reportedElsewhere);
   return socket;
 }
 

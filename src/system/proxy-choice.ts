@@ -3,6 +3,7 @@
 import { lookup } from "node:dns/promises";
 import { BlockList, isIP } from "node:net";
 import { within } from "../base/time-limits.ts";
+import { fallBack } from "./expected-errors.ts";
 import { isExempt, proxyUrlIn } from "./proxy-variables.ts";
 
 /** Behind a proxy, the name server of a machine may never answer for foreign names. */
@@ -40,7 +41,7 @@ export function isPrivateAddress(address: string): boolean {
 export async function hasPrivateHost(url: URL): Promise<boolean> {
   const host = hostIn(url);
   if (isIP(host) !== 0) return isPrivateAddress(host);
-  const addresses = lookup(host, { all: true }).catch(() => []);
+  const addresses = lookup(host, { all: true }).catch(fallBack([], "ENOTFOUND", "EAI_AGAIN"));
   const found = await within(lookupMs, addresses, []);
   return found.some(({ address }) => isPrivateAddress(address));
 }

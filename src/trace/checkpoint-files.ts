@@ -7,6 +7,7 @@ import { createHash } from "node:crypto";
 import { createReadStream, existsSync, readdirSync } from "node:fs";
 import { mkdir, open, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { ignore } from "../system/expected-errors.ts";
 import { TraceFault } from "./fault.ts";
 import { unfinishedSuffix } from "./trace-file-name.ts";
 
@@ -77,7 +78,7 @@ export class CheckpointStore {
     const expected = Buffer.from(checkpointBeginning(hash));
     for (const name of checkpointFiles(this.directory).toReversed()) {
       // The check may have removed it meanwhile.
-      const file = await open(join(this.directory, name)).catch(() => undefined);
+      const file = await open(join(this.directory, name)).catch(ignore("absent"));
       const read = await file?.read(Buffer.alloc(expected.length)).finally(() => file.close());
       if (read?.buffer.equals(expected) === true) return name;
     }

@@ -5,6 +5,7 @@
 
 import { EventEmitter, once } from "node:events";
 import { UserError } from "../base/errors.ts";
+import { ignore } from "../system/expected-errors.ts";
 import type { CallContext, StreamHandlers, UnaryHandlers } from "./service.ts";
 import { type Init, type ReadMessage, type WriteMessage, method } from "./wire.ts";
 
@@ -94,7 +95,7 @@ export class Health implements UnaryHandlers<typeof healthMethods>, StreamHandle
   async *watch({ service }: HealthRequest, { signal }: CallContext): AsyncGenerator<Init<HealthResponse>> {
     for (let sent = 0; !signal.aborted;) {
       const status = this.#names.includes(service) ? this.#status : serviceUnknown;
-      if (status === sent) await once(this.#changes, "change", { signal }).catch(() => undefined);
+      if (status === sent) await once(this.#changes, "change", { signal }).catch(ignore("AbortError"));
       else yield { status };
       sent = status;
     }

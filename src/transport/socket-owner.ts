@@ -11,6 +11,7 @@ import { endianness } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { parseIp } from "../base/ip-address.ts";
+import { fallBack, logUnexpected } from "../system/expected-errors.ts";
 
 const files = ["/proc/net/tcp", "/proc/net/tcp6"];
 /** Root needs two readings, see `acceptOwner`. A connection can be missed if the list changes while it is read. */
@@ -72,7 +73,7 @@ export class SocketOwners {
       const startMs = performance.now();
       // After a failure, the next reading may succeed. Without an answer, the callers are strangers.
       for (let reading = 0; reading < mostReadings && questions.size > 0; reading++)
-        await answerByLists(questions).catch(() => undefined);
+        await answerByLists(questions).catch(logUnexpected);
       for (const { answer, isUnaccepted, isRoots } of questions.values())
         answer(isUnaccepted || isRoots ? "unaccepted" : null);
       await delay(performance.now() - startMs);
@@ -121,9 +122,9 @@ const descriptors = new Map<string, Promise<number | null>>();
 function descriptorOf(path: string): Promise<number | null> {
   const known = descriptors.get(path);
   if (known !== undefined) return known;
-  const descriptor = openFile(path, "r").catch(() => {
+  const descriptor = openFile(path, "r").catch((error: unknown) => {
     descriptors.delete(path);
-    return null;
+    return fallBack(null, "absent", "EMFILE")(error);
   });
   descriptors.set(path, descriptor);
   return descriptor;

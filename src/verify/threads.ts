@@ -2,6 +2,7 @@
 
 import type { Worker } from "node:worker_threads";
 import { type ErrorCode, type ErrorPlace, UserError } from "../base/errors.ts";
+import { reportedElsewhere } from "../system/expected-errors.ts";
 import { groupsAhead, hasPeriod, type TraceRun } from "../trace/trace-files.ts";
 import { startThread } from "./start-thread.ts";
 import { firstOf, type RunVerdict } from "./sum.ts";
@@ -37,7 +38,7 @@ export async function* checkInThreads(runs: readonly TraceRun[], options: Verify
       run,
       verdicts: Promise.all(shares.map((share) => pool.check(run, share))),
     }));
-    for (const { verdicts } of asked) verdicts.catch(() => {});
+    for (const { verdicts } of asked) verdicts.catch(reportedElsewhere);
     for (const { run, verdicts } of asked) {
       const shares = await verdicts;
       // A gap that one group shows concerns all groups, and their steps together.

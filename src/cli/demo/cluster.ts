@@ -4,6 +4,7 @@ import { renameSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { UserError } from "../../base/errors.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import { type DemoProcesses, isAlive, kill, killAllIn } from "./processes.ts";
 import { userErrorOf } from "../../client/session/user-error.ts";
 
@@ -99,7 +100,7 @@ export class DemoCluster {
     return eventually("a leader that a majority follows", async () => {
       for (const node of among) {
         const status = await this.ask<GroupStatus>(node, "cluster", "status", "--consistent", "--timeout", "2s").catch(
-          () => null,
+          fallBack(null, "UserError"),
         );
         const leader = among.find(({ address }) => address === status?.group?.leaderAddress);
         if (leader !== undefined) return leader;

@@ -6,6 +6,7 @@
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { UserError } from "../../base/errors.ts";
+import { ignore } from "../../system/expected-errors.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { DemoCluster, type DemoNode, assertResult, eventually } from "./cluster.ts";
 import { DemoProcesses, isAlive } from "./processes.ts";
@@ -40,7 +41,7 @@ export async function runDemo(options: DemoOptions, print: (answer: Answer) => P
     const answer = await Promise.race([demo.run(), demo.expired]);
     if (traces !== undefined) demo.copyTraces(traces);
     await print(answer);
-    if (web) await demo.expired.catch(() => undefined);
+    if (web) await demo.expired.catch(ignore("UserError"));
   } catch (thrown) {
     processes.keepsData = true;
     const error = userErrorOf(thrown);

@@ -2,6 +2,7 @@
 
 import { type Command, Flags, Parser } from "@oclif/core";
 import { UserError } from "../../base/errors.ts";
+import { reportedElsewhere } from "../../system/expected-errors.ts";
 
 /** The values that the help shows for flags with a path, and the names of arguments with a path. */
 const pathValue = /^(FILE|DIR|DIRECTORY|PATH)$/;
@@ -19,8 +20,8 @@ export async function refuseUnexpandedPaths(command: Command.Class, argv: readon
       return [name, Flags.string({ ...short, multiple: true, multipleNonGreedy: true })];
     }),
   );
-  const parsed = await Parser.parse([...argv], { flags, strict: false, "--": true }).catch(() => null);
-  if (parsed === null) return;
+  const parsed = await Parser.parse([...argv], { flags, strict: false, "--": true }).catch(reportedElsewhere);
+  if (parsed === undefined) return;
   for (const [name, flag] of defined)
     if (flag.type === "option" && pathValue.test(String(flag.helpValue))) refuse(`--${name}`, parsed.flags[name]);
   const names = Object.keys(command.args ?? {});

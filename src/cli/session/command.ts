@@ -1,6 +1,7 @@
 /** Base classes of commands: common flags (row O2), one connection to a daemon, output. */
 
 import { Command, Flags, type Interfaces } from "@oclif/core";
+import { ignore } from "../../system/expected-errors.ts";
 import type { Answer } from "../terminal/answer.ts";
 import type { DaemonSession } from "../../client/session/daemon-session.ts";
 import { explainClock } from "../../client/logins/clock-difference.ts";
@@ -209,7 +210,7 @@ export abstract class DaemonCommand extends Command {
     if (daemon !== undefined)
       await this.#context
         ?.update(() => daemon.once((asked, options) => asked.cluster.contacts({}, options), updateMs))
-        .catch(() => undefined);
+        .catch(ignore("UserError", "denied", "EROFS"));
     this.#opened?.close();
     this.#waiting?.close();
   }

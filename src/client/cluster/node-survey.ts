@@ -5,6 +5,7 @@
 
 import { UserError } from "../../base/errors.ts";
 import { within } from "../../base/time-limits.ts";
+import { reportedElsewhere } from "../../system/expected-errors.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { GroupStatus, NodeStatusResponse } from "../../transport/messages.generated.ts";
 import { userErrorOf } from "../session/user-error.ts";
@@ -87,11 +88,7 @@ async function reach(asked: Connection, member: Member, withUse: boolean, timeou
   };
   const direct = askDirectly();
   const askDaemon = async (): Promise<NodeStatusResponse> => {
-    const answered = await within(
-      headStartMs,
-      direct.catch(() => null),
-      null,
-    );
+    const answered = await within(headStartMs, direct.catch(reportedElsewhere), null);
     const status = answered ?? (await asked.cluster.nodeStatus({ nodeId: member.id, withUse }, { timeoutMs }));
     // A daemon of the first release answers with its own status.
     return status.nodeId === member.id ? status : direct;

@@ -7,6 +7,7 @@
 
 import { commitIndices, stopRefusal } from "../../base/stop-refusal.ts";
 import { UserError } from "../../base/errors.ts";
+import { ignore } from "../../system/expected-errors.ts";
 import { realClock } from "../session/clock.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { userErrorOf } from "../session/user-error.ts";
@@ -30,7 +31,7 @@ export async function prepareStop(daemon: DaemonSession, nodeId: string): Promis
     await transferLeadership(daemon);
   } catch (error) {
     // If the withdrawal fails, too, the announcement expires.
-    await announce(daemon, true).catch(() => undefined);
+    await announce(daemon, true).catch(ignore("UserError"));
     throw error;
   }
 }

@@ -1,6 +1,7 @@
 /** Tells users that the clock of their machine is wrong. A certificate is not valid on a machine with such a clock. */
 
 import { UserError } from "../../base/errors.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import { connectClient } from "../../transport/client.ts";
 import { invalidByClock } from "../../transport/tls/identify.ts";
 import { formatDuration } from "../values/duration.ts";
@@ -33,7 +34,7 @@ export async function explainClock(error: Error, addresses: readonly string[], s
   const anybody: TlsSecurity = { ...security, identifyCertificate: () => ({ kind: "node", id: "" }) };
   for (const address of addresses) {
     const node = connectClient(address, { timeoutMs: askMs, security: anybody });
-    const answer = await node.cluster.identify({}).catch(() => null);
+    const answer = await node.cluster.identify({}).catch(fallBack(null, "UserError"));
     node.close();
     const problem = answer?.timeMs == null ? null : clockProblem(answer.name, answer.timeMs - Date.now());
     if (problem !== null)

@@ -8,6 +8,7 @@ import { mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, statSync } 
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../base/errors.ts";
+import { ignore } from "../../system/expected-errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import type { ContactsResponse } from "../../transport/messages.generated.ts";
 import { KeyFiles } from "../../transport/tls/key-files.ts";
@@ -95,7 +96,8 @@ export function summarizeContexts(): Promise<readonly ContextSummary[]> {
 export async function readContext(name: string): Promise<Context> {
   finishReplacements();
   // Another program may be replacing the files.
-  return readFiles(name).catch(() => delay(replacedWithinMs).then(() => readFiles(name)));
+  const first = await readFiles(name).catch(ignore("UserError"));
+  return first ?? delay(replacedWithinMs).then(() => readFiles(name));
 }
 
 const replacedWithinMs = 50;

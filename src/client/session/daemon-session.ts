@@ -5,6 +5,7 @@
 
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../base/errors.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import { connectCommand } from "../../transport/admin-socket.ts";
 import { type CallOptions, type Connection, NoAnswer, type StreamOptions } from "../../transport/client.ts";
 import type { RequestId } from "../../transport/messages.generated.ts";
@@ -209,7 +210,7 @@ export class DaemonSession {
   async nodeNames(): Promise<NodeNames> {
     const timeoutMs = Math.ceil(Math.min(namesMs, this.#leftMs(namesMs)));
     if (timeoutMs <= 0) return new Map();
-    return this.#connection.cluster.nodeStatus({}, { timeoutMs }).then(namesIn, () => new Map());
+    return this.#connection.cluster.nodeStatus({}, { timeoutMs }).then(namesIn, fallBack(new Map(), "UserError"));
   }
 
   close(): void {

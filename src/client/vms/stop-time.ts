@@ -2,6 +2,7 @@
 
 import { killText } from "../../base/stop-timeout.ts";
 import type { ViewDetails } from "../../node/services/vms/typed-view.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import type { VmView } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 import { detailsIn } from "./vm-details.ts";
@@ -31,6 +32,6 @@ export function killWarnings(vms: readonly (VmView | null)[], sinceIndex: number
 
 /** Does the same for all VMs. The work is done, so the command must not fail for the sake of a warning. */
 export async function killsSince(daemon: DaemonSession, sinceIndex: number): Promise<readonly string[]> {
-  const { vms } = await listWorkloads(daemon, "vm", false).catch(() => ({ vms: [] }));
+  const { vms } = await listWorkloads(daemon, "vm", false).catch(fallBack({ vms: [] }, "UserError"));
   return killWarnings(vms, sinceIndex);
 }

@@ -4,6 +4,7 @@ import { keepDisksFlag } from "../../cli/flags/keep-disks.ts";
 import { joined } from "../../cli/views/membership-view.ts";
 import { broughtNotes, joinCluster } from "../../client/cluster/cluster-join.ts";
 import { regionWarnings } from "../../client/cluster/region-warnings.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 
 export default class ClusterJoin extends DaemonCommand {
   static override summary = "Join a cluster with this daemon, which must be new or a former member.";
@@ -37,7 +38,7 @@ export default class ClusterJoin extends DaemonCommand {
     const disks = keepDisks ? await broughtNotes(this.daemon(flags), answer.nodeId) : [];
     const status = await this.daemon(flags)
       .once((daemon, options) => daemon.cluster.clusterStatus({}, options))
-      .catch(() => null); // the node has joined all the same
+      .catch(fallBack(null, "UserError")); // the node has joined all the same
     const shown = joined(answer, standby);
     // The new member has no region before it registers as a worker.
     const group = status?.group && {

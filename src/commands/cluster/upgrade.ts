@@ -4,6 +4,7 @@ import { surveyNodes } from "../../client/cluster/node-survey.ts";
 import { levelHeld, levelRaised, upgradeStatus, withCheckNote } from "../../cli/views/upgrade-view.ts";
 import type { Answer } from "../../cli/terminal/answer.ts";
 import { stopTimeoutAdvice } from "../../cli/work/vms/stop-grace.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 
 export default class ClusterUpgrade extends DaemonCommand {
   static override summary = "Show the version of each member, and which one to upgrade next.";
@@ -37,7 +38,7 @@ export default class ClusterUpgrade extends DaemonCommand {
     // The members can be shown although the list of VMs cannot.
     const withAdvice = async (answer: Answer): Promise<Answer> => ({
       ...answer,
-      notes: [...(answer.notes ?? []), ...(await stopTimeoutAdvice(daemon).catch(() => []))],
+      notes: [...(answer.notes ?? []), ...(await stopTimeoutAdvice(daemon).catch(fallBack([], "UserError")))],
     });
     if (!finish && !hold) {
       const status = upgradeStatus(await daemon.read(surveyNodes));
@@ -46,7 +47,7 @@ export default class ClusterUpgrade extends DaemonCommand {
     const { level } = await daemon.once((asked, options) => asked.cluster.raiseLevel({ without, hold }, options));
     if (hold) return this.print(flags, levelHeld(level));
     // The level is raised, so the command must not fail for the sake of a note.
-    const checkOn = await isCheckOn().catch(() => true);
+    const checkOn = await isCheckOn().catch(fallBack(true, "UserError"));
     return this.print(flags, await withAdvice(withCheckNote(levelRaised(level), checkOn)));
   }
 }

@@ -5,6 +5,7 @@
 
 import { type ChildProcess, spawn, type SpawnOptions } from "node:child_process";
 import { getPriority, setPriority } from "node:os";
+import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { parseJson } from "../../base/json.ts";
 import { logUnexpected, reportedElsewhere, tryOr } from "../../system/expected-errors.ts";
@@ -60,11 +61,19 @@ export class ChildProgram {
     this.stdout.resume();
   }
 
+  /** Reads stderr, and logs the errors that the program has ignored (`backup/program-output.ts`). */
+  forwardLog(): void {
+    createInterface(this.stderr).on("line", (line) => {
+      const { unexpected } = parseJson<{ readonly unexpected?: string }>(line) ?? {};
+      if (unexpected !== undefined) logUnexpected(unexpected);
+    });
+  }
+
   /** Resolves when the process has ended, with the JSON that it has printed, if any. */
   async answer<T>(): Promise<{ readonly value: T | null | undefined; readonly how: string }> {
     let printed = "";
     this.stdout.setEncoding("utf8").on("data", (text: string) => (printed += text));
-    this.stderr.resume();
+    this.forwardLog();
     const { how } = await this.ended;
     return { value: parseJson<T>(printed), how };
   }

@@ -18,6 +18,7 @@ import { digest, stateFromRows } from "../../machine/state/state.ts";
 import { levelIn } from "../../replica/entry-level.ts";
 import { foundCluster, recoveryGap, recoveryStateOf, type RecoveryState } from "../../replica/recovery-state.ts";
 import type { FencedStorage, Row, Storage, StoredIdentity } from "../../storage/storage.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { BackupHead } from "../services/backups/backup-head.ts";
 import { formatOf, holdsDatabase, openKeys, openStorageIn, openTrace } from "./concrete.ts";
@@ -113,7 +114,7 @@ export async function readEvidence(dataDir: string): Promise<Evidence> {
 /** Asks every other member of the configuration, with the key of this node. */
 export async function askOthers({ dataDir, nodeId, clusterId, epoch }: Evidence): Promise<readonly OtherMember[]> {
   const { recoverable } = await withStorage(dataDir, (storage) => readRecoveryState(dataDir, storage));
-  const keys = await openKeys(dataDir, nodeId).catch(() => null);
+  const keys = await openKeys(dataDir, nodeId).catch(fallBack(null, "UserError"));
   const security = keys?.own == null ? null : storedSecurity(clusterId, keys, recoverable.machine);
   const others = recoverable.members.filter(({ id }) => id !== nodeId);
   const hasKey = (member: string): boolean => recoverable.machine.credentials.has(nodeSubject(member));

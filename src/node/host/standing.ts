@@ -2,6 +2,7 @@
 
 import { UserError } from "../../base/errors.ts";
 import { formerDiskLevel } from "../../machine/model/level.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import { pinOf } from "../../transport/invitation.ts";
 import type { IdentifyResponse } from "../../transport/messages.generated.ts";
 import type { Security } from "../../transport/security.ts";
@@ -64,7 +65,8 @@ async function askSeeds(node: JoiningNode, seeds: readonly string[], pin: string
     if (answer.clusterId === "" || answer.isRetired || answer.nodeId === node.nodeId) throw new Error("it is no seed");
     return { ...answer, at, isGenuine: security === byPin };
   };
-  const first = (security: Security) => Promise.any(seeds.map((at) => ask(at, security))).catch(() => null);
+  const first = (security: Security) =>
+    Promise.any(seeds.map((at) => ask(at, security))).catch(fallBack(null, "AggregateError"));
   return (await first(byPin)) ?? (pin === null ? null : first(anybody));
 }
 

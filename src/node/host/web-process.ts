@@ -3,6 +3,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { parseJson } from "../../base/json.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import { ChildProgram } from "./child-program.ts";
 import type { Log } from "./log.ts";
 
@@ -48,7 +49,7 @@ export async function findWebAccount(): Promise<WebAccount | string> {
   if (process.geteuid?.() !== 0) return "the daemon does not run as root, so it cannot start a process as another user";
   for (const name of ["blixard-web", "nobody"]) {
     const ask = async (option: string): Promise<string> => (await run("id", [option, "--", name])).stdout.trim();
-    const [uid = "0", gid = "0", group] = await Promise.all(["-u", "-g", "-gn"].map(ask)).catch(() => []);
+    const [uid = "0", gid = "0", group] = await Promise.all(["-u", "-g", "-gn"].map(ask)).catch(fallBack([], 1));
     // The group `blixard` administers the daemon.
     if (uid !== "0" && gid !== "0" && group !== "blixard") return { name, uid: Number(uid), gid: Number(gid) };
   }

@@ -15,6 +15,7 @@ import { type Member, isMember, isVoter, members } from "../../raft/configuratio
 import type { NodeId } from "../../raft/message.ts";
 import { committedConfiguration } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";
+import { fallBack, reportedElsewhere } from "../../system/expected-errors.ts";
 import type { Issuer } from "../../transport/tls/certificate.ts";
 import type { NodeKeys, OwnKey } from "../../transport/tls/node-keys.ts";
 import {
@@ -141,7 +142,7 @@ export class Certificates {
     if (role !== "Leader" && leader !== null) await this.#ask(leader, { kind: "rotate", finish });
     else {
       // A step in progress would take the next seal key for a wrong one, and fetch the present one again.
-      while (this.#work !== null) await this.#work.catch(() => undefined);
+      while (this.#work !== null) await this.#work.catch(reportedElsewhere);
       await this.#begin(() => (finish ? this.#removeFormer() : this.#addSecondAuthority()));
     }
   }
@@ -352,7 +353,9 @@ export class Certificates {
     const { replica, keys, self, clock, log } = this.#options;
     for (const { id } of committedConfiguration(replica.raft).configuration.voters) {
       if (id === self) continue;
-      const answer = await this.#ask<{ readonly sealKey: string | null }>(id, { kind: "seal-key" }).catch(() => null);
+      const answer = await this.#ask<{ readonly sealKey: string | null }>(id, { kind: "seal-key" }).catch(
+        fallBack(null, "UserError"),
+      );
       const key = Buffer.from(answer?.sealKey ?? "", "base64");
       if (unseal(signing.sealedKey, signing.pin, key) === null) continue;
       if (keys.sealKey !== null && (await this.#currentAuthorities(signing))[0].pin !== signing.pin)

@@ -4,6 +4,7 @@ import { formerDiskLevel } from "../../machine/model/level.ts";
 import { type Acknowledged, acknowledgedBy, hasForgotten } from "../../raft/forgotten.ts";
 import type { GroupId, NodeId } from "../../raft/message.ts";
 import type { RaftState } from "../../raft/state.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import { memberName, type PastParts } from "./past-parts.ts";
 
 export interface RollbackQuestion extends Acknowledged {
@@ -65,9 +66,7 @@ export class RollbackCheck {
   async #ask(member: NodeId, group: GroupId, rollbackQuestion: RollbackQuestion): Promise<boolean> {
     const { transport, trace } = this.#parts;
     const body = Buffer.from(JSON.stringify({ clock: trace.clock, rollbackQuestion }));
-    const reply = await transport()
-      .forward(member, group, body, answerMs)
-      .catch(() => null);
+    const reply = await transport().forward(member, group, body, answerMs).catch(fallBack(null, "UserError"));
     return reply !== null && (JSON.parse(Buffer.from(reply).toString()) as { answer?: unknown }).answer === true;
   }
 }

@@ -13,6 +13,7 @@ import type { KeyGroups } from "../../shell/shards/key-groups.ts";
 import { parsePosition, positionText } from "../../shell/shards/position.ts";
 import { takesAll, type TreeAnswer, type TreeQuestion } from "../../shell/shards/tree-questions.ts";
 import type { Task } from "../../shell/task.ts";
+import { reportedElsewhere } from "../../system/expected-errors.ts";
 import { promiseOf } from "../host/task-promise.ts";
 
 /** For each shard, the index after which changes are wanted. Null: from now on. */
@@ -103,7 +104,7 @@ export async function* watchShards(watch: ShardWatch, cursors: Cursors): AsyncGe
       const page = pageOf(watch, shard, after, caughtUp.has(shard), !answered.has(shard), marked.ms > -Infinity);
       const named = page.then((value) => [shard, value] as const);
       // The reader may be gone when it fails.
-      named.catch(() => undefined);
+      named.catch(reportedElsewhere);
       asked.set(shard, named);
     }
     const [shard, page] = await Promise.race(asked.values());

@@ -9,6 +9,7 @@ import { hangMs } from "../../base/time-limits.ts";
 import { isGivenUp } from "../../machine/decisions/damage.ts";
 import { levelOf, resyncLevel, sparseSectionLevel } from "../../machine/model/level.ts";
 import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";
+import { logUnexpected } from "../../system/expected-errors.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { ReceiveOptions, SectionRequest } from "../../vm/volume-transfer.ts";
@@ -221,7 +222,7 @@ export class CopyKeeper {
       clearInterval(timer);
       if (secondCopyOf(machine(), request.uuid)?.sinceIndex === request.since) return;
       const server = runs.copyServer(runs.of(request.uuid));
-      server.breakLink(link).catch(() => undefined); // the next link ends it
+      server.breakLink(link).catch(logUnexpected); // the next link ends it
     }, moveCheckMs).unref();
   }
 

@@ -1,7 +1,7 @@
 /** Streams that a client keeps open for as long as it needs something from this worker. */
 
-import { setTimeout as delay } from "node:timers/promises";
 import { settlesWithin } from "../../base/time-limits.ts";
+import { sleep } from "../../system/expected-errors.ts";
 
 const everyMs = 1_000;
 
@@ -11,7 +11,7 @@ const everyMs = 1_000;
  */
 export async function* heartbeat(signal: AbortSignal): AsyncGenerator<Record<never, never>> {
   while (!signal.aborted) {
-    await delay(everyMs, undefined, { signal, ref: false }).catch(() => undefined);
+    await sleep(everyMs, { signal, ref: false });
     yield {};
   }
 }

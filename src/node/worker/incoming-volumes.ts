@@ -4,6 +4,7 @@
  */
 
 import { atNode, UserError } from "../../base/errors.ts";
+import { fallBack, reportedElsewhere } from "../../system/expected-errors.ts";
 import type { DiskChunk, IncomingDisk } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { NewVolume } from "../../vm/incoming-volume.ts";
@@ -77,10 +78,7 @@ export class IncomingVolumes {
     } finally {
       this.#volumes.delete(uuid);
       this.#handovers.delete(uuid);
-      await opening.then(
-        (volume) => volume.close(),
-        () => undefined,
-      );
+      await opening.then((volume) => volume.close(), reportedElsewhere);
     }
   }
 
@@ -150,7 +148,7 @@ export class IncomingVolumes {
       return await create();
     } catch (error) {
       const isRefused = error instanceof UserError && refusals.has(error.code);
-      if (isRefused && !(await exists().catch(() => true))) await volume.withdraw();
+      if (isRefused && !(await exists().catch(fallBack(true, "no-quorum")))) await volume.withdraw();
       throw error;
     }
   }

@@ -1,8 +1,7 @@
 /** Regular work on a link to a second copy: old changes are forgotten, and the two files are compared. */
 
-import { setTimeout as delay } from "node:timers/promises";
-
 import { UserError, withAdvice } from "../../base/errors.ts";
+import { sleep } from "../../system/expected-errors.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
@@ -38,7 +37,7 @@ export async function keepUp(
   const { uuid, name, link, peer } = copy;
   const { scrubEveryMs, log, runs } = options;
   let failedMs = 0;
-  while (await delay(Math.min(syncEveryMs, scrubEveryMs), true, { signal, ref: false }).catch(() => false)) {
+  while (await sleep(Math.min(syncEveryMs, scrubEveryMs), { signal, ref: false })) {
     // After another error, the changes only stay known for longer.
     const failure = await link
       .forgetDurable(() => peer.vm.linkCopy({ step: "sync", uuid, link: name }))

@@ -2,6 +2,7 @@
 
 import { UserError, withAdvice } from "../../base/errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
+import { ignore, succeeds } from "../../system/expected-errors.ts";
 import type { VmLink } from "../../vm/driver.ts";
 
 const tickMs = 1_000;
@@ -88,7 +89,7 @@ class LinkSilence {
     if (!this.#isLooking) {
       this.#isLooking = true;
       void this.#look()
-        .catch(() => undefined) // this tick stays silent
+        .catch(ignore("UserError")) // this tick stays silent
         .finally(() => (this.#isLooking = false));
     }
     return null;
@@ -96,10 +97,7 @@ class LinkSilence {
 
   async #ping(): Promise<void> {
     this.#isPinging = true;
-    this.#hasQemuRun = await this.#link.ping().then(
-      () => true,
-      () => false,
-    );
+    this.#hasQemuRun = await succeeds(this.#link.ping(), "UserError");
     this.#isPinging = false;
   }
 

@@ -12,6 +12,7 @@ import { builtInImage, imageParts, type ImageBlob, type ImageRecord } from "../.
 import { getImage, listImages } from "../../machine/state/query.ts";
 import type { NodeId, VmSpec } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
+import { succeeds } from "../../system/expected-errors.ts";
 import { withSilenceLimit } from "../../system/silence-limit.ts";
 import type { GuestImage } from "../../vm/qemu/guest-image.ts";
 import type { BlobState, ImageStore } from "../../vm/images/image-store.ts";
@@ -249,12 +250,7 @@ export class LocalImages {
    */
   async #sweep(nowMs: number): Promise<void> {
     const files = await this.store.list();
-    const isCurrent =
-      files.length === 0 ||
-      (await this.#options.requests.linearize(reportMs).then(
-        () => true,
-        () => false,
-      ));
+    const isCurrent = files.length === 0 || (await succeeds(this.#options.requests.linearize(reportMs), "no-quorum"));
     if (!isCurrent) return;
     this.#sweptMs = nowMs;
     for (const { sha256, changedMs } of files) if (Date.now() - changedMs > graceMs) await this.#removeUnnamed(sha256);

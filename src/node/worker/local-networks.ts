@@ -12,6 +12,7 @@ import type { NodeId, VmSpec } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { isOverlay, macOf, nicsOf, overlayAddress, portNic, tapOf } from "../../machine/model/nic.ts";
 import type { Clock } from "../../shell/ports.ts";
+import { succeeds } from "../../system/expected-errors.ts";
 import type { JoinedNetwork } from "../../vm/network/joined-network.ts";
 import type { MachineNetworks } from "../../vm/network/machine-networks.ts";
 import { networkPlans, withoutDaemonPorts } from "../../worker/networks.ts";
@@ -235,7 +236,7 @@ export class LocalNetworks {
     try {
       const joined = await this.#options.networks.join(plan, () => void this.#refresh(true));
       // A tap that has ended during the first attempt is no reason to fail.
-      await joined.apply(plan).catch(() => joined.apply(plan));
+      if (!(await succeeds(joined.apply(plan)))) await joined.apply(plan);
       this.#log(plan.name, "");
       // Guests and other networks need not wait for the process.
       void this.#updateProcess(joined, plan);

@@ -14,6 +14,7 @@ import type { BridgeAddress, NodeId, WorkerOverlay } from "../../machine/model/r
 import type { MachineState } from "../../machine/state/state.ts";
 import { OwnSession } from "../../shell/own-session.ts";
 import type { Clock } from "../../shell/ports.ts";
+import { fallBack, logUnexpected } from "../../system/expected-errors.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { Log } from "../host/log.ts";
 import { promiseOf } from "../host/task-promise.ts";
@@ -56,7 +57,9 @@ export class LocalOverlay {
     const problem = await obstacle();
     if (problem !== null) return { problem };
     const { host } = parseAddress(own);
-    const found = (await lookup(host, { all: true }).catch(() => [])).map(({ address }) => address);
+    const found = (await lookup(host, { all: true }).catch(fallBack([], "ENOTFOUND", "EAI_AGAIN"))).map(
+      ({ address }) => address,
+    );
     // Debian gives the name of a machine an address on loopback. A name server that fails must not cut off guests.
     const former = machine().workers.get(self)?.overlay?.address;
     const usable = found.filter((address) => address === host || !/^127\.|^::1$/.test(address));
@@ -102,7 +105,7 @@ export class LocalOverlay {
     const { machine, self, bridgeAddresses } = this.#options;
     const { bridges = [], bridgeAddresses: recorded } = machine().workers.get(self) ?? {};
     if (levelOf(machine()) < bridgeAddressLevel) return undefined;
-    const all = bridges.length === 0 ? [] : await bridgeAddresses().catch(() => undefined);
+    const all = bridges.length === 0 ? [] : await bridgeAddresses().catch(logUnexpected);
     const found = all?.filter(({ bridge }) => bridges.includes(bridge)).slice(0, bridgeAddressLimit);
     return found === undefined || isSameBridgeAddresses(found, recorded) ? undefined : found;
   }

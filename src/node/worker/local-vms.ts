@@ -9,6 +9,7 @@ import { portNic } from "../../machine/model/nic.ts";
 import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
 import type { Executor } from "../../shell/executor.ts";
 import type { Grant, JobRequest } from "../../shell/job-grants.ts";
+import { fallBack, ignore } from "../../system/expected-errors.ts";
 import type { JobKind } from "../../worker/vms/job-table.ts";
 import type { VmDriver, VmHandle } from "../../vm/driver.ts";
 import type { ProbeOnce, Reach } from "../../vm/health-probe.ts";
@@ -188,7 +189,9 @@ export class LocalVms {
     const dir = runs.of(uuid);
     if (vm === undefined) return {};
     // A volume that cannot be seen does not count, so that its last copy is not given up for it.
-    const hasData = await within(dataLookMs, runs.findData(dir, vm.spec), false).catch(() => false);
+    const hasData = await within(dataLookMs, runs.findData(dir, vm.spec), false).catch(
+      fallBack(false, "POOL_UNAVAILABLE"),
+    );
     const isRunning = this.#handles.has(uuid);
     const isolated = isRunning ? (runs.isolation(dir) ?? this.#bridges.obstacleOf(vm.spec)) : null;
     const bridgeWarnings = isRunning ? await this.#bridges.warningsOf(vm.spec) : [];
@@ -229,7 +232,7 @@ export class LocalVms {
         return this.directories();
       case "adopt": {
         const found = await this.#adopt(request.uuid);
-        this.disks.adopt(request.uuid).catch(() => undefined); // its pool is unavailable; each use checks the file
+        this.disks.adopt(request.uuid).catch(ignore("POOL_UNAVAILABLE")); // its pool is unavailable; each use checks the file
         return found;
       }
       case "renew":

@@ -8,6 +8,7 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
 import { hangMs, within } from "../../base/time-limits.ts";
+import { fallBack, reportedElsewhere } from "../../system/expected-errors.ts";
 import type { VmCarryChunk, VmCarryRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { MemoryQuestion, Request, ResultOf, VmEffect, VmEvent } from "../../worker/vms/event.ts";
@@ -41,7 +42,7 @@ class Signal<T = void> {
       this.resolve = resolve;
       this.reject = reject;
     });
-    this.promise.catch(() => undefined);
+    this.promise.catch(reportedElsewhere);
   }
 }
 
@@ -173,7 +174,7 @@ export class MemoryTransfers {
     const memory = this.#vms.handleOf(uuid)?.memory;
     if (memory === undefined || !this.#transfers.has(id)) throw new UserError("UNREACHABLE", "the target has hung up");
     const key = `${uuid}/${move}`;
-    const late = delay(hangMs, null, { signal, ref: false }).catch(() => null);
+    const late = delay(hangMs, null, { signal, ref: false }).catch(fallBack(null, "AbortError"));
     const connection = await Promise.race([this.#connectionOf(key).promise, late]);
     if (connection === null) {
       this.#connections.delete(key);

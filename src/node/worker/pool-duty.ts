@@ -15,6 +15,7 @@ import type { SharedPoolRecord } from "../../machine/model/shared-pool-record.ts
 import { copyKey } from "../../machine/model/volume-record.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import { listSharedPools } from "../../machine/state/shared-volumes.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import type { AddedPool, MachinePool, NewPool } from "../../vm/pools/machine-pools.ts";
 import type { PoolSpace } from "../../vm/pools/pool-directory.ts";
 import { isUuid, monotonicClock, poolFiles } from "../host/concrete.ts";
@@ -215,7 +216,7 @@ export class PoolDuty {
   async #fillingDefault(): Promise<readonly WorkerPool[]> {
     const { machine, self, runs } = this.#options;
     if ((machine().usage.get(self)?.diskMib ?? 0) === 0) return [];
-    this.#ownSpace = await poolFiles.spaceAt(runs.dataDir).catch(() => this.#ownSpace);
+    this.#ownSpace = await poolFiles.spaceAt(runs.dataDir).catch(fallBack(this.#ownSpace));
     const space = this.#spaceToReport(defaultPool, this.#ownSpace);
     const share = this.#reported(defaultPool) === undefined ? fillingShares.begin : fillingShares.end;
     const pool = { name: defaultPool, kind: "directory", path: runs.dataDir, sizeMib: 0, snapshotMib: 0 } as const;

@@ -2,6 +2,7 @@
 
 import { UserError } from "../../base/errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
+import { ignore } from "../../system/expected-errors.ts";
 
 /** Ticks are counted instead of time, so that a daemon that was paused does not blame the work. */
 const tickMs = 5_000;
@@ -22,7 +23,7 @@ export function whileAdvancing<T>(
     };
     const timer = setInterval(() => {
       measuring ??= measure()
-        .then(note, () => undefined)
+        .then(note, ignore("UserError"))
         .finally(() => (measuring = null));
       if (++idleTicks <= hangMs / tickMs) return;
       clearInterval(timer);

@@ -19,6 +19,7 @@ import { getVmByUuid, workerName } from "../../machine/state/query.ts";
 import { sharedVolumeOf } from "../../machine/state/shared-volumes.ts";
 import { textOf } from "../../machine/texts/wording.ts";
 import type { Turn } from "../../shell/volume-writers.ts";
+import { ignore, logUnexpected } from "../../system/expected-errors.ts";
 import type { CopyOptions } from "../../vm/volume-snapshots.ts";
 import type { VolumeStore } from "../../vm/volume-store.ts";
 import { draftMark, FileVolume } from "../host/concrete.ts";
@@ -59,7 +60,7 @@ export class SharedMove {
     try {
       await sharedVolumes.inTurn(draft.row, fill, copying.signal);
     } catch (error) {
-      await draft.drop().catch(() => undefined); // the worker also drops a draft that stays idle
+      await draft.drop().catch(ignore("no-quorum")); // the worker also drops a draft that stays idle
       throw error;
     }
   }
@@ -72,7 +73,7 @@ export class SharedMove {
     try {
       await this.#copy(vm, source, target, copying);
     } catch (error) {
-      await this.#deleteDraft(vm.uuid).catch(() => undefined); // the mark stays, so `settle` tries again
+      await this.#deleteDraft(vm.uuid).catch(logUnexpected); // the mark stays, so `settle` tries again
       throw error;
     }
     await turn.commit({ kind: "shared-leave", pool });

@@ -11,6 +11,7 @@ import type { Volume } from "../../machine/model/volume-layout.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import { sharedVolumeOf } from "../../machine/state/shared-volumes.ts";
 import type { SectionRequest } from "../../system/disk-section.ts";
+import { logUnexpected } from "../../system/expected-errors.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
 import type { ArrivedVolume, Replacement, VolumeStore } from "../../vm/volume-store.ts";
 import { FileVolume, snapshotFiles, poolFiles, volumeOf } from "../host/concrete.ts";
@@ -152,7 +153,7 @@ export class Snapshots {
     const announce = await beginReplacement(this.#options, vm, reason);
     await this.#vms.disks.beforeReplacement(vm.uuid);
     // The present content becomes a snapshot. Its damage must not prevent the replacement.
-    await freeDeletedDisks(this.#options, this.#vms, vm).catch(() => undefined);
+    await freeDeletedDisks(this.#options, this.#vms, vm).catch(logUnexpected);
     return { former, layout: layoutOf(vm.spec), present: () => requireOwnVolume(this.#options, vm).spec, announce };
   }
 

@@ -3,10 +3,9 @@
  * any moment, and its copies should not count until a failover needs them.
  */
 
-import { setTimeout as delay } from "node:timers/promises";
-
 import { copyInSync } from "../../machine/state/query.ts";
 import type { Stamps } from "../../shell/stamps.ts";
+import { fallBack, sleep } from "../../system/expected-errors.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 
@@ -18,11 +17,12 @@ export async function patrolStamps(
   stamps: Stamps,
   signal: AbortSignal,
 ): Promise<void> {
-  const pause = (ms: number): Promise<boolean> => delay(ms, true, { signal, ref: false }).catch(() => false);
+  const pause = (ms: number): Promise<boolean> => sleep(ms, { signal, ref: false });
   while (await pause(roundPauseMs))
     for (const [uuid] of [...machine().secondCopies].filter(([, node]) => node === self)) {
       if (!(await pause(copyPauseMs))) return;
       // The pool may be unavailable. Each use of the copy checks it, too.
-      if (copyInSync(machine(), { uuid })?.node === self) await promiseOf(stamps.copies.check(uuid)).catch(() => null);
+      if (copyInSync(machine(), { uuid })?.node === self)
+        await promiseOf(stamps.copies.check(uuid)).catch(fallBack(null, "POOL_UNAVAILABLE", "no-quorum"));
     }
 }

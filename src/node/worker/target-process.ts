@@ -27,6 +27,7 @@ export function startTargetProcess(command: readonly string[], task: TargetTask,
   const ended = child.ended.then(({ how }) =>
     fail("FAILED", `the process that reads the target ${how}`, "See the memory and the log of the worker."),
   );
+  child.forwardLog();
   child.send(task);
   return {
     async next() {

@@ -9,6 +9,7 @@ import { briefMs } from "../../base/time-limits.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { eventsAfter } from "../../machine/state/events.ts";
 import { getVm, getVmByUuid } from "../../machine/state/query.ts";
+import { succeeds } from "../../system/expected-errors.ts";
 import { HistoryFiles } from "../../usage/history-files.ts";
 import { type Move, MoveFinder } from "../../usage/moves.ts";
 import { type DialNode, isUuid } from "../host/concrete.ts";
@@ -123,10 +124,7 @@ export class UsageKeeper {
     const foreign = (await this.files.list()).filter((id) => isUuid(id) && ownerOf(id) !== self);
     if (foreign.length === 0) return;
     // After a restart, the state of this node may lack a VM that exists.
-    const isCurrent = await requests.linearize(briefMs).then(
-      () => true,
-      () => false,
-    );
+    const isCurrent = await succeeds(requests.linearize(briefMs), "no-quorum");
     if (!isCurrent) return;
     await this.#markMoves();
     await this.#passOn(foreign);
@@ -139,9 +137,11 @@ export class UsageKeeper {
       const owner = getVmByUuid(machine(), uuid)?.owner;
       if (this.#isStopped) return;
       if (owner === undefined) await this.files.remove(uuid);
-      else if (owner !== self && !silent.has(owner))
+      else if (owner !== self && !silent.has(owner)) {
         // The owner may be down, or of a former release. The samples then wait here.
-        await this.files.remove(uuid, (bytes) => this.#send(owner, uuid, bytes)).catch(() => silent.add(owner));
+        const sent = this.files.remove(uuid, (bytes) => this.#send(owner, uuid, bytes));
+        if (!(await succeeds(sent, "UserError"))) silent.add(owner);
+      }
     }
   }
 

@@ -7,6 +7,7 @@ import { isOnUserNetwork } from "../../machine/model/nic.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
+import { reportedElsewhere } from "../../system/expected-errors.ts";
 import type { HistoryFiles } from "../../usage/history-files.ts";
 import { readInterfaces, readMachine } from "../../usage/machine-counters.ts";
 import { type DeviceCount, Meter, type Reading } from "../../usage/meter.ts";
@@ -114,7 +115,7 @@ export class UsageSampler {
         this.#sampleVm(vm, handle, measured, allTaps, !waiting.has(measured)),
       );
       readings.push(reading);
-      reading.catch(() => undefined); // thrown below
+      reading.catch(reportedElsewhere); // thrown below
     }
     await Promise.all(readings);
   }

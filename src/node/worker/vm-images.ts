@@ -3,6 +3,7 @@
 import type { ImageRecord } from "../../machine/model/image-record.ts";
 import type { VmRecord, VmSpec } from "../../machine/model/records.ts";
 import { isVolumeMade } from "../../machine/model/volume-record.ts";
+import { ignore } from "../../system/expected-errors.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { ImageProgress } from "./local-images.ts";
 
@@ -34,7 +35,7 @@ export class VmImages {
   async fetch(vm: VmRecord, signal: AbortSignal): Promise<void> {
     const { uuid, spec } = vm;
     // A CD must not prevent a failover. The drive stays empty until the image has arrived.
-    await this.fetchCd(spec, signal).catch(() => undefined);
+    await this.fetchCd(spec, signal).catch(ignore("UserError", "AbortError"));
     const image = this.#images.recordOf(spec);
     if (image === null) return;
     const onProgress = (progress: ImageProgress): void =>

@@ -1,9 +1,9 @@
 /** The volume of a VM that comes to this worker by a live migration, before its memory. */
 
 import type { Duplex } from "node:stream";
-import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
+import { sleep } from "../../system/expected-errors.ts";
 import type { RunDir, VmMemory } from "../../vm/driver.ts";
 import { connectBoth, type RunDirectories } from "../host/concrete.ts";
 
@@ -69,7 +69,7 @@ export class VolumeArrival {
     while (!signal.aborted) {
       if ((await this.#files.sync(this.#dir)) < sparedBytes)
         throw new UserError("DISK_FULL", "the disk of the VM does not fit on this worker");
-      await delay(syncEveryMs, undefined, { signal }).catch(() => undefined);
+      await sleep(syncEveryMs, { signal });
     }
   }
 }

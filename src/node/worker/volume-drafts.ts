@@ -1,6 +1,7 @@
 /** Begins the volume of a VM that does not exist yet, or the content for a restore in place, in any pool. */
 
 import type { Name } from "../../machine/model/records.ts";
+import { ignore } from "../../system/expected-errors.ts";
 import type { NewVolume } from "../../vm/incoming-volume.ts";
 import type { VolumeDraft } from "../../vm/volume-store.ts";
 import { FileVolume } from "../host/concrete.ts";
@@ -21,7 +22,7 @@ export async function openDraft(
     return new FileVolume(runs.of(uuid, pool)).receive(wanted);
   const image = await sharedVolumes.draft(uuid, pool, Math.ceil(wanted.bytes / mebibyte));
   // The cluster refuses this if a VM has got the image. If the entry is lost, the worker drops the idle draft later.
-  const drop = (): Promise<void> => image.drop().catch(() => undefined);
+  const drop = (): Promise<void> => image.drop().catch(ignore("UserError"));
   const draft = await image.store.receive(wanted).catch(async (error: unknown) => {
     await drop();
     throw error;

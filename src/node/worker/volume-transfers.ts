@@ -3,6 +3,7 @@
 import { UserError, withAdvice } from "../../base/errors.ts";
 import { isFree } from "../../machine/decisions/migration.ts";
 import { getVm, secondCopyOf } from "../../machine/state/query.ts";
+import { succeeds } from "../../system/expected-errors.ts";
 import type { VmDiskPiece, VmDiskRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { titleOf } from "../../base/workload-name.ts";
@@ -108,10 +109,7 @@ export class VolumeTransfers {
     const { runs } = this.#options;
     await this.#vms.endCopyServer(uuid);
     if ((await this.#vms.disks.find(uuid)) !== null) return false;
-    return syncVolume(runs.volumeOf(runs.of(uuid))).then(
-      () => true,
-      () => false,
-    );
+    return succeeds(syncVolume(runs.volumeOf(runs.of(uuid))), "NOT_FOUND");
   }
 
   /**

@@ -5,6 +5,7 @@
 
 import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { fallBack, ignore } from "../../system/expected-errors.ts";
 import type { Chance } from "../world/chance.ts";
 import { tornFile } from "./torn-file.ts";
 
@@ -21,7 +22,7 @@ const isLog = (name: string): boolean => name.startsWith("log/");
 const isRows = (name: string): boolean => name.startsWith("rows/");
 
 async function filesIn(directory: string, below: string): Promise<readonly string[]> {
-  const names = await readdir(join(directory, below)).catch(() => []);
+  const names = await readdir(join(directory, below)).catch(fallBack([], "absent"));
   return names.sort().map((name) => `${below}/${name}`);
 }
 
@@ -35,7 +36,7 @@ export async function readDiskFiles(directory: string): Promise<DiskFiles> {
     ...(await filesIn(directory, "rows")),
   ];
   const files = await Promise.all(
-    names.map(async (name) => [name, await readFile(join(directory, name)).catch(() => undefined)] as const),
+    names.map(async (name) => [name, await readFile(join(directory, name)).catch(ignore("absent"))] as const),
   );
   return new Map(files.flatMap(([name, content]) => (content === undefined ? [] : [[name, content]])));
 }

@@ -7,6 +7,7 @@ import { chmod, open, readFile, rm, stat, statfs, writeFile } from "node:fs/prom
 import { join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
+import { fallBack, ignore, logUnexpected } from "../../system/expected-errors.ts";
 import { makeOwnDirectory } from "../../system/own-directory.ts";
 import { Connection } from "./connection.ts";
 import { codeOf, fromDisk } from "./disk-error.ts";
@@ -75,17 +76,17 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
     throw await heldBy(directory, pidPath);
   }
   // Ignore errors, such as a full disk: the lock does not depend on this file.
-  await writeFile(pidPath, `${process.pid}\n`, { mode: 0o600 }).catch(() => undefined);
+  await writeFile(pidPath, `${process.pid}\n`, { mode: 0o600 }).catch(ignore("disk-full"));
   return {
     async release(): Promise<void> {
-      await rm(pidPath, { force: true }).catch(() => undefined);
+      await rm(pidPath, { force: true }).catch(logUnexpected);
       await connection.close();
     },
   };
 }
 
 async function heldBy(directory: string, pidPath: string): Promise<UserError> {
-  const text = await readFile(pidPath, "utf8").catch(() => "");
+  const text = await readFile(pidPath, "utf8").catch(fallBack("", "absent"));
   const holder = /^\d+\s*$/.test(text) ? `the daemon with pid ${text.trim()}` : "another daemon";
   return new UserError("DATA_DIR_LOCKED", `the data directory ${directory} is in use by ${holder}`, {
     next: "Stop that daemon first, or name another data directory.",
@@ -110,6 +111,6 @@ export async function keepReserve(directory: string): Promise<void> {
     if (bavail * bsize > 8 * reserveBytes && !(await exists(path)))
       await writeFile(path, Buffer.alloc(reserveBytes), { mode: 0o600 });
   } catch {
-    await rm(path, { force: true }).catch(() => undefined);
+    await rm(path, { force: true }).catch(logUnexpected);
   }
 }

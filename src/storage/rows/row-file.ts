@@ -8,6 +8,7 @@ import { open, type FileHandle } from "node:fs/promises";
 import { crc32 } from "node:zlib";
 
 import { assert } from "../../base/assert.ts";
+import { ignore, reportedElsewhere } from "../../system/expected-errors.ts";
 import { rowSumModulus } from "../disk/checksum.ts";
 import type { PageMemory } from "./page-memory.ts";
 import { RowPage, rowsPerPage } from "./row-page.ts";
@@ -99,7 +100,7 @@ export class RowFileWriter {
     this.#unsynced = 0;
     // A failed sync is not repeated: the kernel would report success although data is lost.
     this.#syncing = this.#syncing.then(() => this.#file.datasync());
-    this.#syncing.catch(() => undefined);
+    this.#syncing.catch(reportedElsewhere);
   }
 
   /** Completes the file. Its content is durable when the promise resolves; its directory entry is not. */
@@ -119,7 +120,7 @@ export class RowFileWriter {
   }
 
   async abandon(): Promise<void> {
-    await this.#syncing.catch(() => undefined);
+    await this.#syncing.catch(ignore("disk-full"));
     await this.#file.close();
   }
 }

@@ -2,6 +2,7 @@
 
 import type { UserError } from "../../base/errors.ts";
 import type { GroupId } from "../../raft/message.ts";
+import { reportedElsewhere } from "../../system/expected-errors.ts";
 import { damaged } from "../disk/disk-error.ts";
 import type { RowPage } from "./row-page.ts";
 
@@ -73,7 +74,7 @@ export class RowWalk<Place> {
     const behind = source.behind(place, page);
     // Read the next page while this one is verified. An error is thrown when that page is requested.
     this.#ahead = source.read(behind);
-    this.#ahead.catch(() => undefined);
+    this.#ahead.catch(reportedElsewhere);
     const broken = page.firstBroken(group);
     if (broken !== undefined)
       throw damaged(

@@ -1,6 +1,7 @@
 /** Checks the traces of a running cluster while its nodes write them. */
 
 import { setTimeout } from "node:timers/promises";
+import { ignore } from "../../system/expected-errors.ts";
 import { TraceFault } from "../../trace/fault.ts";
 import { isSelected } from "../../trace/group-names.ts";
 import { type GrowingTrace, GrowingTraces } from "../../trace/growing-traces.ts";
@@ -185,7 +186,7 @@ class Follower {
 
   /** An aborted wait ends the loop of the caller. */
   #rest(ms: number): Promise<void> {
-    return setTimeout(Math.max(0, ms), undefined, { signal: this.#options.signal }).catch(() => {});
+    return setTimeout(Math.max(0, ms), undefined, { signal: this.#options.signal }).catch(ignore("AbortError"));
   }
 
   get #silent(): readonly string[] {

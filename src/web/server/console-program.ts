@@ -11,6 +11,8 @@ import { withAdvice } from "../../base/errors.ts";
 // Downloads would load it on demand, when this process may not be able to read the directory of the program.
 import "../../importers/http-request.ts";
 import type { WebAccount, WebOrders, WebPlace, WebReport } from "../../node/host/web-process.ts";
+import { logUnexpectedErrors } from "../../system/expected-errors.ts";
+import { printError } from "../../system/journal.ts";
 import { ConsoleServer } from "./console-server.ts";
 
 const input = createInterface(process.stdin).once("close", () => process.exit(0));
@@ -41,6 +43,7 @@ async function start(place: WebPlace, orders: WebOrders): Promise<ConsoleServer>
 
 // Ctrl-C at the terminal of the daemon also reaches this process. The daemon ends it.
 process.on("SIGINT", () => undefined);
+logUnexpectedErrors(printError);
 const web = await start(await next(), await next()).catch((error: unknown) => {
   report({ problem: withAdvice(error) });
   return process.exit(1);

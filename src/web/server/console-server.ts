@@ -3,6 +3,7 @@
 import { type Server, createServer } from "node:https";
 import type { Socket } from "node:net";
 import type { WebOrders, WebPlace } from "../../node/host/web-process.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import { apiPrefix } from "../api/operations.ts";
 import { bearerOf, cookieOf, foreignRequest, isAmong, plainAddress, sourceOf } from "./console-guard.ts";
 import { consoleRoutes } from "./console-routes.ts";
@@ -29,7 +30,7 @@ function secretOf({ request }: Exchange, { secret }: UserRoute): string {
 /** Reads the body. If that is no JSON, or was read before, only the address can name the subject. */
 async function refusedRequestOf(exchange: Exchange, message: string): Promise<RefusedRequest> {
   const { pathname, searchParams } = exchange.address;
-  const fields = await fieldsOf(exchange).catch(() => new Fields(Object.fromEntries(searchParams)));
+  const fields = await fieldsOf(exchange).catch(fallBack(new Fields(Object.fromEntries(searchParams)), "UserError"));
   return { call: pathname.replace(apiPrefix, "").replace("/call/", ""), subject: subjectIn(fields), message };
 }
 

@@ -4,6 +4,7 @@ import { setMaxListeners } from "node:events";
 import type { DaemonSession } from "../../client/session/daemon-session.ts";
 import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import type { NodeStatusResponse } from "../../transport/messages.generated.ts";
 
 /** Connects to the member at an address, or with null to the daemon that the user has named. Null: it may not. */
@@ -70,7 +71,7 @@ export class DaemonLink {
     for (const address of [...others.map((member) => member.address), null]) {
       const session = this.#connect(address);
       if (session === null) continue;
-      const status = await this.#statusOf(session).catch(() => null);
+      const status = await this.#statusOf(session).catch(fallBack(null, "UserError"));
       if (status !== null && isGood(status)) return this.#take(session, status);
       session.close();
     }

@@ -7,6 +7,7 @@ import { SerialQueue } from "../../base/serial-queue.ts";
 import { formatBytes } from "../../client/values/size.ts";
 import { shareDone } from "../../client/session/progress.ts";
 import { scratchParent, withScratch } from "../../importers/scratch-directory.ts";
+import { reportedElsewhere } from "../../system/expected-errors.ts";
 import type { JobParts, Jobs } from "./jobs.ts";
 
 /** Appends the piece if the file ends at `offset`. Resolves to the size of the file. */
@@ -66,7 +67,7 @@ export async function receiveUpload<T>(
     own.set(id, (offset, piece) => pieces.run(() => append(offset, piece)));
   });
   // It is awaited as soon as there is a directory.
-  complete.catch(() => undefined);
+  complete.catch(reportedElsewhere);
   try {
     return await withScratch(async (directory) => {
       setPath(join(directory, "upload"));

@@ -5,6 +5,7 @@ import { inParallel } from "../../base/serial-queue.ts";
 import { userErrorOf } from "../../client/session/user-error.ts";
 import { type DaemonEndpoint, connectForLogins, sessionOfLogin } from "../../client/logins/web-connection.ts";
 import type { Role } from "../../machine/model/role.ts";
+import { reportedElsewhere } from "../../system/expected-errors.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { CallerStatus } from "../../transport/messages.generated.ts";
 import { WebRefusal } from "../api/web-refusal.ts";
@@ -98,7 +99,7 @@ export class Visitors {
   /** The mirror has what the former rights could read, so it ends with a change of the rights, too. */
   async #check(secret: string, visit: Visit): Promise<void> {
     // A download goes on when its tab is closed.
-    if ((await visit.visitor.catch(() => null))?.isBusy === true) visit.usedMs = performance.now();
+    if ((await visit.visitor.catch(reportedElsewhere))?.isBusy === true) visit.usedMs = performance.now();
     const isIdle = visit.open.size === 0 && performance.now() - visit.usedMs > idleMs;
     const user = isIdle ? null : await this.userOf(secret);
     if (user === null || rightsInWords(user) !== visit.rights) await this.#end(secret, visit);
@@ -107,7 +108,7 @@ export class Visitors {
   async #end(secret: string, visit: Visit): Promise<void> {
     if (this.#visits.get(secret) === visit) this.#visits.delete(secret);
     // Streams of the HTTP API end with an error of their own when their visitor is closed.
-    (await visit.visitor.catch(() => null))?.close();
+    (await visit.visitor.catch(reportedElsewhere))?.close();
     for (const { response } of visit.open) if (!response.writableEnded) response.destroy();
   }
 }

@@ -6,6 +6,7 @@ import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
 
 import { UserError } from "../../../base/errors.ts";
+import { succeeds } from "../../../system/expected-errors.ts";
 import { feedInput } from "../../flags/exec-input.ts";
 import type { DaemonSession } from "../../../client/session/daemon-session.ts";
 
@@ -44,7 +45,8 @@ async function connectScreen(daemon: DaemonSession, name: string, viewer: Socket
     for await (const { stdout, feedable } of daemon.stream((asked, options) =>
       asked.vm.vnc({ name, session }, options),
     )) {
-      if (feedable) void feedInput(daemon, session, viewer).catch(() => viewer.destroy());
+      if (feedable)
+        void succeeds(feedInput(daemon, session, viewer), "UserError").then((isFed) => isFed || viewer.destroy());
       if (viewer.destroyed) return;
       if (stdout.length > 0 && !viewer.write(stdout))
         await Promise.race([once(viewer, "drain"), once(viewer, "close")]);

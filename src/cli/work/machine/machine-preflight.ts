@@ -7,6 +7,7 @@ import { createServer } from "node:net";
 import { UserError } from "../../../base/errors.ts";
 import { plainPort } from "../../../machine/model/nic.ts";
 import type { MachineCheck } from "../../../node/host/machine-check.ts";
+import { succeeds } from "../../../system/expected-errors.ts";
 import { parseAddress } from "../../../transport/address.ts";
 
 /** No release that has this check is older. */
@@ -69,10 +70,7 @@ const portProblems: Readonly<Record<string, readonly [why: string, next: string]
 
 async function tunnelWarnings(): Promise<readonly string[]> {
   const socket = createSocket("udp4");
-  const isTaken = await once(socket.bind(plainPort), "listening").then(
-    () => false,
-    () => true,
-  );
+  const isTaken = !(await succeeds(once(socket.bind(plainPort), "listening"), "EADDRINUSE"));
   socket.close();
   return isTaken ? [`UDP port ${plainPort} is in use, which private networks need`] : [];
 }

@@ -4,6 +4,7 @@ import { UserError, withAdvice } from "../../../base/errors.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import type { StoredNode } from "../../../node/host/machine-check.ts";
 import type { JoinRequest } from "../../../node/host/standing.ts";
+import { fallBack } from "../../../system/expected-errors.ts";
 import { type Invitation, invitationIn } from "../../../transport/invitation.ts";
 import type { NodeStatusResponse, WorkerView } from "../../../transport/messages.generated.ts";
 import { clockProblem } from "../../../client/logins/clock-difference.ts";
@@ -151,7 +152,7 @@ async function withDaemon(
   try {
     const steps = await work(daemon, await status());
     // The machine is set up, whatever happens to its console.
-    const { servers } = await settledWeb(daemon).catch(() => ({ servers: [] }));
+    const { servers } = await settledWeb(daemon).catch(fallBack({ servers: [] }, "UserError"));
     const after = await status();
     const own = servers.filter(({ name }) => name === after.name);
     for (const warning of webWarnings({ servers: own })) notify(`warning: ${warning}`);

@@ -6,6 +6,7 @@
 import { getVm } from "../../../machine/state/query.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
 import { isOver } from "../../../machine/model/task-state.ts";
+import { ignore } from "../../../system/expected-errors.ts";
 import type { VmLogsChunk, VmLogsRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
@@ -81,7 +82,7 @@ class ConsoleStream {
    */
   async #latest(): Promise<VmRecord | undefined> {
     const known = (): VmRecord | undefined => getVm(this.#parts.replica.machine, this.#request.name);
-    if (known()?.owner !== this.#parts.self) await this.#parts.requests.linearize(latestMs).catch(() => undefined);
+    if (known()?.owner !== this.#parts.self) await this.#parts.requests.linearize(latestMs).catch(ignore("no-quorum"));
     return known();
   }
 

@@ -8,6 +8,7 @@ import { hostOf } from "../../../base/ip-address.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import { isOnUserNetwork, macOf, nicsOf, portNic } from "../../../machine/model/nic.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
+import { ignore } from "../../../system/expected-errors.ts";
 import type { VmExecChunk, VmSshRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
@@ -94,7 +95,8 @@ async function waysTo(parts: VmServiceParts, vm: VmRecord, signal: AbortSignal):
 async function greeted(connect: () => Promise<Socket>): Promise<Socket> {
   const socket = await connect();
   const signal = AbortSignal.timeout(greetingMs);
-  if (socket.readableLength === 0 && socket.readable) await once(socket, "readable", { signal }).catch(() => undefined);
+  if (socket.readableLength === 0 && socket.readable)
+    await once(socket, "readable", { signal }).catch(ignore("AbortError", "ECONNRESET"));
   if (socket.readableLength > 0) return socket;
   socket.destroy();
   throw new Error(signal.aborted ? "the guest is silent" : "the guest refuses the connection");

@@ -10,6 +10,7 @@ import type { LoginOpened, OidcSettings, WebCommand } from "../../../machine/mod
 import { holderOf, oidcUserOf, webSettingsOf } from "../../../machine/state/logins.ts";
 import { getUser } from "../../../machine/state/query.ts";
 import type { Clock } from "../../../shell/ports.ts";
+import { ignore } from "../../../system/expected-errors.ts";
 import { Allowance } from "../../../transport/allowance.ts";
 import type {
   LoginTicket,
@@ -63,7 +64,7 @@ export function loginHandlers(parts: LoginParts): LoginHandlers {
   return {
     async checkLogin({ secret }, context) {
       // A follower may not have applied a login that another node has just opened.
-      if (holder(secret) === undefined) await requests.linearize(memberTimeOf(context)).catch(() => undefined);
+      if (holder(secret) === undefined) await requests.linearize(memberTimeOf(context)).catch(ignore("no-quorum"));
       const { name, role, projects } = holder(secret) ?? {};
       if (name !== undefined && role !== undefined) return { name, role, projects };
       throw new UserError("UNAUTHENTICATED", "the login or token is not valid, or has ended", {

@@ -4,6 +4,7 @@
  */
 
 import type { ClientAuth, CustomFetch } from "openid-client";
+import { fallBack } from "../../../system/expected-errors.ts";
 
 /** Uses basic authentication, unless the provider offers only the form. */
 export function secretProof(secret: string): ClientAuth {
@@ -35,7 +36,7 @@ export function isClientRefusal(code: unknown): boolean {
 async function refusesClient(answer: Response): Promise<boolean> {
   if (answer.status !== 400) return answer.status === 401;
   const body = answer.clone().json() as Promise<{ readonly error?: unknown } | null>;
-  return isClientRefusal((await body.catch(() => null))?.error);
+  return isClientRefusal((await body.catch(fallBack(null, "SyntaxError")))?.error);
 }
 
 function addSecret(form: URLSearchParams, id: string, secret: string): void {

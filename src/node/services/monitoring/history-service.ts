@@ -8,6 +8,7 @@ import { type HistoryQuery, HistoryReader } from "../../../history/history-reade
 import { overlaps } from "../../../history/segment.ts";
 import type { Life } from "../../../history/vm-lives.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
+import { succeeds } from "../../../system/expected-errors.ts";
 import type {
   CopyHistoryResponse,
   HistoryGap,
@@ -82,10 +83,7 @@ function queryOf(request: Partial<HistoryRequest>): Omit<HistoryQuery, "life"> {
 /** The history is needed most when the cluster is in trouble, so it also answers without a leader, and says so. */
 async function openReader({ historyKeeper: keeper, requests }: HistoryParts, context: CallContext) {
   const waitMs = Math.min(briefMs, memberTimeOf(context));
-  const isConfirmed = await requests.linearize(waitMs).then(
-    () => true,
-    () => false,
-  );
+  const isConfirmed = await succeeds(requests.linearize(waitMs), "no-quorum");
   keeper.record();
   await settlesWithin(waitMs, keeper.copyIfDue());
   return new HistoryReader(keeper.history, {
@@ -182,12 +180,7 @@ export async function copyHistory(
   // A member that is behind does not know yet what it lacks.
   const copied = requests.linearize(timeoutMs).then(() => keeper.copy());
   const isOver = await settlesWithin(timeoutMs, copied);
-  const isDone =
-    isOver &&
-    (await copied.then(
-      () => keeper.problem === "",
-      () => false,
-    ));
+  const isDone = isOver && (await succeeds(copied, "no-quorum")) && keeper.problem === "";
   return { isDone, isCopying: !isOver && keeper.isCopying };
 }
 

@@ -3,6 +3,7 @@
 import { readFile, readdir, statfs } from "node:fs/promises";
 import { cpus, freemem, totalmem } from "node:os";
 import type { VmRecord } from "../../../machine/model/records.ts";
+import { fallBack } from "../../../system/expected-errors.ts";
 import type { MachineUse, VmUse } from "../../../transport/messages.generated.ts";
 import { slicesOf } from "../slices.ts";
 
@@ -25,7 +26,7 @@ export async function machineUse(
   const [processes, disk, memory] = await Promise.all([
     readProcesses(),
     statfs(dataDir),
-    readFile("/proc/meminfo", "utf8").catch(() => ""),
+    readFile("/proc/meminfo", "utf8").catch(fallBack("", "absent")),
   ]);
   const children = childrenOf(processes);
   // Memory that only caches files is free for programs.
@@ -50,10 +51,12 @@ export async function machineUse(
 const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
 
 async function readProcesses(): Promise<ReadonlyMap<number, Counted>> {
-  const pids = (await readdir("/proc").catch(() => [])).map(Number).filter((pid) => pid > 0);
+  const pids = (await readdir("/proc").catch(fallBack([], "absent"))).map(Number).filter((pid) => pid > 0);
   const processes = new Map<number, Counted>();
   const read = async (pid: number): Promise<void> => {
-    const counted = parseStat(await readFile(`/proc/${pid}/stat`, "utf8").catch(() => ""));
+    const counted = parseStat(
+      await readFile(`/proc/${pid}/stat`, "utf8").catch(fallBack("", "process-ended", "denied")),
+    );
     if (counted !== null) processes.set(pid, counted);
   };
   // The writes of the log wait for the same threads as these reads.

@@ -8,6 +8,7 @@ import { type NetworkRecord, overlayProblem } from "../../../machine/model/netwo
 import type { NodeId } from "../../../machine/model/records.ts";
 import { textOf } from "../../../machine/texts/wording.ts";
 import { isOverlay, nicsOf, tapOf } from "../../../machine/model/nic.ts";
+import { ignore } from "../../../system/expected-errors.ts";
 import type {
   NetworkStatusRequest,
   NetworkStatusResponse,
@@ -47,7 +48,7 @@ export async function networkStatus(
   const isKnown = parts.replica.machine.networks.get(name) !== undefined;
   await parts.requests
     .linearize(Math.min(isKnown ? catchUpMs : Infinity, memberTimeOf(context)))
-    .catch(() => undefined);
+    .catch(ignore("no-quorum"));
   const { machine } = parts.replica;
   const network = machine.networks.get(name);
   if (network === undefined)

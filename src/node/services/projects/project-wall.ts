@@ -9,6 +9,7 @@
 import { UserError } from "../../../base/errors.ts";
 import type { Name } from "../../../machine/model/records.ts";
 import { findReply } from "../../../machine/state/session.ts";
+import { ignore } from "../../../system/expected-errors.ts";
 import type { RequestId } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { AnyMethod } from "../../../transport/wire.ts";
@@ -129,7 +130,7 @@ class ProjectWall {
   async #requireVm({ scope, context }: Call, vm: string): Promise<void> {
     if (scope.hasName(vm)) return;
     // This node may not have applied the entry that has created the VM, or brought it into the project.
-    await this.#parts.requests.linearize(memberTimeOf(context)).catch(() => undefined);
+    await this.#parts.requests.linearize(memberTimeOf(context)).catch(ignore("no-quorum"));
     scope.requireName(vm);
   }
 
@@ -168,7 +169,7 @@ class ProjectWall {
       }
     } finally {
       this.#checks.delete(check);
-      messages.return(undefined).catch(() => undefined);
+      messages.return(undefined).catch(ignore("UserError", "AbortError"));
     }
   }
 }

@@ -10,6 +10,7 @@ import { presentPoolOf } from "../../../machine/model/pool-record.ts";
 import type { Name, VmRecord } from "../../../machine/model/records.ts";
 import { usedMib } from "../../../machine/model/volume-layout.ts";
 import { dataMibOf } from "../../../system/data-size.ts";
+import { fallBack } from "../../../system/expected-errors.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import { volumePath } from "../../host/concrete.ts";
 import { readAs } from "../service-parts.ts";
@@ -138,7 +139,7 @@ export class SpareSpace {
   /** The whole size counts for a volume in Ceph, and for a file that cannot be read. */
   async #dataMib({ uuid, disk, spec }: VmRecord): Promise<number> {
     if (disk === "shared") return usedMib(spec);
-    return dataMibOf(volumePath(this.#parts.runDirectory(uuid))).catch(() => usedMib(spec));
+    return dataMibOf(volumePath(this.#parts.runDirectory(uuid))).catch(fallBack(usedMib(spec), "absent"));
   }
 
   #limitOf(project = ""): number | undefined {

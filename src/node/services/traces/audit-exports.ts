@@ -6,6 +6,7 @@ import { join } from "node:path";
 import type { ExportJob } from "../../../audit/export-job.ts";
 import { type SigningKey, signatureLine } from "../../../audit/signature.ts";
 import { UserError } from "../../../base/errors.ts";
+import { logUnexpected } from "../../../system/expected-errors.ts";
 import type { ExportAuditPart } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { AuditProcess } from "./audit-process.ts";
@@ -54,7 +55,7 @@ export class AuditExports {
 
   /** If the directory cannot be removed, the next export reports why it cannot be used. */
   #clean(): Promise<void> {
-    return rm(this.#directory, { recursive: true, force: true }).catch(() => undefined);
+    return rm(this.#directory, { recursive: true, force: true }).catch(logUnexpected);
   }
 }
 
