@@ -5,6 +5,7 @@ import type { NodeId } from "../machine/model/records.ts";
 import { Registry } from "../metrics/registry.ts";
 import type { GroupId } from "../raft/message.ts";
 import type { FencedStorage } from "../storage/storage.ts";
+import { fallBack, logUnexpected, logUnexpectedErrors } from "../system/expected-errors.ts";
 import type { PeerTransport } from "../transport/transport.ts";
 import {
   bridgeAddresses,
@@ -105,6 +106,7 @@ async function startOne(options: DaemonOptions, readOptions: Opened["readOptions
   const { name, logFormat, isJournal } = config;
   const write = (line: string): void => void process.stderr.write(line);
   const log = makeLog(name, () => inForce.config.logLevel, write, logFormat, isJournal);
+  logUnexpectedErrors((error) => log.warn("an unexpected error was ignored", { error }));
   for (const vm of renews ? await setFormerNodeAside(config.dataDir) : [])
     log.warn("a VM of the former node was shut down", { vm: vm.name, how: vm.how });
   await finishSettingAside(config.dataDir);
@@ -119,7 +121,7 @@ async function startOne(options: DaemonOptions, readOptions: Opened["readOptions
     daemon.start();
     return daemon;
   } catch (error) {
-    await storage.close().catch(() => undefined);
+    await storage.close().catch(logUnexpected);
     throw error;
   }
 }
@@ -380,7 +382,7 @@ async function probedDrivers(
     confines,
   });
   // If the trial fails, the next start of a VM repeats it.
-  const obstacle = await confinementObstacle().catch(() => null);
+  const obstacle = await confinementObstacle().catch(fallBack(null));
   if (obstacle !== null)
     log.info("VMs, second copies and networks run with the rights of the daemon", { reason: obstacle });
   const probes = [...drivers].map(async ([name, driver]) => [name, await driver.probe()] as const);

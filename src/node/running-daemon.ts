@@ -7,6 +7,7 @@ import { committedEntryStays } from "../raft/append-entries.ts";
 import type { GroupId } from "../raft/message.ts";
 import type { Output, Replica } from "../replica/replica.ts";
 import type { FencedStorage, Retirement } from "../storage/storage.ts";
+import { logUnexpected } from "../system/expected-errors.ts";
 import type { EpochTrace } from "../trace/epoch-trace.ts";
 import type { NodeKeys } from "../transport/tls/node-keys.ts";
 import { endNetworks } from "./host/concrete.ts";
@@ -344,7 +345,7 @@ export class RunningDaemon implements Daemon {
     await this.#close("the connections of clients", network.server.close(0));
     await this.#close("the check of traces", traceReading.close(), checkEnded);
     await this.#close("the history of events", this.#parts.historyKeeper.stop());
-    await this.#close("the storage", storage.close()).catch(() => undefined);
+    await this.#close("the storage", storage.close()).catch(logUnexpected);
     this.#resolveStopped(failed ?? ended);
   }
 

@@ -2,6 +2,7 @@
 
 import { spawnSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
+import { fallBack } from "../../system/expected-errors.ts";
 import { assertResult, type DemoCluster, type DemoNode, eventually } from "./cluster.ts";
 import type { DemoReport } from "./report.ts";
 
@@ -26,7 +27,7 @@ export async function loseMachine(
 ): Promise<number> {
   const other = cluster.nodes.find((node) => node !== owner) ?? owner;
   const status = (): Promise<VmStatus | null> =>
-    cluster.ask<VmStatus>(other, "vm", "status", "web", "--consistent").catch(() => null);
+    cluster.ask<VmStatus>(other, "vm", "status", "web", "--consistent").catch(fallBack(null, "UserError"));
   const inGuest = async (script: string): Promise<string> =>
     (await cluster.ask<{ stdout: string }>(other, "vm", "exec", "web", "--timeout", "60s", "--", "sh", "-c", script))
       .stdout;

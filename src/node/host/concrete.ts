@@ -15,6 +15,7 @@ import type { DriverName, Name, NodeId, VmSpec } from "../../machine/model/recor
 import { hasDatabase, openSqliteStorage } from "../../storage/sqlite.ts";
 import { firstFormat } from "../../storage/schema.ts";
 import type { FencedStorage, StoredIdentity } from "../../storage/storage.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import type { ArchiveLimits } from "../../trace/archive/archive-plan.ts";
 import { HeldStore } from "../../trace/archive/held-store.ts";
 import { defaultShare, type TraceSizes, traceSizes } from "../../trace/budget.ts";
@@ -291,7 +292,7 @@ export function builtInOf(config: DaemonConfig): () => Promise<BuiltInImage | nu
     const blob = async (path: string) => ({ sha256: await hashOf(path), bytes: (await stat(path)).size });
     return { manifest: { kernel: await blob(kernel), initrd: await blob(initrd), memoryMib } };
   };
-  return () => (made ??= make().catch(() => (made = null)));
+  return () => (made ??= make().catch((error: unknown) => (made = fallBack(null, "UserError")(error))));
 }
 
 /** Directories of the VMs on this node. */
@@ -392,7 +393,7 @@ export function openRunDirectories({ dataDir }: Pick<DaemonConfig, "dataDir">, s
       return { ...runDirectory(parent, uuid), pools: storage?.pools.access(wanted), sharedVolume };
     },
     linkedTo: async (pool) =>
-      (await readdir(parent).catch(() => [])).filter((name) =>
+      (await readdir(parent).catch(fallBack([], "absent"))).filter((name) =>
         linkedPools({ path: join(parent, name) }).includes(pool),
       ),
     list: () => listRunDirectories(parent),

@@ -4,7 +4,6 @@
  */
 
 import { stat } from "node:fs/promises";
-import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError, withAdvice } from "../../base/errors.ts";
 import { SerialQueues } from "../../base/serial-queue.ts";
@@ -16,6 +15,7 @@ import { copyInSync, listCopies } from "../../machine/state/query.ts";
 import { type FoundCopy, tracedResync } from "../../shell/copy-stamps.ts";
 import { tickEveryMs } from "../../shell/own-stamps.ts";
 import type { GivenStamp } from "../../shell/stamp-ports.ts";
+import { fallBack, ignore, sleep } from "../../system/expected-errors.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages.generated.ts";
@@ -92,7 +92,7 @@ export class CopyLinks {
    * can. If that fails, the next request fails, too, and this is tried again.
    */
   async #breakFromAfar(uuid: string, link: VmLink): Promise<void> {
-    const name = await link.storedName().catch(() => null);
+    const name = await link.storedName().catch(fallBack(null));
     if (name === null) return;
     for (const { node } of listCopies(this.#options.machine(), uuid))
       await tryCall(this.#options.dialNode(node, checkMs), ({ vm }) =>
@@ -335,9 +335,11 @@ export class CopyLinks {
 
   async #tickStamps(uuid: string, over: AbortSignal): Promise<void> {
     let hasWritten = false;
-    while (await delay(tickEveryMs, true, { signal: over, ref: false }).catch(() => false))
+    while (await sleep(tickEveryMs, { signal: over, ref: false }))
       // The watches of the link and of the disk report what fails.
-      hasWritten = await promiseOf(this.#vms.disks.stamps.own.tick(uuid, hasWritten)).catch(() => true);
+      hasWritten = await promiseOf(this.#vms.disks.stamps.own.tick(uuid, hasWritten)).catch(
+        fallBack(true, "UserError", "absent", "disk-full"),
+      );
   }
 
   #watchOwnDisk(uuid: string, over: AbortSignal): void {
@@ -349,7 +351,7 @@ export class CopyLinks {
     const inspect = async (): Promise<void> => void (isDamaged = (await find()) !== null);
     const timer = setInterval(() => {
       if (over.aborted || this.#vms.handleOf(uuid) !== handle) return clearInterval(timer);
-      if (!isDamaged && ++ticks % inspectEveryTicks === 0) inspect().catch(() => undefined); // the next one follows
+      if (!isDamaged && ++ticks % inspectEveryTicks === 0) inspect().catch(ignore("POOL_UNAVAILABLE")); // the next one follows
       const fault = isDamaged ? "failed" : (handle?.diskFault ?? null);
       if (fault !== reported) this.#report({ kind: "disk-fault", uuid, fault: (reported = fault) });
     }, faultEveryMs).unref();

@@ -20,6 +20,7 @@ import { copyInSync, getVmByUuid } from "../../machine/state/query.ts";
 import type { StampOccasion } from "../../shell/own-stamps.ts";
 import { Stamps } from "../../shell/stamps.ts";
 import { type Task, wait } from "../../shell/task.ts";
+import { fallBack, ignore } from "../../system/expected-errors.ts";
 import type { VolumeStore } from "../../vm/volume-store.ts";
 import { volumeFiles, volumeOf } from "../host/concrete.ts";
 import { tryCall } from "../host/member-call.ts";
@@ -202,14 +203,14 @@ export class DiskChecks {
   async adopt(uuid: string): Promise<void> {
     const { runs, machine } = this.#options;
     const dir = runs.of(uuid);
-    if (await volumeFiles.mayRecordBeOutdated(dir).catch(() => false)) {
+    if (await volumeFiles.mayRecordBeOutdated(dir).catch(fallBack(false, "POOL_UNAVAILABLE", "absent"))) {
       await this.#options.requests.linearize(hangMs);
       // Release 0.3.0 runs only below this level.
       if (levelOf(machine()) < damageLevel) await volumeFiles.removeSizeRecord(dir);
     }
-    if (!this.#users.isRunning(uuid)) await volumeFiles.inspect(dir, false).catch(() => null); // each use tries again
+    if (!this.#users.isRunning(uuid)) await volumeFiles.inspect(dir, false).catch(fallBack(null, "POOL_UNAVAILABLE")); // each use tries again
     const diskMib = getVmByUuid(machine(), uuid)?.spec.diskMib ?? 0;
-    const found = diskMib === 0 ? undefined : await stat(runs.volumeOf(dir)).catch(() => undefined);
+    const found = diskMib === 0 ? undefined : await stat(runs.volumeOf(dir)).catch(ignore("absent"));
     if (found !== undefined && found.size >= diskMib * 2 ** 20) await volumeFiles.noteSize(dir);
     await promiseOf(this.stamps.adopt(uuid));
   }

@@ -2,6 +2,7 @@
 
 import { userErrorOf } from "../../client/session/user-error.ts";
 import { holdersOf } from "../../client/cluster/shard-health.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import type { ClusterEvent, NodeStatusResponse, ShardStatus, WorkerView } from "../../transport/messages.generated.ts";
 import { type ClusterState, membersOf, projectsOf, votes } from "../views/cluster-state.ts";
 import { CpuLoads } from "../views/cpu-loads.ts";
@@ -173,7 +174,7 @@ export class ClusterMirror implements ClusterState {
     const ask = async (nodeId: string): Promise<void> => {
       const status = await session
         .once((daemon, options) => daemon.cluster.nodeStatus({ nodeId, withUse }, options), memberMs)
-        .catch(() => null);
+        .catch(fallBack(null, "UserError"));
       // If the daemon itself has failed, nothing is known about the member.
       if (status === null) await session.once((daemon, options) => daemon.cluster.identify({}, options), memberMs);
       if (signal.aborted || (status !== null && status.nodeId !== nodeId)) return;
