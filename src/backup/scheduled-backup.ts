@@ -9,8 +9,9 @@
 import { once } from "node:events";
 import { basename } from "node:path";
 import { createInterface } from "node:readline";
+import { assert } from "../base/assert.ts";
 import { type BackupJob, type BackupOutcome, reportable } from "../schedule/job.ts";
-import { expiredBeforeNewest, expiredFiles } from "../schedule/retention.ts";
+import { expiredBeforeNewest, expiredFiles, type KnownFile } from "../schedule/retention.ts";
 import { TimeZone } from "../schedule/time-zone.ts";
 import { continuesChain, isWeeklyDue, readsWholeChain } from "../schedule/weekly-work.ts";
 import { exitStatus, UserError } from "../base/errors.ts";
@@ -20,7 +21,7 @@ import { userErrorOf } from "../client/session/user-error.ts";
 import { logUnexpected } from "../system/expected-errors.ts";
 import { abandonedAmong } from "./abandoned-files.ts";
 import { writeBackupFile } from "./backup-file.ts";
-import { type FileStore, isFull, type Remnant } from "./file-store.ts";
+import { type FileStore, isFull, type Remnant, type Removal } from "./file-store.ts";
 import { type Meter, meteredStore } from "./metered-store.ts";
 import { newFileName, parseFileName, tagOf } from "./schedule-folder.ts";
 import { openTarget, storedKey } from "./schedule-target.ts";
@@ -147,12 +148,21 @@ class Turn {
   }
 
   async #makeRoom(): Promise<boolean> {
-    const { job, confirm } = this.#parts;
+    const { job } = this.#parts;
     const files = await this.#files.read();
     const lastGood = new Set([basename(job.lastGood?.file ?? "")]);
     const { names, newest } = expiredBeforeNewest(files, job.settings.keep, new TimeZone(job.settings.zone), lastGood);
     if (names.length === 0 || (await this.#files.defectOf(newest)) !== null) return false;
-    return [...(await this.#files.remove(names, files, confirm)).values()].includes("deleted");
+    return (await this.#remove(names, files, newest)).includes("deleted");
+  }
+
+  async #remove(names: readonly string[], files: readonly KnownFile[], verified: string): Promise<readonly Removal[]> {
+    const expired = new Set<string | null>(names);
+    assert(!expired.has(verified), "the backup that was just verified stays");
+    for (const { name, base, isOwn } of files)
+      if (expired.has(name)) assert(isOwn, "a schedule deletes only its own backups");
+      else assert(!expired.has(base), "the base of a backup stays as long as that backup");
+    return [...(await this.#files.remove(names, files, this.#parts.confirm)).values()];
   }
 
   async #backUp(): Promise<Written> {
@@ -202,11 +212,10 @@ class Turn {
 
   /** Returns notes about the files that stay. */
   async deleteExpired(good: string): Promise<readonly string[]> {
-    const { job, confirm } = this.#parts;
-    const { keep, zone } = job.settings;
+    const { keep, zone } = this.#parts.job.settings;
     const files = await this.#files.read();
-    const removals = await this.#files.remove(expiredFiles(files, good, keep, new TimeZone(zone)), files, confirm);
-    return retentionNotes(files, [...removals.values()]);
+    const removals = await this.#remove(expiredFiles(files, good, keep, new TimeZone(zone)), files, good);
+    return retentionNotes(files, removals);
   }
 
   async #writeVm({ name: vm, uuid }: NonNullable<BackupJob["vm"]>, latest?: string): Promise<Written> {

@@ -8,6 +8,7 @@
  * of that, and after a crash it is read from the state again. No write of the log waits for the history.
  */
 
+import { assert } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
 import { SerialQueue } from "../base/serial-queue.ts";
 import { eventFloor, eventLimit, eventsAfter, type ShownEvent } from "../machine/state/events.ts";
@@ -60,7 +61,7 @@ export class EventHistory {
       // A node can apply an entry that its own disk lacks. A recovery from that disk gives the index to another entry.
       if (recoveries.some((event) => file.epoch < (epochBegunBy(event) ?? 0) && file.upTo >= event.index))
         await directory.setAside(file, "lost");
-      else if (file.after >= (files.at(-1)?.upTo ?? 0)) files.push(file);
+      else if (file.after >= (files.at(-1)?.upTo ?? 0) && file.upTo > file.after) files.push(file);
     }
     return new EventHistory(options, directory, { ...listing, files });
   }
@@ -238,7 +239,9 @@ export class EventHistory {
   }
 
   #insert(content: SegmentContent): void {
-    const segments = this.#segments.toSpliced(positionAfter(this.#segments, content.after), 0, segmentOf(content));
+    const position = positionAfter(this.#segments, content.after);
+    assert(content.upTo <= (this.#segments[position]?.after ?? Infinity), "segments never overlap");
+    const segments = this.#segments.toSpliced(position, 0, segmentOf(content));
     const unsaved = segments.filter(isLoaded);
     this.#segments = unsaved.length > mostUnsaved ? segments.filter((segment) => segment !== unsaved[0]) : segments;
   }

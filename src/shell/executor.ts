@@ -3,6 +3,7 @@
  * as an event.
  */
 
+import { assert } from "../base/assert.ts";
 import { UserError, withAdvice } from "../base/errors.ts";
 import type { MoveObstacle } from "../machine/decisions/planned-move.ts";
 import type { VmRecord } from "../machine/model/records.ts";
@@ -218,6 +219,7 @@ export class Executor {
     this.#ports.noteRequest(request);
     const { id, kind } = request;
     const controller = new AbortController();
+    assert(!this.#open.has(id), "a request is carried out once");
     this.#open.set(id, controller);
     if (kind === "renew") this.#renewals.add(id);
     if (kind === "launch") this.launches.add(id);

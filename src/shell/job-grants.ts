@@ -1,5 +1,6 @@
 /** Passes the requests of handlers for jobs to the worker (`worker/vms/jobs.ts`), and its answers back. */
 
+import { assert } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
 import type { AskedJob, JobEffect, VmEvent } from "../worker/vms/event.ts";
 
@@ -56,6 +57,7 @@ export class JobGrants {
       cancellation: new AbortController(),
       percent: null,
       grant() {
+        assert(!isGranted, "a job is granted once");
         isGranted = true;
         granted({ cancelled: job.cancellation.signal, noteProgress, noteEnding, end });
       },

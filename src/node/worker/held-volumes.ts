@@ -75,11 +75,12 @@ export class HeldVolumes {
     if (!/^[\w-]{0,64}$/.test(series))
       throw new UserError("INVALID_ARGUMENT", "a series of backups has at most 64 letters, digits, '_' and '-'");
     const isRunning = (await this.#vms.consoleOf(vm.uuid)) !== undefined;
-    const grant = await this.#vms.beginJob(vm.uuid, isRunning ? "backup" : "read", client);
+    const grant = isRunning
+      ? await this.#vms.beginJob(vm.uuid, "backup", client)
+      : { ...(await this.#vms.beginJob(vm.uuid, "read", client)), handle: undefined };
     try {
-      const handle = isRunning ? (grant as VmGrant<"backup">).handle : undefined;
       const tracking = series === "" ? undefined : { series, id, since, lasts };
-      const volume = await this.open(vm, { ...grant, handle }, tracking);
+      const volume = await this.open(vm, grant, tracking);
       const { changed } = volume;
       const changes = changed !== undefined && changed.length <= mostChangedBytes && { since, changed };
       const ends = AbortSignal.any([client.signal, grant.cancelled]);

@@ -3,6 +3,7 @@
  * ends its stream without having created the VM.
  */
 
+import { assert } from "../../base/assert.ts";
 import { atNode, UserError } from "../../base/errors.ts";
 import { fallBack, reportedElsewhere } from "../../system/expected-errors.ts";
 import type { DiskChunk, IncomingDisk } from "../../transport/messages.generated.ts";
@@ -65,6 +66,7 @@ export class IncomingVolumes {
   async *receive(awaited: AwaitedVolume, signal: AbortSignal): AsyncGenerator<Init<IncomingDisk>> {
     const { uuid, copies } = awaited;
     const { self: nodeId } = this.#options;
+    assert(!this.#volumes.has(uuid), "each volume that arrives has a new uuid");
     let copied = 0;
     const opening = this.#open(awaited, (bytes) => void (copied = bytes), signal).catch((error: unknown) => {
       throw atNode(nodeId, error);

@@ -1,5 +1,6 @@
 /** The VM processes on this machine, with their drivers and directories. */
 
+import { assert } from "../../base/assert.ts";
 import { atNode, UserError } from "../../base/errors.ts";
 import { briefMs, hangMs, within } from "../../base/time-limits.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
@@ -50,6 +51,17 @@ const jobsWithFiles: ReadonlySet<JobKind> = new Set([
 
 /** These bring the data of a read-only pool into safety. */
 const readingJobs: ReadonlySet<JobKind> = new Set(["read", "send", "backup"]);
+
+/** These jobs and requests replace, move or delete a volume, or prepare it for a new process. */
+const replacingWork: ReadonlySet<JobKind | Request["kind"]> = new Set([
+  "restore",
+  "relocate",
+  "resync",
+  "check-volume",
+  "make-volume",
+  "delete-copy",
+  "remove-directory",
+]);
 
 type LocalRequest = Exclude<
   Request,
@@ -161,6 +173,7 @@ export class LocalVms {
   ): Promise<T> {
     const grant = await this.beginJob(uuid, kind, client);
     try {
+      assert(!replacingWork.has(kind) || !this.#isLaunched(uuid), "no job replaces the volume of a running VM");
       return await work(grant);
     } catch (error) {
       throw grant.cancelled.aborted ? grant.cancelled.reason : error;
@@ -214,6 +227,8 @@ export class LocalVms {
 
   async perform(request: LocalRequest): Promise<Result> {
     const { runs } = this.#options;
+    if (replacingWork.has(request.kind) && "uuid" in request)
+      assert(!this.#isLaunched(request.uuid), "no request replaces the volume of a running VM");
     if (request.kind === "make-volume" && request.volume !== undefined)
       return void (await this.#driver(request.spec.driver).makeVolume(request.spec, this.#directoryFor(request)));
     if (request.kind === "check-volume" && request.volume !== undefined)
@@ -313,6 +328,10 @@ export class LocalVms {
     }
   }
 
+  #isLaunched(uuid: string): boolean {
+    return this.#handles.has(uuid) || this.#launches.has(uuid);
+  }
+
   #running(uuid: string): VmHandle {
     const handle = this.#handles.get(uuid);
     if (handle === undefined) throw new UserError("WRONG_STATE", "the VM does not run here any more");
@@ -333,6 +352,7 @@ export class LocalVms {
 
   async #launch(request: Extract<Request, { kind: "launch" }>): Promise<{ readonly launchedMs: number }> {
     const { uuid, spec, generation, leaseUntilMs, waits, linkedSince } = request;
+    assert(!this.#isLaunched(uuid), "a VM is launched only while it has no process here");
     const { runs, networks } = this.#options;
     const dir = this.#directoryFor(request);
     const isInNetwork = portNic(spec) !== undefined;
@@ -359,12 +379,14 @@ export class LocalVms {
 
   /** Adds a process. Returns when it was launched. */
   #add(handle: VmHandle): number {
+    assert(!this.#handles.has(handle.identity.uuid), "a VM has at most one process on a worker");
     this.#handles.set(handle.identity.uuid, handle);
     this.#new.push(handle);
     return handle.launchedMs ?? startedMs(handle.identity);
   }
 
   async #adopt(uuid: string): Promise<FoundVm> {
+    assert(!this.#isLaunched(uuid), "a VM is adopted once, and before any launch");
     const { runs, drivers } = this.#options;
     const dir = runs.of(uuid);
     const reasons: string[] = [];

@@ -3,6 +3,7 @@
  * of its own VMs.
  */
 
+import { assert } from "../../base/assert.ts";
 import { atNode, UserError } from "../../base/errors.ts";
 import { briefMs, settlesWithin } from "../../base/time-limits.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
@@ -150,6 +151,7 @@ export class Snapshots {
   }
 
   async #beginReplacement(vm: VmRecord, former: string, reason: string): Promise<Replacement> {
+    assert(this.#vms.hasJob(vm.uuid, "restore"), "a volume is replaced within its job");
     const announce = await beginReplacement(this.#options, vm, reason);
     await this.#vms.disks.beforeReplacement(vm.uuid);
     // The present content becomes a snapshot. Its damage must not prevent the replacement.

@@ -3,6 +3,7 @@
  * lease and the exclusion of a failed copy have no column: they ask nobody, so no job can delay them.
  */
 
+import { present } from "../../base/assert.ts";
 import type { ErrorCode } from "../../base/errors.ts";
 
 /** The jobs that can begin while others run, in the order of the columns. */
@@ -66,7 +67,7 @@ export const jobTable: JobTable = {
 };
 
 export function admit(running: JobKind, wanted: WantedKind, table = jobTable): Verdict {
-  return table[running][wantedKinds.indexOf(wanted)] as Verdict;
+  return present(table[running][wantedKinds.indexOf(wanted)], "each job that can be wanted has a column");
 }
 
 /** The name of each job for people. */
