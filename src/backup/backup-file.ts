@@ -6,6 +6,7 @@
 import { createHash } from "node:crypto";
 import { stat } from "node:fs/promises";
 import { UserError } from "../base/errors.ts";
+import { parseJson } from "../base/json.ts";
 import type { BackupHead, BackupRow } from "../node/services/backups/backup-head.ts";
 import type { BackupChunk } from "../transport/messages.generated.ts";
 import type { BackupKey } from "../system/backup-key.ts";
@@ -94,20 +95,20 @@ export async function readBackup(path: string, store?: FileStore): Promise<Backu
     });
   };
   const data = await readWhole(path, store, damaged);
-  refuseEncrypted(path, parsed(data.toString("utf8", 0, data.indexOf(10))));
+  refuseEncrypted(path, parseJson(data.toString("utf8", 0, data.indexOf(10))));
   const body = data.subarray(0, data.lastIndexOf(10, data.length - 2) + 1);
-  const end = parsed(data.subarray(body.length).toString()) as { rows?: unknown; sha256?: unknown } | undefined;
+  const end = parseJson(data.subarray(body.length).toString()) as { rows?: unknown; sha256?: unknown } | undefined;
   if (body.length === 0 || typeof end?.sha256 !== "string") throw damaged("its end is missing");
   if (createHash("sha256").update(body).digest("hex") !== end.sha256) throw damaged("its checksum is wrong");
   const lines = linesOf(body);
-  const head = parsed(lines.next().value ?? "") as (BackupHead & { blixard?: unknown }) | undefined;
+  const head = parseJson(lines.next().value ?? "") as (BackupHead & { blixard?: unknown }) | undefined;
   if (head?.blixard !== "backup") throw damaged("it is not a backup");
   if (![1, 2, 3].includes(head.format))
     throw damaged(`it has format ${String(head.format)}, which this version does not support`);
   if ((head.format === 3) !== Array.isArray(head.shards)) throw damaged("its head does not say which shards it has");
   const groups: [Row[], ...Row[][]] = [[], ...(head.shards ?? []).map(() => [])];
   for (const line of lines)
-    for (const [table, key, value, shard = 0] of parsed(line) as BackupRow[])
+    for (const [table, key, value, shard = 0] of parseJson(line) as BackupRow[])
       groups[shard]?.push({ table, key, value });
   const count = groups.reduce((sum, { length }) => sum + length, 0);
   if (count !== end.rows) throw damaged(`it has ${count} rows, not ${String(end.rows)}`);
@@ -128,7 +129,7 @@ async function readWhole(path: string, store: FileStore | undefined, damaged: (w
   const file = await (store ?? directoryStore()).open(path);
   try {
     if (file.bytes > smallFileMib * 2 ** 20) {
-      const head = parsed((await firstLine(file)).toString()) as { readonly blixard?: unknown } | undefined;
+      const head = parseJson((await firstLine(file)).toString()) as { readonly blixard?: unknown } | undefined;
       refuseEncrypted(path, head);
       if (head?.blixard !== "backup") throw damaged("it is not the backup of a cluster");
     }
@@ -143,12 +144,4 @@ async function readWhole(path: string, store: FileStore | undefined, damaged: (w
 function* linesOf(body: Buffer): Generator<string, undefined> {
   for (let start = 0, end = body.indexOf(10); end !== -1; start = end + 1, end = body.indexOf(10, start))
     yield body.toString("utf8", start, end);
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

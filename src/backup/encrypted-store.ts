@@ -3,6 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { basename } from "node:path";
 import { UserError } from "../base/errors.ts";
+import { parseJson } from "../base/json.ts";
 import type { BackupKey } from "../system/backup-key.ts";
 import {
   chunkBytes,
@@ -97,7 +98,7 @@ function encryptedDraft(draft: Draft, label: EncryptedLabel, cipher: FileCipher)
 
 async function openEncrypted(file: StoredFile, path: string, encryption: Encryption): Promise<StoredFile> {
   const line = await firstLine(file);
-  const label = parsed(line);
+  const label = parseJson<Partial<EncryptedLabel>>(line.toString()) ?? undefined;
   const end = await file.read(Math.max(0, file.bytes - endBytes), endBytes);
   const hasMark = end.subarray(-endMark.length).equals(endMark);
   if (label?.blixard !== "encrypted" || typeof label.salt !== "string") {
@@ -159,14 +160,6 @@ function decryptedFile(file: StoredFile, path: string, { cipher, start, contentB
     },
     close: () => file.close(),
   };
-}
-
-function parsed(line: Buffer): Partial<EncryptedLabel> | undefined {
-  try {
-    return (JSON.parse(line.toString()) as Partial<EncryptedLabel> | null) ?? undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 /** The error of a reader without a key. `head` is the first line of the file. */

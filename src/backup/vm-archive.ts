@@ -5,6 +5,7 @@ import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { inflateRaw } from "node:zlib";
 import { UserError } from "../base/errors.ts";
+import { parseJson } from "../base/json.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
 import { shareDone, type ProgressReport } from "../client/session/progress.ts";
 import type { Chain } from "../schedule/weekly-work.ts";
@@ -204,7 +205,7 @@ async function readHead(
   path: string,
 ): Promise<{ readonly head: ArchiveHead; readonly bytes: Buffer }> {
   const bytes = await firstLine(file);
-  const head = parsed(bytes) as ArchiveHead | undefined;
+  const head = parseJson<ArchiveHead>(bytes.toString()) ?? undefined;
   refuseEncrypted(path, head);
   if ((head?.blixard as string | undefined) === "backup")
     throw new UserError("INVALID_ARGUMENT", `${path} is a backup of the state of a cluster, not of a VM`, {
@@ -221,21 +222,13 @@ async function readTable(file: StoredFile, path: string, head: ArchiveHead, head
   const size = file.bytes;
   const tail = await file.read(Math.max(0, size - endLimitBytes), endLimitBytes);
   const line = tail.subarray(tail.lastIndexOf(10, tail.length - 2) + 1);
-  const end = (line.at(-1) === 10 ? parsed(line) : undefined) as { table?: unknown; sha256?: unknown } | undefined;
+  const end = line.at(-1) === 10 ? parseJson<{ table?: unknown; sha256?: unknown }>(line.toString()) : undefined;
   if (typeof end?.table !== "number" || !(end.table >= 0 && end.table < size))
     throw damaged(path, "its end is missing");
   const stored = await file.read(Math.max(0, size - line.length - 1 - end.table), end.table);
   const table = sha256Of(headLine, stored).toString("hex") === end.sha256 ? PieceTable.decode(head, stored) : null;
   if (table === null) throw damaged(path, "its checksum is wrong");
   return table;
-}
-
-function parsed(line: Buffer): unknown {
-  try {
-    return JSON.parse(line.toString()) ?? undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 function damaged(path: string, what: string): UserError {

@@ -1,5 +1,7 @@
 /** What viewers read in place of a secret. */
 
+import { parseJson } from "./json.ts";
+
 export const hidden = "(hidden)";
 
 /** Fields whose whole text may be secret. Configurations of networks can contain keys of tunnels. */
@@ -36,12 +38,8 @@ function replaceInField(name: string, field: unknown, replace: Replace): unknown
 
 function replaceInJson(text: string, replace: Replace): string {
   if (!(text.startsWith("{") || text.startsWith("[")) || !namesSecret.test(text)) return text;
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(text);
-  } catch {
-    return text;
-  }
+  const parsed = parseJson(text);
+  if (parsed === undefined) return text;
   return JSON.stringify(replaceSecrets(parsed, replace));
 }
 

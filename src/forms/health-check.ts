@@ -1,6 +1,7 @@
 /** Health checks as users write them: `process`, `console:TEXT`, `tcp:PORT`, `http:PORT/PATH`, `exec:COMMAND`. */
 
 import { UserError } from "../base/errors.ts";
+import { parseJson } from "../base/json.ts";
 import type { HealthCheck, HealthProbe } from "../machine/model/records.ts";
 import type { HealthCheck as HealthCheckMessage } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";
@@ -29,12 +30,8 @@ export function parseHealthProbe(text: string): HealthProbe {
 
 function wordsOf(command: string): readonly string[] {
   if (!command.startsWith("[")) return command.split(/\s+/).filter((word) => word !== "");
-  try {
-    const words = JSON.parse(command) as unknown;
-    return Array.isArray(words) && words.every((word) => typeof word === "string") ? words : [];
-  } catch {
-    return [];
-  }
+  const words = parseJson(command);
+  return Array.isArray(words) && words.every((word) => typeof word === "string") ? words : [];
 }
 
 /**

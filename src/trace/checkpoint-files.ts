@@ -7,6 +7,7 @@ import { createHash } from "node:crypto";
 import { createReadStream, existsSync, readdirSync } from "node:fs";
 import { mkdir, open, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { parseJson } from "../base/json.ts";
 import { ignore } from "../system/expected-errors.ts";
 import { TraceFault } from "./fault.ts";
 import { unfinishedSuffix } from "./trace-file-name.ts";
@@ -41,12 +42,8 @@ export interface CheckpointPlaces {
 export function checkpointOf(text: string): CheckpointPlaces | undefined {
   const [, hash = "", body = ""] = contentPattern.exec(text) ?? [];
   if (createHash("sha256").update(body).digest("hex") !== hash) return undefined;
-  try {
-    const parsed = JSON.parse(body) as Omit<CheckpointPlaces, "hash">;
-    return [parsed.nodes, parsed.members, parsed.lost].every(Array.isArray) ? { ...parsed, hash } : undefined;
-  } catch {
-    return undefined;
-  }
+  const parsed = parseJson<Omit<CheckpointPlaces, "hash">>(body);
+  return parsed && [parsed.nodes, parsed.members, parsed.lost].every(Array.isArray) ? { ...parsed, hash } : undefined;
 }
 
 export function checkpointNumber(name = ""): number {

@@ -1,5 +1,6 @@
 /** Says how an export was changed in transit, where its bytes show that. */
 
+import { parseJson } from "../base/json.ts";
 import { TraceFault } from "./fault.ts";
 import { FileBeginning, quoted } from "./file-forms.ts";
 import type { LineFile, TextChange } from "./line-file.ts";
@@ -48,11 +49,4 @@ function changeOfRecord(text: string): string | undefined {
   return text.endsWith("}") ? undefined : "this line was wrapped or shortened";
 }
 
-function isJson(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
-}
+const isJson = (text: string): boolean => parseJson(text) !== undefined;

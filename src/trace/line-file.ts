@@ -1,3 +1,4 @@
+import { parseJson } from "../base/json.ts";
 import { TraceFault } from "./fault.ts";
 import { beginningBytes } from "./file-forms.ts";
 import { TraceBytes } from "./trace-bytes.ts";
@@ -168,11 +169,5 @@ function lastLineEnd(bytes: Buffer): number {
 
 /** Returns true for an empty text and for a JSON object. No part of a line that was cut off is such an object. */
 function isWhole(text: string): boolean {
-  if (!text.startsWith("{")) return text === "";
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
+  return text.startsWith("{") ? parseJson(text) !== undefined : text === "";
 }

@@ -6,6 +6,7 @@
 
 import { appendFileSync, closeSync, existsSync, fsyncSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { parseJson } from "../base/json.ts";
 import { syncDirectorySync } from "../system/own-directory.ts";
 
 /** The name does not end in `.jsonl`, so that no reader takes the file for a trace. */
@@ -51,10 +52,6 @@ export function lastRemoved(directory: string): RemovedFile | undefined {
 
 /** Returns undefined for an incomplete line. */
 function parse(line: string): RemovedFile | undefined {
-  try {
-    const value = JSON.parse(line) as Partial<RemovedFile>;
-    return typeof value.node === "string" && typeof value.lastSeq === "number" ? (value as RemovedFile) : undefined;
-  } catch {
-    return undefined;
-  }
+  const value = parseJson<Partial<RemovedFile>>(line);
+  return typeof value?.node === "string" && typeof value.lastSeq === "number" ? (value as RemovedFile) : undefined;
 }

@@ -5,6 +5,7 @@
 
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { parseJson } from "../base/json.ts";
 import { checkpointOf } from "./checkpoint-files.ts";
 import { TraceFault } from "./fault.ts";
 
@@ -71,11 +72,7 @@ export function readTracePeriod(directory: string): TracePeriod {
 }
 
 function parsedObject(text: string): Readonly<Record<string, unknown>> | undefined {
-  try {
-    return (JSON.parse(text.trim()) as Record<string, unknown> | null) ?? undefined;
-  } catch {
-    return undefined;
-  }
+  return parseJson<Record<string, unknown>>(text.trim()) ?? undefined;
 }
 
 function isGap(value: unknown): value is TraceGap {

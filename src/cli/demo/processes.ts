@@ -8,6 +8,7 @@ import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { UserError, isErrorCode } from "../../base/errors.ts";
+import { parseJson } from "../../base/json.ts";
 
 const longestOutput = 64 * 1024 * 1024;
 const pauseMs = 20;
@@ -37,7 +38,7 @@ export class DemoProcesses {
         args.toSpliced(args.includes("--") ? args.indexOf("--") : args.length, 0, ...flags, "--json"),
         { cwd: this.directory, maxBuffer: longestOutput },
         (error, stdout, stderr) => {
-          const answer = parsed(stdout);
+          const answer = parseJson<object>(stdout) ?? null;
           if (error === null && answer !== null) resolve(answer as never);
           else reject(commandError(args, answer, stderr.trim() || stdout.trim() || String(error)));
         },
@@ -101,14 +102,6 @@ export function kill(pid: number): void {
     process.kill(pid, "SIGKILL");
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
-  }
-}
-
-function parsed(text: string): object | null {
-  try {
-    return JSON.parse(text) as object;
-  } catch {
-    return null;
   }
 }
 

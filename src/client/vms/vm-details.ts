@@ -1,5 +1,6 @@
 /** Reads the fields of a VM that contain JSON. */
 
+import { parseJson } from "../../base/json.ts";
 import type { VmExit } from "../../machine/model/records.ts";
 import type { VmView } from "../../transport/messages.generated.ts";
 
@@ -17,9 +18,5 @@ export function detailsIn<Details>({ details }: VmView): Details | null {
 }
 
 export function parsed<T>(json: string): T | null {
-  try {
-    return json === "" ? null : (JSON.parse(json) as T);
-  } catch {
-    return null;
-  }
+  return json === "" ? null : (parseJson<T>(json) ?? null);
 }

@@ -10,6 +10,7 @@
  * `vm/ceph/rbd-image.ts` has the other keys. The QEMU of the image can change them all, so any value may be damaged.
  */
 
+import { parseJson } from "../../base/json.ts";
 import { isVolumeLayout } from "../../machine/model/shared-volume-record.ts";
 import { layoutOf } from "../../machine/model/snapshot-layout.ts";
 import { disksOf, type Volume } from "../../machine/model/volume-layout.ts";
@@ -63,12 +64,8 @@ export function layoutKeys(notes: Notes): readonly string[] {
 
 /** Returns null for an image of 0.4.0, and for a damaged note. */
 export function layoutIn(notes: Notes): Volume | null {
-  try {
-    const layout: unknown = JSON.parse(notes.get(layoutKeys(notes).at(-1) ?? "") ?? "null");
-    return isVolumeLayout(layout) === null ? layoutOf(layout as Volume) : null;
-  } catch {
-    return null;
-  }
+  const layout = parseJson(notes.get(layoutKeys(notes).at(-1) ?? "") ?? "null");
+  return isVolumeLayout(layout) === null ? layoutOf(layout as Volume) : null;
 }
 
 const claimPattern = /^claim\.(\d{1,15})\.(\d{1,15})$/;

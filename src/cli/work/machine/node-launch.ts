@@ -7,6 +7,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, fstatSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { UserError, isErrorCode } from "../../../base/errors.ts";
+import { parseJson } from "../../../base/json.ts";
 import { makeOwnDirectory } from "../../../system/own-directory.ts";
 import { parseAddress } from "../../../transport/address.ts";
 import { connectCommand } from "../../../transport/admin-socket.ts";
@@ -115,12 +116,8 @@ function errorAtEnd(text: string): { code?: string; message?: string } | null {
   const begin = Math.max(text.lastIndexOf("\n{\n"), text.startsWith("{\n") ? 0 : -1);
   if (begin < 0) return null;
   const end = text.indexOf("\n}", begin);
-  try {
-    const value: unknown = JSON.parse(text.slice(begin, end + 2));
-    return typeof value === "object" && value !== null && "error" in value ? (value.error as { code?: string }) : null;
-  } catch {
-    return null;
-  }
+  const value = parseJson(text.slice(begin, end + 2));
+  return typeof value === "object" && value !== null && "error" in value ? (value.error as { code?: string }) : null;
 }
 
 function launched({ nodeId, name, address, pid, clusterId, retired }: NodeStatusResponse, log: string): Answer {

@@ -5,6 +5,7 @@
 
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../../base/errors.ts";
+import { parseJson } from "../../../base/json.ts";
 import { commandProblem } from "../../../machine/check-command.ts";
 import { planVm } from "../../../machine/decisions/plan.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
@@ -195,12 +196,8 @@ function placeFor(parts: VmServiceParts, { spec: text, node, likeNodeId }: Recei
 
 /** Parses the specification in an archive, which may have been written by another cluster or changed by hand. */
 export function specOf(parts: Pick<VmServiceParts, "replica">, text: string): VmSpec {
-  let spec: unknown;
-  try {
-    spec = JSON.parse(text);
-  } catch {
-    throw new UserError("INVALID_ARGUMENT", "the specification of the VM is not valid JSON");
-  }
+  const spec = parseJson(text);
+  if (spec === undefined) throw new UserError("INVALID_ARGUMENT", "the specification of the VM is not valid JSON");
   const command = { kind: "vm-create", spec, uuid: "planned", start: false };
   const problem = commandProblem(command, levelOf(parts.replica.machine));
   if (problem !== null) throw new UserError("INVALID_ARGUMENT", `the specification of the VM is refused: ${problem}`);

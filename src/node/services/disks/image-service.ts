@@ -1,6 +1,7 @@
 /** Handlers of the gRPC service `Image`: the catalogue, uploads from clients, and copies between nodes. */
 
 import { UserError } from "../../../base/errors.ts";
+import { parseJson } from "../../../base/json.ts";
 import { settlesWithin } from "../../../base/time-limits.ts";
 import type { ImageAnswered, ImageCommand } from "../../../machine/model/image-record.ts";
 import {
@@ -150,12 +151,8 @@ function originOf({ replica }: ImageServiceParts, { origin }: ImageAddRequest): 
 }
 
 function manifestOf({ manifest }: ImageAddRequest): ImageManifest {
-  let document: unknown;
-  try {
-    document = JSON.parse(manifest);
-  } catch {
-    throw new UserError("INVALID_ARGUMENT", "the manifest is not valid JSON");
-  }
+  const document = parseJson(manifest);
+  if (document === undefined) throw new UserError("INVALID_ARGUMENT", "the manifest is not valid JSON");
   const problem = isManifest(document) ?? manifestProblem(document as ImageManifest);
   if (problem !== null) throw new UserError("INVALID_ARGUMENT", `the manifest: ${problem}`);
   return copyOfManifest(document as ImageManifest);
