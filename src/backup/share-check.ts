@@ -3,8 +3,8 @@
 import { mkdir, stat } from "node:fs/promises";
 import type { BackupJob } from "../schedule/job.ts";
 import { UserError } from "../base/errors.ts";
+import { recover } from "../system/expected-errors.ts";
 import { syncDirectory } from "../system/own-directory.ts";
-import { isMissing } from "./file-store.ts";
 
 type Target = Pick<BackupJob, "schedule" | "isUsed" | "dataDir"> & {
   readonly settings: Pick<BackupJob["settings"], "to" | "local">;
@@ -16,7 +16,7 @@ type Target = Pick<BackupJob, "schedule" | "isUsed" | "dataDir"> & {
  */
 export async function prepareFolder({ schedule, settings: { to, local }, isUsed, dataDir }: Target): Promise<void> {
   const folder = `${to}/${schedule}`;
-  const target = await stat(to).catch(nullIfMissing);
+  const target = await stat(to).catch(recover(null, "ENOENT"));
   if (target?.isDirectory() !== true)
     throw new UserError("NOT_FOUND", `this worker has no directory ${to}`, { next: "Mount the share there." });
   const ownDevices = await Promise.all(["/", dataDir].map(async (path) => (await stat(path)).dev));
@@ -24,16 +24,11 @@ export async function prepareFolder({ schedule, settings: { to, local }, isUsed,
     throw new UserError("WRONG_STATE", `${to} is on a disk of this worker, so its share is not mounted`, {
       next: "Mount it, or give --local to `blixard backup schedule`.",
     });
-  if ((await stat(folder).catch(nullIfMissing)) !== null) return;
+  if ((await stat(folder).catch(recover(null, "ENOENT"))) !== null) return;
   if (isUsed)
     throw new UserError("WRONG_STATE", `${folder} with the earlier backups is missing on this worker`, {
       next: "Mount the share. If the target is new or empty on purpose, create this folder.",
     });
   await mkdir(folder, { recursive: true, mode: 0o700 });
   await syncDirectory(to);
-}
-
-function nullIfMissing(error: unknown): null {
-  if (isMissing(error)) return null;
-  throw error;
 }

@@ -2,6 +2,7 @@
 
 import { statfsSync, writeFileSync } from "node:fs";
 import { exitStatus } from "../base/errors.ts";
+import { ignore, tryOr } from "../system/expected-errors.ts";
 import type { Checkpoint } from "../verify/checkpoint.ts";
 import type { ClusterCopies } from "./cluster-copies.ts";
 
@@ -13,12 +14,8 @@ const copiesBytes = 512 * 2 ** 20;
 /** The daemon holds the other end of stdin, which is closed however it ends. */
 export function attachToDaemon(): void {
   process.stdin.once("close", () => process.exit(exitStatus.ok)).resume();
-  try {
-    // If memory runs out, the kernel ends this process before a VM or the daemon.
-    writeFileSync("/proc/self/oom_score_adj", "1000");
-  } catch {
-    // This system has no such setting.
-  }
+  // If memory runs out, the kernel ends this process before a VM or the daemon.
+  tryOr(() => writeFileSync("/proc/self/oom_score_adj", "1000"), ignore("absent", "denied"));
 }
 
 /** Removes old copies with lines before `checked`, if they take too much room. */

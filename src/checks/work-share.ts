@@ -1,7 +1,7 @@
 /** The part of a processor that the permanent check may take while it has lines to check. */
 
-import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { readOptionalText } from "../system/open-file.ts";
 
 /** It gets this much on a busy machine. */
 const leastShare = 0.25;
@@ -45,7 +45,7 @@ export function processorTimes(root = "/"): ProcessorTimes {
   return {
     nowMs: performance.now(),
     ownMs: (user + system) / 1000,
-    idleMs: hasQuota(root) ? undefined : idleMsIn(textOf(join(root, "proc/stat"))),
+    idleMs: hasQuota(root) ? undefined : idleMsIn(readOptionalText(join(root, "proc/stat"))),
   };
 }
 
@@ -57,18 +57,9 @@ function idleMsIn(stat: string): number | undefined {
 
 /** In a control group with a CPU quota, as in a container, the check would use up the time of the daemon. */
 function hasQuota(root: string): boolean {
-  const [, own = "/"] = /^0::(\/.*)$/m.exec(textOf(join(root, "proc/self/cgroup"))) ?? [];
+  const [, own = "/"] = /^0::(\/.*)$/m.exec(readOptionalText(join(root, "proc/self/cgroup"))) ?? [];
   for (let group = own; ; group = dirname(group)) {
-    if (/^\d/.test(textOf(join(root, "sys/fs/cgroup", group, "cpu.max")))) return true;
+    if (/^\d/.test(readOptionalText(join(root, "sys/fs/cgroup", group, "cpu.max")))) return true;
     if (group === "/") return false;
-  }
-}
-
-/** Returns `""` if the system has no such file. */
-function textOf(path: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return "";
   }
 }

@@ -7,6 +7,7 @@ import { createHash } from "node:crypto";
 import { mkdirSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 
+import { fallBack, ignore, tryOr } from "../system/expected-errors.ts";
 import { homeDirectory } from "../system/user-account.ts";
 
 /** Returns the directory for this URL, with the files of an interrupted download if there is one. */
@@ -18,20 +19,13 @@ export function claimDownloadDirectory(url: URL): string {
   const own = join(downloads, `${prefix}${process.pid}`);
   for (const name of readdirSync(downloads)) {
     if (!name.startsWith(prefix) || isRunning(Number(name.slice(prefix.length)))) continue;
-    try {
-      renameSync(join(downloads, name), own);
-    } catch {
-      // Another command was faster, or this one has a directory already.
-    }
+    // If this fails, another command was faster, or this one has a directory already.
+    tryOr(() => renameSync(join(downloads, name), own), ignore("absent", "ENOTEMPTY"));
   }
   mkdirSync(own, { recursive: true });
   return own;
 }
 
 export function isRunning(pid: number): boolean {
-  try {
-    return process.kill(pid, 0);
-  } catch {
-    return false;
-  }
+  return tryOr(() => process.kill(pid, 0), fallBack(false, "ESRCH", "EPERM"));
 }

@@ -11,7 +11,7 @@ import { formatBytes } from "../client/values/size.ts";
 import { fileNameIn, shownUrl } from "../client/values/url.ts";
 import { systemErrorOf, userErrorOf } from "../client/session/user-error.ts";
 import { progressBar, type ProgressReport } from "../client/session/progress.ts";
-import { ignore } from "../system/expected-errors.ts";
+import { ignore, tryOr } from "../system/expected-errors.ts";
 import type { AddressGuard } from "./address-guard.ts";
 import type { RequestOptions, Response } from "./http-request.ts";
 
@@ -182,11 +182,7 @@ function refusal(url: URL, status: number): UserError {
 const originPath = (path: string): string => `${path}.origin`;
 
 function originOf(path: string): Origin | undefined {
-  try {
-    return JSON.parse(readFileSync(originPath(path), "utf8")) as Origin;
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => JSON.parse(readFileSync(originPath(path), "utf8")) as Origin, ignore("absent", "SyntaxError"));
 }
 
 async function sizeOf(path: string): Promise<number> {

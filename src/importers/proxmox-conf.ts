@@ -5,6 +5,7 @@
 
 import { UserError } from "../base/errors.ts";
 import { diskBuses, nicModels } from "../machine/model/pc-settings.ts";
+import { fallBack, tryOr } from "../system/expected-errors.ts";
 import {
   bootFirst,
   commonModel,
@@ -150,11 +151,7 @@ export function sectionsIn(text: string, path: string): readonly Section[] {
 }
 
 function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
+  return tryOr(() => decodeURIComponent(text), fallBack(text, "URIError"));
 }
 
 class Configuration {

@@ -18,6 +18,7 @@ import { configurationInForce } from "../raft/state.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Loop } from "../shell/loop.ts";
 import type { Clock } from "../shell/ports.ts";
+import { fallBack, tryOr } from "../system/expected-errors.ts";
 import type { DaemonConfig } from "./host/config.ts";
 import type { Log } from "./host/log.ts";
 import { deliverBy } from "./host/notify-process.ts";
@@ -138,9 +139,8 @@ export class LeaderAlarm {
 
 /** Without a readable file, an alarm is sent once more at worst. */
 function readTold(file: string): Map<string, string> {
-  try {
-    return new Map(JSON.parse(readFileSync(file, "utf8")) as [string, string][]);
-  } catch {
-    return new Map();
-  }
+  return tryOr(
+    () => new Map(JSON.parse(readFileSync(file, "utf8")) as [string, string][]),
+    fallBack(new Map(), "absent", "SyntaxError"),
+  );
 }

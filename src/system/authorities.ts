@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { type SecureContext, createSecureContext, rootCertificates } from "node:tls";
+import { ignore, tryOr } from "./expected-errors.ts";
 
 /** Where Debian, Fedora, SUSE and Alpine keep the authorities that the system trusts. */
 const systemBundles = [
@@ -41,11 +42,8 @@ function readFiles(): string {
 function firstReadable(paths: readonly (string | undefined)[]): string {
   for (const path of paths) {
     if (!path) continue;
-    try {
-      texts.set(path, readFileSync(path, "utf8"));
-    } catch {
-      // Each system has only one of the bundles.
-    }
+    // Each system has only one of the bundles.
+    tryOr(() => texts.set(path, readFileSync(path, "utf8")), ignore("absent"));
     const text = texts.get(path);
     if (text !== undefined) return text;
   }

@@ -1,6 +1,7 @@
 /** Version of the program and the commit from which it was built. */
 
 import { readFileSync } from "node:fs";
+import { recover, tryOr } from "./expected-errors.ts";
 
 export interface BuildInfo {
   readonly version: string;
@@ -23,12 +24,7 @@ export function readBuildInfo(): BuildInfo {
 }
 
 function readCommit(): string | null {
-  try {
-    return readFileSync(new URL("../commit", import.meta.url), "utf8").trim();
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
-    throw error;
-  }
+  return tryOr(() => readFileSync(new URL("../commit", import.meta.url), "utf8").trim(), recover(null, "ENOENT"));
 }
 
 /** Formats the version for people: `0.3.0 (8c1f2ab)`. */

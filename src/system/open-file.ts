@@ -1,7 +1,8 @@
 /** Opens a file for the time of some work. A file that this creates is only for its owner. */
 
-import { closeSync, openSync } from "node:fs";
+import { closeSync, openSync, readFileSync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
+import { fallBack, tryOr } from "./expected-errors.ts";
 
 export async function withFile<T>(
   path: string,
@@ -23,4 +24,9 @@ export function withFileSync<T>(path: string, flags: string, use: (descriptor: n
   } finally {
     closeSync(descriptor);
   }
+}
+
+/** Returns "" for a file that cannot be read. It may be absent or hidden, as in /proc. */
+export function readOptionalText(path: string): string {
+  return tryOr(() => readFileSync(path, "utf8"), fallBack("", "absent", "process-ended", "denied"));
 }

@@ -6,6 +6,7 @@
 import { closeSync, fsyncSync, mkdirSync, openSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { UserError } from "../base/errors.ts";
+import { recover, tryOr } from "./expected-errors.ts";
 import { withFile } from "./open-file.ts";
 
 /**
@@ -48,13 +49,8 @@ export function syncDirectory(directory: string): Promise<void> {
 
 /** Synchronous version of `syncDirectory`. Ignores a directory without read permission, which cannot be synced. */
 export function syncDirectorySync(directory: string): void {
-  let descriptor: number;
-  try {
-    descriptor = openSync(directory, "r");
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "EACCES") return;
-    throw error;
-  }
+  const descriptor = tryOr(() => openSync(directory, "r"), recover(null, "EACCES"));
+  if (descriptor === null) return;
   try {
     fsyncSync(descriptor);
   } finally {

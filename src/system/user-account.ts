@@ -2,17 +2,14 @@
 
 import { homedir, userInfo } from "node:os";
 import { UserError } from "../base/errors.ts";
+import { fallBack, tryOr } from "./expected-errors.ts";
 
 /** By convention, this directory is the home of users who have none. */
 export const noHome = "/nonexistent";
 
 /** Returns the name of the user, or its id if it has none. */
 export function userName(): string {
-  try {
-    return userInfo().username;
-  } catch {
-    return String(process.geteuid?.());
-  }
+  return tryOr(() => userInfo().username, fallBack(String(process.geteuid?.()), "ERR_SYSTEM_ERROR"));
 }
 
 /** Returns the home directory, or undefined if the user has none. */

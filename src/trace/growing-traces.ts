@@ -2,6 +2,7 @@
 
 import { readdirSync, realpathSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { recover, tryOr } from "../system/expected-errors.ts";
 import type { TraceFault } from "./fault.ts";
 import { LineFile } from "./line-file.ts";
 import { NodeOrder } from "./node-order.ts";
@@ -213,10 +214,5 @@ function traceNames(path: string): readonly string[] {
 
 /** Returns undefined if the file does not exist, or was deleted in the meantime. */
 function ifPresent<T>(check: () => T): T | undefined {
-  try {
-    return check();
-  } catch (error) {
-    if (["ENOENT", "ENOTDIR"].includes((error as NodeJS.ErrnoException).code ?? "")) return undefined;
-    throw error;
-  }
+  return tryOr(check, recover(undefined, "absent"));
 }

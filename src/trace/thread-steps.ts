@@ -5,6 +5,7 @@
 
 import { constants, setPriority } from "node:os";
 import { parentPort, type Worker } from "node:worker_threads";
+import { ignore, tryOr } from "../system/expected-errors.ts";
 
 type StepRequest<Task> =
   | { readonly kind: "next"; readonly id: number; readonly task: Task }
@@ -89,11 +90,9 @@ export class ThreadSteps<Task> {
 /** Answers a `ThreadSteps` from inside its thread, with a lower priority than the daemon. */
 export function serveSteps<Task>(itemsOf: (task: Task) => Generator<unknown, void, undefined>): void {
   // On Linux the priority applies to the calling thread. On other systems it would apply to the whole daemon.
-  try {
-    if (process.platform === "linux") setPriority(constants.priority.PRIORITY_BELOW_NORMAL);
-  } catch {
-    // The daemon has a lower priority already.
-  }
+  // If this fails, the daemon has a lower priority already.
+  if (process.platform === "linux")
+    tryOr(() => setPriority(constants.priority.PRIORITY_BELOW_NORMAL), ignore("ERR_SYSTEM_ERROR"));
   const running = new Map<number, Generator<unknown, void, undefined>>();
   const nextOf = (id: number): StepAnswer => {
     try {

@@ -3,6 +3,7 @@
 import { existsSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { UserError } from "../base/errors.ts";
+import { isError, recover, tryOr } from "../system/expected-errors.ts";
 import type { TraceHeader, TraceLine } from "./event.ts";
 import { TraceFault } from "./fault.ts";
 import { noTraceFault } from "./file-forms.ts";
@@ -153,7 +154,7 @@ function isDirectory(path: string): boolean {
   try {
     return inEitherForm(path, (found) => statSync(found)).isDirectory();
   } catch (error) {
-    if (!["ENOENT", "ENOTDIR"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
+    if (!isError(error, "absent")) throw error;
     throw new UserError("NOT_FOUND", `there is no trace at ${path}`, {
       next: "Name a directory with .jsonl files, or the files.",
     });
@@ -277,12 +278,7 @@ export function checkName(name: string, { path, header }: TraceFile): void {
 
 /** Returns undefined if the file does not exist. A node may remove its oldest files at any time. */
 function unlessRemoved<T>(act: () => T): T | undefined {
-  try {
-    return act();
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
-    throw error;
-  }
+  return tryOr(act, recover(undefined, "ENOENT"));
 }
 
 /** Returns the header of a file. With `allowTorn`, returns undefined and calls `warn` if its line is incomplete. */

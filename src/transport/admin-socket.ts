@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { UserError } from "../base/errors.ts";
 import { isUnspecified } from "../base/loopback-address.ts";
 import { machineSilenceMs } from "../base/time-limits.ts";
+import { fallBack, ignore, tryOr } from "../system/expected-errors.ts";
 import { makeOwnDirectory } from "../system/own-directory.ts";
 import { findHomeDirectory, homeDirectory } from "../system/user-account.ts";
 import { formatAddress, parseAddress } from "./address.ts";
@@ -38,11 +39,10 @@ function ownDirectory(): string {
  * has its own.
  */
 function isInFirstNamespace(): boolean | undefined {
-  try {
-    return statSync("/proc/self/net/dev").ino === statSync("/proc/1/net/dev").ino;
-  } catch {
-    return undefined;
-  }
+  return tryOr(
+    () => statSync("/proc/self/net/dev").ino === statSync("/proc/1/net/dev").ino,
+    ignore("absent", "denied"),
+  );
 }
 
 /**
@@ -56,11 +56,7 @@ function fileNames(text: string): { readonly plain: string; readonly marked: str
 }
 
 function namespaceMark(): string {
-  try {
-    return `@${/\d+/.exec(readlinkSync("/proc/self/ns/net"))?.[0]}`;
-  } catch {
-    return "";
-  }
+  return tryOr(() => `@${/\d+/.exec(readlinkSync("/proc/self/ns/net"))?.[0]}`, fallBack("", "absent", "denied"));
 }
 
 /** Returns why other users could have replaced a file or directory, or undefined if they could not. */
@@ -141,11 +137,7 @@ export function connectCommand(address: string, options: Omit<ClientOptions, "so
 
 /** Returns false also for a path that this user may not read. */
 function isSocket(path: string): boolean {
-  try {
-    return lstatSync(path).isSocket();
-  } catch {
-    return false;
-  }
+  return tryOr(() => lstatSync(path).isSocket(), fallBack(false, "absent", "denied"));
 }
 
 /** Returns the id of the group whose members may administer the daemon; undefined if there is none. */

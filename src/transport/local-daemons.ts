@@ -1,7 +1,7 @@
 /** Finds the daemons of this machine by their Unix sockets. */
 
-import { readFileSync } from "node:fs";
 import { basename, dirname } from "node:path";
+import { readOptionalText } from "../system/open-file.ts";
 import { socketDirectories } from "./admin-socket.ts";
 
 /** In `/proc/net/unix`, a listening socket has this flag (`__SO_ACCEPTCON`). */
@@ -13,17 +13,9 @@ const listening = /^\S+ \S+ \S+ 00010000 \S+ \S+ +\d+ (\/.*\.sock)$/gm;
  */
 export function localDaemons(): readonly string[] {
   const directories = socketDirectories();
-  const paths = [...socketTable().matchAll(listening)].map(([, path = ""]) => path);
+  const paths = [...readOptionalText("/proc/net/unix").matchAll(listening)].map(([, path = ""]) => path);
   const names = paths.filter((path) => directories.includes(dirname(path))).map((path) => basename(path));
   return [...new Set(names.map((name) => name.replace(/(@\d+)?\.sock$/, "")))].sort();
-}
-
-function socketTable(): string {
-  try {
-    return readFileSync("/proc/net/unix", "utf8");
-  } catch {
-    return "";
-  }
 }
 
 /** Returns the address of the daemon of this machine; undefined if it has none or several. */

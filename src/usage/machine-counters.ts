@@ -1,6 +1,7 @@
 /** Reads what Linux counts for this machine. These files are in memory, so a read never waits for a disk. */
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
+import { readOptionalText } from "../system/open-file.ts";
 import type { DeviceCount, Reading } from "./meter.ts";
 
 /** The unit of times in /proc, and that of sizes in /proc/diskstats. */
@@ -9,12 +10,12 @@ const sectorBytes = 512;
 
 export function readMachine(): Reading & { readonly totalMemoryBytes: number } {
   const timeMs = performance.now();
-  const disks = parseDisks(readText("/proc/diskstats"), timeMs);
+  const disks = parseDisks(readOptionalText("/proc/diskstats"), timeMs);
   const interfaces = [...readInterfaces("self").values()];
   return {
     timeMs,
-    ...parseProcessors(readText("/proc/stat")),
-    ...parseMemory(readText("/proc/meminfo")),
+    ...parseProcessors(readOptionalText("/proc/stat")),
+    ...parseMemory(readOptionalText("/proc/meminfo")),
     // Partitions, volume groups and bridges would count the same bytes again.
     disks: disks.filter(({ device }) => existsSync(`/sys/block/${device.replaceAll("/", "!")}/device`)),
     interfaces: outerInterfaces(interfaces.filter(({ device }) => !/^(lo$|bl[nx])/.test(device))),
@@ -29,7 +30,7 @@ function outerInterfaces(all: readonly DeviceCount[]): readonly DeviceCount[] {
 
 /** Returns the interfaces in the network namespace of a process, by name. */
 export function readInterfaces(pid: number | "self"): ReadonlyMap<string, DeviceCount> {
-  const counts = parseInterfaces(readText(`/proc/${pid}/net/dev`), performance.now());
+  const counts = parseInterfaces(readOptionalText(`/proc/${pid}/net/dev`), performance.now());
   return new Map(counts.map((count) => [count.device, count]));
 }
 
@@ -66,12 +67,4 @@ export function parseMemory(text: string): { readonly memoryBytes: number; reado
   const bytesOf = (name: string): number => Number(new RegExp(`^${name}: +(\\d+) kB`, "m").exec(text)?.[1] ?? 0) * 1024;
   const totalMemoryBytes = bytesOf("MemTotal");
   return { memoryBytes: Math.max(0, totalMemoryBytes - bytesOf("MemAvailable")), totalMemoryBytes };
-}
-
-function readText(path: string): string {
-  try {
-    return readFileSync(path, "latin1");
-  } catch {
-    return ""; // the process has ended, or a container hides the file
-  }
 }

@@ -6,6 +6,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { deserialize, serialize } from "node:v8";
+import { fallBack, tryOr } from "../system/expected-errors.ts";
 import { parseModules } from "../tla/parse/parse.ts";
 import type { Module } from "../tla/parse/syntax.ts";
 import { loadGrammar } from "./grammar.ts";
@@ -28,11 +29,7 @@ export function parsedModules(text: string): readonly Module[] | undefined {
  * written by a newer version of Node.js. The modules are then parsed again.
  */
 export function readParsed(path: string): Kept {
-  try {
-    return deserialize(readFileSync(path)) as Kept;
-  } catch {
-    return new Map();
-  }
+  return tryOr(() => deserialize(readFileSync(path)) as Kept, fallBack(new Map(), "absent"));
 }
 
 /** Parses `modules`, which are texts by name, and stores the results for `parsedModules`. Used by the build. */

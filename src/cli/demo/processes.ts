@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { UserError, isErrorCode } from "../../base/errors.ts";
 import { parseJson } from "../../base/json.ts";
+import { fallBack, recover, tryOr } from "../../system/expected-errors.ts";
 
 const longestOutput = 64 * 1024 * 1024;
 const pauseMs = 20;
@@ -90,19 +91,11 @@ function placeOf(pid: number): string {
 
 /** Returns true while the process runs. A zombie does not count. */
 export function isAlive(pid: number): boolean {
-  try {
-    return !/\) [ZX] /.test(readFileSync(`/proc/${pid}/stat`, "utf8"));
-  } catch {
-    return false;
-  }
+  return tryOr(() => !/\) [ZX] /.test(readFileSync(`/proc/${pid}/stat`, "utf8")), fallBack(false, "process-ended"));
 }
 
 export function kill(pid: number): void {
-  try {
-    process.kill(pid, "SIGKILL");
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
-  }
+  tryOr(() => process.kill(pid, "SIGKILL"), recover(false, "ESRCH"));
 }
 
 /** Returns the error of a command with its own code, which `verify` prints only on stderr. */

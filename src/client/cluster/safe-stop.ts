@@ -7,10 +7,9 @@
 
 import { commitIndices, stopRefusal } from "../../base/stop-refusal.ts";
 import { UserError } from "../../base/errors.ts";
-import { ignore } from "../../system/expected-errors.ts";
+import { ignore, recover } from "../../system/expected-errors.ts";
 import { realClock } from "../session/clock.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
-import { userErrorOf } from "../session/user-error.ts";
 import { surveyNodes } from "./node-survey.ts";
 import { isShard } from "./shard-health.ts";
 
@@ -42,9 +41,7 @@ export async function prepareStop(daemon: DaemonSession, nodeId: string): Promis
 async function announce(daemon: DaemonSession, withdraw: boolean): Promise<void> {
   await daemon
     .once((asked, options) => asked.cluster.announceStop({ withdraw }, options))
-    .catch((thrown: unknown) => {
-      if (userErrorOf(thrown)?.code !== "NOT_IMPLEMENTED") throw thrown;
-    });
+    .catch(recover(undefined, "NOT_IMPLEMENTED"));
 }
 
 async function awaitPermission(daemon: DaemonSession, nodeId: string): Promise<void> {

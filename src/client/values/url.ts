@@ -2,6 +2,7 @@
 
 import { UserError } from "../../base/errors.ts";
 import { hasUnescapedLogin } from "../../base/url-login.ts";
+import { fallBack, tryOr } from "../../system/expected-errors.ts";
 
 /** Throws `UserError INVALID_ARGUMENT`. The error does not repeat the text, which may contain a password. */
 export function parseUrl(text: string): URL {
@@ -30,9 +31,5 @@ export function isPublicUrl(url: URL): boolean {
 /** Returns the last part of the path, as a list of checksums names it. */
 export function fileNameIn({ pathname }: URL): string {
   const name = pathname.slice(pathname.lastIndexOf("/") + 1);
-  try {
-    return decodeURIComponent(name);
-  } catch {
-    return name;
-  }
+  return tryOr(() => decodeURIComponent(name), fallBack(name, "URIError"));
 }

@@ -1,6 +1,6 @@
 /** What `blixard init` and `blixard join` find out about a machine before they start its daemon. */
 
-import { UserError } from "../../base/errors.ts";
+import { recover } from "../../system/expected-errors.ts";
 import { holdsDatabase, missingSoftware, pcObstacles } from "./concrete.ts";
 import { readRecoveryState, withStorage } from "./offline.ts";
 import { retirementError } from "./retirement.ts";
@@ -24,10 +24,7 @@ async function storedNode(dataDir: string): Promise<StoredNode | null> {
     const identity = await storage.identity();
     if (identity === undefined) return null;
     const { name, nodeId, addressChanges = [] } = identity;
-    const stored = await readRecoveryState(dataDir, storage).catch((error: unknown) => {
-      if (error instanceof UserError && error.code === "NOT_INITIALIZED") return null;
-      throw error;
-    });
+    const stored = await readRecoveryState(dataDir, storage).catch(recover(null, "NOT_INITIALIZED"));
     const recorded = stored?.recoverable.members.find(({ id }) => id === nodeId)?.address;
     return {
       name,

@@ -4,10 +4,11 @@
  */
 
 import { spawn } from "node:child_process";
-import { closeSync, fstatSync, mkdirSync, openSync, readdirSync, readFileSync, readSync, rmSync } from "node:fs";
+import { closeSync, fstatSync, mkdirSync, openSync, readdirSync, readSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import type { MachineCommands } from "../../shell/round-loop.ts";
+import { readOptionalText } from "../../system/open-file.ts";
 import type { CommandState } from "../../worker/round-turn.ts";
 import { withOrdinaryOomScore } from "../../system/oom-score.ts";
 
@@ -66,7 +67,7 @@ export class CommandDirectory implements MachineCommands {
     if (typeof error === "string") return { kind: "ended", status: 126, output: `it could not be started: ${error}` };
     // In this order, because the shell writes the status before it ends.
     if (this.#isRunning(directory)) return { kind: "running" };
-    const status = textOf(join(directory, "status")).trim();
+    const status = readOptionalText(join(directory, "status")).trim();
     if (!/^\d+$/.test(status)) return { kind: "lost" };
     const file = join(directory, "output");
     return { kind: "ended", status: Number(status), output: `${JSON.stringify(endOf(file))}; see ${file} there` };
@@ -93,16 +94,8 @@ export class CommandDirectory implements MachineCommands {
   /** Another process may have got the id. */
   #isRunning(directory: string): boolean {
     if (this.#own.get(directory) === null) return true;
-    const pid = Number(textOf(join(directory, "pid")));
-    return pid > 0 && textOf(`/proc/${pid}/cmdline`).includes(`\0${directory}\0`);
-  }
-}
-
-function textOf(path: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return "";
+    const pid = Number(readOptionalText(join(directory, "pid")));
+    return pid > 0 && readOptionalText(`/proc/${pid}/cmdline`).includes(`\0${directory}\0`);
   }
 }
 

@@ -11,6 +11,7 @@ import type { SharedPoolSettings } from "../../machine/model/shared-pool-record.
 import { getVmByUuid } from "../../machine/state/query.ts";
 import { listSharedPools, sharedVolumeOf } from "../../machine/state/shared-volumes.ts";
 import type { MachineState } from "../../machine/state/state.ts";
+import { fallBack, logUnexpected, tryOr } from "../../system/expected-errors.ts";
 import type { CephAccess } from "../../vm/ceph/ceph-files.ts";
 import type { CephRunner } from "../../vm/ceph/ceph-runner.ts";
 import type { CephWatch } from "../../vm/ceph/ceph-watch.ts";
@@ -111,20 +112,13 @@ export class CephPools {
   }
 
   #storedNames(): readonly string[] {
-    try {
-      return readdirSync(this.#directory);
-    } catch {
-      return []; // this machine has never used Ceph
-    }
+    return tryOr(() => readdirSync(this.#directory), fallBack([], "absent"));
   }
 
   /** Synchronous, so that it cannot overtake the files of a pool that is added again. */
   #removeFiles(name: string): void {
-    try {
-      rmSync(join(this.#directory, name), { recursive: true, force: true });
-    } catch {
-      // The next daemon tries again.
-    }
+    // If this fails, the next daemon tries again.
+    tryOr(() => rmSync(join(this.#directory, name), { recursive: true, force: true }), logUnexpected);
   }
 }
 

@@ -7,7 +7,7 @@ import { chmod, open, readFile, rm, stat, statfs, writeFile } from "node:fs/prom
 import { join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
-import { fallBack, ignore, logUnexpected } from "../../system/expected-errors.ts";
+import { fallBack, ignore, logUnexpected, recover } from "../../system/expected-errors.ts";
 import { makeOwnDirectory } from "../../system/own-directory.ts";
 import { Connection } from "./connection.ts";
 import { codeOf, fromDisk } from "./disk-error.ts";
@@ -23,13 +23,7 @@ export interface DirectoryLock {
 }
 
 async function exists(path: string): Promise<boolean> {
-  try {
-    await stat(path);
-    return true;
-  } catch (error) {
-    if (codeOf(error) === "ENOENT") return false;
-    throw error;
-  }
+  return stat(path).then(() => true, recover(false, "ENOENT"));
 }
 
 /**

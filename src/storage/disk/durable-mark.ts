@@ -18,6 +18,7 @@ import { writeSync } from "node:fs";
 import { open, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
 
+import { ignore, tryOr } from "../../system/expected-errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { recordChecksum } from "./checksum.ts";
 import { touchPrivate } from "./directory.ts";
@@ -116,11 +117,8 @@ export class DurableMark {
 
   async close(): Promise<void> {
     clearTimeout(this.#timer);
-    try {
-      this.keepUp();
-    } catch {
-      // Ignore the error: only the last acknowledged records lack a mark.
-    }
+    // Ignore the error: only the last acknowledged records lack a mark.
+    tryOr(() => this.keepUp(), ignore("disk-full"));
     await this.#file.close();
   }
 }

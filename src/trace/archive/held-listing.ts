@@ -2,6 +2,7 @@
 
 import { closeSync, existsSync, fstatSync, openSync, readdirSync, readSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { recover, tryOr } from "../../system/expected-errors.ts";
 import { checkpointBeginning, checkpointFiles } from "../checkpoint-files.ts";
 import type { TraceHeader } from "../event.ts";
 import { TraceFault } from "../fault.ts";
@@ -157,10 +158,5 @@ export function namesIn(directory: string): readonly string[] {
 
 /** Returns undefined if a file is damaged, or was removed meanwhile. */
 function ifReadable<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (error instanceof TraceFault || (error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
-    throw error;
-  }
+  return tryOr(read, recover(undefined, TraceFault, "ENOENT"));
 }

@@ -1,5 +1,6 @@
 /** The timeline with its three levels. Its headline claims only what the check has shown. */
 
+import { fallBack, tryOr } from "../../system/expected-errors.ts";
 import type { TraceLine } from "../../trace/event.ts";
 import { kindOf, shortName } from "../../base/workload-name.ts";
 import { parsePeriod } from "../../client/values/period.ts";
@@ -81,11 +82,10 @@ export function eventsWanted(query: URLSearchParams): EventsWanted {
 }
 
 function endOfDay(day: string): number {
-  try {
-    return /^\d{4}-\d\d-\d\d$/.test(day) ? parsePeriod(undefined, day, 0).toMs : 0;
-  } catch {
-    return 0;
-  }
+  return tryOr(
+    () => (/^\d{4}-\d\d-\d\d$/.test(day) ? parsePeriod(undefined, day, 0).toMs : 0),
+    fallBack(0, "UserError"),
+  );
 }
 
 /** Returns true if the latest events, which the server follows, do not answer the question. */

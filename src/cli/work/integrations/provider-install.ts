@@ -9,7 +9,6 @@ import {
   chmodSync,
   mkdirSync,
   readdirSync,
-  readFileSync,
   realpathSync,
   renameSync,
   rmSync,
@@ -19,6 +18,8 @@ import {
 import { dirname, isAbsolute, join, resolve } from "node:path";
 
 import { readBuildInfo } from "../../../system/build-info.ts";
+import { fallBack, ignore, tryOr } from "../../../system/expected-errors.ts";
+import { readOptionalText } from "../../../system/open-file.ts";
 import { findHomeDirectory, homeDirectory } from "../../../system/user-account.ts";
 import { contextsDirectory } from "../../../client/logins/context.ts";
 import type { Answer } from "../../terminal/answer.ts";
@@ -49,8 +50,9 @@ export function installProvider(program: string, directory: string | undefined):
     chmodSync(path, 0o755);
   });
   replace(link, dirname(link), (path) => symlinkSync(lastingPath(program), path));
-  const explicit = configurationFiles().find((path) => /^\s*"?provider_installation\b/m.test(textOf(path)));
-  const isFound = explicit === undefined ? mirror === usualMirror() : textOf(explicit).includes(`"${mirror}"`);
+  const explicit = configurationFiles().find((path) => /^\s*"?provider_installation\b/m.test(readOptionalText(path)));
+  const isFound =
+    explicit === undefined ? mirror === usualMirror() : readOptionalText(explicit).includes(`"${mirror}"`);
   return {
     json: { source: providerSource, version, mirror, file, isFound },
     text: () => `provider ${providerSource} ${version} installed in ${mirror}`,
@@ -82,7 +84,10 @@ function lastingPath(program: string): string {
     .split(":")
     .filter(isAbsolute)
     .map((path) => join(path, "blixard"));
-  return commands.find((path) => attempt(() => realpathSync(path) === realpathSync(program), false)) ?? program;
+  return (
+    commands.find((path) => tryOr(() => realpathSync(path) === realpathSync(program), ignore("absent", "denied"))) ??
+    program
+  );
 }
 
 /** Returns the files from which a client may read its CLI configuration. */
@@ -93,7 +98,7 @@ function configurationFiles(): readonly string[] {
   const own = home === undefined ? [] : [".tofurc", ".terraformrc"].map((name) => join(home, name));
   const directories = [home && join(home, ".terraform.d"), config && join(config, "opentofu")];
   const filesIn = (directory: string): readonly string[] =>
-    attempt(() => readdirSync(directory), [])
+    tryOr(() => readdirSync(directory), fallBack<string[]>([], "absent"))
       .filter((name) => /^tofurc$|\.tfrc$/.test(name))
       .map((name) => join(directory, name));
   return [...own, ...directories.flatMap((directory) => (directory ? filesIn(directory) : []))];
@@ -114,15 +119,4 @@ function configurationNotes(mirror: string, explicit: string | undefined): reado
     ...[...block, "direct {", `  exclude = ${pattern}`, "}"].map((line) => `    ${line}`),
     "  }",
   ];
-}
-
-const textOf = (path: string): string => attempt(() => readFileSync(path, "utf8"), "");
-
-/** Returns `otherwise` if a file is missing or cannot be read. */
-function attempt<T>(read: () => T, otherwise: T): T {
-  try {
-    return read();
-  } catch {
-    return otherwise;
-  }
 }

@@ -1,9 +1,9 @@
 /** The defaults that `init` and `join` take from the machine: its name and its address. */
 
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
 import { connect, isIPv6 } from "node:net";
 import { type NetworkInterfaceInfo, hostname, networkInterfaces } from "node:os";
+import { readOptionalText } from "../../../system/open-file.ts";
 import { parseAddress } from "../../../transport/address.ts";
 
 const seedMs = 5_000;
@@ -24,7 +24,10 @@ type Interfaces = Readonly<Record<string, readonly Pick<NetworkInterfaceInfo, "a
 const privateDevice = /^(docker|br-|virbr|lxcbr|lxdbr|incusbr|podman|cni|veth)/;
 
 /** Returns the IP address at which other machines most probably reach this one. `routes`: as in `/proc/net/route`. */
-export function reachableHost(interfaces: Interfaces = networkInterfaces(), routes = routeTable()): string {
+export function reachableHost(
+  interfaces: Interfaces = networkInterfaces(),
+  routes = readOptionalText("/proc/net/route"),
+): string {
   const defaults = routes
     .split("\n")
     .map((line) => line.split(/\s+/))
@@ -38,14 +41,6 @@ export function reachableHost(interfaces: Interfaces = networkInterfaces(), rout
   const rank = ({ address, device }: (typeof found)[number]): number =>
     2 * Number(isIPv6(address)) + Number(device !== preferred);
   return found.sort((one, other) => rank(one) - rank(other))[0]?.address ?? "127.0.0.1";
-}
-
-function routeTable(): string {
-  try {
-    return readFileSync("/proc/net/route", "utf8");
-  } catch {
-    return "";
-  }
 }
 
 /** Returns the address of this machine on the way to `address`; null if nothing accepts a connection there. */

@@ -6,6 +6,7 @@ import { dirname, join, resolve } from "node:path";
 import { UserError, withAdvice } from "../../../base/errors.ts";
 import { isUnspecified } from "../../../base/loopback-address.ts";
 import type { MachineCheck, StoredNode } from "../../../node/host/machine-check.ts";
+import { fallBack, tryOr } from "../../../system/expected-errors.ts";
 import { isUnmounted, notesOfMissingNode, serviceNotes, userNotes, writeNote } from "../../../system/node-note.ts";
 import { makeOwnDirectory } from "../../../system/own-directory.ts";
 import { thisProgram } from "../../../system/program-command.ts";
@@ -71,11 +72,8 @@ export async function ensureDaemon(wanted: WantedDaemon): Promise<MachineDaemon>
 
 function isOfService(dataDir: string): boolean {
   if (process.geteuid?.() !== 0 || !hasService()) return false;
-  try {
-    return placeIn(usualNodeFile).dataDir === dataDir;
-  } catch {
-    return false; // a mistake in the settings does not concern a daemon that runs
-  }
+  // A mistake in the settings does not concern a daemon that runs.
+  return tryOr(() => placeIn(usualNodeFile).dataDir === dataDir, fallBack(false, "UserError"));
 }
 
 function hasService(): boolean {

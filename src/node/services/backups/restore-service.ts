@@ -6,6 +6,7 @@ import { parseName } from "../../../machine/model/names.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import type { SavedVmHead, TargetFile, TargetOfSchedule } from "../../../schedule/target-task.ts";
+import { recover } from "../../../system/expected-errors.ts";
 import type {
   BackupFileView,
   ListBackupFilesRequest,
@@ -45,7 +46,7 @@ export function restoreHandlers(parts: Parts): RestoreHandlers {
       const listing = (asked.onlyHere ? ownFiles : allFiles)(parts, target, asked, context);
       if (!isHidden(ProjectScope.of(parts.replica, context.caller), target.schedule)) return listing;
       // A schedule that had a VM of the user may still have its files. All else about it stays hidden.
-      const { files = [], truncated = false } = (await listing.catch(ignoreUserError)) ?? {};
+      const { files = [], truncated = false } = (await listing.catch(recover(undefined, UserError))) ?? {};
       if (files.length === 0 && !asked.onlyHere) throw missingSchedule(target.schedule);
       return { files, truncated };
     },
@@ -180,10 +181,6 @@ async function allFiles(parts: Parts, target: TargetOfSchedule, asked: ListBacku
 
 function isHidden(scope: ProjectScope | null, schedule: string): boolean {
   return scope !== null && !maySeeSchedule(scope, schedule);
-}
-
-function ignoreUserError(error: unknown): undefined {
-  if (!(error instanceof UserError)) throw error;
 }
 
 /** The process has the rights of the daemon. So those of the caller are checked here, before it changes anything. */
