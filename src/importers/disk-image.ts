@@ -2,13 +2,14 @@
 
 import { spawn } from "node:child_process";
 import { createReadStream, createWriteStream } from "node:fs";
-import { open, readFile, rm, stat } from "node:fs/promises";
+import { readFile, rm, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 
 import { UserError } from "../base/errors.ts";
 import type { DiskBoot } from "../machine/model/image-record.ts";
 import { ignore, reportedElsewhere } from "../system/expected-errors.ts";
+import { withFile } from "../system/open-file.ts";
 import {
   bootCatalogOf,
   firmwareInCatalog,
@@ -158,24 +159,18 @@ const sectorBytes = 2_048;
 async function firmwareOfIso(raw: string, head: Buffer): Promise<DiskBoot["firmware"] | null> {
   const sector = bootCatalogOf(head);
   if (sector === null) return null;
-  const file = await open(raw, "r");
-  try {
+  return withFile(raw, "r", async (file) => {
     const { buffer } = await file.read(Buffer.alloc(sectorBytes), 0, sectorBytes, sector * sectorBytes);
     return firmwareInCatalog(buffer);
-  } finally {
-    await file.close();
-  }
+  });
 }
 
 async function headOf(path: string): Promise<{ readonly head: Buffer; readonly bytes: number }> {
-  const file = await open(path, "r");
-  try {
+  return withFile(path, "r", async (file) => {
     const { buffer, bytesRead } = await file.read(Buffer.alloc(headBytes), 0, headBytes, 0);
     if (bytesRead === 0) throw new UserError("INVALID_ARGUMENT", `${path} is empty`);
     return { head: buffer.subarray(0, bytesRead), bytes: (await stat(path)).size };
-  } finally {
-    await file.close();
-  }
+  });
 }
 
 /** The work on a file. `original` is the file that the user gave; `signal` ends the work. */

@@ -3,8 +3,8 @@
  * not boot.
  */
 
-import { open } from "node:fs/promises";
 import { UserError } from "../base/errors.ts";
+import { withFile } from "../system/open-file.ts";
 
 type Part = "kernel" | "initrd" | "disk";
 
@@ -108,11 +108,8 @@ function holds(head: Buffer, offset: number | null, bytes: string): boolean {
 }
 
 async function headOf(path: string): Promise<Buffer> {
-  const file = await open(path, "r");
-  try {
+  return withFile(path, "r", async (file) => {
     const { buffer, bytesRead } = await file.read(Buffer.alloc(headBytes), 0, headBytes, 0);
     return buffer.subarray(0, bytesRead);
-  } finally {
-    await file.close();
-  }
+  });
 }

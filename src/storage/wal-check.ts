@@ -10,9 +10,10 @@
  * there.
  */
 
-import { open, stat } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 
 import { ignore } from "../system/expected-errors.ts";
+import { withFile } from "../system/open-file.ts";
 import { writeAgain } from "./disk/write-again.ts";
 
 const headerBytes = 32;
@@ -45,8 +46,7 @@ export async function recoverWal(database: string): Promise<string | undefined> 
   const size = await sizeOf(`${database}-wal`);
   if (size <= headerBytes) return undefined;
   if ((await sizeOf(database)) === 0) return "the database is empty though its write-ahead log is not";
-  const file = await open(`${database}-wal`, "r");
-  try {
+  return withFile(`${database}-wal`, "r", async (file) => {
     const read: ReadAt = async (at, length) => {
       const bytes = Buffer.alloc(length);
       const { bytesRead } = await file.read(bytes, 0, length, at);
@@ -57,9 +57,7 @@ export async function recoverWal(database: string): Promise<string | undefined> 
     for (let at = from; at < to; at += readAtOnce)
       await writeAgain(`${database}-wal`, at, await read(at, Math.min(readAtOnce, to - at)));
     return undefined;
-  } finally {
-    await file.close();
-  }
+  });
 }
 
 type ReadAt = (at: number, length: number) => Promise<Buffer>;

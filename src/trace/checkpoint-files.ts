@@ -9,6 +9,7 @@ import { mkdir, open, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { parseJson } from "../base/json.ts";
 import { ignore } from "../system/expected-errors.ts";
+import { withFile } from "../system/open-file.ts";
 import { TraceFault } from "./fault.ts";
 import { unfinishedSuffix } from "./trace-file-name.ts";
 
@@ -110,16 +111,13 @@ async function writeAll(
   pieces: AsyncIterable<CheckpointPiece>,
 ): Promise<{ name: string; bytes: number }> {
   const written = { name: "", bytes: 0 };
-  const handle = await open(path, "w", 0o600);
-  try {
+  await withFile(path, "w", async (handle) => {
     for await (const { file, data } of pieces) {
       await handle.writeFile(data);
       Object.assign(written, { name: file, bytes: written.bytes + data.length });
     }
     await handle.sync();
-  } finally {
-    await handle.close();
-  }
+  });
   return written;
 }
 

@@ -4,9 +4,10 @@
  * whether an archived copy of a file is the original.
  */
 
-import { appendFileSync, closeSync, existsSync, fsyncSync, openSync, readFileSync } from "node:fs";
+import { appendFileSync, existsSync, fsyncSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseJson } from "../base/json.ts";
+import { withFileSync } from "../system/open-file.ts";
 import { syncDirectorySync } from "../system/own-directory.ts";
 
 /** The name does not end in `.jsonl`, so that no reader takes the file for a trace. */
@@ -28,13 +29,10 @@ export function recordRemoval(directory: string, removed: RemovedFile): void {
   // A daemon that was killed here may have left an incomplete line.
   const isNew = !existsSync(path);
   const isTorn = !isNew && !readFileSync(path, "utf8").endsWith("\n");
-  const descriptor = openSync(path, "a", 0o600);
-  try {
+  withFileSync(path, "a", (descriptor) => {
     appendFileSync(descriptor, `${isTorn ? "\n" : ""}${JSON.stringify(removed)}\n`);
     fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
+  });
   if (isNew) syncDirectorySync(directory);
 }
 

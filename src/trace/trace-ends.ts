@@ -4,8 +4,9 @@
  * written after its file was read.
  */
 
-import { closeSync, fstatSync, openSync, readdirSync, statSync } from "node:fs";
+import { fstatSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname } from "node:path";
+import { withFileSync } from "../system/open-file.ts";
 import { lineBefore, lineBreakBefore } from "./last-line.ts";
 import { compressedSuffix, plainName } from "./trace-bytes.ts";
 import type { NodeTrace } from "./trace-files.ts";
@@ -42,15 +43,12 @@ function clockOf(line: string): number {
 function endOf(path: string): TraceEnd | undefined {
   if (path.endsWith(compressedSuffix) || statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return undefined;
   const laterFiles = laterFilesOf(path);
-  const descriptor = openSync(path, "r");
-  try {
+  return withFileSync(path, "r", (descriptor) => {
     const { size } = fstatSync(descriptor);
     const end = lineBreakBefore(descriptor, size);
     const clock = end < 0 ? Number.NaN : clockOf(lineBefore(descriptor, end));
     return Number.isSafeInteger(clock) ? { path, bytes: size, laterFiles, clock } : undefined;
-  } finally {
-    closeSync(descriptor);
-  }
+  });
 }
 
 function hasGrown({ path, bytes, laterFiles }: TraceEnd): boolean {

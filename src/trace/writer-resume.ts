@@ -1,7 +1,8 @@
 /** Finds the point at which a node's trace continues after a restart, and repairs the last file. */
 
-import { closeSync, existsSync, fstatSync, ftruncateSync, openSync, readdirSync, unlinkSync } from "node:fs";
+import { existsSync, fstatSync, ftruncateSync, readdirSync, unlinkSync } from "node:fs";
 import { join } from "node:path";
+import { withFileSync } from "../system/open-file.ts";
 import { writeWholeSync } from "../system/whole-file.ts";
 import type { TraceLine } from "./event.ts";
 import { lineBefore, lineBreakBefore } from "./last-line.ts";
@@ -70,15 +71,12 @@ function readAll(path: string, onBytes: (bytes: Buffer) => void): void {
 
 /** Truncates `path` after its last complete line, and returns this line if there is one. */
 function repairFile(path: string): { readonly last?: TraceLine; readonly isTorn: boolean } {
-  const descriptor = openSync(path, "r+");
-  try {
+  return withFileSync(path, "r+", (descriptor) => {
     const size = fstatSync(descriptor).size;
     let end = lineBreakBefore(descriptor, size) + 1;
     while (end > 0 && lineBefore(descriptor, end - 1).includes("\0")) end = lineBreakBefore(descriptor, end - 1) + 1;
     if (end < size) ftruncateSync(descriptor, end);
     if (end === 0) return { isTorn: true };
     return { last: parseLine(lineBefore(descriptor, end - 1), path, 0, false), isTorn: end < size };
-  } finally {
-    closeSync(descriptor);
-  }
+  });
 }

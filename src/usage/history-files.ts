@@ -3,10 +3,11 @@
  * it stays complete while the disk is full, and a crash loses only what came after the last `save`.
  */
 
-import { mkdir, open, readdir, readFile, rm } from "node:fs/promises";
+import { mkdir, readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { SerialQueues } from "../base/serial-queue.ts";
 import { recover } from "../system/expected-errors.ts";
+import { withFile } from "../system/open-file.ts";
 import { draftSuffix, writeWhole } from "../system/whole-file.ts";
 import { History } from "./history.ts";
 
@@ -97,10 +98,7 @@ export class HistoryFiles {
 }
 
 async function writeInPlace(path: string, changes: NonNullable<ReturnType<History["takeChanges"]>>): Promise<void> {
-  const file = await open(path, "r+");
-  try {
+  await withFile(path, "r+", async (file) => {
     for (const { offset, bytes } of changes) await file.write(bytes, 0, bytes.length, offset);
-  } finally {
-    await file.close();
-  }
+  });
 }

@@ -1,5 +1,6 @@
-import { closeSync, openSync, readSync, statSync } from "node:fs";
+import { readSync, statSync } from "node:fs";
 import { UserError } from "../../base/errors.ts";
+import { withFileSync } from "../../system/open-file.ts";
 import { writeWholeSync } from "../../system/whole-file.ts";
 import { pageBeginning } from "./report-page.ts";
 
@@ -17,10 +18,9 @@ function isReplaceable(path: string): boolean {
   if (stats === undefined) return true;
   if (!stats.isFile()) return false;
   const beginning = Buffer.alloc(pageBeginning.length);
-  const descriptor = openSync(path, "r");
-  try {
-    return readSync(descriptor, beginning) === 0 || beginning.toString().toLowerCase() === pageBeginning;
-  } finally {
-    closeSync(descriptor);
-  }
+  return withFileSync(
+    path,
+    "r",
+    (descriptor) => readSync(descriptor, beginning) === 0 || beginning.toString().toLowerCase() === pageBeginning,
+  );
 }

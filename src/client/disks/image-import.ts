@@ -4,9 +4,10 @@
  */
 
 import { createHash } from "node:crypto";
-import { type FileHandle, open } from "node:fs/promises";
+import type { FileHandle } from "node:fs/promises";
 import { UserError } from "../../base/errors.ts";
 import type { DiskBoot, ImageBlob, ImageManifest, ImageOrigin } from "../../machine/model/image-record.ts";
+import { withFile } from "../../system/open-file.ts";
 import type { ImageResponse } from "../../transport/messages.generated.ts";
 import { type DaemonSession, defaultRequestMs } from "../session/daemon-session.ts";
 import { shareDone, type ProgressReport } from "../session/progress.ts";
@@ -60,8 +61,7 @@ export async function importImage(
 }
 
 async function send(daemon: DaemonSession, what: string, path: string, progress: ProgressReport): Promise<ImageBlob> {
-  const file = await open(path, "r");
-  try {
+  return withFile(path, "r", async (file) => {
     const { size: bytes } = await file.stat();
     if (bytes === 0) throw new UserError("INVALID_ARGUMENT", `${path} is empty`);
     const limit = daemon.timeLimit();
@@ -75,9 +75,7 @@ async function send(daemon: DaemonSession, what: string, path: string, progress:
     });
     progress.done(`sending ${what}`, `all of ${formatBytes(bytes)} is there`);
     return { sha256, bytes };
-  } finally {
-    await file.close();
-  }
+  });
 }
 
 /** Sends the part of an image file that the daemon lacks. `read` returns at most 1 MiB from an offset on. */

@@ -4,11 +4,11 @@
  */
 
 import { spawn } from "node:child_process";
-import { closeSync, fstatSync, mkdirSync, openSync, readdirSync, readSync, rmSync } from "node:fs";
+import { fstatSync, mkdirSync, readdirSync, readSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import type { MachineCommands } from "../../shell/round-loop.ts";
-import { readOptionalText } from "../../system/open-file.ts";
+import { readOptionalText, withFileSync } from "../../system/open-file.ts";
 import type { CommandState } from "../../worker/round-turn.ts";
 import { withOrdinaryOomScore } from "../../system/oom-score.ts";
 
@@ -102,14 +102,11 @@ export class CommandDirectory implements MachineCommands {
 /** Returns the last line of a file of any size. */
 function endOf(path: string): string {
   try {
-    const descriptor = openSync(path, "r");
-    try {
+    return withFileSync(path, "r", (descriptor) => {
       const end = Buffer.alloc(outputBytes);
       const length = readSync(descriptor, end, 0, outputBytes, Math.max(0, fstatSync(descriptor).size - outputBytes));
       return end.toString("utf8", 0, length).trim().split("\n").at(-1) ?? "";
-    } finally {
-      closeSync(descriptor);
-    }
+    });
   } catch {
     return "";
   }

@@ -7,8 +7,7 @@
  * either its former data or the correct data.
  */
 
-import { open } from "node:fs/promises";
-
+import { withFile } from "../../system/open-file.ts";
 import { writeAll } from "../../system/write-all.ts";
 
 /**
@@ -16,11 +15,8 @@ import { writeAll } from "../../system/write-all.ts";
  * promise resolves.
  */
 export async function writeAgain(path: string, at: number, bytes: Uint8Array): Promise<void> {
-  const file = await open(path, "r+");
-  try {
+  await withFile(path, "r+", async (file) => {
     await writeAll(file, bytes, at);
     await file.datasync();
-  } finally {
-    await file.close();
-  }
+  });
 }

@@ -1,10 +1,11 @@
 /** Finds the records of the log after a restart, and distinguishes an interrupted last write from damage. */
 
-import { closeSync, openSync, readSync } from "node:fs";
+import { readSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 
 import { present } from "../../base/assert.ts";
+import { withFileSync } from "../../system/open-file.ts";
 import { damaged } from "../disk/disk-error.ts";
 import type { ReadRecord } from "./group-log.ts";
 import { decodeRecord, headBytes, recordLength, sectorBytes, sequenceAt, type FoundRecord } from "./log-record.ts";
@@ -42,17 +43,14 @@ export async function findRecords(
  * this is rare and the records are small.
  */
 export function readRecord(path: string, at: number): ReadRecord | undefined {
-  const file = openSync(path, "r");
-  try {
+  return withFileSync(path, "r", (file) => {
     const read = (bytes: number): Buffer => {
       const buffer = Buffer.allocUnsafe(bytes);
       return buffer.subarray(0, readSync(file, buffer, 0, bytes, at));
     };
     const found = decodeRecord(read(recordLength(read(headBytes)) ?? 0), 0);
     return found === undefined ? undefined : { record: found.record, end: at + found.end };
-  } finally {
-    closeSync(file);
-  }
+  });
 }
 
 /** Adds the records of a segment. Returns a description of the damage, or undefined. */

@@ -1,8 +1,9 @@
 /** Lists the files that a member holds (`held-file.ts`). A file that cannot be read is left out. Blocks the thread. */
 
-import { closeSync, existsSync, fstatSync, openSync, readdirSync, readSync, statSync } from "node:fs";
+import { existsSync, fstatSync, readdirSync, readSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { recover, tryOr } from "../../system/expected-errors.ts";
+import { withFileSync } from "../../system/open-file.ts";
 import { checkpointBeginning, checkpointFiles } from "../checkpoint-files.ts";
 import type { TraceHeader } from "../event.ts";
 import { TraceFault } from "../fault.ts";
@@ -122,7 +123,7 @@ function described(
 
 function lastSeqOf(path: string): number {
   if (!existsSync(path)) return extentOf(path).lastSeq;
-  return withFile(path, (descriptor) => {
+  return withFileSync(path, "r", (descriptor) => {
     const end = lineBreakBefore(descriptor, fstatSync(descriptor).size);
     return parseLine(end < 0 ? "" : lineBefore(descriptor, end), path, 0, false).seq;
   });
@@ -139,17 +140,8 @@ function recentCheckpoints(dataDir: string): readonly HeldCheckpoint[] {
       const { size: bytes, mtimeMs } = fstatSync(descriptor);
       return hash === undefined ? undefined : { path, hash, bytes, timeMs: Math.ceil(mtimeMs) };
     };
-    return ifReadable(() => withFile(join(dataDir, path), read)) ?? [];
+    return ifReadable(() => withFileSync(join(dataDir, path), "r", read)) ?? [];
   });
-}
-
-function withFile<T>(path: string, read: (descriptor: number) => T): T {
-  const descriptor = openSync(path, "r");
-  try {
-    return read(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
 }
 
 export function namesIn(directory: string): readonly string[] {
