@@ -5,6 +5,7 @@
 
 import { workloadOf } from "../machine/state/event-subject.ts";
 import type { ShownEvent } from "../machine/state/events.ts";
+import { LifeIndex } from "./life-index.ts";
 import { formerNameIn } from "./search-keys.ts";
 
 export interface NameSpan {
@@ -45,9 +46,9 @@ export function isOfLife(event: ShownEvent, { uuid, spans }: Life): boolean {
 
 class Lives {
   readonly all: Life[] = [];
-  readonly #byUuid = new Map<string, Life>();
-  /** The latest span of each name, and its life. */
-  readonly #byName = new Map<string, { readonly life: Life; readonly span: NameSpan }>();
+  readonly #index = new LifeIndex<Life>();
+  /** The latest span of each name. */
+  readonly #spans = new Map<string, NameSpan>();
 
   follow(event: ShownEvent): void {
     const { index, what, vmUuid = null } = event;
@@ -60,18 +61,17 @@ class Lives {
     const life = this.find(vmUuid, formerNameIn(event), index);
     if (what === "renamed") return this.#name(life, name, index);
     life.deleted = event;
+    this.#index.rename(life, { former: life.spans.at(-1)?.name });
     endLastSpan(life, index);
   }
 
   /** Returns the VM that has `name` at the entry `index`. A gap may hide how it got the name. */
   find(uuid: string | null, name: string, index: number): Life {
-    const { life: holder, span } = this.#byName.get(name) ?? {};
-    const isHolder = span?.last === Infinity && (uuid === null || holder?.uuid === null);
-    const life =
-      (uuid === null ? undefined : this.#byUuid.get(uuid)) ?? (isHolder ? holder : undefined) ?? this.#begin(uuid);
-    if (uuid !== null) this.#byUuid.set(uuid, life);
+    const life = this.#index.find(uuid, name) ?? this.#begin(uuid);
     life.uuid ??= uuid;
+    this.#index.add(life);
     if (life.spans.at(-1)?.name === name) return life;
+    const span = this.#spans.get(name);
     const isFirst = span === undefined && life.spans.length === 0;
     this.#name(life, name, isFirst ? 0 : Math.min(index, (span?.last ?? index) + 1));
     return life;
@@ -80,17 +80,18 @@ class Lives {
   #begin(uuid: string | null): Life {
     const life: Life = { uuid, spans: [], created: null, deleted: null };
     this.all.push(life);
-    if (uuid !== null) this.#byUuid.set(uuid, life);
+    this.#index.add(life);
     return life;
   }
 
   #name(life: Life, name: string, first: number): void {
-    const former = this.#byName.get(name)?.span;
+    this.#index.rename(life, { former: life.spans.at(-1)?.name, next: name });
+    const former = this.#spans.get(name);
     if (former?.last === Infinity) former.last = first - 1;
     endLastSpan(life, first - 1);
     const span = { name, first, last: Infinity };
     life.spans.push(span);
-    this.#byName.set(name, { life, span });
+    this.#spans.set(name, span);
   }
 }
 
