@@ -85,7 +85,7 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
     uses: ["client", "backup", "forms", "importers", "apply", "transport", "metrics", "schedule", "usage"],
     types: ["machine", "node"],
   },
-  audit: { uses: ["trace", "transport", "verify", "tla", "client", "web"], types: [] },
+  audit: { uses: ["trace", "transport", "verify", "tla", "client", "web", "history"], types: [] },
   checks: { uses: ["cli", "client", "backup", "verify", "sim", "trace", "audit"], types: ["machine", "transport"] },
   commands: {
     uses: [...withoutCommandLine, "cli", "checks", "verify", "sim", "node", "trace", "transport"],

@@ -4,6 +4,7 @@
  */
 
 import { kindOf, shortName, type WorkloadKind } from "../../base/workload-name.ts";
+import { LifeIndex } from "../../history/life-index.ts";
 import type { ExportEvent } from "../records.ts";
 import { Latest } from "./latest.ts";
 import type { TracedWorkload } from "./traced-workloads.ts";
@@ -78,9 +79,7 @@ const vmAccess = /^(?:vm-|snapshot-|backup-restore$)/;
 export class VmLives {
   readonly #limits: LifeLimits;
   readonly #lives: VmLife[] = [];
-  readonly #byUuid = new Map<string, VmLife>();
-  /** The workloads that are not deleted, by kind and name. */
-  readonly #byName = new Map<string, VmLife>();
+  readonly #index = new LifeIndex<VmLife>();
   readonly #counts: Record<WorkloadKind, number> = { vm: 0, service: 0, task: 0 };
   #rows = 0;
   #rowsOfOne = mostRowsOfOne;
@@ -106,10 +105,7 @@ export class VmLives {
 
   /** Returns the workload that the event is about, as it is before the event. */
   find(event: ExportEvent): VmLife | undefined {
-    const known = this.#byUuid.get(event.vm);
-    if (known !== undefined || event.what === "created") return known;
-    const named = this.#byName.get(nameKeyOf(event));
-    return event.vm === "" || named?.uuid === "" ? named : undefined;
+    return this.#index.find(event.vm, event.what === "created" ? undefined : nameKeyOf(event));
   }
 
   /** Returns false if the event is about no workload. `failure` is that of the workload's node, if it is not back. */
@@ -167,17 +163,16 @@ export class VmLives {
       nodes: { values: [], hasMore: false },
     };
     this.#lives.push(life);
-    this.#byName.set(nameKey(kind, name), life);
-    if (uuid !== "") this.#byUuid.set(uuid, life);
+    this.#index.add(life);
+    this.#index.rename(life, { next: nameKey(kind, name) });
     return life;
   }
 
   #rename(life: VmLife, name: string): void {
     if (life.name === name) return;
-    this.#byName.delete(nameKey(life.kind, life.name));
+    this.#index.rename(life, { former: nameKey(life.kind, life.name), next: nameKey(life.kind, name) });
     life.formerNames.add(life.name);
     life.name = name;
-    this.#byName.set(nameKey(life.kind, name), life);
   }
 
   #followRuns(life: VmLife, { what, node, index, timeMs }: ExportEvent, failure: Moment | undefined): void {
@@ -211,8 +206,7 @@ export class VmLives {
     else if (event.what === "delete-asked" && life.deleteRequest === undefined) life.deleteRequest = event;
     else if (event.what === "deleted") {
       life.deleted = event;
-      const key = nameKey(life.kind, life.name);
-      if (this.#byName.get(key) === life) this.#byName.delete(key);
+      this.#index.rename(life, { former: nameKey(life.kind, life.name) });
     } else if (event.what.endsWith("-asked") || (event.by !== "" && !reports.has(event.what)))
       this.#addRequest(life, event);
   }
