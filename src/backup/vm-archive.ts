@@ -6,11 +6,10 @@ import { promisify } from "node:util";
 import { inflateRaw } from "node:zlib";
 import { UserError } from "../base/errors.ts";
 import { parseJson } from "../base/json.ts";
-import { userErrorOf } from "../client/session/user-error.ts";
 import { shareDone, type ProgressReport } from "../client/session/progress.ts";
 import type { Chain } from "../schedule/weekly-work.ts";
 import type { BackupKey } from "../system/backup-key.ts";
-import { fallBack } from "../system/expected-errors.ts";
+import { fallBack, recover } from "../system/expected-errors.ts";
 import {
   type ArchivedFile,
   type ArchiveHead,
@@ -178,10 +177,7 @@ async function archivesBeside(file: string): Promise<readonly FoundArchive[]> {
   return found;
 }
 
-export function ignoreDamage(error: unknown): null {
-  if (userErrorOf(error)?.code === "BACKUP_DAMAGED") return null;
-  throw error;
-}
+export const ignoreDamage = recover(null, "BACKUP_DAMAGED");
 
 async function openBase(
   path: string,

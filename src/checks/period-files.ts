@@ -4,6 +4,7 @@ import { appendFileSync, existsSync, mkdirSync, renameSync, rmSync } from "node:
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
+import { recover, tryOr } from "../system/expected-errors.ts";
 import { uninterrupted } from "../system/start-thread.ts";
 import { writeWholeSync } from "../system/whole-file.ts";
 import { completeLines } from "../trace/archive/complete-lines.ts";
@@ -93,7 +94,8 @@ export class PeriodFiles {
   /** Returns false if the file is damaged. */
   #take(node: string, file: string, path: string): boolean {
     const named = new Set<string>();
-    const extent = unlessDamaged(() => extentOf(path, (lines) => this.#findMembers(lines, path, named)));
+    const read = (): FileExtent => extentOf(path, (lines) => this.#findMembers(lines, path, named));
+    const extent = tryOr(read, recover(undefined, TraceFault));
     if (extent?.node !== node) return false;
     if (extent.firstClock > this.#endClock) this.#noteLater(node, extent.firstSeq);
     else this.#keep(file, path, extent, named);
@@ -141,13 +143,4 @@ function shortened(path: string, count: number): FileExtent {
     }
   });
   return extentOf(path);
-}
-
-function unlessDamaged<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (error instanceof TraceFault) return undefined;
-    throw error;
-  }
 }

@@ -2,7 +2,7 @@
 
 import { UserError } from "../base/errors.ts";
 import { parseName } from "../client/values/name.ts";
-import { userErrorOf } from "../client/session/user-error.ts";
+import { recover } from "../system/expected-errors.ts";
 import { type Attribute, meansSame, requiredText } from "./attributes.ts";
 import type { Operation } from "./operation.ts";
 import { isKnown, unknownValue, type Value, type Values } from "./values.ts";
@@ -104,7 +104,4 @@ export function existsAlready(type: string, what: string, id: string): UserError
 }
 
 /** For `catch`: an object that is gone is no error. */
-export function nullIfAbsent(error: unknown): null {
-  if (userErrorOf(error)?.code === "NOT_FOUND") return null;
-  throw error;
-}
+export const nullIfAbsent = recover(null, "NOT_FOUND");

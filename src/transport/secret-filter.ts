@@ -6,38 +6,29 @@
 import { UserError } from "../base/errors.ts";
 import { hidden, secretsIn, withoutSecrets } from "../base/hidden-secret.ts";
 import type { Caller } from "./caller.ts";
-import {
-  type VmCreateRequest,
-  type VmPlanResponse,
-  clusterMethods,
-  imageMethods,
-  kvMethods,
-  serviceMethods,
-  taskMethods,
-  vmMethods,
-  workerMethods,
-} from "./messages.generated.ts";
+import type { VmCreateRequest, VmPlanResponse } from "./messages.generated.ts";
+import { methodsByService } from "./methods-by-service.ts";
 import { type CallContext, type ServiceHandlers, isInParts } from "./service.ts";
 import type { AnyMethod, Init } from "./wire.ts";
 
 export function filterSecrets({ cluster, kv, vm, service, task, worker, image }: ServiceHandlers): ServiceHandlers {
   return {
-    cluster: forViewers(clusterMethods, cluster),
-    kv: forViewers(kvMethods, kv),
-    vm: forViewers(vmMethods, {
+    cluster: forViewers(methodsByService.cluster, cluster),
+    kv: forViewers(methodsByService.kv, kv),
+    vm: forViewers(methodsByService.vm, {
       ...vm,
       create: refusingHidden(vm.create),
       set: refusingHidden(vm.set),
       plan: guardedPlan(vm.plan),
     }),
-    service: forViewers(serviceMethods, {
+    service: forViewers(methodsByService.service, {
       ...service,
       start: refusingHidden(service.start),
       plan: guardedPlan(service.plan),
     }),
-    task: forViewers(taskMethods, { ...task, submit: refusingHidden(task.submit) }),
-    worker: forViewers(workerMethods, worker),
-    image: forViewers(imageMethods, image),
+    task: forViewers(methodsByService.task, { ...task, submit: refusingHidden(task.submit) }),
+    worker: forViewers(methodsByService.worker, worker),
+    image: forViewers(methodsByService.image, image),
   };
 }
 

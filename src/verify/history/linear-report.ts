@@ -1,5 +1,6 @@
 /** Formats verdicts about histories as text for people and as JSON for programs. */
 
+import { counted } from "../../base/counted.ts";
 import { type HistoryOperation, operationText, resultText } from "./history-operation.ts";
 import { type Bar, diagram } from "./linear-diagram.ts";
 import type { HistoryCounts, KeyViolation, LinearizabilityVerdict } from "./linear-verdict.ts";
@@ -40,11 +41,7 @@ export function linearizabilityJson(verdict: LinearizabilityVerdict): string {
 }
 
 function countsText({ operations, unknown, keys, steps }: HistoryCounts): string {
-  return `${plural(operations, "operation")} on ${plural(keys, "key")}, ${unknown} with an unknown outcome, ${steps} tried`;
-}
-
-function plural(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? "" : "s"}`;
+  return `${counted(operations, "operation")} on ${counted(keys, "key")}, ${unknown} with an unknown outcome, ${steps} tried`;
 }
 
 function keysText(what: string, keys: readonly string[]): string[] {

@@ -1,5 +1,6 @@
 /** Formats verdicts about objects as text for people and as JSON for programs. */
 
+import { counted } from "../../base/counted.ts";
 import { type Bar, diagram } from "../history/linear-diagram.ts";
 import { dataText } from "./data.ts";
 import type { CheckedObject, ObjectVerdict, ObjectViolation } from "./object-check.ts";
@@ -54,11 +55,7 @@ function operationJson({ process, f, input, output, invokedAt, returnedAt, line 
 }
 
 function countsText({ operations, unknown, objects, steps, model }: ObjectVerdict): string {
-  return `${plural(operations, "operation")} on ${plural(objects.length, "object")} (${model}), ${unknown} with an unknown outcome, ${steps} tried`;
-}
-
-function plural(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? "" : "s"}`;
+  return `${counted(operations, "operation")} on ${counted(objects.length, "object")} (${model}), ${unknown} with an unknown outcome, ${steps} tried`;
 }
 
 function keysText(what: string, objects: readonly CheckedObject[]): string[] {

@@ -1,5 +1,6 @@
 /** Formats verdicts as text for people and as JSON for programs. */
 
+import { counted } from "../../base/counted.ts";
 import { namesById, renderLine, shortName } from "../../trace/render.ts";
 import { unexercisedBy } from "../unexercised.ts";
 import { type Names, withNames } from "../node-names.ts";
@@ -63,14 +64,14 @@ export function verdictJson(verdict: Verdict, runs?: readonly RunVerdict[]): str
 export function summaryText(verdict: AcceptedVerdict): string {
   const runs = verdict.runs === 1 ? "" : ` in ${verdict.runs} runs`;
   const speed = verdict.seconds > 0 ? ` (${Math.round(verdict.lines / verdict.seconds)} lines/s)` : "";
-  const groups = plural(Object.keys(verdict.groups).length, "group");
+  const groups = counted(Object.keys(verdict.groups).length, "group");
   const after = verdict.from === undefined ? "" : ` after checkpoint ${verdict.from.number}`;
-  const who = `${plural(verdict.nodes.length, "node")} and ${groups}${after}`;
+  const who = `${counted(verdict.nodes.length, "node")} and ${groups}${after}`;
   const title =
     verdict.gaps === undefined
       ? "Accepted"
-      : `Accepted, but only partly checked (${plural(verdict.gaps.length, "gap")})`;
-  return `${title}: ${plural(verdict.steps, "step")} of ${who}${runs}, in ${verdict.seconds.toFixed(2)} s${speed}.`;
+      : `Accepted, but only partly checked (${counted(verdict.gaps.length, "gap")})`;
+  return `${title}: ${counted(verdict.steps, "step")} of ${who}${runs}, in ${verdict.seconds.toFixed(2)} s${speed}.`;
 }
 
 /** Lists each run with its verdict. Returns an empty text if there is only one run. */
@@ -94,7 +95,7 @@ export function findingSummary({ what, explanation, nodes }: Finding & Examined)
 
 function outcomeText(verdict: Verdict): string {
   if (verdict.kind !== "accepted") return inOneLine(findingSummary(verdict));
-  return `${plural(verdict.steps, "step")} of ${plural(verdict.nodes.length, "node")}`;
+  return `${counted(verdict.steps, "step")} of ${counted(verdict.nodes.length, "node")}`;
 }
 
 /** Lists the verdicts of the runs until the check was stopped. */
@@ -121,13 +122,13 @@ function countsText({ nodes, groups, events, shardSteps, widest }: AcceptedVerdi
     ...wrapped("  lines   ", lines),
     ...wrapped("  groups  ", counts(groups)),
     ...wrapped("  steps   ", counts(events)),
-    ...(shardSteps === undefined ? [] : [`  shards  ${plural(shardSteps, "step")} of all groups together`]),
+    ...(shardSteps === undefined ? [] : [`  shards  ${counted(shardSteps, "step")} of all groups together`]),
     ...(widest > 1 ? [`  doubt   up to ${widest} explanations at a time`] : []),
   ];
 }
 
 function checkpointText({ number, lines, hash }: CheckpointReference): string {
-  return `checkpoint ${number}, ${plural(lines, "line")} before it, sha256 ${hash}`;
+  return `checkpoint ${number}, ${counted(lines, "line")} before it, sha256 ${hash}`;
 }
 
 function findingText(title: string, finding: Finding, names: Names): string[] {
@@ -181,7 +182,7 @@ function stateText(variables: readonly VariableText[], node: string, names: Name
 }
 
 function checkedText(examined: Examined): string[] {
-  return ["", `  ${plural(examined.steps, "step")} before it accepted, in ${examined.seconds.toFixed(2)} s.`];
+  return ["", `  ${counted(examined.steps, "step")} before it accepted, in ${examined.seconds.toFixed(2)} s.`];
 }
 
 function warningText(examined: Examined): string[] {
@@ -200,10 +201,6 @@ function counts(table: Readonly<Record<string, number>>): string[] {
 /** Escapes line breaks, which a path may contain. */
 function inOneLine(text: string): string {
   return text.replaceAll("\n", "\\n");
-}
-
-function plural(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? "" : "s"}`;
 }
 
 /** Formats a value in one line, with names of nodes, and shortens it if it is too long. */

@@ -4,7 +4,7 @@ import { UserError, withAdvice } from "../../../base/errors.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import type { StoredNode } from "../../../node/host/machine-check.ts";
 import type { JoinRequest } from "../../../node/host/standing.ts";
-import { fallBack } from "../../../system/expected-errors.ts";
+import { fallBack, recover } from "../../../system/expected-errors.ts";
 import { type Invitation, invitationIn } from "../../../transport/invitation.ts";
 import type { NodeStatusResponse, WorkerView } from "../../../transport/messages.generated.ts";
 import { clockProblem } from "../../../client/logins/clock-difference.ts";
@@ -104,10 +104,7 @@ async function isMemberAlready(
   return standing !== "former" && members.some(({ id }) => id === status.nodeId);
 }
 
-function unlessDone(error: unknown): false {
-  if (error instanceof UserError && error.code === "ALREADY_EXISTS") return false;
-  throw error;
-}
+const unlessDone = recover(false as const, "ALREADY_EXISTS");
 
 function requireInvitation(token: string, name: string | undefined): Invitation {
   const invitation = invitationIn(token);
