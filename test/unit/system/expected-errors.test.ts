@@ -10,6 +10,8 @@ import {
   logUnexpectedErrors,
   recover,
   sleep,
+  succeeds,
+  tryOr,
 } from "../../../src/system/expected-errors.ts";
 
 let logged: string[] = [];
@@ -36,6 +38,14 @@ test("another error is logged, and the caller goes on", async () => {
 test("`recover` throws another error", async () => {
   expect(await readAbsentFile().catch(recover(null, "absent"))).toBeNull();
   await expect(readFolder().catch(recover(null, "absent"))).rejects.toThrow("EISDIR");
+});
+
+test("synchronous work and `succeeds` log only what they do not expect", async () => {
+  expect(tryOr(() => decodeURIComponent("%"), fallBack("", URIError))).toBe("");
+  expect(await succeeds(Promise.resolve(false))).toBe(true);
+  expect(await succeeds(readAbsentFile(), "absent")).toBe(false);
+  expect(await succeeds(readFolder(), "absent")).toBe(false);
+  expect(logged).toEqual([expect.stringContaining("EISDIR")]);
 });
 
 test("an error is known by its group, code, name or class", () => {

@@ -2,6 +2,7 @@ import { getPriority } from "node:os";
 import { text } from "node:stream/consumers";
 import { expect, test } from "vitest";
 import { ChildProgram } from "../../../../src/node/host/child-program.ts";
+import { logUnexpectedErrors } from "../../../../src/system/expected-errors.ts";
 
 test("a program gets its order on stdin, and answers although it fills stderr", async () => {
   const child = new ChildProgram(["sh", "-c", "head -c 1000000 /dev/zero >&2; cat"]);
@@ -26,6 +27,13 @@ test("a program can have a lower priority", async () => {
   const child = new ChildProgram(["sh", "-c", "read order; nice"], { hasLowPriority: true });
   child.send("go");
   expect((await child.answer()).value).toBe(Math.max(10, getPriority()));
+});
+
+test("the errors that a program has ignored reach the log, and its other lines do not", async () => {
+  const logged: string[] = [];
+  logUnexpectedErrors((error) => logged.push(error));
+  await new ChildProgram(["sh", "-c", `echo progress >&2; echo '{"unexpected":"EIO"}' >&2`]).answer();
+  expect(logged).toEqual(["EIO"]);
 });
 
 test("a silent program is reported", async () => {

@@ -1,0 +1,95 @@
+/** Checks that no error is dropped silently, and that shared means are not written a second time. */
+
+import { readdirSync, readFileSync } from "node:fs";
+import { describe, expect, test } from "vitest";
+
+const src = new URL("../src/", import.meta.url);
+const sources = readdirSync(src, { recursive: true, encoding: "utf8" })
+  .filter((path) => /(?<!\.generated)\.tsx?$/.test(path))
+  .map((path) => ({ path, text: readFileSync(new URL(path, src), "utf8") }));
+
+/** These programs are copied as single files, so they cannot import anything. */
+const standalone = ["vm/watchdog-program.ts", "vm/process-guest.ts", "vm/program-runner.ts"];
+
+interface Rule {
+  readonly rule: string;
+  readonly pattern: RegExp;
+  /** The pattern must find each of these. */
+  readonly samples: readonly string[];
+  /** The beginnings of the paths that may match. */
+  readonly except: readonly string[];
+}
+
+/** A function without parameters that returns a constant. */
+const constant = String.raw`\(\)(?:: [\w[\]]+)? => (?:undefined|null|true|false|\d+|""|\[\]|\{\})`;
+
+const rules: readonly Rule[] = [
+  {
+    rule: "a catch names the errors that it expects, with system/expected-errors.ts",
+    pattern: new RegExp(
+      [
+        String.raw`\.catch\(\s*${constant}`,
+        String.raw`\.then\(\s*(?:\w+|\(\w*\) => [^\n]*),\s*${constant},?\s*\)`,
+        // A handler may also throw an error of its own, or watch a promise that has a name and is used elsewhere.
+        String.raw`\)\s*\.catch\(\s*(?:async )?\((?:_\w*)?\) =>(?!\s*(?:\{\s*throw|refuse|Promise\.reject))`,
+      ].join("|"),
+    ),
+    samples: [
+      "done.catch(() => undefined);",
+      "await read().catch(() => Buffer.alloc(0));",
+      "await read()\n  .catch((): string[] => []);",
+      "stat(path).then(\n  () => true,\n  () => false,\n);",
+    ],
+    // The page shows each failure to its user, and has no log.
+    except: [...standalone, "web/page/", "vm/"],
+  },
+  {
+    rule: "a file is written whole by system/whole-file.ts",
+    pattern: /\bwriteFile(?:Sync)?\(([^,]+),[^]{0,400}?\brename(?:Sync)?\(\1,/,
+    samples: ["await writeFile(`${path}.new`, text);\nawait rename(`${path}.new`, path);"],
+    // The copy of a trace arrives in pieces, over several calls.
+    except: [...standalone, "system/whole-file.ts", "trace/trace-copy.ts"],
+  },
+  {
+    rule: "a pause grows by base/backoff.ts",
+    pattern: /Math\.min\(.*(?:\b2 \* [\w.#]*[pP]auseMs|[pP]auseMs \* [\d.]+)|Ms \* 2 \*\* [a-z]|[pP]auseMs \*= /,
+    samples: ["Math.min(mostMs, pauseMs * 1.5)", "Math.min(2 * this.#pauseMs, mostMs)", "firstMs * 2 ** attempt"],
+    except: [],
+  },
+  {
+    rule: "a program beside the daemon runs as a ChildProgram",
+    pattern: /\bspawn\(program\b[^]*JSON\.stringify|\bsetPriority\([\w.]*pid/,
+    samples: ["spawn(program, args).stdin.write(JSON.stringify(job));", "setPriority(child.pid, 10);"],
+    // Drivers start processes that outlive the daemon, and the command line starts the daemon.
+    except: ["node/host/child-program.ts", "vm/", "cli/"],
+  },
+  {
+    rule: "the silence of a stream is limited by system/silence-limit.ts",
+    pattern: /new SilenceTimer\(/,
+    samples: ["const timer = new SilenceTimer(silenceMs, abort);"],
+    except: ["system/silence-limit.ts"],
+  },
+  {
+    rule: "work on a few items at a time uses `inParallel`",
+    pattern: /Promise\.all\(Array\.from\(\{ length: \w+ \}, \w+\)\)/,
+    samples: ["await Promise.all(Array.from({ length: requestsAtOnce }, work));"],
+    except: ["base/serial-queue.ts"],
+  },
+  {
+    rule: "an event finds the life of its VM by history/life-index.ts",
+    pattern: /new Map<string[^>]*Life\b/,
+    samples: ["readonly #byName = new Map<string, VmLife>();"],
+    except: ["history/life-index.ts"],
+  },
+];
+
+describe.each(rules)("$rule", ({ pattern, samples, except }) => {
+  test("no file breaks the rule", () => {
+    const checked = sources.filter(({ path }) => !except.some((beginning) => path.startsWith(beginning)));
+    expect(checked.flatMap(({ path, text }) => pattern.exec(text)?.[0].replace(/^/, `${path}: `) ?? [])).toEqual([]);
+  });
+
+  test("the rule finds its samples", () => {
+    expect(samples.filter((sample) => !pattern.test(sample))).toEqual([]);
+  });
+});
