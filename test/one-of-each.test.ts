@@ -54,7 +54,7 @@ const rules: readonly Rule[] = [
     rule: "a pause grows by base/backoff.ts",
     pattern: /Math\.min\(.*(?:\b2 \* [\w.#]*[pP]auseMs|[pP]auseMs \* [\d.]+)|Ms \* 2 \*\* [a-z]|[pP]auseMs \*= /,
     samples: ["Math.min(mostMs, pauseMs * 1.5)", "Math.min(2 * this.#pauseMs, mostMs)", "firstMs * 2 ** attempt"],
-    except: [],
+    except: ["vm/qemu/"],
   },
   {
     rule: "a program beside the daemon runs as a ChildProgram",

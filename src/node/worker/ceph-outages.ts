@@ -8,6 +8,7 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { getVmByUuid } from "../../machine/state/query.ts";
 import { sharedVolumeOf } from "../../machine/state/shared-volumes.ts";
+import { reportedElsewhere } from "../../system/expected-errors.ts";
 import { probeTimeoutMs, tryWrite } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms } from "./local-vms.ts";
@@ -42,11 +43,8 @@ export class CephOutages {
       let hadProblem = hasProblem();
       const timer = setInterval(() => (hadProblem ||= hasProblem()), pollMs).unref();
       const outcome = attempt().finally(() => clearInterval(timer));
-      const hasFailed = await outcome.then(
-        (result) => typeof result === "string",
-        () => true,
-      );
-      if (!hasFailed || isOver()) return outcome;
+      const isGood = await outcome.then((result) => typeof result !== "string", reportedElsewhere);
+      if (isGood || isOver()) return outcome;
       // The regular check of the pool notices an outage only after some seconds.
       hadProblem ||= (await tryWrite(cephPools.runner(pool), { timeoutMs: probeTimeoutMs })) !== null;
       if (!hadProblem) return outcome;

@@ -19,6 +19,7 @@ import { levelOf, originLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import { getImage, listImages, listVms, listWorkers } from "../../../machine/state/query.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
+import { reportedElsewhere } from "../../../system/expected-errors.ts";
 import type {
   ImageAddRequest,
   ImagePiece,
@@ -265,10 +266,7 @@ async function* pull(
     wake();
   };
   const work = parts.images.ensure(image, { signal: context.signal, thorough: true, onProgress });
-  const over = work.then(
-    () => true,
-    () => true,
-  );
+  const over = work.catch(reportedElsewhere).then(() => true);
   for (;;) {
     const isOver = await Promise.race([over, new Promise<boolean>((resolve) => (wake = () => resolve(false)))]);
     if (isOver) break;
