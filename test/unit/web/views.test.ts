@@ -1,5 +1,6 @@
 /** What the pages say in states that are rare or large. */
 
+import { Readable } from "node:stream";
 import { gzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
 import { failoverWarnings } from "../../../src/client/cluster/failover-warnings.ts";
@@ -309,7 +310,7 @@ test("the timeline takes neither the leader nor the indexes of a shard for those
   const link = {
     status: { groups: [{ members: [{ id: "n1", role: "voter" }] }] },
     signal: ended.signal,
-    session: { stream: () => [{ file: "f", offset: 0, data: gzipSync(text) }] },
+    session: { stream: () => Readable.from([{ file: "f", offset: 0, data: gzipSync(text) }]) },
   } as unknown as DaemonLink;
   const readings = new TraceReadings(link, () => {}, ended.signal);
   const soon = { timeout: 60_000 };
