@@ -24,9 +24,15 @@ const sources = [...filesBelow(src, ".ts"), ...filesBelow(src, ".tsx")].map((pat
 const handwritten = sources.filter(({ path }) => !path.endsWith(".generated.ts"));
 
 /** Every folder may use `base`, `system`, and the files of the model that describe a VM. */
-const vmDescription = ["guest-identity", "nic", "pc-settings", "snapshot-layout", "vm-settings", "volume-layout"].map(
-  (name) => `machine/model/${name}.ts`,
-);
+const vmDescription = [
+  "guest-identity",
+  "nic",
+  "pause-reasons",
+  "pc-settings",
+  "snapshot-layout",
+  "vm-settings",
+  "volume-layout",
+].map((name) => `machine/model/${name}.ts`);
 
 /** The client, and what stands on it beside the command line or below it. */
 const withoutCommandLine = ["client", "backup", "forms", "importers", "apply", "web"];
