@@ -20,6 +20,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { describe, expect, onTestFinished, test, type TestContext, vi } from "vitest";
 import { CopyServer } from "../../src/vm/qemu/copy-server.ts";
+import { GuestPause } from "../../src/vm/qemu/guest-pause.ts";
 import { volumeBlockdev } from "../../src/vm/qemu/qemu-arguments.ts";
 import { QemuLink } from "../../src/vm/qemu/qemu-link.ts";
 import { type AskQemu, Qmp } from "../../src/vm/qemu/qmp-commands.ts";
@@ -76,7 +77,8 @@ async function pair(other?: "owner" | "copy") {
   });
   const qmp = await eventually(() => QmpClient.connect({ path: home }, "qmp.sock", waitMs, () => {}), waitMs, "QEMU");
   const run = vi.fn<AskQemu>((...call) => qmp.ask(...call));
-  const newLink = () => new QemuLink({ path: home }, { pid: qemu.pid!, qmp: new Qmp(run), isHeld: () => false });
+  const newLink = () =>
+    new QemuLink({ path: home }, { pid: qemu.pid!, qmp: new Qmp(run) }, new GuestPause({ path: home }));
   let link = newLink();
   let name = "";
   /** The places of the chunks that comparisons have fetched. */

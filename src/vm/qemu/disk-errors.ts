@@ -4,13 +4,12 @@
  * dropped the writes, so QEMU repeats the error for all later flushes. Its events do not tell flushes from writes.
  */
 
-import { existsSync } from "node:fs";
-import { rm, statfs, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { statfs } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 
 import type { DiskFault } from "../../machine/model/volume-record.ts";
 import type { RunDir } from "../driver.ts";
+import type { GuestPause } from "./guest-pause.ts";
 import { usesSharedVolume } from "./qemu-admission.ts";
 import type { Qmp } from "./qmp-commands.ts";
 import { volumeDirectory } from "../volume-directory.ts";
@@ -35,23 +34,21 @@ interface Trouble {
 export class DiskErrors {
   readonly #dir: RunDir;
   readonly #qmp: Qmp;
-  /** Whether something else, such as a live migration, decides when the guest continues. */
-  readonly #isHeld: () => boolean;
+  readonly #pause: GuestPause;
   #reason: string | null = null;
   #fault: DiskFault | null = null;
   #trouble: Trouble = { sinceMs: 0, lastMs: -Infinity, retries: 0 };
   /** The kind of the last error. `query-block` shows only that of the first one. */
   #wasFull: boolean | undefined;
-  #isPaused = false;
   #isChecking = false;
   #mustCheck = false;
   #closed = false;
 
-  constructor(dir: RunDir, qmp: Qmp, isHeld: () => boolean) {
+  constructor(dir: RunDir, qmp: Qmp, pause: GuestPause) {
     this.#dir = dir;
     // An error is reported only once, so a check that gave up would leave the guest paused.
     this.#qmp = qmp.withLimit(Infinity);
-    this.#isHeld = isHeld;
+    this.#pause = pause;
   }
 
   /** Why the guest is paused, or null. */
@@ -62,18 +59,6 @@ export class DiskErrors {
   /** Set while the guest is paused, and that will probably not pass by itself. */
   get fault(): DiskFault | null {
     return this.#fault;
-  }
-
-  /** Whether a user has paused the guest. QEMU does not show this for a guest that it has paused itself. */
-  get isPaused(): boolean {
-    return this.#isPaused || existsSync(this.#mark);
-  }
-
-  /** Stores this in a file, from which a restarted daemon learns it. */
-  async setPaused(isPaused: boolean): Promise<void> {
-    this.#isPaused = isPaused;
-    if (isPaused) await writeFile(this.#mark, "", { mode: 0o600 }).catch(() => undefined); // the disk may be full
-    else await rm(this.#mark, { force: true });
   }
 
   /** Checks the guest. Called when QEMU has reported an error, with its kind, and when it may have done so before. */
@@ -87,16 +72,13 @@ export class DiskErrors {
     this.#closed = true;
   }
 
-  get #mark(): string {
-    return join(this.#dir.path, "paused");
-  }
-
   async #checkGuest(): Promise<void> {
     this.#isChecking = true;
     while (this.#mustCheck && !this.#closed) {
       this.#mustCheck = false;
       // Only a query can be refused here, which the next error repeats.
       await this.#qmp.cleanUp(() => this.#continueGuest()).catch(() => undefined);
+      this.#pause.end("retry");
       this.#reason = null;
       this.#fault = null;
     }
@@ -105,13 +87,12 @@ export class DiskErrors {
 
   async #continueGuest(): Promise<void> {
     while (!this.#closed && (await this.#qmp.runState()) === "io-error") {
+      this.#pause.add("disk-error");
       const isFull = await this.#assess();
       await delay(isFull ? retryMs.full : retryMs.failed, undefined, { ref: false });
-      if (isFull && !(await this.#hasRoom())) continue;
-      // No other step may come between this check and the command, because the guest might already run elsewhere.
-      if (this.#closed || this.isPaused || this.#isHeld()) continue;
-      this.#trouble.retries += 1;
-      await this.#qmp.attempt("cont");
+      if ((isFull && !(await this.#hasRoom())) || this.#closed) continue;
+      this.#pause.end("retry");
+      if (await this.#pause.resumeIfFree((command) => this.#qmp.attempt(command))) this.#trouble.retries += 1;
     }
   }
 

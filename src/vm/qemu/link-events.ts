@@ -21,6 +21,13 @@ export async function hasCopyFailed(dir: RunDir, link: RunDir): Promise<boolean>
   return (timeOf(last) ?? Infinity) >= beganMs;
 }
 
+/** Returns whether a flush of the own file has failed since the guest was last resumed. */
+export async function hasLostWrites(dir: RunDir): Promise<boolean> {
+  const { text } = await readTail(dir, "events.out");
+  const lines = text.slice(text.lastIndexOf('"RESUME"') + 1).split("\n");
+  return lines.some((line) => ["QUORUM_REPORT_BAD", nodes.mine, "flush"].every((word) => line.includes(`"${word}"`)));
+}
+
 /** QEMU holds back an event for up to a second after one of the same kind, and drops it if it exits meanwhile. */
 const heldBackMs = 2_000;
 const failures = /"(QUORUM_\w+|BLOCK_IO_ERROR)"/;

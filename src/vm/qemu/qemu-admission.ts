@@ -9,6 +9,7 @@ import { appendFile } from "node:fs/promises";
 import { join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
+import type { PauseReasons } from "../../machine/model/pause-reasons.ts";
 import type { RunDir, VmAdmission, VmIdentity } from "../driver.ts";
 import { fencedReason } from "../end-reason.ts";
 import { readTail } from "../log-tail.ts";
@@ -51,20 +52,20 @@ export class QemuAdmission implements VmAdmission {
   readonly #dir: RunDir;
   readonly #process: ProcessId;
   readonly #untilOpen: () => Promise<unknown>;
-  #isAdmitted: boolean;
-  /** Null until the events that QEMU has recorded are read. */
-  #isFenced: boolean | null = null;
+  readonly #pause: PauseReasons;
+  #hasReadEvents = false;
 
   /** `untilOpen` resolves when QEMU answers, which it does only after it has opened the volume. */
-  constructor(dir: RunDir, process: ProcessId, untilOpen: () => Promise<unknown>) {
+  constructor(dir: RunDir, process: ProcessId, pause: PauseReasons, untilOpen: () => Promise<unknown>) {
     this.#dir = dir;
     this.#process = process;
     this.#untilOpen = untilOpen;
-    this.#isAdmitted = existsSync(join(dir.path, files.admitted));
+    this.#pause = pause;
+    if (!existsSync(join(dir.path, files.admitted))) pause.add("awaits-admission");
   }
 
   get isAdmitted(): boolean {
-    return this.#isAdmitted;
+    return !this.#pause.has("awaits-admission");
   }
 
   async connections(): Promise<number> {
@@ -76,7 +77,7 @@ export class QemuAdmission implements VmAdmission {
     // The directory may have the next process by now.
     if (!isRunning(this.#process)) throw new UserError("WRONG_STATE", "its process has ended");
     await writeJson(this.#dir, files.admitted, { addresses });
-    this.#isAdmitted = true;
+    this.#pause.end("admit");
   }
 
   /** Returns `ask` without the commands that must not run now. */
@@ -88,8 +89,8 @@ export class QemuAdmission implements VmAdmission {
   }
 
   #refusal(): string | null {
-    if (!this.#isAdmitted) return "the cluster has not admitted it as the writer of its disk";
-    return this.#isFenced === false ? null : "Ceph may have put it on its blocklist";
+    if (!this.isAdmitted) return "the cluster has not admitted it as the writer of its disk";
+    return this.#hasReadEvents && !this.#pause.has("fenced") ? null : "Ceph may have put it on its blocklist";
   }
 
   /** Must be called with every event of QEMU. */
@@ -100,13 +101,13 @@ export class QemuAdmission implements VmAdmission {
   /** Must be called when events may have been missed. Until the first call, the guest cannot continue. */
   async readEvents(): Promise<void> {
     if (fencedEvent.test((await readTail(this.#dir, "events.out")).text)) await this.#end();
-    this.#isFenced ??= false;
+    this.#hasReadEvents = true;
   }
 
   /** The guest of a fenced QEMU may run elsewhere. */
   async #end(): Promise<void> {
-    if (this.#isFenced === true) return;
-    this.#isFenced = true;
+    if (this.#pause.has("fenced")) return;
+    this.#pause.add("fenced");
     // The disk may be full.
     await appendFile(join(this.#dir.path, "driver.log"), `${fencedReason}\n`).catch(() => undefined);
     signalKnown(this.#process, "SIGKILL");

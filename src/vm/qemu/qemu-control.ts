@@ -17,6 +17,7 @@ import { BackupBitmaps } from "./backup-bitmaps.ts";
 import { changeCd } from "./cd-drive.ts";
 import { DiskErrors } from "./disk-errors.ts";
 import { queueReader } from "./disk-queues.ts";
+import { GuestPause, writeMarker } from "./guest-pause.ts";
 import { StallWatch } from "./stall-watch.ts";
 import { connectIn } from "../run-directory.ts";
 import { commandLine } from "../vm-process.ts";
@@ -65,6 +66,7 @@ export class QemuControl implements VmControl {
   readonly #connection: QmpConnection;
   readonly #ask: AskQemu;
   readonly #qmp: Qmp;
+  readonly #pause: GuestPause;
   readonly memory: QemuMemory;
   readonly link: QemuLink;
   readonly admission: QemuAdmission | undefined;
@@ -80,6 +82,7 @@ export class QemuControl implements VmControl {
   /** Resolves when nothing is left of what a former daemon did with the disks. */
   readonly #released: Promise<void>;
   #guest: GuestMachine | undefined;
+  #hasConnected = false;
   #isDescribing = false;
   #isEnding = false;
 
@@ -95,39 +98,44 @@ export class QemuControl implements VmControl {
     this.#cds = cds;
     this.#dir = dir;
     this.#pid = pid;
+    const pause = new GuestPause(dir);
+    this.#pause = pause;
     this.#connection = new QmpConnection(dir, identity, {
-      onConnect: () => {
-        void this.admission?.readEvents();
+      onConnect: async () => {
+        await this.#readEvents();
         this.#diskErrors.check();
         void this.#endAfterShutdown();
       },
       onEvent: (event) => this.#noteEvent(event),
       onLoss: hint,
     });
-    if (usesSharedVolume(dir)) this.admission = new QemuAdmission(dir, identity, () => this.#qmp.runState());
+    if (usesSharedVolume(dir)) this.admission = new QemuAdmission(dir, identity, pause, () => this.#qmp.runState());
     else this.#file = new OpenedFile(dir, pid);
     this.#ask = (this.admission ?? this.#file)?.guard(this.#connection.ask) ?? this.#connection.ask;
     const qmp = new Qmp(this.#ask);
     this.#qmp = qmp;
     this.#userPorts = new UserPorts(qmp, pid);
-    this.link = new QemuLink(dir, {
-      pid,
-      qmp,
-      requireConnection: () => this.#requireConnection(),
-      isMoving: () => this.memory.isSending,
-      isHeld: () => this.#connection.isClosed || this.memory.isSending || this.#diskErrors.isPaused,
-    });
-    this.memory = new QemuMemory(dir, qmp, this.link);
+    this.link = new QemuLink(dir, { pid, qmp, requireConnection: () => this.#requireConnection() }, pause);
+    this.memory = new QemuMemory(dir, qmp, this.link, pause);
     this.backupMarks = new BackupBitmaps(dir, qmp);
     if (marks !== null) void this.backupMarks.inherit(marks);
     this.#disks = new QemuDisks(dir, qmp, this.link, () => this.backupMarks.forget());
     this.#tpm = new TpmWriter(dir, (write) => this.link.asGuest(write));
-    this.#diskErrors = new DiskErrors(dir, qmp, () => this.memory.isSending || this.link.holdsGuest);
+    this.#diskErrors = new DiskErrors(dir, qmp, pause);
     this.#stalls = new StallWatch(queueReader(qmp.withLimit(Infinity), () => commandLine(pid)));
     this.#released = qmp
       .cleanUp((patient) => releaseFormerHold(dir, patient).then(() => this.#disks.finishFormer()))
       .catch(() => undefined); // refused: the next backup or move tries again
     this.#describe();
+  }
+
+  /** Finds the reasons for a pause that only QEMU has recorded. At a later connection, this daemon knows better. */
+  async #readEvents(): Promise<void> {
+    await this.admission?.readEvents();
+    if (this.#hasConnected) return;
+    this.#hasConnected = true;
+    await this.link.readEvents();
+    if ((await recordedState(this.#dir)) === "sent") this.#pause.add("leaving");
   }
 
   #noteEvent(event: QmpEvent): void {
@@ -176,10 +184,10 @@ export class QemuControl implements VmControl {
   async status(deadlineMs: number): Promise<Exclude<VmStatus, "starting" | "gone">> {
     const stops = this.link.stops;
     const word = await this.#runState(deadlineMs);
-    const wasHeld = (this.link.holdsGuest && !this.link.isArriving) || this.link.stops !== stops;
+    const wasHeld = (this.#pause.isHeldByLink && !this.#pause.has("arriving")) || this.link.stops !== stops;
     if (word === null) return "unresponsive";
-    if (word === "io-error" && this.#diskErrors.isPaused) return "paused";
-    if ((word === "paused" || word === "prelaunch") && wasHeld && !this.#diskErrors.isPaused) return "running";
+    if (word === "io-error" && this.#pause.has("user")) return "paused";
+    if ((word === "paused" || word === "prelaunch") && wasHeld && !this.#pause.has("user")) return "running";
     return statusWords[word] ?? "running";
   }
 
@@ -194,7 +202,7 @@ export class QemuControl implements VmControl {
   }
 
   get diskFault(): DiskFault | null {
-    if (this.link.hasLostWrites) return "failed";
+    if (this.#pause.has("lost-writes")) return "failed";
     return this.link.hasFailed ? null : this.#diskErrors.fault;
   }
 
@@ -224,26 +232,21 @@ export class QemuControl implements VmControl {
   }
 
   async pause(deadlineMs: number): Promise<void> {
-    await this.#diskErrors.setPaused(true);
+    this.#pause.add("user");
+    await writeMarker(this.#dir, "user").catch(() => undefined); // a full disk
     await this.#request("stop", {}, deadlineMs);
   }
 
   async resume(deadlineMs: number): Promise<void> {
-    await this.#diskErrors.setPaused(false);
-    this.memory.isSending = false;
+    // Some reasons are unknown until there is a connection.
+    if (!((await this.#connection.connect(deadlineMs)) instanceof QmpClient)) return;
+    const pause = this.#pause;
+    await pause.endMarked("resume");
     await this.link.completeJoin();
-    if (!this.link.holdsGuest || (await this.#mustLeaveMove(deadlineMs))) await this.#request("cont", {}, deadlineMs);
+    if (pause.has("copy-failed") && (await this.#runState(deadlineMs)) === "postmigrate") pause.end("abort-move");
+    await pause.resumeIfFree((command) => this.#request(command, {}, deadlineMs));
     // If the guest came from another worker, its bridges still send packets there until they see one from here.
     await this.#request("announce-self", { initial: 50, max: 550, rounds: 5, step: 100 }, deadlineMs);
-  }
-
-  /**
-   * After a transfer, QEMU changes no block nodes until the guest has continued. That is safe also with a link that has
-   * failed: its server takes no second connection, so the next write stops the guest again.
-   */
-  async #mustLeaveMove(deadlineMs: number): Promise<boolean> {
-    if (!this.link.hasFailed || this.link.hasLostWrites) return false;
-    return (await this.#runState(deadlineMs)) === "postmigrate";
   }
 
   async holdVolume(atPoint: (hold: () => Promise<void>) => Promise<void>): Promise<HeldVolume> {

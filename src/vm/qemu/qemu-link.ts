@@ -22,7 +22,8 @@ import type { CopyTarget, OnProgress, PatchReceiver, RunDir, VmLink, VolumeGrowt
 import type { VmCommand } from "../mechanism.ts";
 import { readJson, writeJson, volumePath } from "../run-directory.ts";
 import { bitmapBytes, bitmapsOf, ChangedBlocks } from "./changed-blocks.ts";
-import { hasCopyFailed, linkedMark } from "./link-events.ts";
+import { type GuestPause, hasMarker, pauseMarkers, removeMarker, writeMarker } from "./guest-pause.ts";
+import { hasCopyFailed, hasLostWrites, linkedMark } from "./link-events.ts";
 import { writeKey } from "./link-key.ts";
 import { failure, fileOptions, linkDirectoryName, LinkNodes, nodes, type QemuCommands } from "./link-nodes.ts";
 import { PacedJobs } from "./paced-jobs.ts";
@@ -35,8 +36,6 @@ import { chunkBytes } from "../chunk-reader.ts";
 
 /** Its time is that of the last comparison. It outlives links and daemons. */
 const comparedFile = "copy-compared";
-const awaitedFile = "awaited.json";
-const arrivingFile = "arriving";
 const job = "fill";
 const bitmap = "unsent";
 /** The guest is stopped for the last round of the fill when so little is left, or after the other rounds. */
@@ -48,10 +47,6 @@ const endingMs = 2_000;
 const stoppedStates: ReadonlySet<unknown> = new Set(["paused", "io-error", "prelaunch"]);
 
 export interface LinkedQemu extends QemuCommands {
-  /** Whether a user or a live migration decides when the guest continues. */
-  isHeld(): boolean;
-  /** Whether the memory of the guest is being sent. */
-  isMoving?(): boolean;
   /** Throws if QEMU accepts no connection for some seconds, as it does while it waits for a copy that hangs. */
   requireConnection?(): Promise<void>;
 }
@@ -82,15 +77,16 @@ export async function awaitingLink(
   isArriving: boolean,
 ): Promise<VmCommand> {
   await mkdir(linkDirectory(dir).path, { mode: 0o700 });
-  await writeJson(linkDirectory(dir), awaitedFile, { since });
+  await writeJson(dir, pauseMarkers["awaits-link"], { since });
   if (!isArriving) return { ...command, argv: [...command.argv, "-S"] };
-  await writeFile(join(linkDirectory(dir).path, arrivingFile), "", { mode: 0o600 });
+  await writeMarker(dir, "arriving");
   return command;
 }
 
 export class QemuLink implements VmLink {
   readonly #dir: RunDir;
   readonly #qemu: LinkedQemu;
+  readonly #pause: GuestPause;
   readonly #own: RunDir;
   readonly #nodes: LinkNodes;
   readonly #changes: ChangedBlocks;
@@ -98,24 +94,19 @@ export class QemuLink implements VmLink {
   #isFilling = false;
   /** Earlier events are not about the present link. */
   #beganMs = 0;
-  #hasStoppedGuest = false;
   #keepsFailedWrite = false;
   #paced: { readonly pace: CopyTarget["pace"]; readonly jobs: PacedJobs } | undefined;
   /** Changes whenever this class stops the guest or lets it go. */
   stops = 0;
   hasFailed = false;
   sendsInBackground = false;
-  /**
-   * Whether a flush of the own file has failed. The kernel may have dropped the writes, so QEMU fails later flushes.
-   * It forgets that when the file is opened again, as `detach` does, so this guest must never continue.
-   */
-  hasLostWrites = false;
   onFailure: () => void = () => undefined;
   onGrowth: ((growth: VolumeGrowth) => Promise<boolean>) | null = null;
 
-  constructor(dir: RunDir, qemu: LinkedQemu) {
+  constructor(dir: RunDir, qemu: LinkedQemu, pause: GuestPause) {
     this.#dir = dir;
     this.#qemu = qemu;
+    this.#pause = pause;
     this.#nodes = new LinkNodes(dir, qemu);
     this.#changes = new ChangedBlocks(qemu.qmp);
     this.#own = linkDirectory(dir);
@@ -125,20 +116,14 @@ export class QemuLink implements VmLink {
     return existsSync(this.#own.path);
   }
 
-  /** Whether nothing else may continue the guest. This class does so when it is ready. */
-  get holdsGuest(): boolean {
-    return (
-      this.#hasStoppedGuest || this.hasFailed || this.hasLostWrites || existsSync(join(this.#own.path, awaitedFile))
-    );
-  }
-
   async isAwaited(since: number): Promise<boolean> {
-    return (await readJson(this.#own, awaitedFile))?.["since"] === since && (await this.storedName()) === null;
+    const awaited = await readJson(this.#dir, pauseMarkers["awaits-link"]);
+    return awaited?.["since"] === since && (await this.storedName()) === null;
   }
 
   async name(): Promise<string | null> {
     // A former daemon has ended while it held the guest, which only `detach` continues.
-    if (existsSync(this.#stillMark) || existsSync(join(this.#own.path, awaitedFile))) return null;
+    if (hasMarker(this.#dir, "link-work") || this.#pause.has("awaits-link")) return null;
     const link = await this.storedName();
     if (link === null) return null;
     await this.#qemu.requireConnection?.();
@@ -154,12 +139,23 @@ export class QemuLink implements VmLink {
   /** Must be called with every event of QEMU. It delays repeated events, so one may be about the former link. */
   noteEvent({ event, data, timeMs }: QmpEvent): void {
     if (event === "BLOCK_IO_ERROR" || event === "RESUME") this.#keepsFailedWrite = event !== "RESUME";
-    this.hasLostWrites ||=
-      event === "QUORUM_REPORT_BAD" && data["node-name"] === nodes.mine && data["type"] === "flush";
+    if (event === "QUORUM_REPORT_BAD" && data["node-name"] === nodes.mine && data["type"] === "flush")
+      this.#pause.add("lost-writes");
     if (timeMs < this.#beganMs) return;
     const isOfCopy = event === "QUORUM_REPORT_BAD" && data["node-name"] === nodes.copy;
-    if (!this.exists || (!isOfCopy && !(event === "BLOCK_IO_ERROR" && this.#isFilling))) return;
+    if (this.exists && (isOfCopy || (event === "BLOCK_IO_ERROR" && this.#isFilling))) this.#fail();
+  }
+
+  /** Finds the failures that came before this daemon connected to QEMU. */
+  async readEvents(): Promise<void> {
+    if (!this.exists) return;
+    if (await hasLostWrites(this.#dir)) this.#pause.add("lost-writes");
+    if (await hasCopyFailed(this.#dir, this.#own)) this.#fail();
+  }
+
+  #fail(): void {
     this.hasFailed = true;
+    this.#pause.add("copy-failed");
     this.onFailure();
   }
 
@@ -184,9 +180,9 @@ export class QemuLink implements VmLink {
 
   /** NBD cannot change the size of a connection, so the link gets another one while the guest stands still. */
   #relink(target: CopyTarget, work: () => Promise<void>): Promise<void> {
-    return this.#whileStopped(async () => {
-      await this.#requireEqual();
-      await writeJson(this.#own, awaitedFile, { since: target.since });
+    const relink = async (): Promise<void> => {
+      await writeJson(this.#dir, pauseMarkers["awaits-link"], { since: target.since });
+      this.#pause.add("awaits-link");
       await this.#nodes.leaveFlushed();
       await this.#changes.forget();
       await this.#nodes.disconnect();
@@ -195,12 +191,20 @@ export class QemuLink implements VmLink {
       await this.#nodes.connect(target);
       await writeJson(this.#own, "link.json", { link: target.link });
       await this.#enterEqual(target.link);
-    });
+    };
+    return this.#queue.run(() => this.#stopEqualFor(relink));
+  }
+
+  /** The marker outlasts the pause. Without it, the next daemon would find a valid link, and leave the guest paused. */
+  async #stopEqualFor<T>(work: () => Promise<T>): Promise<T> {
+    await writeMarker(this.#dir, "link-work");
+    return this.#stopFor(() => this.#requireEqual().then(work)).finally(() => removeMarker(this.#dir, "link-work"));
   }
 
   /** Only one of the files may have a write that has failed. */
   async #requireEqual(): Promise<void> {
-    if ((await this.#status()) !== "paused" || this.hasFailed || this.hasLostWrites || this.#keepsFailedWrite)
+    const status = await this.#status();
+    if (status !== "paused" || this.hasFailed || this.#pause.has("lost-writes") || this.#keepsFailedWrite)
       throw failure("a write of the guest has failed");
   }
 
@@ -249,20 +253,14 @@ export class QemuLink implements VmLink {
 
   async whileStill<T>(work: () => Promise<T>): Promise<T> {
     const compare = async (): Promise<T> => {
-      await this.#requireEqual();
       const result = await work();
       if ((await this.#status()) === "running") throw failure("the guest was resumed meanwhile");
       return result;
     };
     return this.#queue.run(async () => {
-      if (this.#qemu.isMoving?.() === true) throw failure("the VM moves to another worker");
-      await writeFile(this.#stillMark, "", { mode: 0o600 });
-      return this.#stopFor(compare).finally(() => rm(this.#stillMark, { force: true }));
+      if (this.#pause.has("leaving")) throw failure("the VM moves to another worker");
+      return this.#stopEqualFor(compare);
     });
-  }
-
-  get #stillMark(): string {
-    return join(this.#own.path, "still");
   }
 
   async attach(target: CopyTarget, onProgress: OnProgress): Promise<void> {
@@ -273,7 +271,7 @@ export class QemuLink implements VmLink {
   }
 
   async #connect(target: CopyTarget): Promise<void> {
-    if (this.hasLostWrites) throw failure("the guest waits for its own disk");
+    if (this.#pause.has("lost-writes")) throw failure("the guest waits for its own disk");
     this.#beganMs = Date.now();
     await this.#queue.run(() => writeKey(this.#own.path, target.key));
     await this.#queue.run(async () => {
@@ -384,26 +382,21 @@ export class QemuLink implements VmLink {
     await writeJson(this.#own, "linked.json", { since: target.since });
   }
 
-  /** Whether the guest comes by live migration, and its worker has not let it continue yet. */
-  get isArriving(): boolean {
-    return existsSync(join(this.#own.path, arrivingFile));
-  }
-
   /** Links a guest that has arrived. Both files were flushed when the source suspended it. */
   async completeJoin(): Promise<void> {
-    if (!this.isArriving) return;
+    if (!this.#pause.has("arriving")) return;
     await this.#queue.run(async () => {
       await this.#nodes.activate();
       const link = await this.storedName();
       if (link !== null) await this.#enterEqual(link).catch(() => undefined); // the guest waits for `detach`
-      await rm(join(this.#own.path, arrivingFile), { force: true });
+      await this.#pause.endMarked("arrive");
     });
   }
 
   /** Calls `begin` at a moment in which this class does not hold the guest. It stops the guest no more after that. */
   beginMove(linkedSince: number | undefined, begin: () => void): Promise<void> {
     return this.#queue.run(async () => {
-      if (this.holdsGuest) throw failure("the guest waits for its disk");
+      if (this.#pause.isHeldByLink || this.hasFailed) throw failure("the guest waits for its disk");
       if (linkedSince !== undefined && (await this.name())?.startsWith(`${linkedSince}-`) !== true)
         throw failure("the link to its second copy was interrupted");
       begin();
@@ -413,7 +406,7 @@ export class QemuLink implements VmLink {
   /** Runs `write` while the guest could write, too, and no link changes. Returns false if the guest cannot. */
   asGuest(write: (qmp: Qmp) => Promise<void>): Promise<boolean> {
     return this.#queue.run(async () => {
-      if (this.holdsGuest || this.#qemu.isMoving?.() === true) return false;
+      if (this.#pause.isHeldByLink || this.hasFailed || this.#pause.has("leaving")) return false;
       // The last state of a TPM may come after the shutdown of its guest.
       if (!["running", "shutdown"].includes(await this.#status())) return false;
       await write(this.#qemu.qmp);
@@ -455,7 +448,7 @@ export class QemuLink implements VmLink {
   async #enterEqual(link: string): Promise<void> {
     await this.#changes.begin(link);
     await this.#nodes.enterQuorum();
-    await rm(join(this.#own.path, awaitedFile));
+    await this.#pause.endMarked("link");
   }
 
   /** Only a mirror job keeps holes. It reads a node of its own, so the guest does not wait for it. */
@@ -533,27 +526,28 @@ export class QemuLink implements VmLink {
     if (!this.exists) return;
     await this.#qemu.requireConnection?.();
     await this.cut();
-    if (this.hasLostWrites) return;
+    if (this.#pause.has("lost-writes")) return;
     await this.#nodes.attempt("job-cancel", { id: job });
     await this.#endOfJob();
     await this.#whileStopped(async () => {
       if ((await this.#nodes.belowTop()) === nodes.both) await this.#nodes.leaveQuorum();
       await this.#nodes.attempt("block-dirty-bitmap-remove", { node: await this.#nodes.belowTop(), name: bitmap });
-      for (const file of [arrivingFile, awaitedFile]) await rm(join(this.#own.path, file), { force: true });
+      await this.#pause.endMarked("unlink");
       this.hasFailed = false;
       this.#beganMs = Infinity;
     });
     await this.#nodes.disconnect();
     await rm(this.#own.path, { recursive: true, force: true });
+    this.#pause.end("unlink"); // a resize may have begun to link it again
   }
 
-  /** The guest continues afterwards, also if an error or a former daemon has stopped it, unless it awaits its link. */
+  /** The guest continues afterwards, also if an error or a former daemon has stopped it, unless a reason is left. */
   #whileStopped<T>(work: () => Promise<T>): Promise<T> {
     return this.#queue.run(() => this.#stopFor(work));
   }
 
   async #stopFor<T>(work: () => Promise<T>): Promise<T> {
-    this.#hasStoppedGuest = true;
+    this.#pause.add("link-work");
     this.stops += 1;
     try {
       await this.#run("stop");
@@ -562,10 +556,9 @@ export class QemuLink implements VmLink {
     } finally {
       // A late `stop` still stops the guest, so this waits for as long as QEMU lives.
       const qmp = this.#qemu.qmp.withLimit(Infinity);
-      const status = await qmp.runState().finally(() => (this.#hasStoppedGuest = false));
+      const status = await qmp.runState().finally(() => this.#pause.end("finish-link-work"));
       this.stops += 1;
-      // No other step may come between this check and the command, because the guest might already run elsewhere.
-      if (stoppedStates.has(status) && !this.holdsGuest && !this.#qemu.isHeld()) await qmp.must("cont");
+      if (stoppedStates.has(status)) await this.#pause.resumeIfFree((command) => qmp.must(command));
     }
   }
 

@@ -14,6 +14,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
 import { briefMs, hangMs, within } from "../../base/time-limits.ts";
+import type { PauseReasons } from "../../machine/model/pause-reasons.ts";
 import type { MemoryProgress, OnProgress, RunDir, SendOptions, VmMemory } from "../driver.ts";
 import type { HeldVolume } from "../held-volume.ts";
 import { closeIn, connectIn, listenIn } from "../run-directory.ts";
@@ -54,11 +55,9 @@ interface MigrationInfo {
 export class QemuMemory implements VmMemory {
   readonly #dir: RunDir;
   readonly #qmp: Qmp;
-  /**
-   * True from the beginning of a transfer until it has failed or the guest was resumed. After a complete transfer, the
-   * guest may run elsewhere.
-   */
-  isSending = false;
+  readonly #pause: PauseReasons;
+  /** Whether this daemon has begun a transfer. */
+  #hasBegun = false;
   /** Whether a backup or a snapshot reads the volume, or the guest gets other disks. Only assertions read it. */
   #isVolumeHeld = false;
   readonly #disk: DiskMirror;
@@ -71,7 +70,8 @@ export class QemuMemory implements VmMemory {
   #formerEnded: Promise<void> = Promise.resolve();
   #acceptsVolume = false;
 
-  constructor(dir: RunDir, qmp: Qmp, link: Pick<QemuLink, "beginMove">) {
+  constructor(dir: RunDir, qmp: Qmp, link: Pick<QemuLink, "beginMove">, pause: PauseReasons) {
+    this.#pause = pause;
     this.#link = link;
     this.#dir = dir;
     this.#qmp = qmp;
@@ -86,7 +86,7 @@ export class QemuMemory implements VmMemory {
   /** The job of a cancelled live migration ends at once, so that a stop never waits. QEMU's clean-up follows it. */
   async #beginHold(): Promise<void> {
     await within(hangMs, Promise.allSettled([this.#mirrored, this.#cancelled, this.#formerEnded]), []);
-    if (this.#disk.isActive || this.isSending)
+    if (this.#disk.isActive || this.#pause.has("leaving"))
       throw new UserError("CONFLICT", "QEMU has not confirmed the end of the VM's live migration", {
         next: "See `blixard vm status`, and run the command again.",
       });
@@ -163,7 +163,8 @@ export class QemuMemory implements VmMemory {
   async #begin(linkedSince: number | undefined): Promise<void> {
     await this.#link.beginMove(linkedSince, () => {
       this.#assertNoHold();
-      this.isSending = true;
+      this.#hasBegun = true;
+      this.#pause.add("leaving");
     });
     const hasTargetAll = this.#disk.isActive || linkedSince !== undefined || usesSharedVolume(this.#dir);
     if (!hasTargetAll && (await this.#disk.exists()))
@@ -197,7 +198,7 @@ export class QemuMemory implements VmMemory {
     this.#disk.disconnect(); // QEMU may answer nothing while it waits for the target
     await this.#qmp.cleanUp((qmp) => qmp.attempt("migrate_cancel"));
     await this.#endFormer();
-    this.isSending = false;
+    this.#pause.end("cancel-move");
   }
 
   /** Whether QEMU misses changes of the guest if it repeats pages. */
@@ -242,7 +243,8 @@ export class QemuMemory implements VmMemory {
   /** The adoption of all VMs waits for this. So the recorded events answer for a QEMU that is silent. */
   async sent(): Promise<{ readonly stillMs: number } | null> {
     await this.#cancelled;
-    if (!this.isSending) this.#formerEnded = this.#formerEnded.then(() => this.#endFormer());
+    const isOwn = this.#hasBegun && this.#pause.has("leaving");
+    if (!isOwn) this.#formerEnded = this.#formerEnded.then(() => this.#endFormer());
     const asked = this.#formerEnded
       .then(async () => {
         if ((await this.#qmp.runState()) !== "postmigrate") return null;

@@ -12,8 +12,8 @@ import type { AskQemu, QmpFailure } from "./qmp-commands.ts";
 const retryMs = { first: 20, last: 500 } as const;
 
 interface Listener {
-  /** Events may have been missed before. */
-  onConnect(): void;
+  /** Events may have been missed before. All commands wait for the result, which must not reject. */
+  onConnect(): Promise<void> | void;
   onEvent(event: QmpEvent): void;
   /** The VM may have ended. */
   onLoss(): void;
@@ -72,7 +72,7 @@ export class QmpConnection {
       client = await QmpClient.connect(this.#dir, "qmp.sock", hangMs, onEnd, this.#closed.signal).catch(() => null);
       if (client !== null) {
         client.onEvent = (event) => this.#listener.onEvent(event);
-        this.#listener.onConnect();
+        await this.#listener.onConnect();
         return client;
       }
       await delay(pauseMs);

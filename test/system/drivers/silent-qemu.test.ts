@@ -13,6 +13,7 @@ import { Duplex, PassThrough, Transform } from "node:stream";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { InvariantViolation } from "../../../src/base/assert.ts";
 import { hangMs } from "../../../src/base/time-limits.ts";
+import { PauseReasons } from "../../../src/machine/model/pause-reasons.ts";
 import type { VmSpec } from "../../../src/machine/model/records.ts";
 import { blockNodes } from "../../../src/vm/qemu/block-nodes.ts";
 import { DiskMirror } from "../../../src/vm/qemu/disk-mirror.ts";
@@ -112,7 +113,7 @@ describe.skipIf(reason !== null)(`a silent QEMU${reason === null ? "" : `: skipp
 
   test.for(["SIGCONT", "SIGKILL"] as const)("holds the disk of a backup until %s", async (by) => {
     const vm = await startMachine();
-    const memory = new QemuMemory(vm.dir, vm.qmp, unlinked);
+    const memory = new QemuMemory(vm.dir, vm.qmp, unlinked, new PauseReasons());
     const held = await memory.holdVolume(() => holdRunningVolume(vm.dir, vm.qmp, (hold) => hold()));
     expect(await vm.nodes()).toContain("held-filter");
     await vm.suspend();
@@ -142,11 +143,13 @@ describe.skipIf(reason !== null)(`a silent QEMU${reason === null ? "" : `: skipp
 
   test("has recorded that its memory was sent, so the next daemon need not wait for it", async () => {
     const [sender, other] = await Promise.all([startMachine(0), startMachine(0)]);
-    for await (const piece of new QemuMemory(sender.dir, sender.qmp, unlinked).send({ signal }))
+    for await (const piece of new QemuMemory(sender.dir, sender.qmp, unlinked, new PauseReasons()).send({ signal }))
       expect(piece.length).toBeGreaterThan(0);
     await eventually(async () => (await sender.qmp.runState()) === "postmigrate", waitMs, "the move is complete");
     await Promise.all([sender.suspend(), other.suspend()]);
-    const answers = [sender, other].map(({ dir, qmp }) => new QemuMemory(dir, qmp, unlinked).sent());
+    const answers = [sender, other].map(({ dir, qmp }) =>
+      new QemuMemory(dir, qmp, unlinked, new PauseReasons()).sent(),
+    );
     expect(await Promise.all(answers)).toEqual([{ stillMs: 0 }, null]);
     sender.wake();
     await sender.qmp.must("cont");

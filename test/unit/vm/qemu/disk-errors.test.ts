@@ -2,6 +2,7 @@
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { DiskErrors } from "../../../../src/vm/qemu/disk-errors.ts";
+import { GuestPause } from "../../../../src/vm/qemu/guest-pause.ts";
 import { Qmp } from "../../../../src/vm/qemu/qmp-commands.ts";
 
 const disk = vi.hoisted(() => ({ freeBytes: 0 }));
@@ -19,9 +20,12 @@ function paused(isFull: boolean, freeBytes: number) {
     if (command === "cont" && guest.works) guest.status = "running";
     return { kind: "ok", value: { status: guest.status } };
   });
-  const errors = new DiskErrors({ path: "/nonexistent" }, qmp, () => false);
+  const dir = { path: "/nonexistent" };
+  const pause = new GuestPause(dir);
+  const errors = new DiskErrors(dir, qmp, pause);
   errors.check(isFull);
-  return { guest, errors, faultAfter: async (ms: number) => (await vi.advanceTimersByTimeAsync(ms), errors.fault) };
+  const faultAfter = async (ms: number) => (await vi.advanceTimersByTimeAsync(ms), errors.fault);
+  return { guest, errors, pause, faultAfter };
 }
 
 test("an error lasts when the retry has failed, and until one succeeds", async () => {
@@ -51,4 +55,13 @@ test("a disk stays full after 30 s, and the guest still continues when there is 
 test("a disk that has room, but for which QEMU repeats the error of a flush, has failed", async () => {
   const { faultAfter } = paused(true, 2 ** 30);
   expect([await faultAfter(2_500), await faultAfter(1_000)]).toEqual([null, "failed"]);
+});
+
+test("a retry waits until no other reason holds the guest", async () => {
+  const { guest, pause, faultAfter } = paused(false, 2 ** 30);
+  guest.works = true;
+  pause.add("leaving");
+  expect([await faultAfter(35_000), guest.status, pause.has("disk-error")]).toEqual([null, "io-error", true]);
+  pause.end("cancel-move");
+  expect([await faultAfter(10_000), guest.status, pause.mayResume]).toEqual([null, "running", true]);
 });

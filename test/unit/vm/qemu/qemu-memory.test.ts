@@ -7,6 +7,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { afterEach, beforeEach, expect, test } from "vitest";
 
 import { InvariantViolation } from "../../../../src/base/assert.ts";
+import { PauseReasons } from "../../../../src/machine/model/pause-reasons.ts";
 import type { HeldVolume } from "../../../../src/vm/held-volume.ts";
 import { QemuMemory } from "../../../../src/vm/qemu/qemu-memory.ts";
 import { Qmp } from "../../../../src/vm/qemu/qmp-commands.ts";
@@ -20,7 +21,8 @@ afterEach(() => rmSync(dir.path, { recursive: true }));
 const { signal } = new AbortController();
 
 /** A simulated QEMU that is idle, gives these answers, and refuses all other commands. */
-function simulated(answers: Readonly<Record<string, unknown>>): { memory: QemuMemory; asked: Map<string, unknown> } {
+function simulated(answers: Readonly<Record<string, unknown>>) {
+  const pause = new PauseReasons();
   const asked = new Map<string, unknown>();
   const idle = {
     "query-jobs": [],
@@ -33,7 +35,7 @@ function simulated(answers: Readonly<Record<string, unknown>>): { memory: QemuMe
     asked.set(command, args);
     return command in known ? { kind: "ok", value: known[command] } : { kind: "refused", text: "not simulated" };
   });
-  return { memory: new QemuMemory(dir, qmp, { beginMove: async (_since, begin) => begin() }), asked };
+  return { memory: new QemuMemory(dir, qmp, { beginMove: async (_since, begin) => begin() }, pause), asked, pause };
 }
 
 test.each([
@@ -71,8 +73,8 @@ test("a VM does not move while a backup or a snapshot reads its disk", async () 
 });
 
 test("no backup and no snapshot begins while a VM moves", async () => {
-  const { memory } = simulated({});
-  memory.isSending = true;
+  const { memory, pause } = simulated({});
+  pause.add("leaving");
   await expect(memory.holdVolume(() => expect.unreachable())).rejects.toMatchObject({ code: "CONFLICT" });
 });
 
