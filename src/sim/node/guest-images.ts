@@ -11,8 +11,6 @@ const spareChance = 0.3;
 
 interface Guest {
   readonly client: Client;
-  /** Whether `let-write` is still to come. */
-  isHeld: boolean;
   isRunning: boolean;
   inFlight: string | null;
 }
@@ -37,7 +35,7 @@ export class GuestImages {
     if (image === undefined || !this.link.isOpen) return false;
     world.ceph.noteChange(member.name, "starts a guest");
     const client = world.ceph.connect(image, member.name, world.ceph.chance.happens(spareChance) ? 2 : 1);
-    const guest = { client, isHeld: true, isRunning: false, inFlight: null };
+    const guest = { client, isRunning: false, inFlight: null };
     this.#guests.set(uuid, guest);
     this.#writeLater(uuid, guest);
     return true;
@@ -47,13 +45,8 @@ export class GuestImages {
     return this.#guests.get(uuid)?.client;
   }
 
-  isHeld(uuid: string): boolean {
-    return this.#guests.get(uuid)?.isHeld === true;
-  }
-
   letWrite(uuid: string, client: Client): void {
-    const guest = this.#guests.get(uuid);
-    if (guest?.client === client) guest.isHeld = false;
+    if (this.clientOf(uuid) === client) this.#node.host.pauseOf(uuid)?.end("admit");
   }
 
   /** The guest begins to run, or continues. */

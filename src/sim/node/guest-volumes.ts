@@ -7,6 +7,7 @@ import { type FileFacts, type StampedFile, type StampNote, unsealed } from "../.
 import type { DiskFault } from "../../machine/model/volume-record.ts";
 import { recordProblem } from "../world/world.ts";
 import type { World } from "../world/world.ts";
+import type { SimulatedPause } from "./simulated-pause.ts";
 
 const recordEveryMs = 10;
 const recordsPerFlush = 8;
@@ -21,7 +22,7 @@ export interface GuestVolume {
   modifiedMs?: number;
   /** Since when the guest writes, or null if it does not. */
   sinceMs: number | null;
-  /** The second copy, which gets every record. While the link is broken, the guest waits. */
+  /** The second copy, which gets every record until the link is broken. */
   link?: { readonly file: GuestVolume; readonly since: number; isBroken: boolean; isAwaited?: boolean } | undefined;
   /** Why the guest stands still until its process ends. */
   fault?: DiskFault | undefined;
@@ -34,6 +35,7 @@ export interface GuestVolume {
 export class GuestVolumes {
   readonly #world: World;
   readonly #host: string;
+  readonly #pauseOf: (uuid: string) => SimulatedPause | undefined;
   /** By uuid of the VM. */
   readonly #volumes = new Map<string, GuestVolume>();
   readonly #inodes = new WeakMap<GuestVolume, string>();
@@ -46,9 +48,10 @@ export class GuestVolumes {
   /** The files that have become snapshots. */
   readonly kept: (Pick<GuestVolume, "records" | "origin"> & { readonly uuid: string })[] = [];
 
-  constructor(world: World, host: string) {
+  constructor(world: World, host: string, pauseOf: (uuid: string) => SimulatedPause | undefined) {
     this.#world = world;
     this.#host = host;
+    this.#pauseOf = pauseOf;
   }
 
   uuids(): Iterable<string> {
@@ -126,7 +129,7 @@ export class GuestVolumes {
     const more = Math.floor((this.#world.scheduler.nowMs - disk.sinceMs) / recordEveryMs);
     disk.sinceMs += more * recordEveryMs;
     const { link } = disk;
-    if (link?.isBroken === true || disk.fault !== undefined) return;
+    if (this.#pauseOf(uuid)?.isStopped === true || disk.fault !== undefined) return;
     const before = disk.records;
     disk.records += more;
     if (more > 0) disk.modifiedMs = disk.sinceMs;
@@ -134,7 +137,7 @@ export class GuestVolumes {
     disk.durable = Math.max(disk.durable, flushed);
     this.#world.written.set(uuid, { records: disk.records, flushed });
     // A copy that has lost records has a gap.
-    if (link === undefined || link.file.records !== before) return;
+    if (link === undefined || link.isBroken || link.file.records !== before) return;
     link.file.records = disk.records;
     if (more > 0) link.file.modifiedMs = Math.max(link.file.modifiedMs ?? 0, disk.sinceMs);
     if (flushed > before) link.file.durable = flushed;
@@ -146,6 +149,7 @@ export class GuestVolumes {
     if (disk?.sinceMs == null) return;
     this.advance(uuid);
     disk.fault = fault;
+    this.#pauseOf(uuid)?.stop(fault === "failed" ? "lost-writes" : "disk-error");
     this.#loseUnflushed(uuid, disk);
   }
 

@@ -15,6 +15,7 @@ import type { Waiting } from "./virtual-vms.ts";
 import { GuestImages } from "./guest-images.ts";
 import { GuestVolumes } from "./guest-volumes.ts";
 import type { SimulatedNode } from "./node.ts";
+import { SimulatedPause } from "./simulated-pause.ts";
 import { recordProblem } from "../world/world.ts";
 import type { World } from "../world/world.ts";
 import { CopyLinks, isAboutLink } from "./copy-links.ts";
@@ -34,9 +35,7 @@ export interface Process {
   memory: string | null;
   /** Whether the guest is suspended for a live migration. */
   isSuspended: boolean;
-  isPaused: boolean;
-  /** Whether its memory is being sent or was sent. */
-  isSending: boolean;
+  readonly pause: SimulatedPause;
   /** Time at which the watchdog ends the process even if the daemon is dead, from the clock of this machine. */
   untilMs: number | null;
   /** When it got that deadline, and when it was ended, from the same clock. */
@@ -110,9 +109,13 @@ export class Host {
   constructor(world: World, node: SimulatedNode) {
     this.#world = world;
     this.#node = node;
-    this.volumes = new GuestVolumes(world, node.member.name);
+    this.volumes = new GuestVolumes(world, node.member.name, (uuid) => this.pauseOf(uuid));
     this.links = new CopyLinks(node);
     this.images = new GuestImages(node);
+  }
+
+  pauseOf(uuid: string): SimulatedPause | undefined {
+    return this.processes.get(uuid)?.pause;
   }
 
   /** Returns the uuids of the VMs that have a directory here. */
@@ -130,7 +133,7 @@ export class Host {
       const { name, generation } = process;
       const isFree = process.untilMs === noDeadlineMs;
       const hasLink = this.links.hasLink(uuid);
-      const isHeld = this.images.isHeld(uuid);
+      const isHeld = process.pause.has("awaits-admission");
       const launchedMs = this.#launchedMs(process);
       const sighting = this.#sightingOf(process);
       return { kind: "running", name, generation, pid: 1, launchedMs, isFree, hasLink, isHeld, sighting };
@@ -145,9 +148,9 @@ export class Host {
   }
 
   /** Returns undefined for a process without a deadline. */
-  #sightingOf({ untilMs, renewedMs, endedMs, isPaused, isSuspended }: Process): Sighting | undefined {
+  #sightingOf({ untilMs, renewedMs, endedMs, pause, awaitsBoot, isSuspended }: Process): Sighting | undefined {
     if (untilMs === null || untilMs >= noDeadlineMs) return undefined;
-    const runs = endedMs === null && !isPaused && !isSuspended && !this.#holdsProcesses;
+    const runs = endedMs === null && !pause.has("user") && !awaitsBoot && !isSuspended && !this.#holdsProcesses;
     return { aliveMs: endedMs ?? this.#node.clock.localMs(), runs, untilMs, renewedMs };
   }
 
@@ -207,9 +210,14 @@ export class Host {
         return this.#whenReady(request.uuid, () => isOpen() && done());
       case "ask-guest": {
         const process = this.processes.get(request.uuid);
-        if (request.whether === "memory-awaited") return done(process?.memory === null);
-        if (request.whether === "memory-sent") return done(process?.isSuspended === true && process.isSending);
-        return done(process?.isPaused === true || (process?.isSuspended === true && !process.isSending));
+        if (process === undefined) return done(false);
+        const { memory, isSuspended, awaitsBoot, pause } = process;
+        if (request.whether === "memory-awaited") return done(memory === null);
+        if (request.whether === "paused")
+          return done(pause.has("user") || awaitsBoot || (isSuspended && !pause.has("leaving")));
+        // The driver answers when it has ended a transfer that failed.
+        if (!isSuspended) pause.end("cancel-move");
+        return done(pause.has("leaving"));
       }
       case "pause":
         return this.pause(request.uuid) ? done() : failed("it is gone");
@@ -252,12 +260,13 @@ export class Host {
     if (!this.#images.has(uuid))
       recordProblem(this.#world, `VM ${spec.name} is launched on ${this.#node.member.name} without its image`);
     if (waits) this.startReceiver(uuid, spec.name, generation);
-    else if (request.volume !== undefined) this.#startHeld(uuid, spec.name, generation);
+    else if (request.volume !== undefined) this.#add(uuid, spec.name, generation, this.#newMemory()).awaitsBoot = true;
     else this.start(uuid, spec.name, generation, spec.diskMib > 0);
     if (linkedSince !== undefined) this.links[waits ? "awaitJoin" : "awaitLink"](uuid, linkedSince);
     if (leaseUntilMs !== undefined) this.renew(uuid, leaseUntilMs);
     const process = this.processes.get(uuid);
     if (process === undefined) return { launchedMs: 0 };
+    if (request.volume !== undefined) process.pause.stop("awaits-admission");
     process.disks = disksFor(spec);
     return { launchedMs: this.#launchedMs(process) };
   }
@@ -270,12 +279,6 @@ export class Host {
       recordProblem(this.#world, `VM ${name} starts on a disk that a former link may still write`);
     if (hasDisk) this.volumes.begin(uuid, name);
     this.#boot(process);
-  }
-
-  #startHeld(uuid: string, name: string, generation: number): void {
-    const process = this.#add(uuid, name, generation, this.#newMemory());
-    process.awaitsBoot = true;
-    process.isPaused = true;
   }
 
   #newMemory(): string {
@@ -310,8 +313,7 @@ export class Host {
       startedMs: this.#node.clock.localMs(),
       ready: false,
       isSuspended: false,
-      isPaused: false,
-      isSending: false,
+      pause: new SimulatedPause(),
       untilMs: null,
       renewedMs: 0,
       endedMs: null,
@@ -367,7 +369,7 @@ export class Host {
   pause(uuid: string): boolean {
     const process = this.processes.get(uuid);
     if (process?.exit !== null) return false;
-    process.isPaused = true;
+    process.pause.stop("user");
     this.volumes.end(uuid);
     this.images.rest(uuid);
     return true;
@@ -387,11 +389,11 @@ export class Host {
     this.#checkRunsOnce(uuid, process.name);
     const hadMoved = process.isSuspended;
     process.isSuspended = false;
-    process.isSending = false;
-    process.isPaused = false;
     if (this.links.hasServer(uuid))
       recordProblem(this.#world, `VM ${process.name} continues on a disk that a former link may still write`);
     this.links.completeJoin(uuid);
+    process.pause.resumeAfter("resume");
+    // The driver would hold a guest that awaits its admission. Here it writes, which shows the mistake of the worker.
     if (this.images.clientOf(uuid) !== undefined) this.images.begin(uuid);
     else if (this.volumes.has(uuid)) this.volumes.begin(uuid, process.name);
     if (process.awaitsBoot) this.#boot(process);

@@ -42,7 +42,7 @@ export class MemoryTransfers {
 
   /** Whether the memory of this VM is being sent from here. */
   isSending(uuid: string): boolean {
-    return this.#node.host.processes.get(uuid)?.isSending === true;
+    return this.#node.host.pauseOf(uuid)?.has("leaving") === true;
   }
 
   /** At the target: repeats the request until the source answers. */
@@ -106,7 +106,7 @@ export class MemoryTransfers {
   send({ question: { uuid } }: Extract<Request, { kind: "send-memory" }>, waiting: Waiting): void {
     const { host, chance } = this.#node;
     const process = host.processes.get(uuid);
-    if (process !== undefined) process.isSending = true;
+    process?.pause.add("leaving");
     if (host.trouble.send === "hangs") return;
     this.#node.later(chance.between(sendMs.least, sendMs.most), () => {
       if (!waiting.isOpen()) return;

@@ -83,7 +83,7 @@ export const moveMistakes: typeof copyMistakes = {
     vmEffects: ({ host }, effects) => {
       const givesUp = effects.some((it) => it.kind === "submit" && it.command.kind === "vm-keep");
       const process = host.processes.get(uuid);
-      if (givesUp && process?.isSuspended === true && process.isSending) host.resume(uuid);
+      if (givesUp && process?.isSuspended === true && process.pause.has("leaving")) host.resume(uuid);
       return effects;
     },
   },

@@ -1,7 +1,8 @@
 /** Disks with a second copy (row D5): a copy in sync lacks nothing, and only such a copy takes over. */
 
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { drainObstacles } from "../../../src/machine/decisions/drain.ts";
+import { PauseReasons } from "../../../src/machine/model/pause-reasons.ts";
 import { copyInSync } from "../../../src/machine/state/query.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import { replaceAfterMs } from "../../../src/worker/vms/second-copy.ts";
@@ -190,4 +191,26 @@ test("a VM moves to its copy in sync, and nothing is copied", async () => {
     expect([ops.ownerOf(name), ops.keeper, ops.world.stats.diskCopies]).toEqual([keeper, owner, 0]);
   });
   await expectValidResult(result);
+});
+
+test.for([false, true])("a resume loses data only if it ignores that the copy has failed: %s", (ignoresReasons) => {
+  if (ignoresReasons) vi.spyOn(PauseReasons.prototype, "mayResume", "get").mockReturnValue(true);
+  onTestFinished(() => void vi.restoreAllMocks());
+  let lostRecords = -1;
+  play(function* (ops) {
+    const owner = ops.ownerOf(name)!;
+    const { host, replica } = ops.keeper!;
+    owner.crash("kept");
+    host.links.endServer(uuid);
+    owner.host.pause(uuid);
+    owner.host.resume(uuid);
+    yield 200;
+    owner.host.volumes.advance(uuid);
+    expect(copyInSync(replica!.machine, { uuid })).toBeDefined();
+    lostRecords = owner.host.volumes.fileOf(uuid)!.records - host.volumes.fileOf(uuid)!.records;
+    owner.start();
+    yield 5_000;
+    expect(owner.host.pauseOf(uuid)?.isStopped).toBe(false);
+  });
+  expect(Math.sign(lostRecords)).toBe(ignoresReasons ? 1 : 0);
 });

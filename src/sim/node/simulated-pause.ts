@@ -1,0 +1,25 @@
+/** Stops and resumes a simulated guest by the rules of the QEMU driver. It outlives daemons, as their markers do. */
+
+import { type PauseReason, PauseReasons, type PauseStep } from "../../machine/model/pause-reasons.ts";
+
+export class SimulatedPause extends PauseReasons {
+  /** A guest that is not stopped writes its disk, whether or not that is safe. */
+  isStopped = false;
+
+  stop(reason: PauseReason): void {
+    this.add(reason);
+    this.isStopped = true;
+  }
+
+  /** Resumes the guest unless a reason is left after the step. */
+  resumeAfter(step: PauseStep): void {
+    this.end(step);
+    if (this.mayResume) this.isStopped = false;
+  }
+
+  changeLink(step: "link" | "unlink"): void {
+    this.stop("link-work");
+    this.end(step);
+    this.resumeAfter("finish-link-work");
+  }
+}
