@@ -55,6 +55,7 @@ export class CopyLinks {
     if (volume?.link === undefined) return;
     volumes.advance(uuid);
     volume.link = undefined;
+    this.#node.host.pauseOf(uuid)?.changeLink("unlink");
     if (volume.marked !== undefined && this.#node.world.planted?.links === "marked-from-exclusion")
       volume.marked.after = volume.records;
   }
@@ -72,11 +73,13 @@ export class CopyLinks {
     if (volume === undefined) return;
     const isBroken = this.#node.world.planted?.links !== "runs-before-link";
     volume.link = { file: noFile(), since, isBroken, isAwaited: true };
+    if (isBroken) this.#node.host.pauseOf(uuid)?.stop("awaits-link");
   }
 
   /** Holds a guest that arrives until it is linked or unlinked. */
   awaitJoin(uuid: string, since: number): void {
     this.#joined.set(uuid, { file: noFile(), since, isBroken: true });
+    for (const reason of ["arriving", "awaits-link"] as const) this.#node.host.pauseOf(uuid)?.stop(reason);
   }
 
   /** Called when a guest continues. One that has arrived writes its copy from now on. */
@@ -84,7 +87,9 @@ export class CopyLinks {
     const link = this.#joined.get(uuid);
     const volume = this.#node.host.volumes.fileOf(uuid);
     this.#joined.delete(uuid);
+    this.#node.host.pauseOf(uuid)?.end("arrive");
     if (link === undefined || volume === undefined) return;
+    if (!link.isBroken) this.#node.host.pauseOf(uuid)?.end("link");
     volume.link = this.#node.world.planted?.links === "arrives-unlinked" ? { ...link, file: noFile() } : link;
     volume.marked = { file: link.file, after: volume.records };
   }
@@ -232,6 +237,7 @@ export class CopyLinks {
     this.#node.host.volumes.advance(uuid);
     const link = { file, since, isBroken: false };
     volume.link = link;
+    this.#node.host.pauseOf(uuid)?.changeLink("link");
     this.#serve(uuid, link, other);
     return link;
   }
@@ -242,6 +248,7 @@ export class CopyLinks {
     const breakLink = (): void => {
       host.volumes.advance(uuid);
       link.isBroken = world.planted?.links !== "reconnected";
+      if (link.isBroken && host.volumes.fileOf(uuid)?.link === link) host.pauseOf(uuid)?.stop("copy-failed");
     };
     const servers = other.host.links.#servers;
     servers.set(uuid, [...(servers.get(uuid) ?? []), breakLink]);
