@@ -8,7 +8,7 @@ import { join } from "node:path";
 
 import type { Chance } from "../../src/sim/world/chance.ts";
 import type { Cluster } from "../system/cluster.ts";
-import { eventually } from "../system/eventually.ts";
+import { atThisPace, eventually } from "../system/eventually.ts";
 import { guestsIn } from "../system/evidence.ts";
 import { endProcessesIn, killIfThere, processesIn } from "../system/own-processes.ts";
 import type { TestNode } from "../system/test-node.ts";
@@ -100,7 +100,7 @@ export async function dieInMove(scene: MoveScene, [party, step]: (typeof moveDea
   const die = parties[party]!(scene);
   const request = { client: crypto.randomUUID(), sequence: 1, acknowledged: 1 };
   const begun = source.ask((client) => client.vm.migrate({ request, name, to: target.name, live: true }));
-  let endMs = performance.now() + stepWithinMs;
+  let endMs = performance.now() + atThisPace(stepWithinMs);
   begun.catch(() => (endMs = 0));
   while (!isReached() && performance.now() < endMs) await pass(1);
   const hasDied = isReached();
