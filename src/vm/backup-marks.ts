@@ -15,6 +15,7 @@ import { promisify } from "node:util";
 import { gunzip, gzip } from "node:zlib";
 
 import { SerialQueues } from "../base/serial-queue.ts";
+import { ignore, logUnexpected } from "../system/expected-errors.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 import { chunkBytes } from "./chunk-reader.ts";
 import type { RunDir } from "./driver.ts";
@@ -151,9 +152,9 @@ export async function trackRestingVolume(
     const known = stored?.anchor === anchor && stored.bytes === bytes ? [...stored.holds] : [];
     const holds = new Map(known.filter(([name]) => !isOutdatedBy(tracking, name)));
     holds.set(holdName(series, id), emptyBits(bytes));
-    if (!isInUse()) await writeMarks(dir, restingFile, { anchor, bytes, holds }).catch(() => undefined); // a full disk
+    if (!isInUse()) await writeMarks(dir, restingFile, { anchor, bytes, holds }).catch(ignore("disk-full"));
     return holds.get(holdName(series, since));
   };
-  const changed = await queues.run(dir.path, track).catch(() => undefined);
+  const changed = await queues.run(dir.path, track).catch(logUnexpected);
   return changed === undefined ? held : { ...held, changed };
 }

@@ -15,6 +15,7 @@ import { connect, Socket } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
+import { fallBack, ignore } from "../system/expected-errors.ts";
 import { removeAcls } from "./acl-removal.ts";
 import { fileGroup, isConfinedId, killProcessesOf } from "./confined-user.ts";
 import type { RunDir } from "./driver.ts";
@@ -66,7 +67,8 @@ export async function releaseDirectory(dir: RunDir): Promise<void> {
 
 /** Only a hostile program makes directories there. `rm` is not misled if one is replaced by a link meanwhile. */
 async function removeOwn(own: string): Promise<void> {
-  for (const name of await readdir(own).catch(() => [])) await unlink(join(own, name)).catch(() => undefined);
+  for (const name of await readdir(own).catch(fallBack([], "absent")))
+    await unlink(join(own, name)).catch(ignore("absent", "EISDIR"));
   await rmdir(own).catch(async (error: NodeJS.ErrnoException) => {
     if (error.code !== "ENOENT") await promisify(execFile)("rm", ["-rf", "--", own]);
   });

@@ -7,6 +7,8 @@ import { randomInt } from "node:crypto";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { setImmediate } from "node:timers/promises";
 
+import { isError, logUnexpected } from "../system/expected-errors.ts";
+
 /** Above the subordinate ids of `useradd` and the containers of systemd, and below 2^31. */
 export const confinedIds = { first: 2_100_000_000, last: 2_139_999_999 } as const;
 
@@ -34,7 +36,8 @@ export function runsAs(pid: number, user: number): boolean {
     if (statSync(`/proc/${pid}`).uid !== user) return false;
     const status = readFileSync(`/proc/${pid}/status`, "latin1");
     return !/^State:\s+[ZX]/m.test(status) || !/^Threads:\s+[01]$/m.test(status);
-  } catch {
+  } catch (error) {
+    if (!isError(error, "process-ended")) logUnexpected(error);
     return false; // it has ended
   }
 }

@@ -3,6 +3,7 @@
 import type { Socket } from "node:net";
 
 import { UserError } from "../base/errors.ts";
+import { reportedElsewhere } from "../system/expected-errors.ts";
 import type { RunDir } from "./driver.ts";
 import { connectIn } from "./run-directory.ts";
 
@@ -38,10 +39,7 @@ export class ConsoleInput {
 
   close(): void {
     clearTimeout(this.#idle);
-    void this.#line?.then(
-      (line) => line.destroy(),
-      () => undefined,
-    );
+    void this.#line?.then((line) => line.destroy(), reportedElsewhere);
     this.#line = null;
   }
 

@@ -7,6 +7,7 @@ import type { BigIntStats } from "node:fs";
 import { open, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 
+import { ignore, isError, logUnexpected } from "../system/expected-errors.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 import type { RunDir } from "./driver.ts";
 import { readJson, writeJson, volumePath } from "./run-directory.ts";
@@ -17,7 +18,7 @@ const file = "equal.json";
 export async function markEqual(dir: RunDir, since: number, makeEqual?: () => Promise<unknown>): Promise<void> {
   const stamp = await stampOf(dir);
   await makeEqual?.();
-  await writeJson(dir, file, { since, stamp }).catch(() => undefined); // a full disk
+  await writeJson(dir, file, { since, stamp }).catch(ignore("disk-full"));
 }
 
 /** A comparison has shown that the volume, which was copied since its mark, is still equal to the copy. */
@@ -33,7 +34,8 @@ export async function takeEqualMark(dir: RunDir, since: number): Promise<boolean
     await rm(join(dir.path, file));
     await syncDirectory(dir.path);
     return mark["since"] === since && mark["stamp"] === (await stampOf(dir));
-  } catch {
+  } catch (error) {
+    if (!isError(error, "absent")) logUnexpected(error);
     return false;
   }
 }
@@ -41,7 +43,7 @@ export async function takeEqualMark(dir: RunDir, since: number): Promise<boolean
 /** Marks only that no guest writes the volume any more. The copy of the row `since` has all that it has flushed. */
 export async function markResting(dir: RunDir, since: number): Promise<void> {
   const stamp = await stat(volumePath(dir), { bigint: true }).then(stampText, () => null);
-  if (stamp !== null) await writeJson(dir, file, { restingSince: since, stamp }).catch(() => undefined); // a full disk
+  if (stamp !== null) await writeJson(dir, file, { restingSince: since, stamp }).catch(ignore("disk-full"));
 }
 
 /** Returns whether the very file that was marked for this row has been written since. */

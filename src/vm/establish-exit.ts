@@ -1,6 +1,7 @@
 /** Determines how a VM ended, from the files in its run directory. */
 
 import type { VmExit } from "../machine/model/records.ts";
+import { ignore } from "../system/expected-errors.ts";
 import type { RunDir } from "./driver.ts";
 import { guardedEnd } from "./guard.ts";
 import type { Mechanism } from "./mechanism.ts";
@@ -28,6 +29,6 @@ export async function establishExit(
   const known = waited ?? guarded?.waited ?? null;
   const exit = exitFrom({ asked, exitRecord: await mechanism.exitRecord(dir, asked, known), waited: known, fenced });
   // This fails if the directory was removed or the disk is full. The result does not depend on it.
-  await writeJson(dir, "exit.json", exit).catch(() => undefined);
+  await writeJson(dir, "exit.json", exit).catch(ignore("absent", "disk-full"));
   return exit;
 }

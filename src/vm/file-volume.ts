@@ -3,6 +3,7 @@
 import { access, open, rm, stat } from "node:fs/promises";
 
 import { assert } from "../base/assert.ts";
+import { recover } from "../system/expected-errors.ts";
 import type { Damage } from "../machine/model/damage-record.ts";
 import type { PcSettings } from "../machine/model/pc-settings.ts";
 import { gapsOf, imageOffsetMib, type Volume } from "../machine/model/volume-layout.ts";
@@ -63,7 +64,9 @@ export class FileVolume implements VolumeStore {
 
   async makeFromImage(layout: Volume, { path, sha256 }: ImageDisk): Promise<void> {
     const own = volumePath(this.#dir);
-    await access(own).catch(() => provideDisk(path, own, sha256, imageOffsetMib(layout) * mebibyte));
+    // The image would replace a volume that only cannot be read.
+    const isThere = await access(own).then(() => true, recover(false, "absent"));
+    if (!isThere) await provideDisk(path, own, sha256, imageOffsetMib(layout) * mebibyte);
   }
 
   fit(layout: Volume & PcSettings): Promise<void> {

@@ -5,6 +5,7 @@
 
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
+import { fallBack } from "../system/expected-errors.ts";
 import { consolePath, readConsole, readRange } from "./console-log.ts";
 import type { RunDir } from "./driver.ts";
 
@@ -51,8 +52,5 @@ export class FollowedConsole {
 
 /** Returns the inode number, which does not change when a file is renamed; null if the file does not exist. */
 async function fileNumber(path: string): Promise<number | null> {
-  return stat(path).then(
-    ({ ino }) => ino,
-    () => null,
-  );
+  return stat(path).then(({ ino }) => ino, fallBack(null, "absent"));
 }

@@ -12,6 +12,7 @@ import { type FileHandle, mkdir, open, readdir, rename, rm } from "node:fs/promi
 import { basename, dirname, join } from "node:path";
 
 import { UserError } from "../base/errors.ts";
+import { fallBack, ignore, reportedElsewhere } from "../system/expected-errors.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 import { writeAll } from "../system/write-all.ts";
 import { chunkBytes, lengthOf } from "./chunk-reader.ts";
@@ -163,7 +164,7 @@ export class IncomingVolume {
   /** Deletes what has arrived, unless it is complete. */
   async close(): Promise<void> {
     // The client may have gone while its last request is in progress.
-    await this.#completion?.catch(() => undefined);
+    await this.#completion?.catch(reportedElsewhere);
     await this.#file.close();
     await removeDraft(this.#draft);
   }
@@ -219,13 +220,13 @@ function draftOf(dir: RunDir): RunDir {
 
 /** If the pool is unavailable, the draft stays until the next start of the daemon. */
 async function removeDraft(draft: RunDir): Promise<void> {
-  await deleteLinked(draft).catch(() => undefined);
+  await deleteLinked(draft).catch(ignore("POOL_UNAVAILABLE"));
   if (poolOf(draft) === null) await rm(draft.path, { recursive: true, force: true });
 }
 
 /** Deletes the incomplete volumes that an earlier daemon left in `parent`: those in `pool`, or those in none. */
 export async function removeIncomingVolumes(parent: string, pool: string | null = null): Promise<void> {
-  const names = await readdir(parent).catch(() => []);
+  const names = await readdir(parent).catch(fallBack([], "absent"));
   const drafts = names.filter((name) => name.endsWith(ending)).map((name) => ({ path: join(parent, name) }));
   for (const draft of drafts) if (poolOf(draft) === pool) await removeDraft(draft);
 }

@@ -6,6 +6,7 @@
 import { link, lstat } from "node:fs/promises";
 
 import type { Volume } from "../machine/model/volume-layout.ts";
+import { ignore } from "../system/expected-errors.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 import type { RunDir } from "./driver.ts";
 import { holdStillVolume } from "./held-volume.ts";
@@ -27,7 +28,7 @@ const asideFile = "set-aside.json";
 
 /** Returns the name of the snapshot: `wanted`, unless the file is kept already. Null if there is no file. */
 export async function keepVolume(dir: RunDir, wanted: string, layout: Volume): Promise<string | null> {
-  if ((await lstat(volumePath(dir)).catch(() => undefined))?.isFile() !== true) return null;
+  if ((await lstat(volumePath(dir)).catch(ignore("absent")))?.isFile() !== true) return null;
   const [kept] = await otherNamesOfVolume(dir);
   const taken = new Set((await listSnapshots(dir)).map((one) => one.name));
   let name = kept ?? wanted;
@@ -54,7 +55,7 @@ export async function setVolumeAside(dir: RunDir, index: number, layout: Volume)
  * fit afterwards. Returns these snapshots, or null if nothing is deleted.
  */
 export async function giveUpVolume(dir: RunDir, prefix: string, usedBytes: number): Promise<readonly string[] | null> {
-  const file = await lstat(volumePath(dir)).catch(() => undefined);
+  const file = await lstat(volumePath(dir)).catch(ignore("absent"));
   const names = await otherNamesOfVolume(dir);
   if (file === undefined || !names.every((name) => name.startsWith(prefix))) return null;
   if ((await freeAt(volumeDirectory(dir))) + file.blocks * 512 < usedBytes + sparedBytes) return null;

@@ -7,6 +7,7 @@ import { constants } from "node:fs";
 import { appendFile } from "node:fs/promises";
 import { join } from "node:path";
 
+import { ignore } from "../system/expected-errors.ts";
 import type { RunDir, VmSighting } from "./driver.ts";
 import { readTail } from "./log-tail.ts";
 import { isOfFormerBoot } from "./present-boot.ts";
@@ -47,7 +48,7 @@ export async function readUnreported(dir: RunDir): Promise<EndedSighting | null>
 export async function markReported(dir: RunDir, pid: number): Promise<void> {
   const flag = constants.O_WRONLY | constants.O_APPEND;
   // Without the mark, a line is repeated.
-  await appendFile(join(dir.path, "watchdog.log"), reportedLine(pid), { flag }).catch(() => undefined);
+  await appendFile(join(dir.path, "watchdog.log"), reportedLine(pid), { flag }).catch(ignore("absent", "disk-full"));
 }
 
 /** When the process was found alive just before it was killed, and the deadline that its watchdog had. */

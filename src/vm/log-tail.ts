@@ -3,6 +3,7 @@
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
 
+import { isError, logUnexpected } from "../system/expected-errors.ts";
 import { readRange } from "./console-log.ts";
 import type { RunDir } from "./driver.ts";
 
@@ -22,7 +23,8 @@ export async function readTail(dir: RunDir, file: "events.out" | "driver.log" | 
     const from = Math.max(0, size - tailBytes);
     const text = (await readRange(path, from, size - from)).toString();
     return from === 0 ? { text, isWhole: true } : { text: text.slice(text.indexOf("\n") + 1), isWhole: false };
-  } catch {
+  } catch (error) {
+    if (!isError(error, "absent")) logUnexpected(error);
     return { text: "", isWhole: true };
   }
 }

@@ -7,6 +7,7 @@ import { readdir, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { datedName } from "../base/snapshot-name.ts";
+import { fallBack, ignore } from "../system/expected-errors.ts";
 import { chunkBytes } from "./chunk-reader.ts";
 import { snapshotFolderName } from "./volume-directory.ts";
 
@@ -27,12 +28,12 @@ export async function isSmallerSuccessor(volume: string, record: RecordedSize): 
 /** Returns whether a rollback of release 0.3.0 has kept the recorded file, as a snapshot without a description. */
 export async function isKeptByFormerRelease(volume: string, record: RecordedSize): Promise<boolean> {
   const folder = join(dirname(volume), snapshotFolderName);
-  const files = await readdir(folder).catch((): string[] => []);
+  const files = await readdir(folder).catch(fallBack<string[]>([], "absent"));
   const earliest = datedName("before", new Date(record.writtenMs));
   for (const file of files) {
     const name = /^(before-[\d-]+)\.raw$/.exec(file)?.[1];
     if (name === undefined || name < earliest || files.includes(`${name}.json`)) continue;
-    if ((await stat(join(folder, file)).catch(() => undefined))?.size === record.bytes) return true;
+    if ((await stat(join(folder, file)).catch(ignore("absent")))?.size === record.bytes) return true;
   }
   return false;
 }

@@ -9,6 +9,7 @@ import { type FileHandle, mkdir, open, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { UserError } from "../base/errors.ts";
+import { logUnexpected, reportedElsewhere } from "../system/expected-errors.ts";
 import { SerialQueue } from "../base/serial-queue.ts";
 import type { Chunk, Section } from "../system/disk-section.ts";
 import { syncDirectory } from "../system/own-directory.ts";
@@ -84,7 +85,7 @@ export class PatchDraft {
     const reader = await ChunkReader.open(this.#volume);
     const hashFrom = (first: number): Promise<Section> => {
       const section = hashSection(reader, first, count, this.bytes);
-      section.catch(() => undefined); // the loop reports it
+      section.catch(reportedElsewhere); // the loop reports it
       return section;
     };
     const fetcher = new SectionFetcher(ask, this.bytes);
@@ -95,7 +96,7 @@ export class PatchDraft {
         await fetcher.fetch(known, (chunk) => this.#store(chunk));
       }
     } finally {
-      await next.catch(() => undefined);
+      await next.catch(logUnexpected);
       await reader.close();
     }
     await this.check();

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 
 import { UserError } from "../base/errors.ts";
+import { fallBack } from "../system/expected-errors.ts";
 
 export interface ProgramUser {
   readonly name: string;
@@ -47,6 +48,6 @@ export async function makeWorkDirectory(uuid: string, user: ProgramUser): Promis
 /** Deletes the directory as the user, who may have put links to files of others into it. */
 export async function removeWorkDirectory(uuid: string, { uid, gid }: ProgramUser): Promise<void> {
   const path = pathOf(uuid);
-  const found = await lstat(path).catch(() => null);
+  const found = await lstat(path).catch(fallBack(null, "absent"));
   if (found !== null) await run("rm", ["-rf", "--", path], { uid, gid, cwd: "/" });
 }

@@ -15,6 +15,7 @@ import { access, readFile, readdir, realpath, rm, symlink } from "node:fs/promis
 import { join } from "node:path";
 
 import { UserError } from "../base/errors.ts";
+import { fallBack } from "../system/expected-errors.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { RunDir, VmDriver, VmIdentity } from "./driver.ts";
 import { localDriver } from "./local-driver.ts";
@@ -35,7 +36,7 @@ export function runnerDriver({ runnersDirectory, hasScopes }: RunnerDriverOption
   return localDriver({
     name: "runner",
     probe: async () => {
-      const names = (await readdir(runnersDirectory).catch(() => [])).filter(isVmName);
+      const names = (await readdir(runnersDirectory).catch(fallBack([], "absent"))).filter(isVmName);
       if (names.length > 0) return { available: true, reason: `runners: ${names.join(", ")}`, accel: "none" };
       return { available: false, reason: `there is no runner in ${runnersDirectory}`, accel: "none" };
     },
@@ -50,7 +51,9 @@ export function runnerDriver({ runnersDirectory, hasScopes }: RunnerDriverOption
         ? { shutdown: "guest-shutdown", signal: null }
         : { shutdown: null, signal: null },
     readyLine: async (dir) =>
-      (await readFile(join(dir.path, "booted/share/blixard/ready-line"), "utf8").catch(() => "")).trim() || null,
+      (
+        await readFile(join(dir.path, "booted/share/blixard/ready-line"), "utf8").catch(fallBack("", "absent"))
+      ).trim() || null,
   });
 }
 
@@ -65,7 +68,7 @@ async function prepare(runners: string, spec: VmSpec, uuid: string, dir: RunDir)
 /** Returns the path of the runner with all links resolved, so that later changes of `current` do not affect this VM. */
 async function findRunner(runners: string, { name, image }: VmSpec): Promise<string> {
   for (const place of [join(runners, image, "current"), join(runners, image)]) {
-    const runner = await realpath(place).catch(() => null);
+    const runner = await realpath(place).catch(fallBack(null, "absent"));
     if (runner === null || !(await isExecutable(join(runner, "bin/microvm-run")))) continue;
     return runner;
   }
@@ -101,8 +104,5 @@ function runnerControl(identity: VmIdentity, dir: RunDir): VmControl {
 }
 
 async function isExecutable(path: string): Promise<boolean> {
-  return access(path, constants.X_OK).then(
-    () => true,
-    () => false,
-  );
+  return access(path, constants.X_OK).then(() => true, fallBack(false, "absent", "denied"));
 }

@@ -3,6 +3,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
+import { ignore } from "../system/expected-errors.ts";
 import type { RunDir } from "./driver.ts";
 import { writeJson } from "./run-directory.ts";
 
@@ -26,5 +27,5 @@ export function readScrubProgress(dir: RunDir): ScrubProgress {
 }
 
 export async function noteScrubProgress(dir: RunDir, change: Partial<ScrubProgress>): Promise<void> {
-  await writeJson(dir, file, { ...readScrubProgress(dir), ...change }).catch(() => undefined); // a full disk
+  await writeJson(dir, file, { ...readScrubProgress(dir), ...change }).catch(ignore("disk-full"));
 }

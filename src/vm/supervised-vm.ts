@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { assert } from "../base/assert.ts";
+import { fallBack, ignore } from "../system/expected-errors.ts";
 import { UserError } from "../base/errors.ts";
 import type { VmExit } from "../machine/model/records.ts";
 import { sinceBootMs } from "./boot-clock.ts";
@@ -364,7 +365,7 @@ export class SupervisedVm implements VmHandle {
    */
   async #note(asked: Asked): Promise<void> {
     this.#asked = asked;
-    await writeJson(this.#dir, "asked.json", { asked }).catch(() => undefined); // a full disk must not prevent the stop
+    await writeJson(this.#dir, "asked.json", { asked }).catch(ignore("disk-full")); // a full disk must not prevent the stop
   }
 
   #checkProcess(): void {
@@ -385,7 +386,7 @@ export class SupervisedVm implements VmHandle {
 
   #checkProcessAndConsole(): void {
     this.#checkProcess();
-    if (this.#ready) trimConsole(this.#dir, consoleLimitBytes).catch(() => undefined); // tried again the next time
+    if (this.#ready) trimConsole(this.#dir, consoleLimitBytes).catch(ignore("absent", "disk-full")); // tried again the next time
   }
 
   async #reportExit(waited: Waited): Promise<void> {
@@ -394,9 +395,9 @@ export class SupervisedVm implements VmHandle {
     const exit = await establishExit(this.#mechanism, this.#dir, waited, this.#asked);
     // If this fails, it is tried again when the VM starts again or is removed.
     await unlessStalled(this.#dir, async () => {
-      await this.#mechanism.release?.(this.#dir).catch(() => undefined);
+      await this.#mechanism.release?.(this.#dir).catch(ignore("POOL_UNAVAILABLE"));
       await removeArrivingVolume(this.#dir); // or the next live migration replaces it
-    }).catch(() => undefined);
+    }).catch(ignore("POOL_UNAVAILABLE"));
     this.#lostGuard = exit.how === "lease-expired" && (await readFenced(this.#dir)) === null;
     const watchedMs = await readAliveMs(this.#dir, this.identity.pid);
     if (watchedMs !== undefined) this.#aliveMs = Math.max(this.#aliveMs ?? 0, watchedMs);
@@ -408,7 +409,9 @@ export class SupervisedVm implements VmHandle {
   async #markReady(): Promise<void> {
     this.#ready = true;
     // This may fail: the console contains the same information.
-    await writeFile(join(this.#dir.path, "ready"), readyMark(this.identity), { mode: 0o600 }).catch(() => undefined);
+    await writeFile(join(this.#dir.path, "ready"), readyMark(this.identity), { mode: 0o600 }).catch(
+      ignore("disk-full"),
+    );
   }
 
   /** Checks the mark on disk. It remains when the console is trimmed or the daemon restarts. */
@@ -429,7 +432,7 @@ export class SupervisedVm implements VmHandle {
   }
 
   async #read(file: string): Promise<string> {
-    return readFile(join(this.#dir.path, file), "utf8").catch(() => "");
+    return readFile(join(this.#dir.path, file), "utf8").catch(fallBack("", "absent"));
   }
 }
 

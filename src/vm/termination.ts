@@ -3,6 +3,7 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
+import { fallBack, ignore } from "../system/expected-errors.ts";
 import type { RunDir, VmIdentity } from "./driver.ts";
 import { signalKnown } from "./vm-process.ts";
 
@@ -18,6 +19,6 @@ export async function terminateOnce(identity: VmIdentity, dir: RunDir): Promise<
   terminated.add(identity);
   const path = join(dir.path, "terminated");
   const mark = `${identity.pid} ${identity.startTime}\n`;
-  if ((await readFile(path, "utf8").catch(() => "")) === mark) return;
-  if (signalKnown(identity, "SIGTERM")) await writeFile(path, mark, { mode: 0o600 }).catch(() => undefined);
+  if ((await readFile(path, "utf8").catch(fallBack("", "absent"))) === mark) return;
+  if (signalKnown(identity, "SIGTERM")) await writeFile(path, mark, { mode: 0o600 }).catch(ignore("disk-full"));
 }

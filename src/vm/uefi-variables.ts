@@ -3,6 +3,7 @@
 import { readFile } from "node:fs/promises";
 
 import { UserError } from "../base/errors.ts";
+import { fallBack } from "../system/expected-errors.ts";
 import {
   convertedVariables,
   nvramOffsets,
@@ -51,7 +52,7 @@ export async function findUnusedVariables(device: Pick<BlockDevice, "read">, { n
 }
 
 async function readTemplate(path: string): Promise<Buffer> {
-  const variables = await readFile(path).catch(() => Buffer.alloc(0));
+  const variables = await readFile(path).catch(fallBack(Buffer.alloc(0), "absent", "denied"));
   if (variablesSize(variables) === variablesBytes) return variables;
   throw new UserError("DRIVER_UNAVAILABLE", `UEFI needs the firmware ${path}`, {
     next: "Run on this worker: apt-get install -y ovmf",

@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 
+import { fallBack } from "../system/expected-errors.ts";
 import type { DeviceCount } from "../usage/meter.ts";
 import type { VmCounts, VmIdentity } from "./driver.ts";
 import type { Agent } from "./guest-agent.ts";
@@ -60,7 +61,7 @@ class Question {
       await new Promise<void>((resolve) => {
         const timer = setTimeout(resolve, answerMs).unref();
         void this.#ask()
-          .catch(() => [])
+          .catch(fallBack([], "DRIVER_FAILED"))
           .then((answer) => {
             this.#isOpen = false;
             this.#answers.push(answer);

@@ -7,6 +7,7 @@ import { constants } from "node:os";
 import { resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
+import { isError, logUnexpected } from "../system/expected-errors.ts";
 import { confinedUser } from "./confined-directory.ts";
 import { runsAs } from "./confined-user.ts";
 import type { RunDir, VmIdentity } from "./driver.ts";
@@ -143,8 +144,8 @@ export async function endStragglers(directory: string): Promise<void> {
     for (const pid of left) {
       try {
         process.kill(pid, "SIGKILL");
-      } catch {
-        // it has ended
+      } catch (error) {
+        if (!isError(error, "ESRCH")) logUnexpected(error);
       }
     }
     await delay(20);
@@ -160,7 +161,8 @@ function hasVariable(pid: number, mark: string): boolean {
 function realPath(directory: string): string {
   try {
     return realpathSync(directory);
-  } catch {
+  } catch (error) {
+    if (!isError(error, "absent")) logUnexpected(error);
     return resolve(directory);
   }
 }
@@ -172,7 +174,8 @@ function realPath(directory: string): string {
 function workingDirectory(pid: number): string | null {
   try {
     return readlinkSync(`/proc/${pid}/cwd`).replace(/ \(deleted\)$/, "");
-  } catch {
+  } catch (error) {
+    if (!isError(error, "process-ended", "denied")) logUnexpected(error);
     return null;
   }
 }
@@ -244,7 +247,8 @@ function guestName(argv: readonly string[]): string {
 function readProc(pid: number, file: string): string | null {
   try {
     return readFileSync(`/proc/${pid}/${file}`, "utf8");
-  } catch {
-    return null; // ENOENT, ESRCH: it has ended, perhaps between open and read
+  } catch (error) {
+    if (!isError(error, "process-ended", "denied")) logUnexpected(error);
+    return null;
   }
 }

@@ -8,6 +8,7 @@ import { open, rm, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { UserError } from "../base/errors.ts";
+import { ignore, isError, logUnexpected } from "../system/expected-errors.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 import type { PcSettings } from "../machine/model/pc-settings.ts";
 import type { VmSpec } from "../machine/model/records.ts";
@@ -29,7 +30,8 @@ export function holdsData(dir: RunDir, { driver }: Pick<VmSpec, "driver">): bool
   if (driver !== "runner") return existsSync(join(dir.path, volumeFile));
   try {
     return readdirSync(dir.path, { withFileTypes: true }).some((file) => file.isFile() && !isRunFile(file.name));
-  } catch {
+  } catch (error) {
+    if (!isError(error, "absent")) logUnexpected(error);
     return false;
   }
 }
@@ -40,7 +42,7 @@ export async function findData(dir: RunDir, spec: Pick<VmSpec, "driver">): Promi
 }
 
 export async function volumeExists(dir: RunDir): Promise<boolean> {
-  if ((await stat(volumePath(dir)).catch(() => undefined)) !== undefined) return true;
+  if ((await stat(volumePath(dir)).catch(ignore("absent"))) !== undefined) return true;
   await confirmPool(dir);
   return false;
 }

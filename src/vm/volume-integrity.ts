@@ -11,6 +11,7 @@ import { open, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { UserError } from "../base/errors.ts";
+import { fallBack, ignore, isError, logUnexpected } from "../system/expected-errors.ts";
 import type { Damage } from "../machine/model/damage-record.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 import type { RunDir } from "./driver.ts";
@@ -56,7 +57,7 @@ export async function inspectVolume(dir: RunDir, isWritten = false): Promise<Dam
     if (size >= record.bytes) return null;
     if (!isWritten && (await isRolledBackByFormerRelease(dir))) return await removeSizeRecord(dir).then(() => null);
     const cut = { ino: String(ino), bytes: Number(size) };
-    if (isWritten) await writeJson(dir, recordFile, { ...record, cut }, "durable").catch(() => undefined);
+    if (isWritten) await writeJson(dir, recordFile, { ...record, cut }, "durable").catch(ignore("disk-full"));
     return truncation(path, cut.bytes, record.bytes);
   } catch (error) {
     await confirmPool(dir);
@@ -83,7 +84,7 @@ async function isRolledBackByFormerRelease(dir: RunDir): Promise<boolean> {
 
 async function recordedSize(dir: RunDir): Promise<RecordedSize | null> {
   const record = await readRecord(dir);
-  const file = await stat(join(dir.path, recordFile)).catch(() => null);
+  const file = await stat(join(dir.path, recordFile)).catch(fallBack(null, "absent"));
   return record && file && { bytes: record.bytes, writtenMs: file.mtimeMs };
 }
 
@@ -123,8 +124,8 @@ export async function noteSize(dir: RunDir): Promise<void> {
     } finally {
       await file.close();
     }
-  } catch {
-    // The next use of the file tries again.
+  } catch (error) {
+    if (!isError(error, "absent", "disk-full", "POOL_UNAVAILABLE")) logUnexpected(error); // the next use tries again
   }
 }
 
@@ -160,5 +161,5 @@ export async function placeVolume(dir: RunDir, file: string): Promise<void> {
     await replacingVolume(volumePath(dir), () => rename(file, volumePath(dir)));
     await syncDirectory(volumeDirectory(dir));
   });
-  await writeJson(dir, recordFile, { bytes: size }).catch(() => undefined); // a full disk
+  await writeJson(dir, recordFile, { bytes: size }).catch(ignore("disk-full"));
 }

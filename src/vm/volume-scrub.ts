@@ -7,6 +7,7 @@ import { stat } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../base/errors.ts";
+import { fallBack } from "../system/expected-errors.ts";
 import { gapsOf, type Volume } from "../machine/model/volume-layout.ts";
 import { sectionChunks, slotOf } from "../system/disk-section.ts";
 import { chunkBytes, type DataList } from "./chunk-reader.ts";
@@ -60,7 +61,7 @@ export async function findDamage(scrub: Scrub): Promise<number | null> {
 async function dataOfBoth(scrub: Scrub, first: number, chunks: number): Promise<DataList> {
   const other = await scrub.dataOfCopy(first);
   // If the own file cannot be read, the comparison reports that.
-  const own = other.until > first ? await listDataAt(scrub.path, first).catch(() => null) : null;
+  const own = other.until > first ? await listDataAt(scrub.path, first).catch(fallBack(null)) : null;
   if (own === null || own.until <= first) {
     const count = Math.min(sectionChunks, chunks - first);
     return { places: Array.from({ length: count }, (_, slot) => first + slot), until: first + count };

@@ -12,6 +12,7 @@ import { link, lstat, mkdir, open, readdir, readFile, rename, rm, stat, writeFil
 import { dirname, join } from "node:path";
 
 import { assert } from "../base/assert.ts";
+import { fallBack, ignore } from "../system/expected-errors.ts";
 import { UserError } from "../base/errors.ts";
 import type { Volume } from "../machine/model/volume-layout.ts";
 import { syncDirectory } from "../system/own-directory.ts";
@@ -65,7 +66,7 @@ export const snapshotPath = (dir: RunDir, name: string): string => join(snapshot
 const descriptionPath = (dir: RunDir, name: string): string => join(snapshotFolder(dir), `${name}.json`);
 
 export async function listSnapshots(dir: RunDir): Promise<readonly VolumeSnapshot[]> {
-  const names = await readdir(snapshotFolder(dir)).catch(() => confirmPool(dir).then(() => []));
+  const names = (await readdir(snapshotFolder(dir)).catch(ignore("absent"))) ?? (await confirmPool(dir).then(() => []));
   const found = names.filter((file) => file.endsWith(ending)).map((file) => file.slice(0, -ending.length));
   const snapshots = await Promise.all(
     found.sort().map(async (name) => {
@@ -73,7 +74,9 @@ export async function listSnapshots(dir: RunDir): Promise<readonly VolumeSnapsho
         if (error.code !== "ENOENT") throw error; // it was deleted meanwhile
       });
       if (file === undefined) return [];
-      const description = parseDescription(await readFile(descriptionPath(dir, name), "utf8").catch(() => ""));
+      const description = parseDescription(
+        await readFile(descriptionPath(dir, name), "utf8").catch(fallBack("", "absent")),
+      );
       const sizes = { bytes: file.size, usedBytes: file.blocks * 512 };
       return [{ name, createdMs: Math.floor(file.mtimeMs), ...sizes, ...(description && { description }) }];
     }),
@@ -188,7 +191,7 @@ export async function replaceVolume(dir: RunDir, copy: string, former: string, l
   await refuseExisting(dir, former);
   // This completes an interrupted resync. The volume may be damaged or lost.
   await inspectVolume(dir);
-  const present = await lstat(volumePath(dir)).catch(() => undefined);
+  const present = await lstat(volumePath(dir)).catch(ignore("absent"));
   try {
     if (present?.isFile() === true) {
       await describeSnapshot(dir, former, { layout, bytes: present.size });
@@ -205,7 +208,7 @@ export async function replaceVolume(dir: RunDir, copy: string, former: string, l
 
 /** Removes what a crash in `replaceVolume` has left of the VMs in `parent` whose volumes are in `pool`, or in none. */
 export async function undoReplacements(parent: string, pool: string | null = null): Promise<void> {
-  for (const name of await readdir(parent).catch(() => [])) {
+  for (const name of await readdir(parent).catch(fallBack([], "absent"))) {
     const dir = { path: join(parent, name) };
     if (poolOf(dir) === pool) await undoReplacement(dir);
   }
@@ -218,7 +221,7 @@ async function undoReplacement(dir: RunDir): Promise<void> {
 
 /** Returns the snapshots that are the same file as the volume. */
 export async function otherNamesOfVolume(dir: RunDir): Promise<readonly string[]> {
-  const volume = await stat(volumePath(dir), { bigint: true }).catch(() => null);
+  const volume = await stat(volumePath(dir), { bigint: true }).catch(fallBack(null, "absent"));
   if (volume === null || volume.nlink === 1n) return [];
   const names: string[] = [];
   for (const { name } of await listSnapshots(dir))

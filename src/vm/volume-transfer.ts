@@ -12,6 +12,7 @@ import { type FileHandle, open, rename, rm, stat, statfs } from "node:fs/promise
 import { dirname } from "node:path";
 
 import { returnMemory, takeMemory } from "../base/chunk-memory.ts";
+import { fallBack, reportedElsewhere } from "../system/expected-errors.ts";
 import { UserError } from "../base/errors.ts";
 import {
   type AskSection,
@@ -216,7 +217,7 @@ class IncompleteCopy {
 
   static async open(options: ReceiveOptions, part: string): Promise<IncompleteCopy> {
     // The source has all that a missing or unreadable older copy had.
-    const older = await ChunkReader.open(options.older ?? options.path).catch(() => null);
+    const older = await ChunkReader.open(options.older ?? options.path).catch(fallBack(null, "absent"));
     const file = await open(part, constants.O_RDWR | constants.O_CREAT, 0o600);
     return new IncompleteCopy(options, file, await ChunkReader.open(part), older);
   }
@@ -265,7 +266,7 @@ class IncompleteCopy {
 
   /** Returns the next section of the older copy. */
   async #hashOlder(first: number, until: number): Promise<Section> {
-    const older = this.#older && (await hashSection(this.#older, first, until, this.#total).catch(() => null));
+    const older = this.#older && (await hashSection(this.#older, first, until, this.#total).catch(fallBack(null)));
     if (older !== null) return older;
     // The source has all that an unreadable older copy had.
     await this.#older?.close();
@@ -293,7 +294,7 @@ class IncompleteCopy {
     this.#unsyncedBytes = 0;
     await this.#syncing;
     this.#syncing = this.#file.datasync();
-    this.#syncing.catch(() => undefined); // the next sync waits for this one
+    this.#syncing.catch(reportedElsewhere); // the next sync waits for this one
   }
 
   /** Copies the chunks that the sender has omitted because the older copy contains them. */
@@ -379,7 +380,7 @@ class Pair {
 
   /** Resolves when another task may begin. Rejects if an earlier task has failed. */
   add(task: Promise<void>): Promise<void> {
-    task.catch(() => undefined); // a later call, or `settled`, reports it
+    task.catch(reportedElsewhere); // a later call, or `settled`, reports it
     this.#before = this.#latest;
     this.#latest = task;
     return this.#before;

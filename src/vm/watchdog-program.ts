@@ -85,6 +85,7 @@ function leads(of = "") {
   return stat.slice(stat.lastIndexOf(")") + 2).split(" ")[2] === of;
 }
 
+/** Any error is expected: a file is absent or half written, or the disk fails. A log on it could delay the kill. */
 async function within(ms = 0, work = async () => {}) {
   await Promise.race([work().catch(() => undefined), delay(ms)]);
 }

@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 
+import { fallBack } from "../../system/expected-errors.ts";
 import { toolPath } from "../network/tools.ts";
 import { CephError } from "./ceph-error.ts";
 import { rightsAdvice } from "./ceph-rights.ts";
@@ -38,7 +39,7 @@ export interface CephUsage {
 export async function missingPackage(libraries = "/usr/lib", path = toolPath): Promise<string | null> {
   const isInstalled = (program: string): boolean => path.split(":").some((place) => existsSync(join(place, program)));
   // Debian has a folder for each architecture; others use lib64 or none.
-  const folders = [".", "../lib64", "../local/lib", ...(await readdir(libraries).catch(() => []))];
+  const folders = [".", "../lib64", "../local/lib", ...(await readdir(libraries).catch(fallBack([], "absent")))];
   const hasDriver = folders.some((folder) => existsSync(join(libraries, folder, "qemu", "block-rbd.so")));
   const missing = [
     ...(["rbd", "rados", "ceph"].every(isInstalled) ? [] : ["ceph-common"]),

@@ -1,6 +1,7 @@
 /** Reads an image or one of its snapshots. Its server starts with the first read, so an unused reader costs nothing. */
 
 import { UserError } from "../../base/errors.ts";
+import { reportedElsewhere } from "../../system/expected-errors.ts";
 import { chunkBytes } from "../chunk-reader.ts";
 import { ImageServer, type ServerMode, type ServerPlace } from "./image-server.ts";
 import type { RbdImage } from "./rbd-image.ts";
@@ -24,7 +25,7 @@ export class ImageReader {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    const server = await this.#server?.catch(() => undefined); // the read has reported that
+    const server = await this.#server?.catch(reportedElsewhere); // the read has reported that
     await server?.end();
   }
 }

@@ -8,6 +8,7 @@
  */
 
 import { layoutOf } from "../../machine/model/snapshot-layout.ts";
+import { ignore } from "../../system/expected-errors.ts";
 import type { Volume } from "../../machine/model/volume-layout.ts";
 import { chunkBytes } from "../chunk-reader.ts";
 import { fitVolume } from "../volume-fitting.ts";
@@ -62,7 +63,7 @@ export async function replaceContent(
   try {
     await ImageWriter.use(work, replace, options.signal);
   } catch (error) {
-    await undoOpenReplacement(work).catch(() => undefined); // the next turn tries again
+    await undoOpenReplacement(work).catch(ignore("POOL_UNAVAILABLE")); // the next turn tries again
     throw error;
   }
 }

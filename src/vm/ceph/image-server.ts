@@ -13,6 +13,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import { briefMs, hangMs, settlesWithin } from "../../base/time-limits.ts";
 import { withOrdinaryOomScore } from "../../system/oom-score.ts";
 import { inheritedPath, withRights } from "../confined-command.ts";
@@ -123,10 +124,7 @@ export class ImageServer {
   async #connect(): Promise<Socket> {
     for (const end = performance.now() + hangMs; performance.now() < end;) {
       const socket = connectIn(this.dir, socketName);
-      const isConnected = await once(socket, "connect").then(
-        () => true,
-        () => false,
-      );
+      const isConnected = await once(socket, "connect").then(() => true, fallBack(false, "absent", "ECONNREFUSED"));
       if (isConnected) return socket;
       if (await settlesWithin(pollMs, this.#exit)) break;
     }

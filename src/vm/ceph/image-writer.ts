@@ -8,7 +8,9 @@
  * the process has never written.
  */
 
+import { UserError } from "../../base/errors.ts";
 import { assert } from "../../base/assert.ts";
+import { isError, logUnexpected, reportedElsewhere } from "../../system/expected-errors.ts";
 import type { Holes } from "../../system/holes.ts";
 import type { BlockDevice } from "../block-device.ts";
 import type { NbdClient } from "../nbd-client.ts";
@@ -53,7 +55,7 @@ export class ImageWriter implements BlockDevice {
   /** Runs `work` with a writer, and makes its writes durable. `signal` also ends a write that waits for Ceph. */
   static async use<T>(site: WriterSite, work: (writer: ImageWriter) => Promise<T>, signal?: AbortSignal): Promise<T> {
     const writer = await ImageWriter.open(site);
-    const abort = (): void => void writer.close().catch(() => undefined); // it is awaited below
+    const abort = (): void => void writer.close().catch(reportedElsewhere); // it is awaited below
     signal?.addEventListener("abort", abort);
     try {
       signal?.throwIfAborted();
@@ -139,7 +141,8 @@ async function end({ turn }: WriterSite, { server, addresses }: Admitted): Promi
   const isOrderly = await server.end();
   try {
     await turn.release(addresses, isOrderly);
-  } catch {
+  } catch (error) {
+    if (!isError(error, UserError)) logUnexpected(error);
     // The worker releases it after the turn.
   }
 }

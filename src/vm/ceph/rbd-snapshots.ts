@@ -6,6 +6,7 @@
 import { randomUUID } from "node:crypto";
 
 import { UserError } from "../../base/errors.ts";
+import { ignore } from "../../system/expected-errors.ts";
 import type { Holes } from "../../system/holes.ts";
 import { chunkBytes, lengthOf, zeros } from "../chunk-reader.ts";
 import type { AtPoint, HeldVolume } from "../held-volume.ts";
@@ -52,7 +53,7 @@ export class RbdSnapshots {
     const name = holdPrefix + randomUUID();
     const discard = async (): Promise<void> => {
       if (!openHolds.delete(name)) return;
-      await this.#remove(name).catch(() => undefined); // `removeFormerHolds` tries again
+      await this.#remove(name).catch(ignore("POOL_UNAVAILABLE")); // `removeFormerHolds` tries again
     };
     openHolds.add(name);
     try {

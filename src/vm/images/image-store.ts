@@ -12,6 +12,7 @@ import { type FileHandle, mkdir, open, readdir, rename, rm, stat, statfs, trunca
 import { join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import { SerialQueues } from "../../base/serial-queue.ts";
 import type { ImageBlob } from "../../machine/model/image-record.ts";
 import { writeAll } from "../../system/write-all.ts";
@@ -144,11 +145,11 @@ export class ImageStore {
   async list(): Promise<readonly { readonly sha256: string; readonly changedMs: number }[]> {
     const found = new Map<string, number>();
     for (const folder of ["blobs", "partial"]) {
-      const names = await readdir(join(this.#directory, folder)).catch(() => []);
+      const names = await readdir(join(this.#directory, folder)).catch(fallBack([], "absent"));
       for (const name of names) {
         const changedMs = await stat(join(this.#directory, folder, name)).then(
           (it) => it.mtimeMs,
-          () => null,
+          fallBack(null, "absent"),
         );
         if (changedMs !== null && isSha256(name)) found.set(name, Math.max(changedMs, found.get(name) ?? 0));
       }
@@ -278,10 +279,7 @@ async function synced(path: string): Promise<void> {
 }
 
 async function sizeOf(path: string): Promise<number | null> {
-  return stat(path).then(
-    (it) => it.size,
-    () => null,
-  );
+  return stat(path).then((it) => it.size, fallBack(null, "absent"));
 }
 
 function isSha256(text: string): boolean {

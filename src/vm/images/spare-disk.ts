@@ -6,6 +6,7 @@
 import { mkdir, rename, rm, stat, statfs } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 
+import { fallBack, ignore } from "../../system/expected-errors.ts";
 import { copyDisk } from "./image-store.ts";
 
 /** The copies that are being made, by the paths of their images. */
@@ -22,10 +23,7 @@ function spareOf(image: string): string {
 export async function provideDisk(image: string, own: string, sha256: string, offset = 0): Promise<void> {
   if (offset > 0) return copyDisk(image, own, sha256, offset);
   await making.get(image);
-  const isThere = await rename(spareOf(image), own).then(
-    () => true,
-    () => false,
-  );
+  const isThere = await rename(spareOf(image), own).then(() => true, fallBack(false, "absent", "EXDEV"));
   if (!isThere) await copyDisk(image, own, sha256);
   prepareSpare(image, sha256);
 }
@@ -34,7 +32,7 @@ export async function provideDisk(image: string, own: string, sha256: string, of
 export function prepareSpare(image: string, sha256: string): void {
   if (making.has(image)) return;
   const work = makeSpare(image, sha256)
-    .catch(() => undefined)
+    .catch(ignore("absent", "disk-full"))
     .finally(() => making.delete(image));
   making.set(image, work);
 }
@@ -51,8 +49,5 @@ async function makeSpare(image: string, sha256: string): Promise<void> {
 }
 
 async function exists(path: string): Promise<boolean> {
-  return stat(path).then(
-    () => true,
-    () => false,
-  );
+  return stat(path).then(() => true, fallBack(false, "absent"));
 }

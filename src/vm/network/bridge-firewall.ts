@@ -5,19 +5,20 @@
 
 import { readFile } from "node:fs/promises";
 
-import { runTool } from "./tools.ts";
+import { fallBack } from "../../system/expected-errors.ts";
+import { runTool, ToolError } from "./tools.ts";
 
 /** Returns why guests on this bridge reach no other machine, and what to do; null if nothing indicates that. */
 export async function bridgeObstacle(bridge: string): Promise<string | null> {
   const switches = ["/proc/sys/net/bridge/bridge-nf-call-iptables", `/sys/class/net/${bridge}/bridge/nf_call_iptables`];
-  const values = await Promise.all(switches.map((path) => readFile(path, "utf8").catch(() => "")));
+  const values = await Promise.all(switches.map((path) => readFile(path, "utf8").catch(fallBack("", "absent"))));
   if (values.every((value) => value.trim() !== "1")) return null;
   // iptables keeps its rules in nftables or in the legacy tables, and a machine may lack either program.
   const listings = await Promise.all(
     [
       ["nft", "list", "table", "ip", "filter"],
       ["iptables", "-S"],
-    ].map((command) => runTool(command).catch(() => "")),
+    ].map((command) => runTool(command).catch(fallBack("", ToolError))),
   );
   if (!listings.some((rules) => dropsBridged(rules, bridge))) return null;
   const rule = `iptables -I FORWARD -i ${bridge} -o ${bridge} -j ACCEPT`;

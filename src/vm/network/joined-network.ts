@@ -3,13 +3,14 @@
 import { readFileSync } from "node:fs";
 
 import { isOwnAddress } from "../../base/loopback-address.ts";
+import { ignore } from "../../system/expected-errors.ts";
 import type { NetworkPlan } from "../../machine/model/network-plan.ts";
 import { networkRules, networkTable } from "./filter-rules.ts";
 import { KeptTable } from "./kept-table.ts";
 import { Namespace } from "./namespace.ts";
 import { changesFor, type Device, type Forwarding } from "./namespace-changes.ts";
 import { NetworkProcess, type ProcessOptions } from "./network-process.ts";
-import { runTool } from "./tools.ts";
+import { runTool, ToolError } from "./tools.ts";
 
 const examination = `set -e; ip -json -details address; bridge -json fdb; nft list table ${networkTable} 2>/dev/null || true`;
 
@@ -58,7 +59,7 @@ export class JoinedNetwork {
     await batch(runTool, "ip", bring).catch(note);
     await batch(inside, "ip", connect).catch(note);
     await batch(inside, "bridge", flood).catch(note);
-    await batch(inside, "bridge", forget).catch(() => undefined);
+    await batch(inside, "bridge", forget).catch(ignore(ToolError));
     const brought = plan.guests.map(({ tap }) => tap).filter((tap) => outside.has(tap) && failures.length === 0);
     this.#devices = new Set([...devices.map(({ ifname }) => ifname), ...brought]);
     if (failures[0] !== undefined) throw explained(failures[0], plan);
@@ -87,6 +88,6 @@ export function devicesOfMachine(): ReadonlySet<string> {
 async function batch(run: typeof runTool, program: string, lines: readonly string[]): Promise<void> {
   if (lines.length === 0) return;
   await run([program, "-force", "-batch", "-"], `${lines.join("\n")}\n`).catch((error: Error) => {
-    throw new Error(`${program} ${lines.length === 1 ? lines.join() : `${lines[0]} …`}: ${error.message}`);
+    throw new ToolError(`${program} ${lines.length === 1 ? lines.join() : `${lines[0]} …`}: ${error.message}`);
   });
 }

@@ -1,5 +1,6 @@
 /** Keeps one table of nftables as it was set. An admin may delete it, but also empty a set or switch the table off. */
 
+import { fallBack } from "../../system/expected-errors.ts";
 import type { Rules } from "./filter-rules.ts";
 import type { runTool } from "./tools.ts";
 
@@ -17,6 +18,6 @@ export class KeptTable {
     if (listed.includes(mark) && listed.trim() === this.#listed) return;
     this.#listed = null;
     await run(["nft", "-f", "-"], script);
-    this.#listed = (await run(["nft", "list", "table", ...this.#name.split(" ")]).catch(() => "")).trim();
+    this.#listed = (await run(["nft", "list", "table", ...this.#name.split(" ")]).catch(fallBack(""))).trim();
   }
 }

@@ -4,6 +4,7 @@ import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 
 import type { NetworkPlan } from "../../machine/model/network-plan.ts";
+import { fallBack, ignore } from "../../system/expected-errors.ts";
 import { tapPrefix } from "../../machine/model/nic.ts";
 import { Esp } from "./esp.ts";
 import { deletionOf, machineRules, machineTable, replyRules, replyTable } from "./filter-rules.ts";
@@ -11,7 +12,7 @@ import { JoinedNetwork } from "./joined-network.ts";
 import { KeptTable } from "./kept-table.ts";
 import { Namespace } from "./namespace.ts";
 import type { ProcessOptions } from "./network-process.ts";
-import { runTool } from "./tools.ts";
+import { runTool, ToolError } from "./tools.ts";
 
 /** Calls must not overlap. */
 export class MachineNetworks {
@@ -61,7 +62,7 @@ export class MachineNetworks {
     const rules = machineRules(plans);
     if (rules === null) return;
     this.#mayHaveTable = true;
-    const listed = await runTool(["nft", "list", "table", ...machineTable.split(" ")]).catch(() => "");
+    const listed = await runTool(["nft", "list", "table", ...machineTable.split(" ")]).catch(fallBack("", ToolError));
     await this.#table.keep(rules, listed, runTool);
   }
 
@@ -75,14 +76,16 @@ export class MachineNetworks {
     this.#mayHaveTable = true;
     this.#mayHaveReplyTable = true;
     // The whole table would list every client.
-    const listed = await runTool(["nft", "list", "chain", ...replyTable.split(" "), "in"]).catch(() => "");
+    const listed = await runTool(["nft", "list", "chain", ...replyTable.split(" "), "in"]).catch(
+      fallBack("", ToolError),
+    );
     if (!listed.includes(rules.mark)) await runTool(["nft", "-f", "-"], rules.script);
   }
 
   async #deleteReplyTable(): Promise<void> {
     this.#mayHaveReplyTable = false;
     // A kernel that lacks this kind of table has none to delete.
-    await runTool(["nft", "-f", "-"], deletionOf(replyTable)).catch(() => undefined);
+    await runTool(["nft", "-f", "-"], deletionOf(replyTable)).catch(ignore(ToolError));
   }
 
   /** Deletes the tables, and the policies and keys of encryption, after the last network. */
@@ -91,7 +94,7 @@ export class MachineNetworks {
     await runTool(["nft", "-f", "-"], deletionOf(machineTable));
     await this.#deleteReplyTable();
     // Most machines have none.
-    await new Esp().clear().catch(() => undefined);
+    await new Esp().clear().catch(ignore(ToolError));
     this.#mayHaveTable = false;
   }
 

@@ -11,7 +11,8 @@ import { mkdir, readdir, readFile, readlink, realpath, rm } from "node:fs/promis
 import { join } from "node:path";
 import type { Readable } from "node:stream";
 
-import { runTool, toolPath } from "./tools.ts";
+import { fallBack, ignore } from "../../system/expected-errors.ts";
+import { runTool, ToolError, toolPath } from "./tools.ts";
 
 const marker = "BLIXARD_NETWORK";
 
@@ -50,7 +51,7 @@ export class Namespace {
     const found = await processesOf(await realpath(path));
     // The kernel takes its time, and the next network may need the port of the tunnel.
     for (const { pid } of found.slice(0, 1))
-      await runTool(["nsenter", `--net=/proc/${pid}/ns/net`, "ip", "link", "del", "vx"]).catch(() => undefined);
+      await runTool(["nsenter", `--net=/proc/${pid}/ns/net`, "ip", "link", "del", "vx"]).catch(ignore(ToolError));
     for (const { pid } of found) killIfThere(pid);
     await rm(path, { recursive: true, force: true });
   }
@@ -127,8 +128,7 @@ async function processesOf(directory: string): Promise<readonly { readonly pid: 
     return role === undefined ? [] : [{ pid, role }];
   };
   const pids = (await readdir("/proc")).map(Number).filter(Number.isInteger);
-  // A process may end while it is examined.
-  return (await Promise.all(pids.map((pid) => examine(pid).catch(() => [])))).flat();
+  return (await Promise.all(pids.map((pid) => examine(pid).catch(fallBack([], "process-ended", "denied"))))).flat();
 }
 
 function linkOf(path: string): string | null {

@@ -6,6 +6,7 @@ import type { Socket } from "node:net";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { SerialQueue } from "../../base/serial-queue.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 
 import { hangMs } from "../../base/time-limits.ts";
 import type { NetworkPlan, PeerProbe } from "../../machine/model/network-plan.ts";
@@ -118,7 +119,7 @@ export class NetworkProcess {
       return status;
     }
     child.kill("SIGKILL");
-    const log = await readFile(join(this.#namespace.directory, logFile), "utf8").catch(() => "");
+    const log = await readFile(join(this.#namespace.directory, logFile), "utf8").catch(fallBack("", "absent"));
     throw new Error(`the network process does not start: ${/^\w*Error.*|^nsenter.*/m.exec(log)?.[0] ?? "no answer"}`);
   }
 

@@ -11,13 +11,14 @@ import { spawn } from "node:child_process";
 import { closeSync, readlinkSync, rmSync } from "node:fs";
 import { createServer, type Socket } from "node:net";
 import { SerialQueue } from "../../base/serial-queue.ts";
+import { isError } from "../../system/expected-errors.ts";
 
 import { newUser } from "../confined-user.ts";
 import { GuestServices } from "./guest-services.ts";
 import { machineSockets } from "./machine-sockets.ts";
 import { NameForwarder } from "./name-forwarder.ts";
 import { answerProbes, probePeers } from "./peer-probes.ts";
-import type { ProcessRequest, ProcessStatus, Tables } from "./process-messages.ts";
+import { ClosedEarly, type ProcessRequest, type ProcessStatus, type Tables } from "./process-messages.ts";
 import { controlSocket, readLine, writeLine } from "./process-messages.ts";
 import { connectWithin, join, PublishedPorts } from "./published-ports.ts";
 import { toolPath } from "./tools.ts";
@@ -75,7 +76,12 @@ async function serve(daemon: Socket): Promise<void> {
 // If the network has a process already, this one ends here with an error.
 const ends = await Promise.all([services.listen(), answerProbes(ownAddress)]);
 rmSync(controlSocket, { force: true });
-const control = createServer({ allowHalfOpen: true }, (daemon) => void serve(daemon).catch(() => daemon.destroy()));
+const control = createServer({ allowHalfOpen: true }, (daemon) => {
+  serve(daemon).catch((error: unknown) => {
+    daemon.destroy();
+    if (!isError(error, ClosedEarly, "ECONNRESET", "EPIPE")) process.stderr.write(`${String(error)}\n`);
+  });
+});
 control.listen(controlSocket);
 
 // No daemon finds this process without its directory, and a new one needs the ports and the id of the tunnel. Only

@@ -38,6 +38,8 @@ export function writeLine(socket: Socket, value: unknown): void {
   socket.write(`${JSON.stringify(value)}\n`);
 }
 
+export class ClosedEarly extends Error {}
+
 /** Reads one line. What follows it stays in the socket. */
 export function readLine(socket: Socket): Promise<unknown> {
   return new Promise<string>((resolve, reject) => {
@@ -53,6 +55,7 @@ export function readLine(socket: Socket): Promise<unknown> {
       }
     };
     socket.on("readable", read).on("error", reject);
-    for (const event of ["end", "close"]) socket.once(event, () => reject(new Error("the connection was closed")));
+    for (const event of ["end", "close"])
+      socket.once(event, () => reject(new ClosedEarly("the connection was closed")));
   }).then((line) => JSON.parse(line) as unknown);
 }

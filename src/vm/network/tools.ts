@@ -6,6 +6,9 @@ import { hangMs } from "../../base/time-limits.ts";
 
 export const toolPath = `${process.env["PATH"] ?? ""}:/usr/sbin:/sbin`;
 
+/** The program is missing, or has refused, as it does for a table or a device that does not exist. */
+export class ToolError extends Error {}
+
 /** Returns the output of the command. Its error contains the first line that the command has complained with. */
 export function runTool([program = "", ...args]: readonly string[], input = ""): Promise<string> {
   return new Promise((resolve, reject) => {
@@ -14,7 +17,7 @@ export function runTool([program = "", ...args]: readonly string[], input = ""):
       if (error === null) return resolve(stdout);
       const isAbsent = (error as NodeJS.ErrnoException).code === "ENOENT";
       const complaint = stderr.trim().split("\n")[0] || `${program} has failed`;
-      reject(new Error(isAbsent ? `the program ${program} is not installed` : complaint));
+      reject(new ToolError(isAbsent ? `the program ${program} is not installed` : complaint));
     });
     child.stdin?.on("error", () => undefined); // the program has ended early, which is reported above
     child.stdin?.end(input);

@@ -4,6 +4,7 @@ import { lstat, readdir, readlink } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
+import { fallBack } from "../../system/expected-errors.ts";
 import { isUuid } from "../vm-name.ts";
 import { volumeFile } from "../volume-directory.ts";
 import { type DiskDescription, readDescription } from "./disk-description.ts";
@@ -82,8 +83,8 @@ export async function userOfDirectory(directory: string): Promise<string | null>
 async function processWithFileIn(directory: string): Promise<string | null> {
   const part = `/${basename(directory)}/`;
   for (const pid of (await readdir("/proc")).filter((name) => /^\d+$/.test(name))) {
-    for (const descriptor of await readdir(`/proc/${pid}/fd`).catch(() => [])) {
-      const file = await readlink(`/proc/${pid}/fd/${descriptor}`).catch(() => "");
+    for (const descriptor of await readdir(`/proc/${pid}/fd`).catch(fallBack([], "process-ended", "denied"))) {
+      const file = await readlink(`/proc/${pid}/fd/${descriptor}`).catch(fallBack("", "process-ended", "denied"));
       if (file.includes(part) && basename(file).startsWith(volumeFile)) return pid;
     }
   }

@@ -4,6 +4,7 @@ import { readFile, realpath, stat } from "node:fs/promises";
 import { isAbsolute, normalize } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
+import { ignore } from "../../system/expected-errors.ts";
 import { daemonFileThreads, fileThreads } from "../../system/file-threads.ts";
 
 /** The kernel of a worker that has lost its lease can still send writes to these. */
@@ -23,7 +24,7 @@ export function normalPoolPath(path: string): string {
 
 /** Returns notes for the admin. Throws if the directory is unfit. */
 export async function examinePoolPath(path: string, dataDir: string, mounts?: string): Promise<readonly string[]> {
-  const found = await stat(path).catch(() => undefined);
+  const found = await stat(path).catch(ignore("absent"));
   if (found?.isDirectory() !== true)
     throw new UserError("NOT_FOUND", `there is no directory ${path} on this worker`, {
       next: "Mount the disk there first, and enter it in /etc/fstab.",

@@ -4,6 +4,7 @@
  */
 
 import { UserError } from "../../base/errors.ts";
+import { logUnexpected } from "../../system/expected-errors.ts";
 import { within } from "../../base/time-limits.ts";
 import { type PoolProblem, type PoolSpace, probePool } from "./pool-directory.ts";
 import { fileThreads } from "../../system/file-threads.ts";
@@ -112,7 +113,7 @@ export class PoolWatch {
     const found = await probePool(directory, name);
     if ("kind" in found || this.#isRecovered) return found;
     this.#isRecovered = true;
-    await recover(directory).catch(() => undefined); // the next daemon tries again
+    await recover(directory).catch(logUnexpected); // the next daemon tries again
     return found;
   }
 

@@ -12,6 +12,7 @@ import { copyFile, mkdir, open, readdir, rm, stat, symlink, writeFile } from "no
 import { basename, dirname, join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
+import { ignore } from "../../system/expected-errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { dropRestingMarks } from "../backup-marks.ts";
 import type { RunDir } from "../driver.ts";
@@ -59,7 +60,7 @@ export async function relocateVolume(dir: RunDir, pool: string | null, options: 
     await copyFiles(dir, draft, files, options);
     await switchLink(dir, pool, files, options.signal);
   } catch (error) {
-    await endRelocation(dir).catch(() => undefined); // the mark stays, so it is tried again
+    await endRelocation(dir).catch(ignore("POOL_UNAVAILABLE")); // the mark stays, so it is tried again
     throw isDiskFull(error) ? noRoom(pool ?? dir.path) : error;
   }
   await endRelocation(dir);

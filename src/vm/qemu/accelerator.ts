@@ -2,6 +2,7 @@
 
 import { open, readFile } from "node:fs/promises";
 
+import { fallBack } from "../../system/expected-errors.ts";
 import type { KvmObstacle } from "../driver.ts";
 
 /** Returns `kvm` if nothing is in the way of it. */
@@ -15,7 +16,7 @@ export async function detectAccelerator(): Promise<"kvm" | "tcg"> {
  * does not fall back in this case.
  */
 export async function findKvmObstacle(cpuinfoPath = "/proc/cpuinfo", device = "/dev/kvm"): Promise<KvmObstacle | null> {
-  const cpuinfo = await readFile(cpuinfoPath, "utf8").catch(() => "");
+  const cpuinfo = await readFile(cpuinfoPath, "utf8").catch(fallBack("", "absent"));
   if (!hasVirtualization(cpuinfo)) return processorObstacle(cpuinfo);
   try {
     await (await open(device, "r+")).close();
@@ -83,7 +84,7 @@ export function hasVirtualization(cpuinfo: string): boolean {
  * - The tests that the kernel makes of its own cryptography take a seventh of the boot.
  */
 export async function emulationArguments(): Promise<readonly string[]> {
-  const cpuinfo = await readFile("/proc/cpuinfo", "utf8").catch(() => "");
+  const cpuinfo = await readFile("/proc/cpuinfo", "utf8").catch(fallBack("", "absent"));
   return [`tsc_early_khz=${tscKhz(cpuinfo)}`, "tsc=reliable", "cryptomgr.notests"];
 }
 

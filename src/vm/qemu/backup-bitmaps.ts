@@ -21,6 +21,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 
 import { SerialQueue } from "../../base/serial-queue.ts";
+import { fallBack, ignore } from "../../system/expected-errors.ts";
 import { within } from "../../base/time-limits.ts";
 import {
   type AnchoredMarks,
@@ -44,7 +45,7 @@ import { BitmapExport } from "./bitmap-export.ts";
 import { blockNodes } from "./block-nodes.ts";
 import { bitmapsOf } from "./changed-blocks.ts";
 import { volumeNode } from "./qemu-arguments.ts";
-import { isQmpError, type Qmp } from "./qmp-commands.ts";
+import { isQmpError, type Qmp, QmpError } from "./qmp-commands.ts";
 import { bypassNodes } from "./growing-volume.ts";
 
 /** That of a hold is named `backup:SERIES:ID`. The names for a second copy have a slash (`changed-blocks.ts`). */
@@ -93,7 +94,7 @@ export class BackupBitmaps implements BackupMarks {
     const held = await hold();
     if (since === "") return held;
     const read = () => this.#changesSince(holdName(series, since), held.bytes);
-    const changed = await this.#queue.run(read).catch(() => undefined);
+    const changed = await this.#queue.run(read).catch(ignore(QmpError));
     return changed === undefined ? held : { ...held, changed };
   }
 
@@ -114,7 +115,7 @@ export class BackupBitmaps implements BackupMarks {
       if ((await presentStamp(this.#dir)) !== marks.anchor) await this.#remove(anchor);
       else await writeMarks(this.#dir, inheritedFile, { ...marks, anchor });
     };
-    return this.#queue.run(work).catch(() => undefined);
+    return this.#queue.run(work).catch(ignore(QmpError, "disk-full"));
   }
 
   /** Saves the marks for the volume at rest. The guest must have shut down. Never rejects. */
@@ -124,7 +125,7 @@ export class BackupBitmaps implements BackupMarks {
       const anchor = await settledStamp(this.#dir);
       await saveRestingMarks(this.#dir, { ...(await this.#collect()), anchor }, hasEnded);
     };
-    return this.#queue.run(work).catch(() => undefined);
+    return this.#queue.run(work).catch(ignore(QmpError, "disk-full"));
   }
 
   /** All bitmaps are read while the guest runs. So its pause lasts only for one more, which has the later writes. */
@@ -152,12 +153,12 @@ export class BackupBitmaps implements BackupMarks {
       if (marks === null) return;
       await writeMarks(this.#dir, inheritedFile, { ...marks, anchor: await this.#add(startPrefix + randomUUID()) });
     };
-    return this.#queue.run(work).catch(() => undefined);
+    return this.#queue.run(work).catch(ignore(QmpError, "disk-full"));
   }
 
   /** Returns null if the work fails or is late. */
   #attempt<T>(limitMs: number, work: () => Promise<T>): Promise<T | null> {
-    const result = this.#queue.run(work).catch(() => null);
+    const result = this.#queue.run(work).catch(fallBack(null, QmpError));
     return within(limitMs, result, null);
   }
 
@@ -177,7 +178,7 @@ export class BackupBitmaps implements BackupMarks {
     const inherited = await this.#inherited();
     const holds = new Map([...inherited.holds].filter(([name]) => !isOutdatedBy(tracking, name)));
     if (holds.size === 0 && inherited !== noMarks) await this.#remove(inherited.anchor);
-    await writeMarks(this.#dir, inheritedFile, { ...inherited, holds }).catch(() => undefined); // a full disk
+    await writeMarks(this.#dir, inheritedFile, { ...inherited, holds }).catch(ignore("disk-full"));
   }
 
   async #changesSince(hold: string, bytes: number): Promise<Uint8Array | undefined> {

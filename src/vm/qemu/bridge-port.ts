@@ -7,9 +7,10 @@ import { createSocket } from "node:dgram";
 import { type Socket, isIPv6 } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 
+import { fallBack } from "../../system/expected-errors.ts";
 import type { RunDir } from "../driver.ts";
 import { connectWithin } from "../network/published-ports.ts";
-import { runTool } from "../network/tools.ts";
+import { runTool, ToolError } from "../network/tools.ts";
 import { tapsOf } from "./tap.ts";
 
 const connectMs = 5_000;
@@ -87,6 +88,6 @@ function linkLocalOf(mac: string): string {
 
 /** Returns no rows if the kernel knows no such device or route. */
 async function rows(program: "ip" | "bridge", ...args: readonly string[]): Promise<readonly Row[]> {
-  const text = await runTool([program, "-json", ...args]).catch(() => "");
+  const text = await runTool([program, "-json", ...args]).catch(fallBack("", ToolError));
   return JSON.parse(text.trim() || "[]") as readonly Row[];
 }

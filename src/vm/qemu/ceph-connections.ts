@@ -11,6 +11,7 @@ import { existsSync } from "node:fs";
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
+import { fallBack } from "../../system/expected-errors.ts";
 import type { RunDir } from "../driver.ts";
 
 const largestScale = 5;
@@ -49,7 +50,8 @@ export function cephRules(passage: CephPassage): readonly string[] {
 
 /** Returns why the sockets of Ceph do not differ from others with the settings of this kernel, or null. */
 export async function markObstacle(): Promise<string | null> {
-  const read = (name: string): Promise<string> => readFile(`/proc/sys/net/ipv4/${name}`, "latin1").catch(() => "");
+  const read = (name: string): Promise<string> =>
+    readFile(`/proc/sys/net/ipv4/${name}`, "latin1").catch(fallBack("", "absent"));
   if ((await read("tcp_window_scaling")).trim() !== "1") return "net.ipv4.tcp_window_scaling is off";
   const largestBytes = Number((await read("tcp_rmem")).trim().split(/\s+/)[2]);
   return largestBytes >= leastOrdinaryBytes ? null : `net.ipv4.tcp_rmem ends below ${leastOrdinaryBytes}`;

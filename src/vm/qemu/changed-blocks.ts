@@ -6,8 +6,9 @@
  * whenever the whole volume is sent or compared. They last as long as QEMU.
  */
 
+import { ignore } from "../../system/expected-errors.ts";
 import { volumeNode } from "./qemu-arguments.ts";
-import type { Qmp } from "./qmp-commands.ts";
+import { type Qmp, QmpError } from "./qmp-commands.ts";
 
 export const bitmapBytes = 65_536;
 /** One more than needed: if the copy could not make a write durable, QEMU may be the only one to hear of it. */
@@ -86,7 +87,7 @@ export class ChangedBlocks {
     try {
       await send();
     } catch (error) {
-      await this.#remove(`${newest.base}/${newest.number + 1}`).catch(() => undefined); // it only takes memory
+      await this.#remove(`${newest.base}/${newest.number + 1}`).catch(ignore(QmpError)); // it only takes memory
       throw error;
     }
     for (const { name } of all) await this.#remove(name);

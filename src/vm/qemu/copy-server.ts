@@ -21,6 +21,7 @@ import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 
 import { UserError } from "../../base/errors.ts";
+import { fallBack, ignore } from "../../system/expected-errors.ts";
 import type { CopyTarget, RunDir } from "../driver.ts";
 import { makeRunDirectory, volumePath } from "../run-directory.ts";
 import { PatchDraft } from "../patch-draft.ts";
@@ -396,10 +397,10 @@ async function enlarge(path: string, bytes: number): Promise<void> {
 function duplicate(from: string, to: string, signal?: AbortSignal): Promise<boolean> {
   return promisify(execFile)("cp", ["--reflink=auto", "--", from, to], { signal, killSignal: "SIGKILL" }).then(
     () => true,
-    () => false,
+    fallBack(false, "AbortError"),
   );
 }
 
 async function sizeOf(path: string): Promise<number | undefined> {
-  return (await stat(path).catch(() => undefined))?.size;
+  return (await stat(path).catch(ignore("absent")))?.size;
 }

@@ -10,6 +10,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 
 import { hangMs } from "../../base/time-limits.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
 import type { RunDir, Waits } from "../driver.ts";
 import { volumeDirectory, volumeName, volumePath } from "../run-directory.ts";
@@ -94,13 +95,13 @@ async function openInQemu(qemu: string, dir: RunDir): Promise<void> {
  * they have ended, so this waits for them, for a limited time.
  */
 async function awaitFormerWrites(dir: RunDir): Promise<void> {
-  const found = await stat(volumePath(dir), { bigint: true }).catch(() => null);
+  const found = await stat(volumePath(dir), { bigint: true }).catch(fallBack(null, "absent"));
   if (found === null) return;
   // See proc_locks(5).
   const numbers = deviceNumbers(found.dev);
   const file = ` ${numbers.map((it) => it.toString(16).padStart(2, "0")).join(":")}:${found.ino} `;
   for (const end = performance.now() + hangMs; performance.now() < end; await delay(50))
-    if (!(await readFile("/proc/locks", "utf8").catch(() => "")).includes(file)) return;
+    if (!(await readFile("/proc/locks", "utf8").catch(fallBack("", "absent"))).includes(file)) return;
 }
 
 /** Returns the major and the minor number; see makedev(3). */

@@ -8,10 +8,11 @@ import { statfs } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 
 import type { DiskFault } from "../../machine/model/volume-record.ts";
+import { ignore, isError, logUnexpected } from "../../system/expected-errors.ts";
 import type { RunDir } from "../driver.ts";
 import type { GuestPause } from "./guest-pause.ts";
 import { usesSharedVolume } from "./qemu-admission.ts";
-import type { Qmp } from "./qmp-commands.ts";
+import { type Qmp, QmpError } from "./qmp-commands.ts";
 import { volumeDirectory } from "../volume-directory.ts";
 
 const retryMs = { full: 1_000, failed: 10_000 } as const;
@@ -77,7 +78,7 @@ export class DiskErrors {
     while (this.#mustCheck && !this.#closed) {
       this.#mustCheck = false;
       // Only a query can be refused here, which the next error repeats.
-      await this.#qmp.cleanUp(() => this.#continueGuest()).catch(() => undefined);
+      await this.#qmp.cleanUp(() => this.#continueGuest()).catch(ignore(QmpError));
       this.#pause.end("retry");
       this.#reason = null;
       this.#fault = null;
@@ -127,7 +128,8 @@ export class DiskErrors {
     try {
       const { bavail, bsize } = await statfs(volumeDirectory(this.#dir));
       return bavail * bsize >= leastRoomBytes;
-    } catch {
+    } catch (error) {
+      if (!isError(error, "POOL_UNAVAILABLE")) logUnexpected(error);
       return false;
     }
   }

@@ -5,6 +5,8 @@ import { readFile, readdir } from "node:fs/promises";
 import { basename, extname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
 
+import { fallBack } from "../../system/expected-errors.ts";
+
 /** How to unpack a module, by the ending after `.ko`. Most daemons never do so, and do not load the libraries. */
 const unpackers: Readonly<Record<string, (packed: Buffer) => Promise<Uint8Array>>> = {
   ".xz": async (packed) => {
@@ -30,7 +32,7 @@ export const moduleName = (path: string): string => basename(path).replace(/\.ko
  * configuration of the kernel.
  */
 export async function withDependencies(root: string, paths: readonly string[]): Promise<readonly string[]> {
-  const list = await readFile(join(root, "modules.dep"), "utf8").catch(() => null);
+  const list = await readFile(join(root, "modules.dep"), "utf8").catch(fallBack(null, "absent"));
   if (list === null) return withDeclaredDependencies(root, paths);
   const lines = list.split("\n");
   const neededBy = (path: string): readonly string[] => {
@@ -53,7 +55,7 @@ async function withDeclaredDependencies(root: string, paths: readonly string[]):
     if (path === undefined || seen.has(path)) return;
     seen.add(path);
     // The caller reports a damaged module when it reads the file.
-    const content = await readModule(path).catch(() => Buffer.alloc(0));
+    const content = await readModule(path).catch(fallBack(Buffer.alloc(0)));
     const needed =
       content
         .toString("latin1")

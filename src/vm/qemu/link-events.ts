@@ -3,6 +3,7 @@
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
 
+import { ignore } from "../../system/expected-errors.ts";
 import type { CopyTarget, RunDir } from "../driver.ts";
 import { nodes } from "./link-nodes.ts";
 import { readTail } from "../log-tail.ts";
@@ -17,7 +18,7 @@ export async function hasCopyFailed(dir: RunDir, link: RunDir): Promise<boolean>
   // A failure may have come just before the lines that were read.
   const last = lines.findLast(isOfCopy) ?? (isWhole ? undefined : lines[0]);
   if (last === undefined) return false;
-  const beganMs = (await stat(join(link.path, "link.json")).catch(() => undefined))?.mtimeMs ?? 0;
+  const beganMs = (await stat(join(link.path, "link.json")).catch(ignore("absent")))?.mtimeMs ?? 0;
   return (timeOf(last) ?? Infinity) >= beganMs;
 }
 

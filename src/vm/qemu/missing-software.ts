@@ -5,6 +5,7 @@ import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import { toolPath } from "../network/tools.ts";
 import { findKvmObstacle } from "./accelerator.ts";
 import { findBusybox, findGuestKernel } from "./guest-image.ts";
@@ -59,7 +60,10 @@ export async function pcObstacles(dataDir: string): Promise<readonly PcObstacle[
 async function tpmObstacle(dataDir: string): Promise<PcObstacle | null> {
   const swtpm = findSwtpm();
   // A user who administers the daemon may have no access to its directory.
-  const probe = swtpm === undefined ? null : await mkdtemp(join(dataDir, "probe-")).catch(() => null);
+  const probe =
+    swtpm === undefined
+      ? null
+      : await mkdtemp(join(dataDir, "probe-")).catch(fallBack(null, "absent", "denied", "disk-full"));
   if (swtpm === undefined || probe === null) return null;
   try {
     await mkdir(join(probe, "tpm"), { mode: 0o700 });

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
 import { withOrdinaryOomScore } from "../../system/oom-score.ts";
 import { firstDescriptor, inheritedPath, launched } from "../confined-command.ts";
@@ -96,7 +97,7 @@ export class NbdProcess {
     const user = confinedUser({ path: this.#directory });
     if (user !== null && runsAs(pid, user)) return pid;
     // Another process may have got the pid. The threads of a killed one may still write when its first has ended.
-    const threads = await readdir(`/proc/${pid}/task`).catch(() => []);
+    const threads = await readdir(`/proc/${pid}/task`).catch(fallBack([], "process-ended"));
     const lines = await Promise.all(threads.map((id) => textOf(`/proc/${pid}/task/${id}/cmdline`)));
     return lines.some((line) => line.includes(`\0--export-name\0${link}\0`)) ? pid : null;
   }
@@ -168,5 +169,5 @@ function formatOf(path: string): readonly string[] {
 }
 
 export function textOf(path: string): Promise<string> {
-  return readFile(path, "utf8").catch(() => "");
+  return readFile(path, "utf8").catch(fallBack("", "absent", "process-ended"));
 }

@@ -8,6 +8,7 @@ import { readdir, readlink, stat } from "node:fs/promises";
 import { basename } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
+import { isError, logUnexpected } from "../../system/expected-errors.ts";
 import type { RunDir } from "../driver.ts";
 import { volumeName, volumePath } from "../run-directory.ts";
 import { commandLine } from "../vm-process.ts";
@@ -51,7 +52,8 @@ export class OpenedFile {
       const named = await stat(path, { bigint: true });
       const opened = await this.#openFiles(basename(path));
       return !opened.some(({ dev, ino }) => dev === named.dev && ino === named.ino);
-    } catch {
+    } catch (error) {
+      if (!isError(error, "process-ended", "POOL_UNAVAILABLE")) logUnexpected(error);
       return false;
     }
   }

@@ -5,9 +5,10 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 
+import { fallBack, sleep } from "../../system/expected-errors.ts";
 import type { FillPace, JobTurn } from "../fill-pace.ts";
 import { bitmapBytes } from "./changed-blocks.ts";
-import type { QmpArguments } from "./qmp-commands.ts";
+import { type QmpArguments, QmpError } from "./qmp-commands.ts";
 
 const adjustEveryMs = 100;
 /** QEMU copies no more in one request. */
@@ -74,7 +75,7 @@ export class PacedJobs {
   async #adjust(turn: JobTurn, first: number, over: AbortSignal): Promise<void> {
     let bytesPerSecond = first;
     let isPaused = false;
-    while (await delay(adjustEveryMs, true, { signal: over }).catch(() => false)) {
+    while (await sleep(adjustEveryMs, { signal: over })) {
       const wanted = turn.bytesPerSecond();
       if (wanted !== 0 && wanted !== bytesPerSecond) {
         if (await this.#try("block-job-set-speed", { device: this.#id, speed: speedOf(wanted) }))
@@ -90,10 +91,7 @@ export class PacedJobs {
   }
 
   #try(command: string, args: QmpArguments): Promise<boolean> {
-    return this.#run(command, args).then(
-      () => true,
-      () => false,
-    );
+    return this.#run(command, args).then(() => true, fallBack(false, QmpError));
   }
 }
 

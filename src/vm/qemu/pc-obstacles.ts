@@ -7,6 +7,7 @@ import { mkdtemp, readFile, realpath, rm } from "node:fs/promises";
 import { join } from "node:path";
 
 import { hangMs, within } from "../../base/time-limits.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import { vmEnvironment } from "../guard.ts";
 import { firmwareFiles } from "../uefi-variables.ts";
 
@@ -54,7 +55,7 @@ const newCertificates = ["Microsoft UEFI CA 2023", "Windows UEFI CA 2023"];
 export async function certificateObstacle(
   template: string = firmwareFiles.secure.variables,
 ): Promise<PcObstacle | null> {
-  const variables = await readFile(template).catch(() => null);
+  const variables = await readFile(template).catch(fallBack(null, "absent", "denied"));
   const absent = newCertificates.filter((name) => variables?.includes(name) === false);
   if (absent.length === 0) return null;
   return {

@@ -9,6 +9,7 @@ import { appendFile } from "node:fs/promises";
 import { join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
+import { ignore } from "../../system/expected-errors.ts";
 import type { PauseReasons } from "../../machine/model/pause-reasons.ts";
 import type { RunDir, VmAdmission, VmIdentity } from "../driver.ts";
 import { fencedReason } from "../end-reason.ts";
@@ -108,8 +109,7 @@ export class QemuAdmission implements VmAdmission {
   async #end(): Promise<void> {
     if (this.#pause.has("fenced")) return;
     this.#pause.add("fenced");
-    // The disk may be full.
-    await appendFile(join(this.#dir.path, "driver.log"), `${fencedReason}\n`).catch(() => undefined);
+    await appendFile(join(this.#dir.path, "driver.log"), `${fencedReason}\n`).catch(ignore("disk-full"));
     signalKnown(this.#process, "SIGKILL");
   }
 }

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import type { Duplex } from "node:stream";
 
 import { briefMs, hangMs, within } from "../../base/time-limits.ts";
+import { fallBack, ignore, logUnexpected } from "../../system/expected-errors.ts";
 import type { GuestMachine } from "../../machine/model/qemu-record.ts";
 import type { DeviceCount } from "../../usage/meter.ts";
 import type { AnchoredMarks } from "../backup-marks.ts";
@@ -125,7 +126,7 @@ export class QemuControl implements VmControl {
     this.#stalls = new StallWatch(queueReader(qmp.withLimit(Infinity), () => commandLine(pid)));
     this.#released = qmp
       .cleanUp((patient) => releaseFormerHold(dir, patient).then(() => this.#disks.finishFormer()))
-      .catch(() => undefined); // refused: the next backup or move tries again
+      .catch(logUnexpected); // refused: the next backup or move tries again
     this.#describe();
   }
 
@@ -227,13 +228,13 @@ export class QemuControl implements VmControl {
     this.#isDescribing = true;
     describeProcess(this.#dir, (command) => this.#qmp.must(command))
       .then((guest) => (this.#guest = guest))
-      .catch(() => undefined) // QEMU has ended, or does not answer
+      .catch(ignore(QmpError)) // QEMU has ended, or does not answer
       .finally(() => (this.#isDescribing = false));
   }
 
   async pause(deadlineMs: number): Promise<void> {
     this.#pause.add("user");
-    await writeMarker(this.#dir, "user").catch(() => undefined); // a full disk
+    await writeMarker(this.#dir, "user").catch(ignore("disk-full"));
     await this.#request("stop", {}, deadlineMs);
   }
 
@@ -307,10 +308,7 @@ export class QemuControl implements VmControl {
 
   /** Returns null if QEMU has not said within `deadlineMs` what its state is. */
   #runState(deadlineMs: number): Promise<string | null> {
-    const asked = this.#qmp
-      .withLimit(deadlineMs)
-      .runState()
-      .catch(() => null);
+    const asked = this.#qmp.withLimit(deadlineMs).runState().catch(fallBack(null, QmpError));
     return within(deadlineMs, asked, null);
   }
 

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 
 import { UserError } from "../../base/errors.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
 import type { Accelerator, GuestMachine, PcPackage, WorkerQemu } from "../../machine/model/qemu-record.ts";
 import type { RunDir } from "../driver.ts";
@@ -28,7 +29,7 @@ interface ModelDefinition {
 
 /** Asks a QEMU without a machine. Throws `UserError DRIVER_UNAVAILABLE` if it does not answer. */
 export async function describeQemu(program: string, accelerator: Accelerator): Promise<WorkerQemu> {
-  const cpuinfo = await readFile("/proc/cpuinfo", "utf8").catch(() => "");
+  const cpuinfo = await readFile("/proc/cpuinfo", "utf8").catch(fallBack("", "absent"));
   const argv = ["-M", "none", "-accel", accelerator, "-nodefaults", "-no-user-config", "-display", "none"];
   const qemu = spawn(program, [...argv, "-qmp", "stdio"], { timeout: hangMs, killSignal: "SIGKILL" });
   let errors = "";
@@ -110,7 +111,7 @@ export function lackingPackages(): readonly PcPackage[] {
 }
 
 async function uefiBytes(): Promise<number> {
-  return (await stat(uefiFirmware).catch(() => null))?.size ?? 0;
+  return (await stat(uefiFirmware).catch(fallBack(null, "absent")))?.size ?? 0;
 }
 
 function versionOf(answer: unknown): string {

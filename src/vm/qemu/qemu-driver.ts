@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 
 import { UserError } from "../../base/errors.ts";
+import { fallBack, ignore } from "../../system/expected-errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
 import type { DiskBoot } from "../../machine/model/image-record.ts";
 import type { MachineExtra, WorkerQemu } from "../../machine/model/qemu-record.ts";
@@ -130,7 +131,7 @@ export function qemuDriver(options: QemuDriverOptions): VmDriver {
     async release(dir) {
       marks.delete(dir.path);
       await endConfined(dir);
-      await endLink(dir).catch(() => undefined); // the next start compares the copy
+      await endLink(dir).catch(ignore("POOL_UNAVAILABLE")); // the next start compares the copy
       await releaseDirectory(dir);
       await userNetwork.leave(dir.path, options.guestAccess === true);
       await removeTaps(dir);
@@ -171,7 +172,7 @@ export function qemuDescriber(options: Pick<QemuDriverOptions, "qemu"> = {}): ()
   let last: { readonly files: string; readonly description: Promise<WorkerQemu> } | null = null;
   return async () => {
     const file = program(options);
-    const found = await Promise.all([file, uefiFirmware].map((path) => stat(path).catch(() => null)));
+    const found = await Promise.all([file, uefiFirmware].map((path) => stat(path).catch(fallBack(null, "absent"))));
     const files = [...found.map((one) => `${one?.ino} ${one?.ctimeMs}`), ...lackingPackages()].join();
     if (last?.files !== files) {
       last = { files, description: detectAccelerator().then((accel) => describeQemu(file, accel)) };
@@ -293,7 +294,7 @@ function requireMemory({ name, image, memoryMib }: VmSpec, { leastMemoryMib }: G
 function canOpen(path: string): Promise<boolean> {
   return open(path, "r+").then(
     (file) => file.close().then(() => true),
-    () => false,
+    fallBack(false, "absent", "denied", "ENODEV", "ENXIO"),
   );
 }
 
@@ -463,7 +464,7 @@ export function terminatingSignal(stderr: string): string | null {
 }
 
 async function readText(dir: RunDir, file: string): Promise<string> {
-  return readFile(join(dir.path, file), "utf8").catch(() => "");
+  return readFile(join(dir.path, file), "utf8").catch(fallBack("", "absent"));
 }
 
 /** VMs have a PATH of their own. The QEMU that runs them must be the one that the daemon has asked. */

@@ -9,6 +9,7 @@ import type { Socket } from "node:net";
 import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
 import { nextBackoffMs } from "../../base/backoff.ts";
+import { fallBack, reportedElsewhere, sleep } from "../../system/expected-errors.ts";
 
 import { UserError } from "../../base/errors.ts";
 import { SerialQueue } from "../../base/serial-queue.ts";
@@ -70,10 +71,7 @@ export class QemuGuestAgent implements Agent {
 
   /** Returns whether the agent answers within this time. */
   async answers(withinMs: number): Promise<boolean> {
-    return this.#ask("guest-ping", {}, withinMs).then(
-      () => true,
-      () => false,
-    );
+    return this.#ask("guest-ping", {}, withinMs).then(() => true, fallBack(false, UserError, AgentError));
   }
 
   /** Runs a command. Its output is complete when it has ended, so it comes at once. */
@@ -101,7 +99,7 @@ export class QemuGuestAgent implements Agent {
     for (let pauseMs = poll.firstMs; ; pauseMs = nextBackoffMs(poll, pauseMs)) {
       const state = (await this.#askThawed("guest-exec-status", { pid }, hangMs)) as CommandState;
       if (state.exited) return state;
-      await delay(pauseMs, undefined, { signal, ref: false }).catch(() => undefined);
+      await sleep(pauseMs, { signal, ref: false });
       if (!signal.aborted) continue;
       await this.#askThawed("guest-exec", { path: "kill", arg: [String(pid)] }, presenceMs);
       signal.throwIfAborted();
@@ -111,7 +109,7 @@ export class QemuGuestAgent implements Agent {
   /** Calls `hold` while the file systems are frozen, or as well if they cannot be. */
   async whileFrozen(hold: () => Promise<void>): Promise<Freeze> {
     const freeze = this.#whileFrozen(hold);
-    this.#freeze = freeze.catch(() => undefined);
+    this.#freeze = freeze.catch(reportedElsewhere);
     try {
       return await freeze;
     } finally {
@@ -149,7 +147,9 @@ export class QemuGuestAgent implements Agent {
   }
 
   async interfaces(): Promise<readonly GuestInterface[]> {
-    const found = await this.#ask("guest-network-get-interfaces", {}, interfacesMs).catch(() => []);
+    const found = await this.#ask("guest-network-get-interfaces", {}, interfacesMs).catch(
+      fallBack([], UserError, AgentError),
+    );
     return (found as readonly AgentInterface[]).map(
       ({ "hardware-address": mac = "", "ip-addresses": addresses = [] }) => ({
         mac,
@@ -162,7 +162,7 @@ export class QemuGuestAgent implements Agent {
     if (performance.now() < this.#trafficFromMs) return [];
     const found = await this.#ask("guest-network-get-interfaces", {}, interfacesMs).catch((error: unknown) => {
       if (!(error instanceof AgentError)) this.#trafficFromMs = performance.now() + silentMs;
-      return [];
+      return fallBack([], UserError, AgentError)(error);
     });
     const timeMs = performance.now();
     return (found as readonly AgentInterface[]).flatMap(({ "hardware-address": mac = "", statistics: counted }) =>

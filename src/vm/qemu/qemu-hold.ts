@@ -14,6 +14,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
+import { ignore } from "../../system/expected-errors.ts";
 import { commonHoles, findHoles, type FoundHoles, Holes } from "../../system/holes.ts";
 import { chunkBytes, lengthOf, nextDataBy } from "../chunk-reader.ts";
 import { freeAt, sparedBytes } from "../volume-transfer.ts";
@@ -134,7 +135,7 @@ class QemuHold {
       await release();
     };
     // If this fails, the reader learns it when it releases the volume.
-    const timer = setInterval(() => void checkRoom().catch(() => undefined), roomCheckMs);
+    const timer = setInterval(() => void checkRoom().catch(ignore("POOL_UNAVAILABLE")), roomCheckMs);
     const explain = (error: unknown): never => {
       throw isGivenUp ? noRoom() : error;
     };

@@ -16,6 +16,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
+import { ignore, logUnexpected } from "../../system/expected-errors.ts";
 import { SerialQueue } from "../../base/serial-queue.ts";
 import { briefMs } from "../../base/time-limits.ts";
 import type { CopyTarget, OnProgress, PatchReceiver, RunDir, VmLink, VolumeGrowth } from "../driver.ts";
@@ -231,14 +232,14 @@ export class QemuLink implements VmLink {
   }
 
   async comparedMs(): Promise<number> {
-    return (await stat(join(this.#dir.path, comparedFile)).catch(() => undefined))?.mtimeMs ?? 0;
+    return (await stat(join(this.#dir.path, comparedFile)).catch(ignore("absent")))?.mtimeMs ?? 0;
   }
 
   async noteCompared(atMs = Date.now()): Promise<void> {
     const path = join(this.#dir.path, comparedFile);
     await writeFile(path, "\n", { mode: 0o600 })
       .then(() => utimes(path, atMs / 1_000, atMs / 1_000))
-      .catch(() => undefined); // a full disk
+      .catch(ignore("disk-full"));
   }
 
   async amongDisks(places: readonly number[]): Promise<readonly number[]> {
@@ -370,7 +371,7 @@ export class QemuLink implements VmLink {
   async #enterQuorum(target: CopyTarget): Promise<void> {
     const mark = await linkedMark(this.#dir, target);
     await this.#nodes.enterQuorum();
-    await writeJson(this.#own, "linked.json", mark).catch(() => undefined); // for `endLink`
+    await writeJson(this.#own, "linked.json", mark).catch(ignore("disk-full")); // for `endLink`
   }
 
   async join(target: CopyTarget): Promise<void> {
@@ -388,7 +389,7 @@ export class QemuLink implements VmLink {
     await this.#queue.run(async () => {
       await this.#nodes.activate();
       const link = await this.storedName();
-      if (link !== null) await this.#enterEqual(link).catch(() => undefined); // the guest waits for `detach`
+      if (link !== null) await this.#enterEqual(link).catch(logUnexpected); // the guest waits for `detach`
       await this.#pause.endMarked("arrive");
     });
   }
@@ -440,7 +441,7 @@ export class QemuLink implements VmLink {
     return this.#whileStopped(async () => {
       if ((await this.#status()) !== "prelaunch") throw failure("the guest has run without it");
       await this.#enterEqual(link);
-      await writeJson(this.#own, "linked.json", { since }).catch(() => undefined); // for `endLink`
+      await writeJson(this.#own, "linked.json", { since }).catch(ignore("disk-full")); // for `endLink`
     });
   }
 

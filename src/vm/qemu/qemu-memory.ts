@@ -12,6 +12,7 @@ import type { Duplex } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { assert } from "../../base/assert.ts";
+import { fallBack, reportedElsewhere, sleep } from "../../system/expected-errors.ts";
 import { UserError } from "../../base/errors.ts";
 import { briefMs, hangMs, within } from "../../base/time-limits.ts";
 import type { PauseReasons } from "../../machine/model/pause-reasons.ts";
@@ -22,7 +23,7 @@ import { DiskMirror } from "./disk-mirror.ts";
 import { usesSharedVolume } from "./qemu-admission.ts";
 import { memorySocket } from "./qemu-arguments.ts";
 import type { QemuLink } from "./qemu-link.ts";
-import { isQmpError, type Qmp } from "./qmp-commands.ts";
+import { isQmpError, type Qmp, QmpError } from "./qmp-commands.ts";
 import { recordedState } from "./recorded-state.ts";
 
 const pollMs = 5;
@@ -111,7 +112,7 @@ export class QemuMemory implements VmMemory {
   }
 
   mirrorDisk(target: Duplex, signal: AbortSignal, onProgress: OnProgress): Promise<void> {
-    const formerEnds = [this.#mirrored.catch(() => undefined), this.#cancelled, this.#formerEnded];
+    const formerEnds = [this.#mirrored.catch(reportedElsewhere), this.#cancelled, this.#formerEnded];
     this.#mirrored = Promise.all(formerEnds).then(() => {
       this.#assertNoHold();
       return this.#disk.begin(target, signal, onProgress);
@@ -139,13 +140,13 @@ export class QemuMemory implements VmMemory {
       over.abort();
       closeIn(this.#dir, memorySocket, server);
       socket?.destroy(); // QEMU may answer nothing while it waits for a reader
-      if (!sent) this.#cancelled = begun.catch(() => undefined).then(() => this.#cancel());
+      if (!sent) this.#cancelled = begun.catch(reportedElsewhere).then(() => this.#cancel());
     };
     try {
       signal.throwIfAborted();
       signal.addEventListener("abort", end, { once: true });
       const connected = once(server, "connection", { signal: over.signal }) as Promise<[Socket]>;
-      connected.catch(() => undefined); // it is awaited below
+      connected.catch(reportedElsewhere); // it is awaited below
       await (begun = this.#begin(linkedSince));
       const [stream] = await within(hangMs, connected, []);
       if (stream === undefined) throw new UserError("DRIVER_FAILED", "QEMU has not begun to send the memory");
@@ -185,8 +186,8 @@ export class QemuMemory implements VmMemory {
   }
 
   async #watch(onProgress: (progress: MemoryProgress) => void, over: AbortSignal): Promise<void> {
-    while (await delay(progressEveryMs, true, { signal: over }).catch(() => false)) {
-      const answer = await this.#qmp.must<MigrationInfo>("query-migrate").catch(() => null); // no progress is known
+    while (await sleep(progressEveryMs, { signal: over })) {
+      const answer = await this.#qmp.must<MigrationInfo>("query-migrate").catch(fallBack(null, QmpError)); // no progress is known
       if (answer?.ram === undefined || over.aborted) continue;
       const { total: totalBytes, remaining: leftBytes, "dirty-sync-count": pass } = answer.ram;
       const throttlePercent = answer["cpu-throttle-percentage"] ?? 0;
@@ -217,7 +218,7 @@ export class QemuMemory implements VmMemory {
   async receive(pieces: AsyncIterable<Uint8Array>): Promise<void> {
     const socket = await this.#connect();
     const broken = new Promise<never>((_, reject) => socket.once("error", reject));
-    broken.catch(() => undefined);
+    broken.catch(reportedElsewhere);
     try {
       for await (const piece of pieces) {
         if (!socket.write(piece)) await Promise.race([once(socket, "drain"), broken]);
@@ -237,7 +238,7 @@ export class QemuMemory implements VmMemory {
 
   /** Without an answer it may have its memory, so the caller must keep the process. */
   async isAwaited(): Promise<boolean> {
-    return (await this.#qmp.runState().catch(() => null)) === "inmigrate";
+    return (await this.#qmp.runState().catch(fallBack(null, QmpError))) === "inmigrate";
   }
 
   /** The adoption of all VMs waits for this. So the recorded events answer for a QEMU that is silent. */
@@ -250,7 +251,7 @@ export class QemuMemory implements VmMemory {
         if ((await this.#qmp.runState()) !== "postmigrate") return null;
         return { stillMs: (await this.#qmp.must<MigrationInfo>("query-migrate")).downtime ?? 0 };
       })
-      .catch((error: unknown) => (isQmpError(error, "ended") ? null : ("unknown" as const)));
+      .catch((error: unknown) => (isQmpError(error, "ended") ? null : fallBack("unknown" as const, QmpError)(error)));
     const answer = await within(briefMs, asked, "unknown" as const);
     if (answer !== "unknown") return answer;
     return (await recordedState(this.#dir)) === "sent" ? { stillMs: 0 } : null;

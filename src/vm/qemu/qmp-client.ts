@@ -25,6 +25,9 @@ const messageLimitBytes = 1024 * 1024;
 /** With 8 commands in its queue QEMU reads no more, also none that is out of band. So further ones wait here. */
 const mostUnanswered = 6;
 
+/** One side has closed the connection, or QEMU has not greeted in time. */
+export class ConnectionEnded extends Error {}
+
 export class QmpClient {
   readonly #socket: Socket;
   readonly #waiting = new Map<number, Waiting>();
@@ -47,7 +50,7 @@ export class QmpClient {
     // any other end.
     socket.on("error", (error) => this.#end(error));
     socket.on("close", () => {
-      this.#end(new Error("QEMU closed the QMP connection"));
+      this.#end(new ConnectionEnded("QEMU closed the QMP connection"));
       onEnd();
     });
     socket.unref();
@@ -68,7 +71,7 @@ export class QmpClient {
     const close = (): void => client.close();
     signal?.addEventListener("abort", close);
     client.#socket.once("close", () => signal?.removeEventListener("abort", close));
-    const late = new Error(`no QMP greeting within ${Math.round(deadlineMs)} ms`);
+    const late = new ConnectionEnded(`no QMP greeting within ${Math.round(deadlineMs)} ms`);
     const timer = setTimeout(() => client.#socket.destroy(late), deadlineMs);
     try {
       await client.#awaitGreeting();
@@ -122,7 +125,7 @@ export class QmpClient {
 
   close(): void {
     this.#socket.destroy();
-    this.#end(new Error("the QMP connection was closed"));
+    this.#end(new ConnectionEnded("the QMP connection was closed"));
   }
 
   #receive(text: string): void {
@@ -161,7 +164,7 @@ export class QmpClient {
 
   async #awaitGreeting(): Promise<void> {
     const ended = new Promise<never>((_, reject) => {
-      this.#socket.once("close", () => reject(this.#over ?? new Error("QEMU closed the QMP connection")));
+      this.#socket.once("close", () => reject(this.#over ?? new ConnectionEnded("QEMU closed the QMP connection")));
     });
     await Promise.race([this.#greeted, ended]);
   }

@@ -3,13 +3,16 @@
 import { setTimeout as delay } from "node:timers/promises";
 
 import { hangMs, within } from "../../base/time-limits.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import type { RunDir, VmIdentity } from "../driver.ts";
 import { isRunning } from "../vm-process.ts";
-import { QmpClient, type QmpEvent } from "./qmp-client.ts";
-import type { AskQemu, QmpFailure } from "./qmp-commands.ts";
+import { ConnectionEnded, QmpClient, type QmpEvent } from "./qmp-client.ts";
+import { type AskQemu, QmpError, type QmpFailure } from "./qmp-commands.ts";
 
 /** The socket appears some tens of milliseconds after the process. */
 const retryMs = { first: 20, last: 500 } as const;
+/** QEMU is starting, busy or ending. */
+const notOpen = fallBack(null, "absent", "ECONNREFUSED", "ECONNRESET", "EPIPE", "EAGAIN", ConnectionEnded, QmpError);
 
 interface Listener {
   /** Events may have been missed before. All commands wait for the result, which must not reject. */
@@ -69,7 +72,7 @@ export class QmpConnection {
       if (!isRunning(this.#process)) return { kind: "ended", text: "its process is gone" };
       let client: QmpClient | null = null;
       const onEnd = (): void => void (client !== null && this.#listener.onLoss());
-      client = await QmpClient.connect(this.#dir, "qmp.sock", hangMs, onEnd, this.#closed.signal).catch(() => null);
+      client = await QmpClient.connect(this.#dir, "qmp.sock", hangMs, onEnd, this.#closed.signal).catch(notOpen);
       if (client !== null) {
         client.onEvent = (event) => this.#listener.onEvent(event);
         await this.#listener.onConnect();

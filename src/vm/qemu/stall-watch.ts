@@ -1,8 +1,9 @@
 /** Samples the disk queues of one QEMU, with one question at a time. */
 
+import { fallBack } from "../../system/expected-errors.ts";
 import { DiskStall, type QueueSample, sampleEveryMs } from "../disk-stall.ts";
 import type { QueueReader } from "./disk-queues.ts";
-import { isQmpError } from "./qmp-commands.ts";
+import { isQmpError, QmpError } from "./qmp-commands.ts";
 
 export class StallWatch {
   readonly #stall = new DiskStall();
@@ -29,7 +30,9 @@ export class StallWatch {
     if (this.#isAsking) return this.#stall.note("silent");
     this.#isAsking = true;
     // A QEMU before 7.2 refuses the questions, which shows only that it answers.
-    const sample = await this.#read().catch((error): QueueSample => (isQmpError(error, "late") ? "silent" : new Map()));
+    const sample = await this.#read().catch((error): QueueSample =>
+      isQmpError(error, "late") ? "silent" : fallBack(new Map(), QmpError)(error),
+    );
     this.#isAsking = false;
     this.#stall.note(sample);
   }

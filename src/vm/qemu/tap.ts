@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 
 import { UserError } from "../../base/errors.ts";
+import { fallBack, logUnexpected } from "../../system/expected-errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
 import type { Nic } from "../../machine/model/records.ts";
 import { macOf } from "../../machine/model/nic.ts";
@@ -30,7 +31,7 @@ function tapName(uuid: string, at: number): string {
 }
 
 export async function bridgesHere(): Promise<readonly string[]> {
-  const names = await readdir(devices).catch(() => []);
+  const names = await readdir(devices).catch(fallBack([], "absent"));
   const isBridge = await Promise.all(names.map((name) => isThere(`${devices}/${name}/bridge`)));
   return names.filter((_, at) => isBridge[at] === true).sort();
 }
@@ -59,7 +60,7 @@ export async function makeTaps(
       if (tap !== undefined) await connect(tap, { ...nic, mac: macOf(nic, index, uuid) }, uuid, vm);
     }
   } catch (error) {
-    await removeTaps(dir).catch(() => undefined);
+    await removeTaps(dir).catch(logUnexpected);
     throw error;
   }
   return taps;
@@ -132,7 +133,7 @@ export async function tapsOf(dir: RunDir): Promise<readonly string[]> {
 async function isOurs(name: string, uuid: string): Promise<boolean> {
   const alias = await readFile(`${devices}/${name}/ifalias`, "utf8").then(
     (text) => text.trim(),
-    () => null,
+    fallBack(null, "absent"),
   );
   return alias !== null && (alias === "" || alias === aliasOf(uuid));
 }
@@ -160,8 +161,5 @@ async function run(program: "ip" | "bridge", ...args: readonly string[]): Promis
 }
 
 async function isThere(path: string): Promise<boolean> {
-  return access(path).then(
-    () => true,
-    () => false,
-  );
+  return access(path).then(() => true, fallBack(false, "absent"));
 }

@@ -10,6 +10,7 @@ import { chown, mkdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
+import { fallBack, logUnexpected } from "../../system/expected-errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
 import {
   confineDirectory,
@@ -31,7 +32,7 @@ import { volumeOf } from "../volume-choice.ts";
 import { blockNodes } from "./block-nodes.ts";
 import { appArmorObstacle } from "./pc-obstacles.ts";
 import { mirroredPrefix, rangeNode } from "./qemu-arguments.ts";
-import type { Qmp } from "./qmp-commands.ts";
+import { type Qmp, QmpError } from "./qmp-commands.ts";
 
 /** Name of its directory in the run directory. */
 const tpmName = "tpm";
@@ -147,7 +148,7 @@ export class TpmWriter {
     this.#isQueued = true;
     return this.#writes.run(async () => {
       this.#isQueued = false;
-      this.#isDue = !(await this.#write().catch(() => false));
+      this.#isDue = !(await this.#write().catch(fallBack(false, QmpError, "disk-full", "POOL_UNAVAILABLE")));
     });
   }
 
@@ -185,7 +186,8 @@ export async function endTpm(dir: RunDir, isOwn: () => Promise<boolean>): Promis
     if (missing === null) return false;
     await new FileVolume(dir).write(missing.position + missing.offset, missing.data);
     return true;
-  } catch {
+  } catch (error) {
+    logUnexpected(error);
     return true; // the volume has the former state, or a part of the new record
   } finally {
     await releaseDirectory(tpmDirectory(dir));

@@ -9,11 +9,13 @@ import { statSync } from "node:fs";
 import { readFile, readdir, readlink, stat } from "node:fs/promises";
 import { isIP } from "node:net";
 import { SerialQueue } from "../../base/serial-queue.ts";
+import { fallBack, ignore, logUnexpected } from "../../system/expected-errors.ts";
 
 import { hangMs } from "../../base/time-limits.ts";
 import { guardSupport } from "../guard.ts";
 import { cephMark, type CephPassage, cephRules, markObstacle, marksCeph } from "./ceph-connections.ts";
 import { reachesLoopback } from "./filter-trial.ts";
+import { ToolError } from "../network/tools.ts";
 
 /** Group of QEMU. It needs no entry in `/etc/group`. Neither Debian nor systemd gives this number to anybody. */
 const guestGroup = 65525;
@@ -72,7 +74,7 @@ export class UserNetwork {
     if (group !== guestGroup && group !== formerGroup) return;
     this.#users.set(directory, group);
     // If nft fails, the next attempt follows.
-    const check = (): void => void this.#queue.run(() => this.#ensure()).catch(() => undefined);
+    const check = (): void => void this.#queue.run(() => this.#ensure()).catch(logUnexpected);
     this.#timer ??= setInterval(check, checkMs).unref();
     // Another daemon may have deleted the table before this process began.
     check();
@@ -89,7 +91,7 @@ export class UserNetwork {
     clearInterval(this.#timer);
     this.#timer = undefined;
     // A table that stays harms nobody.
-    await this.#queue.run(() => this.#deleteUnused()).catch(() => undefined);
+    await this.#queue.run(() => this.#deleteUnused()).catch(ignore(ToolError));
   }
 
   async #ensure(): Promise<void> {
@@ -161,7 +163,7 @@ table ${own} {
 }
 `;
   await nft(["-f", "-"], rules);
-  return connect().finally(() => nft(["delete", "table", ...own.split(" ")]).catch(() => undefined));
+  return connect().finally(() => nft(["delete", "table", ...own.split(" ")]).catch(logUnexpected));
 }
 
 /** Returns the groups of the guests that run in this network namespace, whichever daemon has started them. */
@@ -174,8 +176,9 @@ async function runningGroups(): Promise<ReadonlySet<number>> {
     return isGuest && (await readlink(`/proc/${pid}/ns/net`)) === namespace ? [gid] : [];
   };
   const pids = (await readdir("/proc")).filter((name) => /^\d+$/.test(name));
-  // A process may end while it is examined.
-  return new Set((await Promise.all(pids.map((pid) => groupOf(pid).catch(() => [])))).flat());
+  return new Set(
+    (await Promise.all(pids.map((pid) => groupOf(pid).catch(fallBack([], "process-ended", "denied"))))).flat(),
+  );
 }
 
 /**
@@ -234,7 +237,7 @@ export function missingCapabilities(status: string): readonly string[] {
 }
 
 function list(): Promise<string> {
-  return nft(["-s", "list", "table", ...table.split(" ")]).catch(() => "");
+  return nft(["-s", "list", "table", ...table.split(" ")]).catch(fallBack("", ToolError));
 }
 
 function nft(args: readonly string[], input = ""): Promise<string> {
@@ -244,7 +247,7 @@ function nft(args: readonly string[], input = ""): Promise<string> {
       if (error === null) return resolve(stdout);
       const isAbsent = (error as NodeJS.ErrnoException).code === "ENOENT";
       reject(
-        new Error(isAbsent ? "nftables is not installed" : `nft: ${stderr.trim().split("\n")[0] || error.message}`),
+        new ToolError(isAbsent ? "nftables is not installed" : `nft: ${stderr.trim().split("\n")[0] || error.message}`),
       );
     });
     child.stdin?.on("error", () => undefined); // nft has ended early, which is reported above
@@ -253,5 +256,5 @@ function nft(args: readonly string[], input = ""): Promise<string> {
 }
 
 function readText(file: string): Promise<string> {
-  return readFile(file, "utf8").catch(() => "");
+  return readFile(file, "utf8").catch(fallBack("", "absent"));
 }

@@ -7,6 +7,7 @@ import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { type Socket, connect } from "node:net";
 import { SerialQueue } from "../../base/serial-queue.ts";
+import { logUnexpected } from "../../system/expected-errors.ts";
 
 import { userAddress } from "../../machine/model/nic.ts";
 import { runTool } from "../network/tools.ts";
@@ -53,7 +54,7 @@ table ${this.#table} {
         socket?.destroy();
         throw error;
       });
-      if (isGuarded) await runTool(["nft", "delete", "table", ...this.#table.split(" ")]).catch(() => undefined);
+      if (isGuarded) await runTool(["nft", "delete", "table", ...this.#table.split(" ")]).catch(logUnexpected);
     }
   }
 

@@ -1,11 +1,21 @@
 /** A truncated file is told from one that waits for growth, and a scrub continues where it was (row D2). */
 
-import { randomUUID } from "node:crypto";
-import { mkdirSync, mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
+import { createHash, randomUUID } from "node:crypto";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readlinkSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { keepUp } from "../../../src/node/worker/link-upkeep.ts";
+import { FileVolume } from "../../../src/vm/file-volume.ts";
 import { readScrubProgress } from "../../../src/vm/scrub-progress.ts";
 import { ensureVolume, requireVolume } from "../../../src/vm/volume-file.ts";
 import { inspectVolume, placeVolume } from "../../../src/vm/volume-integrity.ts";
@@ -88,4 +98,14 @@ test("a scrub reports a part of its own file that cannot be read, and does not b
     onUnreadable: async ({ message }) => void errors.push(message),
   });
   expect([damaged, errors]).toEqual([null, [expect.stringContaining("the disk cannot be read at 0 MiB")]]);
+});
+
+test("an image does not replace a volume that cannot be read", async () => {
+  const { dir, path } = await volumeOf(1);
+  const image = { path: join(dir.path, "image"), sha256: createHash("sha256").update("new").digest("hex") };
+  writeFileSync(image.path, "new");
+  rmSync(path);
+  symlinkSync(path, path);
+  await expect(new FileVolume(dir).makeFromImage({ diskMib: 1 }, image)).rejects.toThrow("ELOOP");
+  expect(readlinkSync(path)).toBe(path);
 });
