@@ -14,6 +14,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 
 import { UserError } from "../base/errors.ts";
+import { fallBack } from "../system/expected-errors.ts";
 import { hangMs } from "../base/time-limits.ts";
 import type { RunDir } from "./driver.ts";
 import type { VmCommand } from "./mechanism.ts";
@@ -180,5 +181,5 @@ function isGuard(pid: number, dir: RunDir): boolean {
 }
 
 async function readText(dir: RunDir, file: string): Promise<string> {
-  return readFile(join(dir.path, file), "utf8").catch(() => "");
+  return readFile(join(dir.path, file), "utf8").catch(fallBack("", "absent"));
 }

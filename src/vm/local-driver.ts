@@ -5,6 +5,7 @@ import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
 
 import { assert } from "../base/assert.ts";
+import { ignore, logUnexpected, reportedElsewhere } from "../system/expected-errors.ts";
 import { UserError } from "../base/errors.ts";
 import type { DriverName, VmSpec } from "../machine/model/records.ts";
 import { sinceBootMs } from "./boot-clock.ts";
@@ -142,12 +143,12 @@ class LocalDriver implements VmDriver {
         watchdog,
       );
       // The guard enforces the lease until the watchdog runs. If this fails, the next renewal tries again.
-      if (leaseUntilMs !== undefined) await vm.renew(leaseUntilMs).catch(() => undefined);
+      if (leaseUntilMs !== undefined) await vm.renew(leaseUntilMs).catch(logUnexpected);
       return vm;
     } catch (error) {
       await watchdog.end();
-      await this.#mechanism.release?.(dir).catch(() => undefined);
-      if (waits === true) await removeArrivingVolume(dir).catch(() => undefined);
+      await this.#mechanism.release?.(dir).catch(ignore("POOL_UNAVAILABLE"));
+      if (waits === true) await removeArrivingVolume(dir).catch(ignore("POOL_UNAVAILABLE"));
       throw error;
     }
   }
@@ -168,7 +169,7 @@ class LocalDriver implements VmDriver {
   }
 
   async adopt(dir: RunDir): Promise<Adoption> {
-    await this.#starting.get(uuidOf(dir))?.handle.catch(() => undefined);
+    await this.#starting.get(uuidOf(dir))?.handle.catch(reportedElsewhere);
     const running = await this.#running(dir);
     if (running !== null) {
       await moveGuardIntoScope(running.identity, dir);
@@ -180,14 +181,14 @@ class LocalDriver implements VmDriver {
     if (mismatch !== null) return { kind: "foreign", reason: mismatch };
     const exit = await establishExit(this.#mechanism, dir, null, null);
     // This is tried again at the next start or removal.
-    await unlessStalled(dir, async () => this.#mechanism.release?.(dir)).catch(() => undefined);
+    await unlessStalled(dir, async () => this.#mechanism.release?.(dir)).catch(ignore("POOL_UNAVAILABLE"));
     const ended = { kind: "ended", exit, generation: await startedGeneration(dir) } as const;
     return stored === null || isOfFormerBoot(stored) ? { ...ended, endedWithMachine: true } : ended;
   }
 
   async remove(dir: RunDir): Promise<void> {
     const uuid = uuidOf(dir);
-    await this.#starting.get(uuid)?.handle.catch(() => undefined);
+    await this.#starting.get(uuid)?.handle.catch(reportedElsewhere);
     const alive = (await this.#running(dir))?.identity ?? findVmProcess(uuid, dir.path);
     if (alive !== null) {
       throw new UserError("WRONG_STATE", `${titleOf(alive.name)} still runs as process ${alive.pid}`, {

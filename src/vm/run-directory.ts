@@ -43,6 +43,7 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 import { basename, dirname, join } from "node:path";
 
 import { assert } from "../base/assert.ts";
+import { fallBack, isError, logUnexpected } from "../system/expected-errors.ts";
 import type { VmExit } from "../machine/model/records.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 import { writeWhole } from "../system/whole-file.ts";
@@ -218,7 +219,8 @@ export function readUnconfined(dir: RunDir): string | null {
 function readReason(dir: RunDir, file: string): string | null {
   try {
     return readFileSync(join(dir.path, file), "utf8");
-  } catch {
+  } catch (error) {
+    if (!isError(error, "absent")) logUnexpected(error);
     return null;
   }
 }
@@ -238,10 +240,7 @@ export async function deleteRunDirectory(dir: RunDir): Promise<void> {
 }
 
 export async function runDirectoryExists(dir: RunDir): Promise<boolean> {
-  return stat(dir.path).then(
-    (it) => it.isDirectory(),
-    () => false,
-  );
+  return stat(dir.path).then((it) => it.isDirectory(), fallBack(false, "absent"));
 }
 
 /**
@@ -281,7 +280,8 @@ export async function readJson(dir: RunDir, file: string): Promise<Readonly<Reco
   try {
     const value: unknown = JSON.parse(await readFile(join(dir.path, file), "utf8"));
     return typeof value === "object" && value !== null ? { ...value } : null;
-  } catch {
+  } catch (error) {
+    if (!isError(error, "absent", SyntaxError)) logUnexpected(error);
     return null;
   }
 }
@@ -377,7 +377,8 @@ export function closeIn(dir: RunDir, socketName: string, server: Server): void {
   server.close();
   try {
     unlinkSync(join(dir.path, socketName));
-  } catch {
+  } catch (error) {
+    if (!isError(error, "absent")) logUnexpected(error);
     // The next server removes it.
   }
 }

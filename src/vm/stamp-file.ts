@@ -10,6 +10,7 @@ import { open, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 
 import { assert } from "../base/assert.ts";
+import { ignore } from "../system/expected-errors.ts";
 import { SerialQueues } from "../base/serial-queue.ts";
 import type { FileFacts, StampedFile, StampNote } from "../machine/model/stamp-note.ts";
 import { writeWhole } from "../system/whole-file.ts";
@@ -50,7 +51,7 @@ export function keepingStamp(dir: RunDir, replace: () => Promise<void>): Promise
     // Until the next stamp, a failure costs only the check of the file.
     await factsOf(dir)
       .then((file) => writeNote(dir, { ...withoutFile, file }))
-      .catch(() => undefined);
+      .catch(ignore("disk-full"));
   });
 }
 
@@ -90,7 +91,7 @@ async function writeNote(dir: RunDir, note: StampNote): Promise<void> {
   const sector = Buffer.from(`${JSON.stringify(note).padEnd(sectorBytes - 1)}\n`);
   assert(sector.length === sectorBytes, "a note fits into one sector");
   const path = notePath(dir);
-  if ((await stat(path).catch(() => undefined))?.size !== sectorBytes) return writeWhole(path, sector, "durable");
+  if ((await stat(path).catch(ignore("absent")))?.size !== sectorBytes) return writeWhole(path, sector, "durable");
   const file = await open(path, constants.O_WRONLY);
   try {
     await file.write(sector, 0, sectorBytes, 0);

@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 import { assert } from "../base/assert.ts";
+import { fallBack, logUnexpected } from "../system/expected-errors.ts";
 import { UserError } from "../base/errors.ts";
 import { noDeadlineMs } from "../base/no-deadline.ts";
 import { SerialQueue } from "../base/serial-queue.ts";
@@ -123,7 +124,7 @@ export class Watchdog {
   async #write(): Promise<void> {
     const untilMs = this.#untilMs;
     const renewedMs = Math.ceil(sinceBootMs() / 1000) * 1000;
-    await writeNumbers(this.#dir, renewalFile, [untilMs, renewedMs]).catch(() => undefined);
+    await writeNumbers(this.#dir, renewalFile, [untilMs, renewedMs]).catch(logUnexpected);
     await writeNumbers(this.#dir, "lease", [untilMs]);
   }
 
@@ -186,7 +187,7 @@ async function writeNumbers(dir: RunDir, name: string, numbers: readonly number[
 
 /** Returns no numbers if the file is unreadable or incomplete. */
 async function readNumbers(dir: RunDir, name: string): Promise<readonly number[]> {
-  const text = await readFile(join(dir.path, name), "latin1").catch(() => "");
+  const text = await readFile(join(dir.path, name), "latin1").catch(fallBack("", "absent"));
   return /^([\d,]+) \1\n/.exec(text)?.[1]?.split(",").map(Number) ?? [];
 }
 

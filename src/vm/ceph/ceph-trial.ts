@@ -3,6 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 
+import { ignore } from "../../system/expected-errors.ts";
 import { CephError } from "./ceph-error.ts";
 import { blocklist } from "./ceph-operations.ts";
 import { type CephSpace, diagnose, fsidOf, fsidProblem, missingPackage, problemOf } from "./ceph-probe.ts";
@@ -63,7 +64,7 @@ async function trialProblem(ceph: CephRunner): Promise<string | null> {
     await actAsVm(image);
   } catch (error) {
     if (!(error instanceof CephError)) throw error;
-    await image.remove().catch(() => undefined); // a later trial removes it
+    await image.remove().catch(ignore("POOL_UNAVAILABLE")); // a later trial removes it
     return (await dataPoolProblem(ceph)) ?? `fails the trial of a disk: ${error.message}`;
   }
   await image.remove().catch((error: unknown) => {
@@ -82,9 +83,7 @@ async function removeAbandoned(ceph: CephRunner): Promise<void> {
   for (const { name } of all) {
     const seconds = new RegExp(`^${trialPrefix}(\\d{10,})-`).exec(name)?.[1];
     if (seconds === undefined || Date.now() - Number(seconds) * 1_000 < abandonedAfterMs) continue;
-    await trialImage(ceph, name)
-      .remove()
-      .catch(() => undefined); // it takes little room, and says nothing about the settings
+    await trialImage(ceph, name).remove().catch(ignore("POOL_UNAVAILABLE")); // it takes little room, and says nothing about the settings
   }
 }
 

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { backoffMs } from "../../base/backoff.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import { grant, ownPath, readOwn } from "../confined-directory.ts";
 import type { RunDir } from "../driver.ts";
 import { markSettings } from "../qemu/ceph-connections.ts";
@@ -60,7 +61,7 @@ export async function findAddresses(dir: RunDir, image: RbdImage, count: number)
   for (let attempt = 0; attempt < search.attempts; attempt += 1) {
     if (attempt > 0) await delay(backoffMs(search, attempt));
     const watchers = await image.watchers();
-    const log = await readOwn(dir, clientFiles.log, mostLogBytes).catch(() => "");
+    const log = await readOwn(dir, clientFiles.log, mostLogBytes).catch(fallBack("", "absent"));
     const addresses = addressesIn(String(log), watchers, count);
     if (addresses?.every(isClientAddress) === true) return addresses;
   }

@@ -12,6 +12,7 @@ import { chmod, mkdir, open, readdir, readFile, rm, rmdir, statfs } from "node:f
 import { join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
+import { ignore } from "../../system/expected-errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { writeWhole } from "../../system/whole-file.ts";
 
@@ -48,7 +49,7 @@ export async function makePoolDirectory(directory: string, marker: PoolMarker): 
   await mkdir(directory, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "EEXIST") throw error;
   });
-  const other = (await readMarker(directory).catch(() => undefined))?.pool;
+  const other = (await readMarker(directory).catch(ignore("absent")))?.pool;
   if (other !== undefined && other !== marker.pool)
     throw new UserError("ALREADY_EXISTS", `${directory} belongs to the pool ${other}`, {
       next: `Name another directory, or call the pool ${other}.`,

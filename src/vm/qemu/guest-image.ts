@@ -10,6 +10,7 @@ import { access, mkdir, open, readFile, readdir } from "node:fs/promises";
 import { basename, join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
+import { fallBack } from "../../system/expected-errors.ts";
 import type { DiskBoot } from "../../machine/model/image-record.ts";
 import { writeWhole } from "../../system/whole-file.ts";
 import { type CpioEntry, cpioArchive } from "./cpio-archive.ts";
@@ -164,7 +165,7 @@ async function modulesOf({
 }: Omit<FoundKernel, "modules">): Promise<readonly string[]> {
   // Ubuntu installs kernels that only root can read.
   if (!(await isReadable(kernel))) throw unreadable(kernel);
-  const builtIn = await readFile(join(modulesRoot, "modules.builtin"), "utf8").catch(() => "");
+  const builtIn = await readFile(join(modulesRoot, "modules.builtin"), "utf8").catch(fallBack("", "absent"));
   // The cloud kernel has all modules, so its installation is damaged. Another kernel may be built without one.
   const advice = isCloudKernel(kernel) ? repairAdvice : kernelAdvice();
   const paths = [];
@@ -192,7 +193,7 @@ async function isDynamic(busybox: string): Promise<boolean> {
 
 /** Returns the newest kernel first. Cloud kernels precede the others, because they boot faster. */
 async function kernelsIn(bootDirectory: string): Promise<readonly string[]> {
-  const files = await readdir(bootDirectory).catch(() => []);
+  const files = await readdir(bootDirectory).catch(fallBack([], "absent"));
   const kernels = files
     .filter((it) => it.startsWith("vmlinuz-"))
     .sort(byVersion)
@@ -245,10 +246,7 @@ async function writeOnce(path: string, content: Buffer): Promise<void> {
 }
 
 async function isReadable(path: string): Promise<boolean> {
-  return access(path, constants.R_OK).then(
-    () => true,
-    () => false,
-  );
+  return access(path, constants.R_OK).then(() => true, fallBack(false, "absent", "denied"));
 }
 
 /** Sorts 6.1.0-9 before 6.1.0-10. */
