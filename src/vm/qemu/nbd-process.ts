@@ -7,6 +7,7 @@ import { readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
+import { nextBackoffMs } from "../../base/backoff.ts";
 import { UserError } from "../../base/errors.ts";
 import { fallBack } from "../../system/expected-errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
@@ -21,7 +22,8 @@ import { option } from "./qemu-arguments.ts";
 
 export const program = "qemu-nbd";
 /** A guest that has arrived waits for the end of the server. */
-const pollMs = { starting: 20, ending: 2 } as const;
+const startPollMs = 20;
+const endPoll = { firstMs: 2, lastMs: 200, factor: 1.1 };
 /**
  * A pre-shared key of QEMU is bound to SHA-256, which rules out AES-256 in TLS 1.3. GnuTLS would then choose ChaCha20,
  * for which it needs five times the processor time of AES-128. Every client of TLS 1.3 offers AES-128 (RFC 8446, 9.1).
@@ -77,7 +79,7 @@ export class NbdProcess {
   /** Resolves when the process cannot write any more. */
   async end(): Promise<void> {
     const end = performance.now() + hangMs;
-    for (let pauseMs: number = pollMs.ending; ; await delay(pauseMs), pauseMs = Math.min(200, pauseMs * 1.1)) {
+    for (let pauseMs = endPoll.firstMs; ; await delay(pauseMs), pauseMs = nextBackoffMs(endPoll, pauseMs)) {
       const pid = await this.pid();
       if (pid === null) break;
       if (performance.now() > end)
@@ -145,7 +147,7 @@ export class NbdProcess {
     child.on("error", () => undefined); // it has no pid then
     if (child.pid === undefined) throw notInstalled();
     const hasEnded = (): boolean => child.exitCode !== null || child.signalCode !== null;
-    for (const end = performance.now() + hangMs; !hasEnded() && performance.now() < end; await delay(pollMs.starting))
+    for (const end = performance.now() + hangMs; !hasEnded() && performance.now() < end; await delay(startPollMs))
       if (existsSync(listening) && (await this.pid()) !== null) return true;
     child.kill("SIGKILL");
     if (child.exitCode === 127) throw notInstalled();

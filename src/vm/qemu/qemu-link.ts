@@ -15,6 +15,7 @@ import { mkdir, rm, stat, utimes, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
+import { nextBackoffMs } from "../../base/backoff.ts";
 import { UserError } from "../../base/errors.ts";
 import { ignore, logUnexpected } from "../../system/expected-errors.ts";
 import { SerialQueue } from "../../base/serial-queue.ts";
@@ -38,6 +39,7 @@ import { chunkBytes } from "../chunk-reader.ts";
 /** Its time is that of the last comparison. It outlives links and daemons. */
 const comparedFile = "copy-compared";
 const job = "fill";
+const jobPoll = { firstMs: 2, lastMs: 200, factor: 1.3 };
 const bitmap = "unsent";
 /** The guest is stopped for the last round of the fill when so little is left, or after the other rounds. */
 const lastRound = { bytes: 1024 * 1024, after: 8 };
@@ -474,7 +476,7 @@ export class QemuLink implements VmLink {
 
   /** Waits until the job, if there is one, has ended, and returns it. `detach` may have dismissed it meanwhile. */
   async #endOfJob(onProgress?: OnProgress): Promise<Job | undefined> {
-    for (let pauseMs = 2; ; await delay(pauseMs), pauseMs = Math.min(200, pauseMs * 1.3)) {
+    for (let pauseMs = jobPoll.firstMs; ; await delay(pauseMs), pauseMs = nextBackoffMs(jobPoll, pauseMs)) {
       const found = await this.#job();
       if (found === undefined) return undefined;
       onProgress?.({ bytes: found["current-progress"], total: found["total-progress"] });

@@ -11,6 +11,7 @@ import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 
+import { nextBackoffMs } from "../../base/backoff.ts";
 import { assert } from "../../base/assert.ts";
 import { fallBack, reportedElsewhere, sleep } from "../../system/expected-errors.ts";
 import { UserError } from "../../base/errors.ts";
@@ -27,6 +28,7 @@ import { isQmpError, type Qmp, QmpError } from "./qmp-commands.ts";
 import { recordedState } from "./recorded-state.ts";
 
 const pollMs = 5;
+const endPoll = { firstMs: pollMs, lastMs: 200, factor: 1.3 };
 /**
  * Longest pause of the guest for the last part, which QEMU estimates from the transfer so far. While the pause would be
  * longer, QEMU repeats the pages that the guest has changed.
@@ -261,7 +263,7 @@ export class QemuMemory implements VmMemory {
   async #endFormer(): Promise<void> {
     await this.#qmp.cleanUp(async (qmp) => {
       // At a target, the transfer that QEMU reports may be one that it still waits for.
-      for (let pauseMs = pollMs; (await qmp.runState()) !== "inmigrate"; pauseMs = Math.min(200, pauseMs * 1.3)) {
+      for (let pauseMs = pollMs; (await qmp.runState()) !== "inmigrate"; pauseMs = nextBackoffMs(endPoll, pauseMs)) {
         const { status = "none" } = await qmp.must<MigrationInfo>("query-migrate");
         if (settledWords.has(status)) break;
         if (status === "pre-switchover") await qmp.attempt("migrate_cancel");

@@ -2,6 +2,7 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 
+import { nextBackoffMs } from "../../base/backoff.ts";
 import { hangMs, within } from "../../base/time-limits.ts";
 import { fallBack } from "../../system/expected-errors.ts";
 import type { RunDir, VmIdentity } from "../driver.ts";
@@ -10,7 +11,7 @@ import { ConnectionEnded, QmpClient, type QmpEvent } from "./qmp-client.ts";
 import { type AskQemu, QmpError, type QmpFailure } from "./qmp-commands.ts";
 
 /** The socket appears some tens of milliseconds after the process. */
-const retryMs = { first: 20, last: 500 } as const;
+const retry = { firstMs: 20, lastMs: 500, factor: 1.05 };
 /** QEMU is starting, busy or ending. */
 const notOpen = fallBack(null, "absent", "ECONNREFUSED", "ECONNRESET", "EPIPE", "EAGAIN", ConnectionEnded, QmpError);
 
@@ -67,7 +68,7 @@ export class QmpConnection {
   }
 
   async #open(): Promise<QmpClient | QmpFailure> {
-    for (let pauseMs: number = retryMs.first; ; pauseMs = Math.min(retryMs.last, pauseMs * 1.05)) {
+    for (let pauseMs = retry.firstMs; ; pauseMs = nextBackoffMs(retry, pauseMs)) {
       if (this.isClosed) return { kind: "ended", text: "the daemon has closed its connection" };
       if (!isRunning(this.#process)) return { kind: "ended", text: "its process is gone" };
       let client: QmpClient | null = null;
