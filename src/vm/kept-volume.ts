@@ -5,6 +5,7 @@
 
 import { link, lstat } from "node:fs/promises";
 
+import { assert } from "../base/assert.ts";
 import type { Volume } from "../machine/model/volume-layout.ts";
 import { ignore } from "../system/expected-errors.ts";
 import { syncDirectory } from "../system/own-directory.ts";
@@ -55,6 +56,7 @@ export async function setVolumeAside(dir: RunDir, index: number, layout: Volume)
  * fit afterwards. Returns these snapshots, or null if nothing is deleted.
  */
 export async function giveUpVolume(dir: RunDir, prefix: string, usedBytes: number): Promise<readonly string[] | null> {
+  assert(prefix !== "", "a snapshot of a user is never deleted to make room");
   const file = await lstat(volumePath(dir)).catch(ignore("absent"));
   const names = await otherNamesOfVolume(dir);
   if (file === undefined || !names.every((name) => name.startsWith(prefix))) return null;

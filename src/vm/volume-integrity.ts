@@ -10,6 +10,7 @@ import { constants } from "node:fs";
 import { open, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
+import { assert } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
 import { fallBack, ignore, isError, logUnexpected } from "../system/expected-errors.ts";
 import type { Damage } from "../machine/model/damage-record.ts";
@@ -155,6 +156,7 @@ async function removeDurably(path: string): Promise<void> {
 
 /** Makes the complete and durable `file` the volume. Every replacement of a volume ends here. */
 export async function placeVolume(dir: RunDir, file: string): Promise<void> {
+  assert(file !== volumePath(dir), "the new content of a volume is in another file until it is complete");
   const [record, { size }] = await Promise.all([readRecord(dir), stat(file)]);
   if (record !== null && size < record.bytes) await writeJson(dir, recordFile, { ...record, bytes: size }, "durable");
   await keepingStamp(dir, async () => {

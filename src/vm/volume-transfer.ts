@@ -11,6 +11,7 @@ import { constants } from "node:fs";
 import { type FileHandle, open, rename, rm, stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 
+import { assert } from "../base/assert.ts";
 import { returnMemory, takeMemory } from "../base/chunk-memory.ts";
 import { fallBack, reportedElsewhere } from "../system/expected-errors.ts";
 import { UserError } from "../base/errors.ts";
@@ -171,6 +172,7 @@ export interface ReceiveOptions {
 export async function receiveVolume(options: ReceiveOptions): Promise<VolumeProgress> {
   const { path, other = "move the VM to another worker" } = options;
   const part = `${path}.part`;
+  assert(options.older !== part, "a transfer never writes the older copy that it reads");
   const copy = await IncompleteCopy.open(options, part);
   let progress: VolumeProgress;
   try {

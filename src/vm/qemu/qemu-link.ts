@@ -15,6 +15,7 @@ import { mkdir, rm, stat, utimes, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
+import { assert } from "../../base/assert.ts";
 import { nextBackoffMs } from "../../base/backoff.ts";
 import { UserError } from "../../base/errors.ts";
 import { ignore, logUnexpected } from "../../system/expected-errors.ts";
@@ -371,6 +372,7 @@ export class QemuLink implements VmLink {
 
   /** Links the stopped guest with a copy that is equal to its volume. */
   async #enterQuorum(target: CopyTarget): Promise<void> {
+    assert(this.#pause.has("link-work"), "no guest writes between the last round and the link");
     const mark = await linkedMark(this.#dir, target);
     await this.#nodes.enterQuorum();
     await writeJson(this.#own, "linked.json", mark).catch(ignore("disk-full")); // for `endLink`
@@ -449,6 +451,7 @@ export class QemuLink implements VmLink {
 
   /** Releases a guest that awaits its link with a copy that is equal and durable. */
   async #enterEqual(link: string): Promise<void> {
+    assert(!this.#pause.mayResume, "no guest writes before its copy in sync is linked");
     await this.#changes.begin(link);
     await this.#nodes.enterQuorum();
     await this.#pause.endMarked("link");

@@ -123,6 +123,7 @@ export class QemuMemory implements VmMemory {
   }
 
   acceptVolume(): Promise<Duplex> {
+    assert(!this.#hasBegun, "no other worker writes the volume of the source of a live migration");
     this.#acceptsVolume = true;
     return this.#disk.accept();
   }

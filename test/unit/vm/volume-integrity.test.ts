@@ -14,12 +14,15 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { InvariantViolation } from "../../../src/base/assert.ts";
 import { keepUp } from "../../../src/node/worker/link-upkeep.ts";
 import { FileVolume } from "../../../src/vm/file-volume.ts";
+import { giveUpVolume } from "../../../src/vm/kept-volume.ts";
 import { readScrubProgress } from "../../../src/vm/scrub-progress.ts";
 import { ensureVolume, requireVolume } from "../../../src/vm/volume-file.ts";
 import { inspectVolume, placeVolume } from "../../../src/vm/volume-integrity.ts";
 import { findDamage } from "../../../src/vm/volume-scrub.ts";
+import { receiveVolume } from "../../../src/vm/volume-transfer.ts";
 
 const mib = 1024 * 1024;
 
@@ -108,4 +111,13 @@ test("an image does not replace a volume that cannot be read", async () => {
   symlinkSync(path, path);
   await expect(new FileVolume(dir).makeFromImage({ diskMib: 1 }, image)).rejects.toThrow("ELOOP");
   expect(readlinkSync(path)).toBe(path);
+});
+
+test("a call that would destroy the only copy of data violates an invariant", async () => {
+  const { dir, path } = await volumeOf(1);
+  const ask = () => expect.unreachable();
+  await expect(placeVolume(dir, path)).rejects.toThrow(InvariantViolation);
+  await expect(receiveVolume({ path, older: `${path}.part`, ask })).rejects.toThrow(InvariantViolation);
+  await expect(giveUpVolume(dir, "", 0)).rejects.toThrow(InvariantViolation);
+  expect(statSync(path).size).toBe(mib);
 });

@@ -88,3 +88,9 @@ test("a backup right after a failed live migration waits until QEMU has removed 
   await mirror;
   expect(order).toEqual(["mirror ended", "held"]);
 });
+
+test("the source of a live migration never accepts a volume", async () => {
+  const { memory } = simulated({});
+  await expect(memory.send({ signal }).next()).rejects.toThrow("not simulated");
+  expect(() => memory.acceptVolume()).toThrow(InvariantViolation);
+});
