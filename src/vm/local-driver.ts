@@ -114,6 +114,7 @@ class LocalDriver implements VmDriver {
     if (hasFile && waits === false) await requireVolume(dir, spec);
     if (hasFile && waits === "in-place") await requireWholeCopy(dir, spec);
     if (volume.isShared && waits === "in-place") await requireGrown(volume, spec);
+    this.#assertEnded(uuid);
     await clearRunDirectory(dir);
     if (hasFile) await makeVolumeDirectory(dir, uuid);
     const prepared = await this.#mechanism.prepare(spec, uuid, dir, waits);
@@ -133,6 +134,7 @@ class LocalDriver implements VmDriver {
     const { available: hasGuard } = await guardSupport();
     if (leaseUntilMs !== undefined) await (hasGuard ? watchdog.writeLease(leaseUntilMs) : watchdog.renew(leaseUntilMs));
     try {
+      this.#assertEnded(uuid);
       const started = await run(wrapped(command, withOrdinaryOomScore), spec.name, dir, leaseUntilMs !== undefined);
       const launchedMs = sinceBootMs();
       const vm = this.#supervise(
@@ -151,6 +153,14 @@ class LocalDriver implements VmDriver {
       if (waits === true) await removeArrivingVolume(dir).catch(ignore("POOL_UNAVAILABLE"));
       throw error;
     }
+  }
+
+  #assertEnded(uuid: string): void {
+    const held = this.#vms.get(uuid);
+    assert(
+      held === undefined || held.closed || !isRunning(held.identity),
+      "a VM starts only after its process has ended",
+    );
   }
 
   async makeVolume(spec: VmSpec, dir: RunDir): Promise<void> {
