@@ -23,16 +23,10 @@ const sources = [...filesBelow(src, ".ts"), ...filesBelow(src, ".tsx")].map((pat
 }));
 const handwritten = sources.filter(({ path }) => !path.endsWith(".generated.ts"));
 
-/** Every folder may use `base`, `system`, and the files of the model that describe a VM. */
-const vmDescription = [
-  "guest-identity",
-  "nic",
-  "pause-reasons",
-  "pc-settings",
-  "snapshot-layout",
-  "vm-settings",
-  "volume-layout",
-].map((name) => `machine/model/${name}.ts`);
+/** Every folder may use `base`, `system`, `machine/texts`, and the files of the model that describe a VM. */
+const vmDescription = ["guest-identity", "nic", "pc-settings", "snapshot-layout", "vm-settings", "volume-layout"].map(
+  (name) => `machine/model/${name}.ts`,
+);
 
 /** The client, and what stands on it beside the command line or below it. */
 const withoutCommandLine = ["client", "backup", "forms", "importers", "apply", "web"];
@@ -182,7 +176,7 @@ describe("folders", () => {
       const there = folderOf(to);
       if (here === there || there === "base") return false;
       if (here === "system" || here === "base") return true;
-      if (there === "system" || vmDescription.includes(to)) return false;
+      if (there === "system" || vmDescription.includes(to) || to.startsWith("machine/texts/")) return false;
       // The client of the package is a front end, so it may use operations that stand on the rest of its folder.
       if (from === "client/vm-operations.ts" && there === "backup") return false;
       const rule = folderRules[here];

@@ -22,6 +22,7 @@ import {
 import type { DiskFile } from "./disk-match.ts";
 import { type FileKind, kindOfFile } from "./image-files.ts";
 import { withScratch } from "./scratch-directory.ts";
+import { phrase, phrasedError } from "../machine/texts/wording.ts";
 
 export interface RawDisk {
   readonly path: string;
@@ -147,8 +148,7 @@ function bootOf(path: string, head: Buffer, kind: FileKind | undefined): DiskBoo
 }
 
 function notDisk(path: string, kind: string | undefined): UserError {
-  const what = kind === undefined ? "a disk with a boot loader" : `a disk: it is ${kind}`;
-  return new UserError("INVALID_ARGUMENT", `${path} is not ${what}`, {
+  return phrasedError("INVALID_ARGUMENT", phrase("not-a-disk", path, kind ?? null), {
     next: "Give one disk image, such as a cloud image in qcow2 format, or: KERNEL INITRD [DISK].",
   });
 }

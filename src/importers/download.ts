@@ -14,6 +14,7 @@ import { progressBar, type ProgressReport } from "../client/session/progress.ts"
 import { ignore, tryOr } from "../system/expected-errors.ts";
 import type { AddressGuard } from "./address-guard.ts";
 import type { RequestOptions, Response } from "./http-request.ts";
+import { phrase, phrasedError } from "../machine/texts/wording.ts";
 
 export interface Download {
   readonly url: URL;
@@ -172,9 +173,9 @@ function networkError(url: URL, thrown: unknown): UserError {
 }
 
 function refusal(url: URL, status: number): UserError {
-  const text = `cannot download ${shownUrl(url)}: the server answers with HTTP status ${status}`;
-  if (status >= 500 || status === 408 || status === 429) return new UserError("UNREACHABLE", text, { next: tryAgain });
-  return new UserError(status === 404 || status === 410 ? "NOT_FOUND" : "FAILED", text, {
+  const said = phrase("download-refused", shownUrl(url), status);
+  if (status >= 500 || status === 408 || status === 429) return phrasedError("UNREACHABLE", said, { next: tryAgain });
+  return phrasedError(status === 404 || status === 410 ? "NOT_FOUND" : "FAILED", said, {
     next: "Check the URL. If it is from the catalogue, give the current one to `blixard image import`.",
   });
 }

@@ -9,6 +9,7 @@ import { reportedElsewhere } from "../../system/expected-errors.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { GroupStatus, NodeStatusResponse } from "../../transport/messages.generated.ts";
 import { userErrorOf } from "../session/user-error.ts";
+import { received, says } from "../../machine/texts/phrase-match.ts";
 
 export interface ReachedNode {
   readonly id: string;
@@ -112,6 +113,8 @@ function failureOf(thrown: readonly unknown[]): Pick<ReachedNode, "failure" | "i
   const [first] = errors.filter(({ code }) => code !== "UNAUTHENTICATED");
   return {
     failure: (first ?? errors[0])?.message ?? null,
-    isLate: errors.some(({ code, message }) => code === "TIMEOUT" || message.endsWith("it does not answer")),
+    isLate: errors.some(
+      ({ code, message, phrase }) => code === "TIMEOUT" || says(received(message, phrase), "daemon-silent"),
+    ),
   };
 }

@@ -535,6 +535,8 @@ export interface Refusal {
   readonly index: number;
   readonly code: ErrorCode;
   readonly message: string;
+  /** Absent at level 1, where a repeated request gets the stored text. */
+  readonly phrase?: Phrase;
   /** For a refused `kv-batch`: the result of each operation. */
   readonly items?: readonly BatchItem[];
 }

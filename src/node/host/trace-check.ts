@@ -5,12 +5,13 @@
 
 import { createInterface } from "node:readline";
 import { nextBackoffMs } from "../../base/backoff.ts";
-import { catchingUpDetail } from "../../base/check-details.ts";
 import { counted } from "../../base/counted.ts";
 import { parseJson } from "../../base/json.ts";
 import type { TraceCheck as TraceCheckStatus } from "../../transport/messages.generated.ts";
 import { ChildProgram } from "./child-program.ts";
 import type { Log } from "./log.ts";
+import { phrase, textOf } from "../../machine/texts/wording.ts";
+import { phraseField } from "../../base/phrase.ts";
 
 /** After a failure the check starts again, for example when the cluster has a leader. Each pause is twice as long. */
 const restartPause = { firstMs: 30_000, lastMs: 600_000 };
@@ -49,6 +50,7 @@ const starting: TraceCheckStatus = {
   lines: 0,
   behindMs: 0,
   detail: "",
+  detailPhrase: "",
   nodes: [],
   hasGaps: false,
   without: [],
@@ -145,35 +147,49 @@ export class TraceCheck {
         without,
         skipped,
         resuming,
-        detail: [...(report.reservations ?? []), obstaclesOf(report)].filter((text) => text !== "").join("; "),
+        ...detailOf(report),
         hasGaps: gaps.length > 0,
         hasOverdueGuests: report.overdue !== undefined,
       };
     } else if (report?.kind === "rejected" && violations.includes(report.code ?? "")) {
       const detail = violationOf(report);
       const { steps: lines = 0, violation = null, evidence = "", without = [] } = report;
-      this.#status = { ...this.#status, state: "violation", lines, behindMs: 0, detail, violation, evidence, without };
+      this.#status = {
+        ...this.#status,
+        state: "violation",
+        lines,
+        behindMs: 0,
+        detail,
+        detailPhrase: "",
+        violation,
+        evidence,
+        without,
+      };
       this.#log.error("a trace violates the specification", { detail });
     } else this.#error = report?.error?.message ?? this.#error;
   }
 
   #fail(detail: string): void {
-    this.#status = { ...this.status, state: "failed", detail };
+    this.#status = { ...this.status, state: "failed", detail, detailPhrase: "" };
     this.#log.warn("the check of traces has ended; it starts again soon", { detail });
   }
 }
 
-function obstaclesOf(report: Report): string {
+function detailOf(report: Report): Pick<TraceCheckStatus, "detail" | "detailPhrase"> {
   const { waitingFor = [], without = [], resuming = [], silent = [], isFull = false } = report;
   const full = isFull ? ["no room for more copies of traces until the failed member returns or is removed"] : [];
   const provisional =
     without.length === 0 ? [] : [`provisionally checked, without the last lines of ${without.join(" and ")}`];
   const unknown =
-    resuming.length === 0 ? [] : [`waiting for the state of ${resuming.join(" and ")} after an acknowledged violation`];
-  const waiting = waitingFor.length === 0 ? [] : [`waiting for ${waitingFor.join(" and ")}`];
+    resuming.length === 0
+      ? []
+      : [phrase("check-waits", `the state of ${resuming.join(" and ")} after an acknowledged violation`)];
+  const waiting = waitingFor.length === 0 ? [] : [phrase("check-waits", waitingFor.join(" and "))];
   const absent = silent.length === 0 ? [] : [`no answer from ${silent.map(({ name }) => name).join(", ")}`];
-  const backlog = report.isCatchingUp === true && waitingFor.length === 0 ? [catchingUpDetail] : [];
-  return [...backlog, ...provisional, ...full, ...unknown, ...waiting, ...absent, ...gapsOf(report)].join("; ");
+  const backlog = report.isCatchingUp === true && waitingFor.length === 0 ? [phrase("check-catches-up")] : [];
+  const obstacles = [...backlog, ...provisional, ...full, ...unknown, ...waiting, ...absent, ...gapsOf(report)];
+  const said = phrase("clauses", ...(report.reservations ?? []), ...obstacles);
+  return { detail: textOf(said), detailPhrase: phraseField(said) };
 }
 
 /** Former members are only counted: their gaps stay for ever, and new members may have their names. */

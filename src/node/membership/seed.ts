@@ -10,6 +10,8 @@ import type { Clock } from "../../shell/ports.ts";
 import { pinOf } from "../../transport/invitation.ts";
 import type { Security } from "../../transport/security.ts";
 import { tryCall } from "../host/member-call.ts";
+import { phrase, phrasedError } from "../../machine/texts/wording.ts";
+import { received, says } from "../../machine/texts/phrase-match.ts";
 
 const explainMs = 10_000;
 /** A seed that restarts is back before this. */
@@ -30,11 +32,9 @@ export async function dialSeed(
   return dial(address, timeoutMs, securityByPin((await keys.requireOwn()).tls, pin));
 }
 
-const noWayBack = "cannot connect to the joining node";
-
 /** The error of a member whose connection to the address of the joining node has failed. */
 export function joinerIsUnreachable(member: string, { message }: UserError): UserError {
-  return new UserError("UNREACHABLE", `${member} ${noWayBack}: ${message}`, {
+  return phrasedError("UNREACHABLE", phrase("joiner-unreachable", member, message), {
     next: "Open this TCP port on the joining machine, or start its node with --advertise set to an address that the members reach. Then join with the same token.",
   });
 }
@@ -42,7 +42,7 @@ export function joinerIsUnreachable(member: string, { message }: UserError): Use
 /** Returns the error for people: a node that answers, but is in another cluster or in none, is not unreachable. */
 export async function explainSeed(address: string, error: unknown): Promise<unknown> {
   if (!(error instanceof UserError) || error.code !== "UNREACHABLE") return error;
-  if (error.message.includes(noWayBack)) return error;
+  if (says(received(error.message, error.phrase), "joiner-unreachable")) return error;
   if (error instanceof NoAnswer) return tryAnotherSeed(error);
   const answer = await tryCall(dial(address, explainMs, insecure), ({ cluster }) => cluster.identify({}));
   if (answer?.clusterId === "")

@@ -3,6 +3,7 @@
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
 import type { Sentence } from "../page-data.ts";
 import { bold, say } from "../sentence.ts";
+import { subjectValue } from "../../machine/texts/former-texts.ts";
 
 /** By the kind and the word of the event. `@` stands for its subject, and `#` for its node. */
 const sentences: Readonly<Record<string, string>> = {
@@ -93,13 +94,13 @@ const sentences: Readonly<Record<string, string>> = {
 
 /** Returns the sentence without the details of the event, or null for an unknown event. */
 export function clusterSentence({ kind, what, subject }: ClusterEvent, node: string): Sentence | null {
-  if (kind === "cluster" && what === "wanted" && /^\d+ shards?$/.test(subject))
+  if (kind === "cluster" && what === "wanted" && subjectValue(subject, "shards"))
     return say`The keys are to be in ${bold(subject)}`;
-  if (kind === "cluster" && what === "wanted" && subject.startsWith("leader in "))
+  if (kind === "cluster" && what === "wanted" && subjectValue(subject, "region"))
     return say`The cluster prefers a ${bold(subject)}`;
-  if (kind === "cluster" && what === "wanted" && /^\d+ MiB of keys$/.test(subject))
+  if (kind === "cluster" && what === "wanted" && subjectValue(subject, "keyLimit"))
     return say`The cluster is limited to ${bold(subject)}`;
-  if (kind === "cluster" && what === "recovered" && /^epoch \d+$/.test(subject))
+  if (kind === "cluster" && what === "recovered" && subjectValue(subject, "epoch"))
     return say`The cluster is recovered, and begins ${bold(subject)}`;
   const [before, after] = sentences[`${kind} ${what}`]?.split("@").map((part) => part.replace("#", () => node)) ?? [];
   if (before === undefined) return null;

@@ -33,7 +33,7 @@ export function workloadSentence(line: TraceLine, nameOf: NameOf): Sentence | nu
   if (line.event === "VmEnded")
     return line.how === "lease-expired"
       ? say`${vm} had ended on ${node} with its lease`
-      : say`${vm} has ended on ${node}: ${endingText(line.how)}`;
+      : say`${vm} has ended on ${node}: ${endingText(line.how) ?? line.how}`;
   if (line.event === "KillVm") return say`${node} ends the process of ${vm}: ${killReasons[line.reason]}`;
   if (line.event === "FindOverdueVm")
     return say`${node} finds ${vm} alive ${seconds(line.overdueMs)} after its deadline`;

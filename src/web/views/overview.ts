@@ -20,6 +20,8 @@ import { healthNeeds } from "./health-needs.ts";
 import { vmSummary } from "./vm-summary.ts";
 import { workerRows } from "./worker-rows.ts";
 import { canStartWithoutDisk, type Workload } from "./workloads.ts";
+import { matchPhrase, received } from "../../machine/texts/phrase-match.ts";
+import { isPredicate } from "../../machine/texts/former-texts.ts";
 
 const mostWorkers = 20;
 const mostNeeds = 6;
@@ -128,7 +130,11 @@ function nodeNeeds(state: ClusterState): readonly Need[] {
     const isRecent =
       failed !== undefined && state.workers.some(({ nodeId, health }) => nodeId === id && health === "failed");
     const moves = state.events.filter(
-      ({ index, what, text }) => isRecent && index >= failed.index && what === "moved" && text.includes(id),
+      ({ index, what, text, phrase }) =>
+        isRecent &&
+        index >= failed.index &&
+        what === "moved" &&
+        matchPhrase(received(text, phrase), "vm-moved")?.[1] === id,
     );
     const targets = listed([...new Set(moves.map(({ nodeId }) => nodeId))].map(namesIn(state)));
     const moved =
@@ -174,7 +180,7 @@ function workloadNeeds(state: ClusterState): readonly Need[] {
         link,
       };
     const verb = shown.word === "failed" ? "has" : "is";
-    const predicate = shown.reason.startsWith("waits")
+    const predicate = isPredicate(shown.reason)
       ? shown.reason
       : `${verb} ${shown.word}${shown.reason && `: ${shown.reason}`}`;
     const text = say`${kind === "vm" ? "" : `${kind} `}${bold(name)} ${predicate}`;
