@@ -15,6 +15,7 @@ import { readBoundedFile } from "../system/bounded-file.ts";
 import { writtenText } from "../system/text-file.ts";
 import { isUnlimited, mostFileMib, mostObjects, mostTokens, sizeAdvice } from "./file-limits.ts";
 import { readSecret, type Secret } from "./secret-reference.ts";
+import { nothingChanged } from "./planned-change.ts";
 
 type Flags = Interfaces.FlagInput;
 
@@ -58,7 +59,7 @@ export async function readClusterFile(
   flags: ItemFlags,
   secrets: SecretNames = {},
 ): Promise<readonly WantedItem[]> {
-  const next = "Nothing was changed. Correct the file, then try again.";
+  const next = `${nothingChanged} Correct the file, then try again.`;
   const file = new SettingsFile(path, { code: "INVALID_ARGUMENT", next, fileFlags });
   const bytes = readBoundedFile(path, mostFileMib);
   const hasLimits = !isUnlimited(bytes);
@@ -68,7 +69,7 @@ export async function readClusterFile(
   const entries = file.entries(root, "the file").filter(([section]) => !section.startsWith("x-"));
   if (entries.length === 0)
     throw new UserError("INVALID_ARGUMENT", `${path} is empty: it has neither vms nor another section`, {
-      next: "Nothing was changed. `blixard export --all` shows the form of the file.",
+      next: `${nothingChanged} \`blixard export --all\` shows the form of the file.`,
     });
   const objects = entries.reduce((sum, [, content]) => sum + (isMap(content) ? content.items.length : 0), 0);
   if (hasLimits && objects > mostObjects)

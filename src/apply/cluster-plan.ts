@@ -5,7 +5,7 @@
 
 import { UserError } from "../base/errors.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { type ShownChange, titled, titleOfItem } from "./planned-change.ts";
+import { nothingChanged, type ShownChange, titled, titleOfItem } from "./planned-change.ts";
 import { type Change, changesFor, makeChange, type Wanted } from "./workload-changes.ts";
 import type { WantedItem } from "./cluster-file.ts";
 import { installerWarnings } from "../client/vms/installer-disks.ts";
@@ -140,10 +140,10 @@ class Steps {
       return await work();
     } catch (error) {
       if (!(error instanceof UserError) || (change === null && this.#made === 0)) throw error;
-      const advice = (error.place.next ?? "").replace(/^Nothing was changed\.\s*/, "");
-      throw new UserError(error.code, change === null ? error.message : titled(titleOfItem(change), error.message), {
-        next: `${advice} ${this.#made} of ${this.#total} changes were made; repeat the command for the others.`.trim(),
-      });
+      const advice = (error.place.next ?? "").replace(nothingChanged, "");
+      const message = change === null ? error.message : titled(titleOfItem(change), error.message);
+      const next = `${advice} ${this.#made} of ${this.#total} changes were made; repeat the command for the others.`;
+      throw new UserError(error.code, message, { next: next.trim() }, error.phrase);
     }
   }
 }

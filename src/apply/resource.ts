@@ -4,7 +4,7 @@ import type { Interfaces } from "@oclif/core";
 import { type ErrorCode, UserError } from "../base/errors.ts";
 import type { Words } from "../forms/setting-forms.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { type ShownChange, type ShownDifference, titleOfItem } from "./planned-change.ts";
+import { nothingChanged, type ShownChange, type ShownDifference, titleOfItem } from "./planned-change.ts";
 import type { WantedItem } from "./cluster-file.ts";
 
 export interface ResourceKind {
@@ -45,7 +45,7 @@ function differencesOf(present: Words, wanted: Words): readonly ShownDifference[
 }
 
 export function refusal(item: Pick<WantedItem, "kind" | "name">, code: ErrorCode, why: string, next = ""): UserError {
-  return new UserError(code, `${titleOfItem(item)}: ${why}`, { next: `Nothing was changed. ${next}`.trim() });
+  return new UserError(code, `${titleOfItem(item)}: ${why}`, { next: `${nothingChanged} ${next}`.trim() });
 }
 
 export function byNames<View extends { readonly name: string }>(

@@ -8,7 +8,7 @@ import { isSettingName, type SettingName } from "../machine/model/vm-settings.ts
 import { rootDisk } from "../machine/model/volume-layout.ts";
 import { titleIn } from "../base/workload-name.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { type ShownChange, type ShownDifference, titled } from "./planned-change.ts";
+import { nothingChanged, type ShownChange, type ShownDifference, titled } from "./planned-change.ts";
 import { ownFieldsOf, sendSettings, tooOld, waitingIn } from "../client/vms/vm-set.ts";
 import { hidden, secretsIn } from "../base/hidden-secret.ts";
 import { newVmDefaults } from "../client/vms/new-vm-defaults.ts";
@@ -136,8 +136,9 @@ function renaming(item: Wanted, plan: PlannedCreate): Change {
   return { ...change, action: "change", differences: [renamed, ...change.differences] };
 }
 
-function refused(item: Wanted, { code, message, next }: NonNullable<PlannedChange["refusal"]>): UserError {
-  return new UserError(code, titled(titleIn(item), message), { next: `Nothing was changed. ${next ?? ""}`.trim() });
+function refused(item: Wanted, { code, message, phrase, next }: NonNullable<PlannedChange["refusal"]>): UserError {
+  const place = { next: `${nothingChanged} ${next ?? ""}`.trim() };
+  return new UserError(code, titled(titleIn(item), message), place, phrase);
 }
 
 /** Returns the change with what the daemon has answered. */

@@ -1,16 +1,17 @@
 /** Replaces what people have entered, and what identifies them, in an export. Ids stay. Gaps have no names. */
 
-import { causeIn, refusalsIn, refusalText } from "../base/event-texts.ts";
 import { fullName, shortName } from "../base/workload-name.ts";
 import type { TraceLine } from "../trace/event.ts";
 import { LineRedactor, Pseudonyms } from "../trace/redaction.ts";
 import type { ClusterHead, ExportAcknowledgement, ExportEvent, ExportRole } from "./records.ts";
+import { refusalText } from "../machine/texts/credential-wording.ts";
+import { causeIn, matchText, refusalsIn, subjectValue } from "../machine/texts/former-texts.ts";
+import { phrase, textOf } from "../machine/texts/wording.ts";
 
 export const redactedText = "redacted";
 
 const uuid = "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}";
 const isUuid = new RegExp(`^${uuid}$`);
-const formerOwner = new RegExp(`^from (?:worker \\S+ \\()?(${uuid})\\)?$`);
 
 /** A name has the same pseudonym in all records, and in the lines. */
 export class RecordRedaction {
@@ -87,7 +88,7 @@ export class RecordRedaction {
       case "user":
         return this.#user(subject);
       case "leader":
-        return /^term \d+$/.test(subject) ? subject : this.#others.of(subject);
+        return subjectValue(subject, "term") ? subject : this.#others.of(subject);
       default:
         if (vm !== "") return this.#lines.vms.of(subject);
         return what === "level-raised" || isUuid.test(subject) ? subject : this.#others.of(subject);
@@ -99,11 +100,11 @@ export class RecordRedaction {
    * pseudonyms, and all others are replaced as a whole.
    */
   #text({ kind, what, text }: ExportEvent): string {
-    const owner = what === "moved" ? formerOwner.exec(text)?.[1] : undefined;
-    if (owner !== undefined) return `from ${owner}`;
-    const name = what === "renamed" ? /^former name (\S+)$/.exec(text)?.[1] : undefined;
+    const owner = what === "moved" ? matchText(text, "vm-moved")?.[1] : undefined;
+    if (owner !== undefined && isUuid.test(owner)) return textOf(phrase("vm-moved", owner, null));
+    const name = what === "renamed" ? matchText(text, "vm-renamed")?.[1] : undefined;
     if (name !== undefined && (kind === "vm" || kind === "service" || kind === "task"))
-      return `former name ${this.#lines.vms.of(fullName(kind, shortName(name)))}`;
+      return textOf(phrase("vm-renamed", this.#lines.vms.of(fullName(kind, shortName(name)))));
     const refusals = refusalsIn({ kind, text });
     if (refusals > 0) return refusalText(refusals, redactedText);
     return text === "" || causeIn(text) !== undefined ? text : redactedText;

@@ -4,9 +4,9 @@
  * names the role.
  */
 
-import { rightsIn } from "../base/event-texts.ts";
 import type { Rights } from "../base/rights-text.ts";
 import type { ExportEvent, ExportRole } from "./records.ts";
+import { rightsIn } from "../machine/texts/former-texts.ts";
 
 export interface PresentUser extends Rights {
   readonly name: string;

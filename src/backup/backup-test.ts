@@ -11,6 +11,7 @@ import type { FoundBackup } from "./backup-search.ts";
 import { VmArchive } from "./vm-archive.ts";
 import { restoreVm } from "./vm-restore.ts";
 import { startWaitMs, waitForVm } from "../client/vms/vm-wait.ts";
+import { withoutLogsAdvice } from "../machine/texts/former-texts.ts";
 
 export interface TestedBackup {
   readonly vm: string;
@@ -98,7 +99,7 @@ export async function testBackup(
     const error = userErrorOf(thrown);
     if (error === null) throw thrown;
     // The driver advises `vm logs`, but the copy is deleted next.
-    const why = error.message.replace(new RegExp(`\\. [^.]*vm logs ${copy}$`), "");
+    const why = withoutLogsAdvice(error.message);
     throw new UserError(error.code, `the test of ${file} has failed: ${why}`, {
       next: `To examine it, restore VM ${vm} under another name with \`blixard vm restore\`.`,
     });

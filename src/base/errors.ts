@@ -3,6 +3,8 @@
  * do next. Any other exception is a bug of blixard and keeps its stack trace.
  */
 
+import type { Phrase } from "./phrase.ts";
+
 /** Exit statuses of every command (row O3). */
 export const exitStatus = {
   ok: 0,
@@ -93,11 +95,14 @@ export class UserError extends Error {
   override readonly name = "UserError";
   readonly code: ErrorCode;
   readonly place: ErrorPlace;
+  /** What the message says, as data. */
+  readonly phrase: Phrase | undefined;
 
-  constructor(code: ErrorCode, message: string, place: ErrorPlace = {}) {
+  constructor(code: ErrorCode, message: string, place: ErrorPlace = {}, phrase?: Phrase) {
     super(message);
     this.code = code;
     this.place = place;
+    this.phrase = phrase;
   }
 
   get exit(): ExitStatus {
@@ -120,7 +125,7 @@ export const strandedAdvice =
 /** Adds the node to an error of a user that names none. */
 export function atNode(node: string, error: unknown): unknown {
   if (!(error instanceof UserError) || error.place.node !== undefined) return error;
-  return new UserError(error.code, error.message, { ...error.place, node });
+  return new UserError(error.code, error.message, { ...error.place, node }, error.phrase);
 }
 
 /** Returns the message of an error together with its advice, for the failure of a VM, which has no field for advice. */

@@ -24,8 +24,12 @@ export function fullName(kind: WorkloadKind, short: string): string {
   return `${prefixes[kind]}${short}`;
 }
 
+/** What a user of projects gets in place of the name of a foreign workload. No name has spaces. */
+export const anotherVm = "a workload of another project";
+
 /** Returns the name for messages: `VM web`, `service web`. */
 export function titleOf(name: string): string {
+  if (name === anotherVm) return name;
   const kind = kindOf(name);
   return `${kind === "vm" ? "VM" : kind} ${shortName(name)}`;
 }

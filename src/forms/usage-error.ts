@@ -9,7 +9,7 @@ export function inputErrorOf(thrown: unknown, next: string): UserError | null {
   if (error === null) return usageErrorOf(thrown, next) ?? systemErrorOf(thrown);
   // oclif wraps the message of an error that the parser of a value throws.
   const message = error.message.replace(/^Parsing (--\S+) \n\t([\s\S]*)\nSee more help with --help$/, "$1: $2");
-  return new UserError(error.code, message, error.place);
+  return new UserError(error.code, message, error.place, error.phrase);
 }
 
 /** Translates an error of oclif about flags and arguments. */

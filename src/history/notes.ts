@@ -1,6 +1,7 @@
 /** The facts that outlive the files of the history: recoveries, names of nodes, and which files were deleted. */
 
 import type { ShownEvent } from "../machine/state/events.ts";
+import { subjectValue } from "../machine/texts/former-texts.ts";
 
 export interface Notes {
   /** In order. */
@@ -33,7 +34,8 @@ export const noNotes: Notes = { epochs: [], names: {}, deleted: null, deletedEls
 
 /** Returns the epoch that this event begins, or null. */
 export function epochBegunBy({ kind, what, subject }: ShownEvent): number | null {
-  return kind === "cluster" && what === "recovered" ? Number(subject.slice("epoch ".length)) : null;
+  const epoch = kind === "cluster" && what === "recovered" ? subjectValue(subject, "epoch") : undefined;
+  return epoch === undefined ? null : Number(epoch);
 }
 
 /** Returns the epoch of an entry; 0 if it is not known. */

@@ -4,6 +4,7 @@ import { shortName } from "../base/workload-name.ts";
 import { workloadOf } from "../machine/state/event-subject.ts";
 import type { ShownEvent } from "../machine/state/events.ts";
 import { hashOfKey } from "./key-filter.ts";
+import { matchText } from "../machine/texts/former-texts.ts";
 
 export interface SearchKey {
   /** Its form in the filter of a file. */
@@ -28,9 +29,9 @@ export function isNaming({ kind, what }: ShownEvent): boolean {
   return workloadKinds.has(kind) && namingEvents.has(what);
 }
 
-/** Returns the full name that the workload had before a naming event. The text of a rename ends with it. */
+/** Returns the full name that the workload had before a naming event. */
 export function formerNameIn(event: ShownEvent): string {
-  return (event.what === "renamed" ? event.text.split(" ").at(-1) : workloadOf(event)) ?? "";
+  return (event.what === "renamed" ? matchText(event.text, "vm-renamed")?.[1] : workloadOf(event)) ?? "";
 }
 
 /** Finds the events with this uuid, or those without a uuid that are about this full name. */

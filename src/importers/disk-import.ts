@@ -19,6 +19,7 @@ import { withRawDisk } from "./disk-image.ts";
 import { claimDownloadDirectory } from "./download-directory.ts";
 import { downloadFile, downloadText } from "./download.ts";
 import type { ProgressReport } from "../client/session/progress.ts";
+import { matchPhrase } from "../machine/texts/phrase-match.ts";
 
 export type ImageSettings = Omit<ImportOptions, "files" | "boot">;
 
@@ -140,6 +141,7 @@ async function checksumBeside(url: URL, readList: ReadList): Promise<Checksum> {
 
 /** Object stores answer 403 for a file that does not exist. */
 function emptyIfAbsent(error: unknown): string {
-  if (error instanceof UserError && /HTTP status 4(?:03|04|10)\b/.test(error.message)) return "";
+  const [, , status = ""] = (error instanceof UserError && matchPhrase(error.phrase ?? "", "download-refused")) || [];
+  if (["403", "404", "410"].includes(status)) return "";
   throw error;
 }

@@ -36,7 +36,7 @@ export class OwnSession {
   /** Like `submit`, but also throws if the command was refused. */
   *execute(command: Command, timeoutMs: number): Task<Extract<Reply, { ok: true }>> {
     const reply = yield* this.submit(command, timeoutMs);
-    if (!reply.ok) throw new UserError(reply.code, reply.message);
+    if (!reply.ok) throw new UserError(reply.code, reply.message, {}, reply.phrase);
     return reply;
   }
 }

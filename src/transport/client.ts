@@ -34,6 +34,7 @@ import {
 import { fromStatus } from "./status.ts";
 import type { AnyMethod, Init, Method } from "./wire.ts";
 import type { Security } from "./security.ts";
+import { phrase, textOf } from "../machine/texts/wording.ts";
 
 export interface ClientOptions {
   /** Time limit for a call, including the time to connect. */
@@ -153,10 +154,8 @@ const adviceAboutNode =
 /** The time was over before a daemon answered or refused the connection. The request was not sent. */
 export class NoAnswer extends UserError {
   constructor({ target, isAccepted }: Attempt, next = isAccepted ? adviceIfBusy : adviceIfSilent) {
-    const reason = isAccepted ? "it has accepted the connection, but it does not answer" : "it does not answer";
-    super("UNREACHABLE", `no daemon can be reached at ${target.address}: ${reason}`, {
-      next: `The request was not sent. ${next}`,
-    });
+    const said = phrase("daemon-silent", target.address, isAccepted ? "accepted" : "none");
+    super("UNREACHABLE", textOf(said), { next: `The request was not sent. ${next}` }, said);
   }
 }
 

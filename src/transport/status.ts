@@ -7,6 +7,7 @@ import { Metadata, status } from "@grpc/grpc-js";
 import { type ErrorCode, type ErrorPlace, UserError, isErrorCode } from "../base/errors.ts";
 import type { ErrorDetail } from "./messages.generated.ts";
 import type { Init } from "./wire.ts";
+import { phraseField, readPhrase } from "../base/phrase.ts";
 
 /** Key of the trailing metadata that contains the error as JSON. */
 const errorKey = "blixard-error-bin";
@@ -72,7 +73,8 @@ const statusOf: Readonly<Record<ErrorCode, status>> = {
 
 /** Converts an error to a message; unknown details are omitted. */
 export function toDetail(error: UserError): Init<ErrorDetail> {
-  return { code: error.code, message: error.message, ...error.place };
+  const { code, message, place, phrase } = error;
+  return { code, message, ...place, ...(phrase && { phrase: phraseField(phrase) }) };
 }
 
 /** Converts a message to an error. A code that this version does not know becomes FAILED. */
@@ -84,18 +86,23 @@ export function fromDetail(detail: Init<ErrorDetail>): UserError {
     ...(leader ? { leader } : {}),
     ...(next ? { next } : {}),
   };
-  return isErrorCode(code) ? new UserError(code, message, place) : new UserError("FAILED", message || code, place);
+  if (!isErrorCode(code)) return new UserError("FAILED", message || code, place);
+  return new UserError(code, message, place, readPhrase(detail.phrase));
 }
 
 /** Maximum length of a message. The status is sent in headers, whose size is limited. */
 const longestText = 2000;
+/** A phrase cannot be cut. It is left out if it has more bytes than this together with the message. */
+const mostPhrasedBytes = 3500;
 
 /** Converts an error to the status of a call. */
 export function toStatus(error: UserError): { code: status; details: string; metadata: Metadata } {
   const metadata = new Metadata();
   // Cutting the text may leave half of a surrogate pair, which a header cannot contain; this replaces it.
   const message = Buffer.from(error.message.slice(0, longestText)).toString();
-  metadata.set(errorKey, Buffer.from(JSON.stringify({ ...toDetail(error), message })));
+  const { phrase = "", ...detail } = toDetail(error);
+  const fits = phrase !== "" && Buffer.byteLength(message + phrase) <= mostPhrasedBytes;
+  metadata.set(errorKey, Buffer.from(JSON.stringify({ ...detail, message, ...(fits && { phrase }) })));
   return { code: statusOf[error.code], details: message, metadata };
 }
 
@@ -113,6 +120,7 @@ export function fromStatus(error: { readonly metadata?: Metadata }): UserError |
     group: text("group"),
     leader: text("leader"),
     next: text("next"),
+    phrase: text("phrase"),
   });
 }
 

@@ -1,6 +1,5 @@
 /** Collects from the records of an export what the page shows, in bounded memory. */
 
-import { type Cause, causeTexts, refusalsIn } from "../../base/event-texts.ts";
 import type { TraceLine } from "../../trace/event.ts";
 import { epochOf, isShard } from "../../trace/group-names.ts";
 import type { CheckpointContent } from "../../verify/checkpoint.ts";
@@ -11,6 +10,9 @@ import { Latest } from "./latest.ts";
 import { eventsOfChange, workerEventOf } from "./traced-events.ts";
 import { isBefore, type LogPosition, TracedWorkloads } from "./traced-workloads.ts";
 import { type LifeLimits, VmLives } from "./vm-lives.ts";
+import { refusalsIn } from "../../machine/texts/former-texts.ts";
+import type { Cause } from "../../machine/texts/event-wording.ts";
+import { phrase, textOf } from "../../machine/texts/wording.ts";
 
 const mostRows = 500;
 const mostNodes = 5_000;
@@ -145,7 +147,7 @@ export class ExportSummary {
 
   #withCause(event: ExportEvent): ExportEvent {
     const cause = event.what === "stop-asked" && event.text === "" && this.#causes.get(keyOf(positionOf(event)));
-    return cause ? { ...event, text: causeTexts[cause] } : event;
+    return cause ? { ...event, text: textOf(phrase("asked-for", cause)) } : event;
   }
 
   #readCheckpoint(): void {

@@ -2,6 +2,7 @@
 
 import type { ExportEvent } from "../records.ts";
 import { Latest } from "./latest.ts";
+import { matchText } from "../../machine/texts/former-texts.ts";
 
 const mostFailovers = 500;
 const mostNamedWorkloads = 10;
@@ -55,7 +56,7 @@ export class Failovers {
     const key = event.vm || `${event.kind} ${event.subject}`;
     const waiting = this.#waiting.get(key);
     if (what === "moved") {
-      const from = formerNode ?? [...this.#failed.keys()].find((node) => text.includes(node));
+      const from = formerNode ?? matchText(text, "vm-moved")?.[1];
       const failover = this.#failed.get(from ?? "");
       this.#lastMove = failover && { key, index, failover };
     } else if (what === "pending" && this.#lastMove?.key === key && this.#lastMove.index === index) {

@@ -8,6 +8,7 @@ import { LifeIndex } from "../../history/life-index.ts";
 import type { ExportEvent } from "../records.ts";
 import { Latest } from "./latest.ts";
 import type { TracedWorkload } from "./traced-workloads.ts";
+import { matchText } from "../../machine/texts/former-texts.ts";
 
 export interface LifeLimits {
   /** Each kind has its own limit, so that many short tasks cannot displace the VMs. */
@@ -260,6 +261,6 @@ function nameKey(kind: string, name: string): string {
 /** Returns the key of the name that the workload had before the event. */
 function nameKeyOf({ kind, what, subject, text }: ExportEvent): string {
   if (kind === "access") return nameKey(kindOf(subject), shortName(subject));
-  const former = what === "renamed" ? /^former name (.+)$/s.exec(text)?.[1] : undefined;
+  const former = what === "renamed" ? matchText(text, "vm-renamed")?.[1] : undefined;
   return nameKey(kind, former === undefined ? subject : shortName(former));
 }

@@ -62,7 +62,7 @@ export class Wording {
   sentence(event: ExportEvent): Markup {
     const { node, vm, text } = event;
     const details = this.#findings.checked.head.redacted && text === redactedText ? "" : this.text(text);
-    const shown = { ...event, text: details, nodeId: node, vmUuid: vm, project: "" };
+    const shown = { ...event, text: details, phrase: "", nodeId: node, vmUuid: vm, project: "" };
     const parts = eventSentence(shown, (id) => this.#names.get(id) ?? id);
     return markup`${parts.map((part) => (typeof part === "string" ? part : "bold" in part && part.bold))}`;
   }

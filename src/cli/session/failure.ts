@@ -35,7 +35,7 @@ export async function nameNodesIn(thrown: Error, ask: () => Promise<NodeNames>):
 
 function renderError(error: UserError): string {
   const { node, group, leader } = error.place;
-  const next = [error.place.next, adviceFor(error.message)].filter(Boolean).join(" ");
+  const next = [error.place.next, adviceFor(error.message, error.phrase)].filter(Boolean).join(" ");
   const where = [node && `node ${node}`, group && `group ${group}`, leader && `the leader is ${leader}`]
     .filter(Boolean)
     .join(", ");

@@ -1,11 +1,11 @@
 /** Shows the checks of traces that run beside daemons. */
 
-import { catchingUpDetail } from "../../base/check-details.ts";
 import type { Acknowledgement, NodeStatusResponse, TraceCheck } from "../../transport/messages.generated.ts";
 import { formatDuration } from "../../client/values/duration.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { printable } from "../../client/values/printable.ts";
 import { isUnderWay, skippedText } from "../../client/traces/check-progress.ts";
+import { received, says } from "../../machine/texts/phrase-match.ts";
 
 export interface MemberCheck extends TraceCheck {
   /** Name of the member that checks. */
@@ -28,8 +28,9 @@ export function checkText(check: TraceCheck): string {
 const noticeableMs = 1000;
 
 function progressText(check: TraceCheck): string {
-  const { lines, behindMs, detail } = check;
-  const behind = `${detail.includes(catchingUpDetail) ? "at least " : ""}${formatDuration(behindMs)} behind`;
+  const { lines, behindMs, detail, detailPhrase } = check;
+  const isCatchingUp = says(received(detail, detailPhrase), "check-catches-up");
+  const behind = `${isCatchingUp ? "at least " : ""}${formatDuration(behindMs)} behind`;
   if (lines > 0) return `${lines} lines checked, ${behind}`;
   if (behindMs >= noticeableMs) return `no line checked yet, ${behind}`;
   return isUnderWay(check) ? "no new lines since the last checkpoint" : "no line checked yet";

@@ -31,7 +31,7 @@ export function vmPlanned(
         : `VM ${name} would go to ${chosen.name} by ${plan.strategy}, and nothing else would change`;
   const why =
     plan.refusal === null || plan.workers.some(({ verdict }) => verdict === "rejected") ? [] : [plan.refusal.message];
-  const advice = adviceFor(plan.refusal?.message ?? "");
+  const advice = adviceFor(plan.refusal?.message ?? "", plan.refusal?.phrase);
   return {
     fits: plan.fits,
     answer: {

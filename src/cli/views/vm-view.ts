@@ -2,7 +2,6 @@
 
 import type { GuestMachine } from "../../machine/model/qemu-record.ts";
 import type {
-  EventRecord,
   HealthCheck,
   Placement,
   PlacementPolicy,
@@ -31,6 +30,7 @@ import { counted } from "../../base/counted.ts";
 import { killText } from "../../base/stop-timeout.ts";
 import { parsed } from "../../client/vms/vm-details.ts";
 import { choiceText, eventWords, exitWords } from "../../client/vms/vm-words.ts";
+import type { ShownEvent } from "../../machine/state/events.ts";
 
 /** Details of a VM that the daemon sends as JSON. */
 interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts" | "killed" | "startsWithCluster"> {
@@ -98,8 +98,8 @@ export function vmInspected({ vm, freshness, record, history, run, missing }: Vm
       const fields = vm === null ? [] : fieldsOf(vm).filter(([word]) => word !== "pid");
       const processFields = process === null ? [] : runFields(process);
       const lines = events.map(
-        ({ timeMs, what, text, index }) =>
-          `  ${new Date(timeMs).toISOString()}  ${what}${text === "" ? "" : `: ${eventWords(text)}`}  (index ${index})`,
+        ({ timeMs, what, text, phrase, index }) =>
+          `  ${new Date(timeMs).toISOString()}  ${what}${text === "" ? "" : `: ${eventWords(text, phrase)}`}  (index ${index})`,
       );
       return [
         renderFields([...fields, ...processFields], paint),
@@ -110,7 +110,7 @@ export function vmInspected({ vm, freshness, record, history, run, missing }: Vm
   };
 }
 
-type VmEvent = Pick<EventRecord, "index" | "timeMs" | "what"> & { readonly text: string };
+type VmEvent = Pick<ShownEvent, "index" | "timeMs" | "what" | "text" | "phrase">;
 
 /** The process of the VM, as its worker reports it. */
 interface Run {
@@ -151,13 +151,12 @@ export function stateAfter(done: string, vm: VmView): string {
   return done === state || done === `is ${state}` ? "" : `: ${state}`;
 }
 
-/** The answer of a change. `done` says what happened to the VM: "created". */
-export function vmChanged(name: string, done: string, { vm, index }: VmResponse): Answer {
+/** The answer of a change. `done` says what happened to the VM: "created". `where` precedes its worker. */
+export function vmChanged(name: string, done: string, { vm, index }: VmResponse, where = "on"): Answer {
   return {
     json: { name, index, vm: vm === null ? null : vmJson(vm) },
     text: () => {
       if (vm === null) return `VM ${name} ${done}`;
-      const where = done.startsWith("has moved") ? "to" : done.startsWith("is to move") ? "from" : "on";
       return `VM ${name} ${done} ${where} ${vm.ownerName || vm.ownerId}${stateAfter(done, vm)}`;
     },
   };

@@ -2,8 +2,10 @@
 
 import { damageWarnings } from "../disks/damage-text.ts";
 import type { ClusterSurvey } from "./cluster-wait.ts";
+import type { Text } from "../../machine/texts/phrase.ts";
+import { phrase } from "../../machine/texts/wording.ts";
 
-export function redundancyWarnings(survey: ClusterSurvey): readonly string[] {
+export function redundancyWarnings(survey: ClusterSurvey): readonly Text[] {
   return [...damageWarnings(survey.damagedDisks), ...voterWarnings(survey), ...copyWarnings(survey)];
 }
 
@@ -20,11 +22,11 @@ function voterWarnings({ nodes, sharding }: ClusterSurvey): readonly string[] {
   );
 }
 
-function copyWarnings({ missingCopies }: ClusterSurvey): readonly string[] {
+function copyWarnings({ missingCopies }: ClusterSurvey): readonly Text[] {
   const { count = 0, first = [] } = missingCopies ?? {};
   const more = count - first.length;
   return [
-    ...first.map(({ vm, reason }) => `VM ${vm} cannot fail over to a second copy: ${reason}`),
+    ...first.map(({ vm, reason }) => phrase("without-failover", vm, reason)),
     ...(more > 0 ? [`${more} more of the VMs cannot fail over; see \`blixard volume list\``] : []),
   ];
 }

@@ -17,6 +17,8 @@ import { failoverWarnings } from "../cluster/failover-warnings.ts";
 import { regionWarnings } from "../cluster/region-warnings.ts";
 import { presentShutdown, shutdownWarnings } from "../cluster/cluster-shutdown.ts";
 import { listedPools, poolWarnings } from "../disks/pool-warnings.ts";
+import type { Phrase, Text } from "../../machine/texts/phrase.ts";
+import { textOf } from "../../machine/texts/wording.ts";
 
 export type WarningTopic =
   | "vms"
@@ -35,6 +37,7 @@ export type WarningTopic =
 export interface HealthWarning {
   readonly topic: WarningTopic;
   readonly text: string;
+  readonly phrase?: Phrase;
 }
 
 /** `survey` must be one `withCopies`. */
@@ -45,14 +48,20 @@ export async function healthWarnings(
 ): Promise<readonly HealthWarning[]> {
   const isTeam = survey.nodes.some(({ status }) => (status?.caller?.projects.length ?? 0) > 0);
   const texts = await (isTeam ? teamWarnings : clusterWarnings)(daemon, survey, own);
-  return Object.entries(texts).flatMap(([topic, all]) => all.map((text) => ({ topic: topic as WarningTopic, text })));
+  return Object.entries(texts).flatMap(([topic, all]) =>
+    all.map((said) => ({
+      topic: topic as WarningTopic,
+      text: textOf(said),
+      ...(typeof said === "object" && { phrase: said }),
+    })),
+  );
 }
 
 async function clusterWarnings(
   daemon: DaemonSession,
   survey: ClusterSurvey,
   own: OwnCertificate | null,
-): Promise<Readonly<Record<Exclude<WarningTopic, "vms">, readonly string[]>>> {
+): Promise<Readonly<Record<Exclude<WarningTopic, "vms">, readonly Text[]>>> {
   const { nodes } = survey;
   const leader = nodes.find(({ status }) => status?.groups[0]?.role === "leader")?.status;
   return {

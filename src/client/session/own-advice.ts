@@ -1,6 +1,7 @@
 /**
  * Daemons word their advice for the command line, because its former releases print it as it is, and frozen levels
- * store some of it. Every other front end rewords it here.
+ * store some of it. Every other front end renames or drops its flags here. That depends on no wording; to word a
+ * phrase anew, see `inOwnWords`.
  */
 
 import { type ErrorCode, UserError } from "../../base/errors.ts";
@@ -45,13 +46,16 @@ function otherChoices(sentence: string): string {
   return isForCommandLine(first) ? "" : `${[first, ...others.filter((one) => !isForCommandLine(one))].join("")}.`;
 }
 
-export function withOwnAdvice({ code, message, place }: UserError, { nameOf, advice, otherwise }: Wording): UserError {
-  if (place.next === undefined) return new UserError(code, ownText(message, nameOf), place);
+export function withOwnAdvice(
+  { code, message, place, phrase }: UserError,
+  { nameOf, advice, otherwise }: Wording,
+): UserError {
+  if (place.next === undefined) return new UserError(code, ownText(message, nameOf), place, phrase);
   const sentences = renamed(place.next, nameOf)
     .split(/(?<=\.) (?=[A-Z`])/)
     .map((sentence) => (isForCommandLine(sentence) ? (advice?.[code] ?? otherChoices(sentence)) : sentence));
   const next = [...new Set(sentences)].filter(Boolean).join(" ") || otherwise;
-  return new UserError(code, ownText(message, nameOf), { ...place, next });
+  return new UserError(code, ownText(message, nameOf), { ...place, next }, phrase);
 }
 
 /** For programs, which know the flag `accept-data-loss` as the field `acceptDataLoss`. */

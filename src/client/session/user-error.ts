@@ -1,6 +1,6 @@
 /** Recognizes the errors that are meant for users, and describes them for programs (row O3). */
 
-import { type ErrorCode, type ErrorPlace, UserError, exitStatus, isErrorCode } from "../../base/errors.ts";
+import { type ErrorCode, UserError, exitStatus, isErrorCode } from "../../base/errors.ts";
 
 /** An error for programs. Unknown values are null. */
 export interface FailureDetail {
@@ -33,9 +33,9 @@ export function mayRepeat(error: UserError): boolean {
  */
 export function userErrorOf(thrown: unknown): UserError | null {
   if (!(thrown instanceof Error) || thrown.name !== "UserError") return null;
-  const { code, place = {} } = thrown as Error & { code?: unknown; place?: ErrorPlace };
+  const { code, place = {}, phrase } = thrown as Partial<UserError>;
   if (typeof code !== "string" || !isErrorCode(code)) return null;
-  return new UserError(code, thrown.message, place);
+  return new UserError(code, thrown.message, place, phrase);
 }
 
 const systemReasons: Readonly<Record<string, string>> = {

@@ -1,12 +1,12 @@
 /** How far the permanent check of traces has come. */
 
-import { catchingUpDetail } from "../../base/check-details.ts";
 import type { TraceCheck } from "../../transport/messages.generated.ts";
+import { received, says } from "../../machine/texts/phrase-match.ts";
 
 /** Returns whether the check has accepted lines, and neither waits nor works on a backlog of unknown age. */
-export function isUnderWay({ lines, nodes, detail }: TraceCheck): boolean {
+export function isUnderWay({ lines, nodes, detail, detailPhrase }: TraceCheck): boolean {
   const hasVerdict = lines > 0 || nodes.some(({ seq }) => seq > 0);
-  return hasVerdict && !detail.includes("waiting for") && !detail.includes(catchingUpDetail);
+  return hasVerdict && !says(received(detail, detailPhrase), "check-waits", "check-catches-up");
 }
 
 /** Returns `""` if no line was skipped. */

@@ -11,6 +11,7 @@ import type { CheckResult } from "../session/poll.ts";
 import { kindOf, shortName, titleOf } from "../../base/workload-name.ts";
 import { exitText } from "./vm-details.ts";
 import { stopWaitMs } from "./stop-time.ts";
+import { matchPhrase, received } from "../../machine/texts/phrase-match.ts";
 
 export type VmGoal = "running" | "paused" | "stopped" | "gone";
 export const vmGoals = ["running", "paused", "stopped", "gone"] as const satisfies readonly VmGoal[];
@@ -141,8 +142,11 @@ async function requireMoved(
 async function failureSince(daemon: DaemonSession, name: string, since: number): Promise<string> {
   if (kindOf(name) !== "vm") return "";
   const { history } = await daemon.read((asked, options) => asked.vm.inspect({ name }, options));
-  const events = JSON.parse(history) as readonly Pick<ShownEvent, "index" | "text">[];
-  const failures = events.filter(({ index }) => index > since).map(({ text }) => /it was to move .*/s.exec(text)?.[0]);
+  const events = JSON.parse(history) as readonly ShownEvent[];
+  const names = ["disk-not-moved", "moved-without-place", "moved-without-return"] as const;
+  const failures = events
+    .filter(({ index }) => index > since)
+    .map(({ text, phrase }) => matchPhrase(received(text, phrase), ...names)?.[0]);
   return failures.findLast((text) => text !== undefined) ?? "";
 }
 

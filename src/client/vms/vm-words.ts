@@ -1,7 +1,9 @@
 /** Plain words for the terms that records and events of workloads store. JSON keeps the terms. */
 
 import type { Placement, VmExit } from "../../machine/model/records.ts";
-import { exitText } from "./vm-details.ts";
+import { exitText, parsed } from "./vm-details.ts";
+import type { Phrase } from "../../base/phrase.ts";
+import { matchPhrase, received } from "../../machine/texts/phrase-match.ts";
 
 const endings: Readonly<Record<VmExit["how"], string>> = {
   exited: "its program has exited",
@@ -26,22 +28,19 @@ const choices: Readonly<Record<Placement["strategy"], string>> = {
   locality: "chosen with a preference for a label",
 };
 
-/**
- * Says how a workload has ended, from a text of the daemon such as `host-stop, code 0`. A reason after the code says
- * all by itself. Other texts are not changed.
- */
-export function endingText(text: string): string {
-  const [, how = "", code, signal, reason] = /^([\w-]+)(, code -?\d+)?(, signal \w+)?(?:, (.+))?$/s.exec(text) ?? [];
-  if (!Object.hasOwn(endings, how)) return text;
+/** Says how a workload has ended. Returns undefined for a kind of end that this release does not know. */
+export function endingText(how: string, code = 0, signal = ""): string | undefined {
+  if (!Object.hasOwn(endings, how)) return undefined;
   // The worker itself sends the signal that ends a workload on request.
   const isAsked = how === "host-stop" || how === "host-kill";
-  return reason ?? [endings[how as VmExit["how"]], code === ", code 0" ? "" : code, isAsked ? "" : signal].join("");
+  const details = [code !== 0 && `code ${code}`, signal !== "" && !isAsked && `signal ${signal}`];
+  return [endings[how as VmExit["how"]], ...details].filter(Boolean).join(", ");
 }
 
 /** `exit` is the JSON of a view. Returns null if the workload has not ended. */
 export function exitWords(exit: string): string | null {
-  const text = exitText(exit);
-  return text === null ? null : endingText(text);
+  const ended = parsed<VmExit>(exit);
+  return ended && (endingText(ended.how, ended.code ?? 0, ended.signal ?? "") ?? exitText(exit));
 }
 
 /** Says why a worker was chosen. A failover to the second copy names its worker, as a user does. */
@@ -51,8 +50,13 @@ export function choiceText(strategy: string, hasDisk: boolean): string {
 }
 
 /** Returns the details of an event about a workload, such as `placed by manual, wanted running`, in plain words. */
-export function eventWords(text: string): string {
-  const [, strategy, desired] = /^placed by ([\w-]+), wanted (\w+)$/.exec(text) ?? [];
-  if (strategy === undefined) return endingText(text);
-  return `its worker was ${choiceText(strategy, false)}; it is to ${desired === "running" ? "run" : `stay ${desired}`}`;
+export function eventWords(text: string, phrase: Phrase | string | undefined): string {
+  const said = received(text, phrase);
+  const [, strategy, desired] = matchPhrase(said, "vm-placed") ?? [];
+  if (strategy !== undefined)
+    return `its worker was ${choiceText(strategy, false)}; it is to ${desired === "running" ? "run" : `stay ${desired}`}`;
+  const [, how = "", code, signal, reason] = matchPhrase(said, "vm-end") ?? [];
+  const ending = endingText(how, Number(code), signal);
+  // A reason says all by itself.
+  return ending === undefined ? text : reason || ending;
 }

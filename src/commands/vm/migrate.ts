@@ -48,11 +48,14 @@ export default class VmMigrate extends DaemonCommand {
         : changed;
       return this.print(
         flags,
-        vmChanged(name, wait ? "has moved with its memory" : "is to move with its memory", seen),
+        vmChanged(name, wait ? "has moved with its memory" : "is to move with its memory", seen, wait ? "to" : "from"),
       );
     }
-    if (!wait) return this.print(flags, vmChanged(name, "is to move", changed));
+    if (!wait) return this.print(flags, vmChanged(name, "is to move", changed, "from"));
     const seen = await awaitColdMove(this.waitingDaemon(flags, startWaitMs()), name, changed);
-    await this.print(flags, { ...vmChanged(name, "has moved", seen), notes: killWarnings([seen.vm], changed.index) });
+    await this.print(flags, {
+      ...vmChanged(name, "has moved", seen, "to"),
+      notes: killWarnings([seen.vm], changed.index),
+    });
   }
 }

@@ -12,6 +12,7 @@ import { levelOf } from "../model/level.ts";
 import { phrase, textOf } from "../texts/wording.ts";
 import { withAddresses } from "./network-addresses.ts";
 import { withPcSettings } from "./pc.ts";
+import type { Phrase } from "../texts/phrase.ts";
 
 export interface PlannedWorker {
   readonly node: NodeId;
@@ -21,6 +22,8 @@ export interface PlannedWorker {
   readonly score: number | null;
   /** Why the worker was chosen or not. The text follows its name. */
   readonly reason: string;
+  /** Only for a worker that cannot take the VM as it is. */
+  readonly reasonPhrase?: Phrase;
 }
 
 export interface Plan {
@@ -31,7 +34,7 @@ export interface Plan {
   readonly strategy: string;
   readonly node: NodeId | null;
   /** Why the create would be refused, or null. */
-  readonly refusal: Pick<Refusal, "code" | "message"> | null;
+  readonly refusal: Pick<Refusal, "code" | "message" | "phrase"> | null;
   /** The chosen worker, then the alternatives, the best first, then the others by id. */
   readonly workers: readonly PlannedWorker[];
 }
@@ -78,19 +81,20 @@ export function planVm(state: MachineState, asked: VmSpec, node?: NodeId): Plan 
   });
   for (const { node: id, reason } of unfit) {
     const makesWay = id === preemption?.node;
-    const words = makesWay
-      ? `would have room when ${preempts.map(({ vm }) => vm).join(", ")} made way`
-      : textOf(reason, level);
+    const words = makesWay ? phrase("room-after-preemption", ...preempts.map(({ vm }) => vm)) : reason;
     workers.push({
       node: id,
       name: nameOf(id),
       verdict: id === chosen ? "chosen" : "rejected",
       score: makesWay ? preemption.score : null,
-      reason: words,
+      reason: textOf(words, level),
+      ...(typeof words === "object" && { reasonPhrase: words }),
     });
   }
   workers.sort((one, other) => Number(other.node === chosen) - Number(one.node === chosen));
   const refusal =
-    "accepted" in placed && preemption === null ? { code: placed.code, message: textOf(placed.message, level) } : null;
+    "accepted" in placed && preemption === null
+      ? { code: placed.code, message: textOf(placed.message, level), phrase: placed.message }
+      : null;
   return { fits: refusal === null && preemption === null, preempts, strategy, node: chosen, refusal, workers };
 }

@@ -5,7 +5,6 @@
  */
 
 import { present } from "../../base/assert.ts";
-import type { Cause } from "../../base/event-texts.ts";
 import { rightsInWords } from "../../base/rights-text.ts";
 import { kindOf, shortName } from "../../base/workload-name.ts";
 import { hashRow } from "../tables/hash.ts";
@@ -23,6 +22,7 @@ import { isSameText, type Phrase, type Text } from "../texts/phrase.ts";
 import { phrase, storedText, textOf } from "../texts/wording.ts";
 import type { Moment } from "../model/moment.ts";
 import { poolEvents } from "./pool-events.ts";
+import type { Cause } from "../texts/event-wording.ts";
 
 /**
  * Number of events that are kept. The oldest are deleted first. This is a constant because all nodes must keep the same
@@ -159,6 +159,14 @@ export function settleEvents(store: Store): number {
 /** An event whose text was converted from a phrase. */
 export interface ShownEvent extends EventRecord {
   readonly text: string;
+  /** The history keeps only the text. */
+  readonly phrase?: Phrase;
+}
+
+/** Adds the stored phrase to an event of `eventsAfter`. */
+export function withPhrase(state: MachineState, event: ShownEvent): ShownEvent {
+  const stored = state.events.peek(eventKey(event.index, event.place))?.text;
+  return typeof stored === "object" ? { ...event, phrase: stored } : event;
 }
 
 export interface EventPage {

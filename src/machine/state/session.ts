@@ -462,9 +462,11 @@ export function refusalOf(
 ): Refusal {
   const { code, items } = refused;
   const message = textOf(refused.message, level);
-  if (items === undefined) return { ok: false, index, code, message };
+  const plain: Refusal = { ok: false, index, code, message };
+  const refusal = level === 1 || typeof refused.message === "string" ? plain : { ...plain, phrase: refused.message };
+  if (items === undefined) return refusal;
   const worded = items.map((item): BatchItem =>
     item.outcome === "refused" ? { ...item, message: textOf(item.message, level) } : item,
   );
-  return { ok: false, index, code, message, items: worded };
+  return { ...refusal, items: worded };
 }

@@ -1,7 +1,10 @@
 /** Texts about keys of nodes and certificate authorities, from level 4 on; see `wording.ts`. */
 
-import { refusalText, roleChangeText } from "../../base/event-texts.ts";
 import type { Wording } from "./phrase.ts";
+
+export function refusalText(count: number, reason: string): string {
+  return count === 1 ? `refused: ${reason}` : `refused ${count} times: ${reason}`;
+}
 
 export const credentialWordings = {
   "token-key-differs": (node: string) => `node ${node} is known with another key`,
@@ -27,7 +30,8 @@ export const credentialWordings = {
   "api-token-missing": (user: string, id: string) => `user ${user} has no API token ${id}`,
   "too-many-api-tokens": (user: string, limit: number) => `user ${user} has ${limit} API tokens; revoke one first`,
   "user-role": (role: string) => role,
-  "user-role-changed": roleChangeText,
+  /** `rights` is empty for a user who is removed. Both are texts of `rightsInWords`. */
+  "user-role-changed": (rights: string, former: string) => `${rights === "" ? "" : `${rights}; `}formerly ${former}`,
   "request-refused": (code: string, message: string) => refusalText(1, `${message} (${code})`),
   "requests-refused": (count: number, code: string, message: string) => refusalText(count, `${message} (${code})`),
 } as const satisfies Readonly<Record<string, Wording>>;

@@ -1,9 +1,18 @@
 /** Texts that describe the details of events; see `wording.ts`. */
 
 import { counted } from "../../base/counted.ts";
-import { type Cause, causeTexts } from "../../base/event-texts.ts";
 import type { Wording } from "./phrase.ts";
 import { killText } from "../../base/stop-timeout.ts";
+
+/** Why a workload is asked to stop or to start, if no plain `vm stop` or `vm start` has caused it. */
+export const causeTexts = {
+  migration: "for a migration",
+  preemption: "to make room for another workload",
+  arrival: "after its migration",
+  resumption: "after its pause",
+} as const;
+
+export type Cause = keyof typeof causeTexts;
 
 export const eventWordings = {
   "vm-placed": (strategy: string, desired: string) => `placed by ${strategy}, wanted ${desired}`,

@@ -1,14 +1,8 @@
 /** Texts as data: the name of a wording and its values. Decisions return phrases. From level 2 on, rows store them. */
 
-export type Value = string | number | null | Phrase;
+import type { Phrase, Value } from "../../base/phrase.ts";
 
-/**
- * A phrase such as `["vm-missing", "web"]`: the name of the wording, then its values. A list among the values is a
- * phrase as well.
- */
-export interface Phrase extends ReadonlyArray<Value> {
-  readonly 0: string;
-}
+export type { Phrase, Value };
 
 /** A phrase, or plain text: what a worker or a user wrote, or what a cluster at level 1 stored. */
 export type Text = string | Phrase;

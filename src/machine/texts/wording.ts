@@ -7,7 +7,7 @@
  * copy the former one to `firstWordings`. Rows keep names and values forever: never remove a wording, and never change
  * the meaning of its values.
  *
- * Workloads are given by their full names (`service/web`).
+ * Workloads are given by their full names (`service/web`). Add a wording that names a second one to `otherWorkloads`.
  */
 
 import { present } from "../../base/assert.ts";
@@ -33,6 +33,8 @@ import { projectWordings } from "./project-wording.ts";
 import { treeLimitWordings } from "./tree-limit-wording.ts";
 import { shardWordings } from "./shard-wording.ts";
 import { sharedWordings } from "./shared-wording.ts";
+import { answerWordings } from "./answer-wording.ts";
+import { type ErrorCode, type ErrorPlace, UserError } from "../../base/errors.ts";
 
 const wordings = {
   ...refusalWordings,
@@ -55,6 +57,7 @@ const wordings = {
   ...notifyWordings,
   ...treeLimitWordings,
   ...shardWordings,
+  ...answerWordings,
 };
 
 /** Wordings of the first release that differ from the present ones, for clusters at level 1. Never change them. */
@@ -99,10 +102,25 @@ const firstWordings: Readonly<Record<string, Wording | undefined>> = {
 
 type Wordings = typeof wordings;
 export type WordingName = keyof Wordings;
+/** The wordings that a front end has in place of those of the daemon. */
+export type OwnWordings = { readonly [N in WordingName]?: (...values: Parameters<Wordings[N]>) => string };
 /** The values of a wording. A phrase is accepted wherever a text is. */
 export type ValuesOf<N extends WordingName> = OrPhrases<Parameters<Wordings[N]>>;
 type OrPhrases<Values extends readonly unknown[]> = { [At in keyof Values]: OrPhrase<Values[At]> };
 type OrPhrase<V> = string extends V ? V | Phrase : V;
+
+/** Where a phrase names other workloads than the one that it is about. Users of projects see only their own there. */
+export const otherWorkloads: Readonly<Partial<Record<WordingName, number | "all">>> = {
+  "port-taken": 4,
+  "port-kept": 2,
+  "address-taken": 3,
+  "address-in-network-taken": 3,
+  "port-in-cluster-taken": 3,
+  preempted: 1,
+  "preempted-without-place": 1,
+  "waits-for-preemption": "all",
+  "room-after-preemption": "all",
+};
 
 /**
  * Makes a phrase: `phrase("vm-missing", "web")`. Returns the list of arguments itself, because a list that is made by
@@ -116,19 +134,43 @@ export function isWording(name: unknown): boolean {
   return typeof name === "string" && Object.hasOwn(wordings, name);
 }
 
+/** Returns whether this release can word a phrase that it has received. */
+export function isKnown(said: Phrase): boolean {
+  const hasWording = (value: Value): boolean =>
+    !Array.isArray(value) || (isWording(value[0]) && value.every(hasWording));
+  try {
+    return hasWording(said) && typeof textOf(said) === "string";
+  } catch {
+    // A value has another type than its wording takes.
+    return false;
+  }
+}
+
+/** A list at the end does not count. */
+export const valueCount = (name: WordingName): number => wordings[name].length;
+
+/** Returns an error that has the text of a phrase, and the phrase beside it. */
+export function phrasedError(code: ErrorCode, said: Phrase, place: ErrorPlace = {}): UserError {
+  return new UserError(code, textOf(said), place, said);
+}
+
 /** Returns the form of a text that rows of a cluster at `level` store. */
 export function storedText(text: Text, level: number): Text {
   return level === 1 ? textOf(text, level) : text;
 }
 
 /** Returns the text as a cluster at `level` shows it. */
-export function textOf(text: Text, level: number): string {
+export function textOf(text: Text, level = Infinity, own?: OwnWordings): string {
   if (typeof text === "string") return text;
   const [name, ...values] = text;
   const wording =
-    (level === 1 ? firstWordings[name] : undefined) ?? (wordings as Readonly<Record<string, Wording>>)[name];
+    own?.[name as WordingName] ??
+    (level === 1 ? firstWordings[name] : undefined) ??
+    (wordings as Readonly<Record<string, Wording>>)[name];
   const known = present(wording, "a wording is never removed") as (
     ...values: readonly (string | number | null)[]
   ) => string;
-  return known(...values.map((value) => (typeof value === "object" && value !== null ? textOf(value, level) : value)));
+  return known(
+    ...values.map((value) => (typeof value === "object" && value !== null ? textOf(value, level, own) : value)),
+  );
 }

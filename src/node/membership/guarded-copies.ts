@@ -27,5 +27,5 @@ export function errorOf(
   { problem, advice }: CopyObjection,
 ): UserError {
   const level = levelOf(machine);
-  return new UserError("WRONG_STATE", textOf(problem, level), { node, next: textOf(advice, level) });
+  return new UserError("WRONG_STATE", textOf(problem, level), { node, next: textOf(advice, level) }, problem);
 }

@@ -22,6 +22,8 @@ import type { Clock } from "../../shell/ports.ts";
 import { type Task, wait } from "../../shell/task.ts";
 import { groupName } from "../../machine/model/shard-layout.ts";
 import { capacityAdvice } from "./capacity-advice.ts";
+import type { Phrase } from "../../base/phrase.ts";
+import { received } from "../../machine/texts/phrase-match.ts";
 
 /** Functions of the daemon that `Requests` needs. */
 export interface RequestsParts {
@@ -132,9 +134,9 @@ export class Requests {
   ): Promise<{ readonly index: number; readonly value: Value }> {
     const { machine } = this.#replica;
     const early = diskChangeRefusal(machine, envelope.command);
-    if (early !== null) throw this.#error(early.code, textOf(early.message, levelOf(machine)));
+    if (early !== null) throw this.#error(early.code, textOf(early.message, levelOf(machine)), early.message);
     const reply = await this.submit(envelope, timeoutMs);
-    if (!reply.ok) throw this.#error(reply.code, reply.message);
+    if (!reply.ok) throw this.errorOf(reply);
     return { index: reply.index, value: reply.value as Value };
   }
 
@@ -207,7 +209,7 @@ export class Requests {
   async #carryOut(question: Question, timeoutMs: number): Promise<Reply> {
     const attempt = await this.#persist(question, timeoutMs);
     if (attempt.kind !== "replied") throw this.#failure(attempt, timeoutMs);
-    if (!attempt.reply.ok) throw this.#error(attempt.reply.code, attempt.reply.message);
+    if (!attempt.reply.ok) throw this.errorOf(attempt.reply);
     return attempt.reply;
   }
 
@@ -312,23 +314,24 @@ export class Requests {
   }
 
   /** Returns the error for a refused command. */
-  errorOf({ code, message }: Refusal): UserError {
-    return this.#error(code, message);
+  errorOf({ code, message, phrase }: Refusal): UserError {
+    return this.#error(code, message, phrase);
   }
 
   /** Creates an error with this node, the group, and the address of the leader. */
-  #error(code: ErrorCode, message: string): UserError {
+  #error(code: ErrorCode, message: string, phrase?: Phrase): UserError {
     const { leader } = this.#replica.raft;
     const address = leader === null ? null : this.#parts.addressOf(leader);
-    const advice = code === "NO_CAPACITY" ? capacityAdvice(message) : undefined;
-    return new UserError(code, message, {
+    const advice = code === "NO_CAPACITY" ? capacityAdvice(received(message, phrase)) : undefined;
+    const place = {
       node: this.#parts.self,
       group: groupName(this.#group),
       ...(address === null ? {} : { leader: address }),
       ...(code === "NO_LEADER" ? { next: "Is a majority of the cluster up? See `blixard cluster status`." } : {}),
       ...(code === "NO_QUORUM" ? { next: "The same request may be sent again: it is applied once." } : {}),
       ...(advice === undefined ? {} : { next: advice }),
-    });
+    };
+    return new UserError(code, message, place, phrase);
   }
 }
 

@@ -12,5 +12,5 @@ export function withNodeNames(error: UserError, members: () => readonly Member[]
     const member = members().find((one) => one.id === id);
     return member === undefined ? id : `${member.name} (${id})`;
   });
-  return message === error.message ? error : new UserError(error.code, message, error.place);
+  return message === error.message ? error : new UserError(error.code, message, error.place, error.phrase);
 }

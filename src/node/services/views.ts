@@ -47,6 +47,7 @@ import { snapshotMibIn } from "../../machine/decisions/pool-room.ts";
 import { defaultPool, presentPoolOf } from "../../machine/model/pool-record.ts";
 import { isOnSharedPool } from "../../machine/state/shared-volumes.ts";
 import { poolWait, sharedPoolOutage } from "./disks/pool-view.ts";
+import { phraseField } from "../../base/phrase.ts";
 
 /** Role of this node as operators see it. A node outside of the configuration is `unknown` (row M9). */
 function roleOf(raft: RaftState): string {
@@ -192,6 +193,7 @@ export function vmView(
     observed: doubt?.observed ?? reported,
     generation,
     failure: textOf(failure ?? "", level),
+    failurePhrase: phraseField(record.failure),
     exit: exit === null ? "" : JSON.stringify(exit),
     placement: JSON.stringify(placement),
     pid,

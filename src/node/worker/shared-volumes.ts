@@ -3,17 +3,15 @@
 import { join } from "node:path";
 
 import { present } from "../../base/assert.ts";
-import { UserError } from "../../base/errors.ts";
 import { briefMs } from "../../base/time-limits.ts";
 import { accessRefusal } from "../../machine/decisions/writers.ts";
-import { levelOf } from "../../machine/model/level.ts";
 import { defaultPool, storageOf } from "../../machine/model/pool-record.ts";
 import type { Name, NodeId } from "../../machine/model/records.ts";
 import type { SharedVolumeRecord } from "../../machine/model/shared-volume-record.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import { draftsOf, isConfirmed, sharedVolumeOf, wantsSharedPool } from "../../machine/state/shared-volumes.ts";
 import { clusterKey, type MachineState } from "../../machine/state/state.ts";
-import { phrase, textOf } from "../../machine/texts/wording.ts";
+import { phrase, phrasedError } from "../../machine/texts/wording.ts";
 import type { ImageSite } from "../../shell/ceph/ceph-port.ts";
 import type { Turn, VolumeWriters } from "../../shell/volume-writers.ts";
 import type { CephRunner } from "../../vm/ceph/ceph-runner.ts";
@@ -156,7 +154,7 @@ export function localPoolOf(state: MachineState, uuid: string): Name {
 
 function rowOf(state: MachineState, name: string): SharedVolumeRecord {
   const row = state.sharedVolumes.get(name);
-  if (row === undefined) throw new UserError("NOT_FOUND", textOf(phrase("image-unknown", name), levelOf(state)));
+  if (row === undefined) throw phrasedError("NOT_FOUND", phrase("image-unknown", name));
   return row;
 }
 
@@ -165,7 +163,7 @@ function requireRight({ machine, self }: SharedVolumeOptions, row: SharedVolumeR
   const state = machine();
   if (row.state === "used" && getVmByUuid(state, row.uuid)?.owner === self && isConfirmed(state, row.pool)) return;
   const refusal = accessRefusal(state, row, self);
-  if (refusal !== null) throw new UserError(refusal.code, textOf(refusal.message, levelOf(state)));
+  if (refusal !== null) throw phrasedError(refusal.code, refusal.message);
 }
 
 /** The name of an image ends with the index of the entry that has created its row. */

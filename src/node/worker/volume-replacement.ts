@@ -13,7 +13,7 @@ import { damageLevel, levelOf } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { clientOfNode } from "../../machine/model/requester.ts";
 import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";
-import { textOf } from "../../machine/texts/wording.ts";
+import { phrasedError } from "../../machine/texts/wording.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 
 export type ReplacementOptions = Pick<ExecutorOptions, "self" | "machine" | "requests" | "trace" | "group">;
@@ -30,7 +30,7 @@ export async function beginReplacement(options: ReplacementOptions, vm: VmRecord
     requests.execute({ client: clientOfNode(randomUUID()), sequence: 1, acknowledged: 1, command: submitted }, hangMs);
   const requireNoMove = (): void => {
     const found = replaceableVm(machine(), command);
-    if ("accepted" in found) throw new UserError(found.code, textOf(found.message, levelOf(machine())));
+    if ("accepted" in found) throw phrasedError(found.code, found.message);
   };
   const hasEntry = levelOf(machine()) >= damageLevel;
   const since = hasEntry ? (await execute(command)).index : 0;

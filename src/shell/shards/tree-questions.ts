@@ -12,7 +12,7 @@ import { kvGet, kvList, type KvPage } from "../../machine/state/query.ts";
 import { findReply } from "../../machine/state/session.ts";
 import { ownsKey, shareOf, type FinishedBatches } from "../../machine/state/shards.ts";
 import type { MachineState } from "../../machine/state/state.ts";
-import { textOf } from "../../machine/texts/wording.ts";
+import { phrase, phrasedError, textOf } from "../../machine/texts/wording.ts";
 import type { Replica } from "../../replica/replica.ts";
 import { requestPage, type RequestPage } from "../../replica/request-page.ts";
 import type { Freshness, Read } from "../../transport/messages.generated.ts";
@@ -270,8 +270,7 @@ export function notYet(replica: Replica, since: number): UserError {
 }
 
 export function compacted(replica: Replica, what: string, after: number, floor: number, instead: string): UserError {
-  const message = `the ${what} after index ${after} are not all known here any more; the first --since that this node can serve is ${floor}`;
-  return new UserError("COMPACTED", message, {
+  return phrasedError("COMPACTED", phrase("compacted", what, after, floor), {
     ...placeOf(replica),
     next: `Ask another member, or begin with --since ${floor} and miss the earlier ones. ${instead}`,
   });

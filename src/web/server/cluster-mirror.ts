@@ -10,6 +10,7 @@ import type { DaemonLink } from "./daemon-link.ts";
 import { HealthMirror } from "./health-mirror.ts";
 import { Repeater } from "./repeater.ts";
 import { WorkloadMirror } from "./workload-mirror.ts";
+import { matchPhrase, received } from "../../machine/texts/phrase-match.ts";
 
 /** Half of the time within which a page shows what the leader knows. */
 const statusMs = 1_000;
@@ -199,10 +200,10 @@ export class ClusterMirror implements ClusterState {
         if (events.length > 0) this.changed();
       }
     } catch (thrown) {
-      const { code = "", message = "" } = userErrorOf(thrown) ?? {};
+      const { code = "", message = "", phrase } = userErrorOf(thrown) ?? {};
       if (code !== "COMPACTED" && code !== "WRONG_EPOCH") throw thrown;
-      // The message names the first index at which a reader can begin.
-      this.#eventPlace = { since: code === "COMPACTED" ? Number(/\d+$/.exec(message)?.[0] ?? 0) : 0, epoch: 0 };
+      const [, , , first = 0] = matchPhrase(received(message, phrase), "compacted") ?? [];
+      this.#eventPlace = { since: code === "COMPACTED" ? Number(first) : 0, epoch: 0 };
       if (code === "WRONG_EPOCH") this.#forgetEpoch();
       this.workloadMirror.readAll();
     }

@@ -19,6 +19,7 @@ import type { Call, CallParts } from "./call.ts";
 import type { JobResult } from "./jobs.ts";
 import { requireRole } from "./required-role.ts";
 import { receiveUpload, requireRoom } from "./uploads.ts";
+import { says } from "../../machine/texts/phrase-match.ts";
 
 export function catalogueOrProblem(): { readonly rows: readonly CatalogueRow[]; readonly problem: string } {
   try {
@@ -107,7 +108,9 @@ async function upload(parts: CallParts): Promise<object> {
         } catch (thrown) {
           const error = userErrorOf(thrown);
           if (error === null) throw thrown;
-          const next = error.place.next?.replace(/, or: KERNEL.*/, ".");
+          const next = says(error.phrase ?? "", "not-a-disk")
+            ? "Give one disk image, such as a cloud image in qcow2 format."
+            : error.place.next;
           throw new UserError(
             error.code,
             error.message.replaceAll(path, () => original),

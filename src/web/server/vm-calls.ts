@@ -23,6 +23,7 @@ import { changeOf, createRequest, requestLike } from "./vm-forms.ts";
 import { withFirstBootNote } from "../../base/first-boot-note.ts";
 import { settingNames, vmSettings } from "../../machine/model/vm-settings.ts";
 import { copyNotes } from "../../backup/copy-notes.ts";
+import { received, says } from "../../machine/texts/phrase-match.ts";
 
 const mostWorkers = 50;
 
@@ -76,7 +77,7 @@ async function planCreate(parts: CallParts): Promise<PlanData> {
   const request = await newVm(parts);
   const { workers, refusal, preempts } = await planOf(parts, request);
   // The reasons are beside the workers.
-  const isSaid = refusal?.code === "NO_CAPACITY" && refusal.message.startsWith("no worker has");
+  const isSaid = refusal?.code === "NO_CAPACITY" && says(received(refusal.message, refusal.phrase), "no-room");
   return {
     workers: workers.slice(0, mostWorkers).map(({ name, verdict, reason, score }) => ({
       name,
@@ -84,7 +85,9 @@ async function planCreate(parts: CallParts): Promise<PlanData> {
       reason: verdict === "rejected" ? reason : "",
       free: score === null ? "" : formatMebibytes(score),
     })),
-    refusal: isSaid ? "No worker has room. Choose less, or add a worker." : refusalText(refusal?.message ?? ""),
+    refusal: isSaid
+      ? "No worker has room. Choose less, or add a worker."
+      : refusalText(refusal?.message ?? "", refusal?.phrase),
     notes: [
       ...(preempts.length === 0 ? [] : [`It preempts ${listed(preempts.map(({ vm }) => vm))}.`]),
       ...(await installerWarnings(parts.session, [request])),
@@ -98,7 +101,7 @@ async function planChange(parts: CallParts): Promise<PlanData> {
   const ofFirstBoot = settingNames.filter((name) => vmSettings[name].needs === "first-boot" && parts.fields.has(name));
   const notes = withFirstBootNote(change?.notes ?? [], `VM ${view.name}`, ofFirstBoot.map(labelOf));
   const later = change?.nextStart.length ? [`From its next start on: ${listed(change.nextStart.map(labelOf))}.`] : [];
-  const refusal = refusalText(change?.refusal?.message ?? "");
+  const refusal = refusalText(change?.refusal?.message ?? "", change?.refusal?.phrase);
   return { workers: [], refusal, notes: [...later, ...notes] };
 }
 

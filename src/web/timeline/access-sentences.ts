@@ -1,9 +1,9 @@
 /** The sentences of the audit log: requests that cause no other event, and refused ones. */
 
-import { refusalsIn } from "../../base/event-texts.ts";
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
 import type { Sentence } from "../page-data.ts";
 import { bold, say } from "../sentence.ts";
+import { inOwnWords, received, says } from "../../machine/texts/phrase-match.ts";
 
 /** By the word of the event. `@` stands for its subject. */
 const sentences: Readonly<Record<string, string>> = {
@@ -38,10 +38,13 @@ const sentences: Readonly<Record<string, string>> = {
 };
 
 export function accessSentence(event: ClusterEvent, nameOf: (node: string) => string): Sentence {
-  const { what, subject, text } = event;
+  const { what, subject, text, phrase } = event;
   const name = bold(nameOf(subject));
-  if (refusalsIn(event) > 0) {
-    const outcome = text.replace(/ \([A-Z_]+\)$/, "");
+  if (says(received(text, phrase), "request-refused", "requests-refused")) {
+    const outcome = inOwnWords(text, phrase, {
+      "request-refused": (_code, why) => `refused: ${why}`,
+      "requests-refused": (count, _code, why) => `refused ${count} times: ${why}`,
+    });
     if (what === "several") return say`Requests are ${outcome}`;
     const about = subject === "" ? "" : say` about ${name}`;
     return say`The request “${what.replaceAll("-", " ")}”${about} is ${outcome}`;

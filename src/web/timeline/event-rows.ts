@@ -1,7 +1,6 @@
 /** The level "Events", which needs no traces. */
 
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
-import { type Cause, causeIn } from "../../base/event-texts.ts";
 import { fullName } from "../../base/workload-name.ts";
 import { eventWords } from "../../client/vms/vm-words.ts";
 import type { Kind, Link, Sentence, Timeline } from "../page-data.ts";
@@ -9,6 +8,9 @@ import { bold, hrefOf, say, timelineHref } from "../sentence.ts";
 import { accessSentence } from "./access-sentences.ts";
 import { clusterSentence } from "./cluster-sentences.ts";
 import { type NodeStep, withLanes } from "./step-context.ts";
+import type { Cause } from "../../machine/texts/event-wording.ts";
+import { causeIn } from "../../machine/texts/former-texts.ts";
+import { matchPhrase, received } from "../../machine/texts/phrase-match.ts";
 
 type NameOf = (node: string) => string;
 
@@ -82,7 +84,13 @@ export function workloadKindOf({ kind }: ClusterEvent): Kind | null {
 }
 
 const detailsOf = (event: ClusterEvent): string =>
-  workloadKindOf(event) === null ? event.text : eventWords(event.text);
+  workloadKindOf(event) === null ? event.text : eventWords(event.text, event.phrase);
+
+function causeOf({ text, phrase }: ClusterEvent): Cause | undefined {
+  const said = received(text, phrase);
+  const cause = typeof said === "string" ? causeIn(said) : matchPhrase(said, "asked-for")?.[1];
+  return Object.hasOwn(ofCauses, cause ?? "") ? (cause as Cause) : undefined;
+}
 
 export function eventSentence(event: ClusterEvent, nameOf: NameOf): Sentence {
   const { kind, what, subject, nodeId, text } = event;
@@ -94,15 +102,16 @@ export function eventSentence(event: ClusterEvent, nameOf: NameOf): Sentence {
   if (sentence === null) return say`${kind} ${bold(subject)}: ${what.replaceAll("-", " ")}${text && ` (${text})`}`;
   if (
     text === "" ||
-    causeIn(text) !== undefined ||
+    causeOf(event) !== undefined ||
     complete.includes(`${workloadKindOf(event) === null ? kind : "vm"} ${what}`)
   )
     return sentence;
   return say`${sentence}${what.endsWith("-asked") ? "" : ":"} ${detailsOf(event)}`;
 }
 
-function workloadSentence({ kind, what, subject, text }: ClusterEvent, node: string): Sentence | null {
-  const cause = causeIn(text);
+function workloadSentence(event: ClusterEvent, node: string): Sentence | null {
+  const { kind, what, subject } = event;
+  const cause = causeOf(event);
   if (cause === undefined && !Object.hasOwn(ofWorkloads, what)) return null;
   const predicate = (cause === undefined ? ofWorkloads[what] : ofCauses[cause]) ?? "";
   return say`${kind === "vm" ? "" : `${kind} `}${bold(subject)} ${predicate.replace("@", () => node)}`;

@@ -6,6 +6,7 @@ import type { Frame } from "../page-data.ts";
 import { asSentence, counted } from "../sentence.ts";
 import type { StepContext, Violation } from "../timeline/step-context.ts";
 import { type ClusterState, namesIn } from "./cluster-state.ts";
+import { matchPhrase, received } from "../../machine/texts/phrase-match.ts";
 
 export interface CheckState extends StepContext {
   readonly verdict: Frame["verdict"];
@@ -65,6 +66,6 @@ function noCheck({ isCheckOn }: ClusterState, [check]: readonly TraceCheck[]): s
 function violationIn({ events }: ClusterState): Violation | null {
   const last = events.findLast(({ kind, what }) => kind === "trace" && ["violation", "acknowledged"].includes(what));
   const event = last?.what === "violation" ? last : undefined;
-  const [, seq, facts = ""] = /^line (\d+) of its trace: (.*)$/s.exec(event?.text ?? "") ?? [];
+  const [, seq, facts = ""] = matchPhrase(received(event?.text ?? "", event?.phrase), "trace-violation") ?? [];
   return event === undefined ? null : { node: event.nodeId, seq: Number(seq ?? 0), law: event.subject, facts };
 }

@@ -5,6 +5,7 @@ import { peerState } from "../../client/cluster/cluster-wait.ts";
 import type { Link, Need } from "../page-data.ts";
 import { asSentence, bold, listed, say } from "../sentence.ts";
 import { type ClusterState, membersOf, reachedNodes } from "./cluster-state.ts";
+import { matchPhrase } from "../../machine/texts/phrase-match.ts";
 
 const links: Readonly<Partial<Record<WarningTopic, Link>>> = {
   backups: { label: "Backups", href: "/backups" },
@@ -17,7 +18,7 @@ const links: Readonly<Partial<Record<WarningTopic, Link>>> = {
 export function healthNeeds(state: ClusterState, shownVms: readonly string[]): readonly Need[] {
   const names = membersOf(state).map(({ name }) => name);
   const warnings = (state.warnings ?? [])
-    .filter(({ text }) => !shownVms.some((vm) => text.startsWith(`VM ${vm} cannot fail over`)))
+    .filter(({ text, phrase = text }) => !shownVms.includes(matchPhrase(phrase, "without-failover")?.[1] ?? ""))
     .toSorted((a, b) => Number(b.topic === "backups") - Number(a.topic === "backups"))
     .map(({ topic, text }): Need => {
       const [, problem = text, advice = ""] = /^(.*?)[;.] (.*)$/s.exec(text) ?? [];

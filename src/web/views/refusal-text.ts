@@ -5,6 +5,11 @@ import { settingNames, vmSettings } from "../../machine/model/vm-settings.ts";
 import { labelOf } from "./vm-form.ts";
 import { UserError } from "../../base/errors.ts";
 import { type NameOfFlag, ownText, withOwnAdvice, type Wording } from "../../client/session/own-advice.ts";
+import type { Phrase } from "../../base/phrase.ts";
+import { titleOf } from "../../base/workload-name.ts";
+import { withFieldName } from "../../machine/texts/former-texts.ts";
+import { inOwnWords } from "../../machine/texts/phrase-match.ts";
+import type { OwnWordings } from "../../machine/texts/wording.ts";
 
 const nameOf: NameOfFlag = (flag) => (Object.hasOwn(settingFlags, flag) ? `the field “${labelOf(flag)}”` : undefined);
 
@@ -14,17 +19,22 @@ const wording: Wording = {
   otherwise: "Change your input, or use the command line, which has more choices.",
 };
 
+const ownWordings: OwnWordings = {
+  "vm-not-live-movable": (vm, why) => `${titleOf(vm)} ${why}; it can move with a restart`,
+  "guest-not-continued": (vm, worker, why) =>
+    `${titleOf(vm)} cannot move with its memory: worker ${worker} ${why}; it can move with a restart`,
+};
+
 /** Returns the error as the page shows it. */
-export function refusalOfPage({ code, message, place }: UserError): UserError {
-  return withOwnAdvice(new UserError(code, refusalText(message), place), wording);
+export function refusalOfPage({ code, message, place, phrase }: UserError): UserError {
+  return withOwnAdvice(new UserError(code, refusalText(message, phrase), place), wording);
 }
 
-export function refusalText(message: string): string {
-  const text = message
-    .replace(/^the command is refused: /, "")
-    .replace(/; (move it )?without --live.*/, "; it can move with a restart")
-    .replace(/^field ([\w.]+)/, (_, path: string) => nameOfField(path))
-    .replace(/^--([a-z-]+): /, (all, flag: string) => (Object.hasOwn(settingFlags, flag) ? `${labelOf(flag)}: ` : all));
+export function refusalText(message: string, phrase?: Phrase): string {
+  const text = withFieldName(inOwnWords(message, phrase, ownWordings), nameOfField).replace(
+    /^--([a-z-]+): /,
+    (all, flag: string) => (Object.hasOwn(settingFlags, flag) ? `${labelOf(flag)}: ` : all),
+  );
   return ownText(text, nameOf);
 }
 

@@ -10,6 +10,8 @@ import type {
 import type { RoundData, RoundPlan } from "../cluster-data.ts";
 import type { State, Tone } from "../page-data.ts";
 import { asSentence, counted, listed } from "../sentence.ts";
+import { inOwnWords } from "../../machine/texts/phrase-match.ts";
+import type { OwnWordings } from "../../machine/texts/wording.ts";
 
 const mostMoves = 20;
 
@@ -67,7 +69,7 @@ function machineState({ name, step, isDrained }: MaintainedMachine, round: Maint
     : { word: doing, tone: "wait", reason };
 }
 
-export function roundPlan({ turns, moves, problems }: MaintenancePlan): RoundPlan {
+export function roundPlan({ turns, moves, problems, problemPhrases }: MaintenancePlan): RoundPlan {
   const order = turns.map(({ name }) => name);
   const { moves: all = [], omitted = 0 } = moves ?? {};
   const more = Math.max(0, all.length - mostMoves) + omitted;
@@ -81,16 +83,15 @@ export function roundPlan({ turns, moves, problems }: MaintenancePlan): RoundPla
     order,
     moves: sorted.slice(0, mostMoves).map((move) => ({ name: move.name, state: moveState(move) })),
     notes: [...(more === 0 ? [] : [`The plan has ${counted(more, "further move")}.`]), ...unprotected],
-    problems: problems.map((problem) => asSentence(inWordsOfPage(problem), order)),
+    problems: problems.map((problem, at) => asSentence(inOwnWords(problem, problemPhrases[at], ownWordings), order)),
   };
 }
 
 /** The daemon advises flags, for which the dialog has fields. */
-function inWordsOfPage(problem: string): string {
-  return problem
-    .replace(/, or choose --if-not-live .*$/, ", or choose above what happens to it")
-    .replace(/leave it out with --only$/, "leave it out");
-}
+const ownWordings: OwnWordings = {
+  "round-move-blocked": (why) => `${why}; stop it, or choose above what happens to it`,
+  "round-member-silent": (member, why) => `${member} does not answer: ${why}; start it, or leave it out`,
+};
 
 function moveState({ action, from, to, reason, waits }: PlannedMove): State {
   const known: Readonly<Record<string, readonly [string, Tone]>> = {

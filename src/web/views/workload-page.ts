@@ -17,6 +17,7 @@ import { type ClusterState, namesIn } from "./cluster-state.ts";
 import { formValues } from "./vm-form.ts";
 import { canStartWithoutDisk, hasLocalDisk, type Workload } from "./workloads.ts";
 import { killText } from "../../base/stop-timeout.ts";
+import { inOwnWords } from "../../machine/texts/phrase-match.ts";
 
 const latestSteps = 12;
 const mostWorkers = 5;
@@ -122,7 +123,8 @@ function placementOf(workload: Workload, nameOf: (node: string) => string): Work
     { worker: nameOf(node), reason: choiceText(strategy, hasLocalDisk(workload)), free: formatMebibytes(score) },
     ...rejected.slice(0, mostWorkers).map((other) => ({
       worker: nameOf(other.node),
-      reason: other.score === undefined ? String(other.reason).replace("is where it is now", "had it before") : "",
+      reason:
+        other.score === undefined ? inOwnWords(String(other.reason), "", { "is-owner": () => "had it before" }) : "",
       free: other.score === undefined ? "" : formatMebibytes(other.score),
     })),
   ];

@@ -1,14 +1,15 @@
 /** The VMs, services or tasks of the cluster. What lists need of each is computed once, when it changes. */
 
 import { formatMebibytes } from "../../client/values/size.ts";
-import { detailsIn, exitText } from "../../client/vms/vm-details.ts";
-import { endingText } from "../../client/vms/vm-words.ts";
+import { detailsIn } from "../../client/vms/vm-details.ts";
+import { exitWords } from "../../client/vms/vm-words.ts";
 import type { PublishedPort } from "../../machine/model/records.ts";
 import { userAddress } from "../../machine/model/nic.ts";
 import type { SettingDetails } from "../../node/services/vms/setting-details.ts";
 import type { DiskDamage, VmView } from "../../transport/messages.generated.ts";
 import type { Group, Kind, ListRow, State } from "../page-data.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
+import { received, says } from "../../machine/texts/phrase-match.ts";
 
 export interface Details extends SettingDetails, Pick<VmRecord, "killed"> {
   readonly state?: string;
@@ -150,7 +151,7 @@ function needsUser(workload: Workload): boolean {
   return isStuck(workload) || row.state.tone === "bad" || lacksCopy;
 }
 
-const fields = ["changedIndex", "observed", "ownerName", "details", "doing", "advice"] as const;
+const fields = ["changedIndex", "observed", "ownerName", "details", "doing", "advice", "advicePhrase"] as const;
 const isSame = (one: VmView, other: VmView): boolean =>
   fields.every((field) => one[field] === other[field]) && jobsText(one) === jobsText(other);
 const jobsText = ({ jobs }: VmView): string => jobs.map(({ summary }) => summary).join("; ");
@@ -203,7 +204,7 @@ function stateOf(word: string, group: Group, view: VmView, details: Details): St
   if (word === "running" && health === "unhealthy") return { word: health, tone: "bad", reason: healthDetail };
   const tone =
     word === "paused" ? "wait" : ({ running: "good", waiting: "wait", failed: "bad", stopped: "" } as const)[group];
-  const ended = group === "failed" ? endingText(exitText(view.exit) ?? "") : "";
+  const ended = group === "failed" ? exitWords(view.exit) : "";
   const reason =
     waiting ||
     [jobsText(view), view.doing].filter(Boolean).join(": ") ||
@@ -218,5 +219,6 @@ export function isStuck({ view, row }: Workload): boolean {
   return ["waiting", "unreachable", "unknown"].includes(row.state.word) && view.desired !== "deleted";
 }
 
-/** The daemon names the flag in its advice exactly when the flag would help. */
-export const canStartWithoutDisk = ({ view }: Workload): boolean => view.advice.includes("--accept-data-loss");
+export function canStartWithoutDisk({ view }: Workload): boolean {
+  return says(received(view.advice, view.advicePhrase), "loss-start", "loss-start-here", "loss-start-again");
+}

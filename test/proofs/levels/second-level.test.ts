@@ -104,7 +104,8 @@ test("at level 2 VMs and events are shown as at level 1, with some more facts", 
       text: event.text.length > 390 ? "" : withoutNewFacts(reworded(event.text)),
     }));
     return {
-      vms: vms.map((vm) => ({ ...vm, failure: withoutNewFacts(reworded(String(vm.failure))) })),
+      // Level 1 stores no phrases.
+      vms: vms.map((vm) => ({ ...vm, failurePhrase: "", failure: withoutNewFacts(reworded(String(vm.failure))) })),
       events: events.filter(isNewOffer()),
     };
   };

@@ -17,6 +17,7 @@ import { simulate } from "../../../src/sim/simulate.ts";
 import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";
 import { movingDisks } from "./moving-disks.ts";
 import { specDirectory } from "./specification.ts";
+import { textOf } from "../../../src/machine/texts/wording.ts";
 
 const mixes: readonly (readonly FaultKind[])[] = [
   [],
@@ -58,7 +59,7 @@ function returningWorkers(order: readonly ["n4" | "n5", "n4" | "n5"]) {
     at(22_000, () => {
       const { machine } = present(byName("n1").replica, "n1 runs");
       waits = volumeWait(machine, vm());
-      advice = volumeAdvice(machine, vm());
+      advice = textOf(volumeAdvice(machine, vm()));
     });
     at(23_000, () => byName(order[1]).start());
   };

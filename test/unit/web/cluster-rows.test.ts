@@ -69,6 +69,6 @@ test("a failed round says why, and which machine stays drained", () => {
 test("a long plan shows the VM that restarts", () => {
   const live = Array.from({ length: 30 }, () => message(readPlannedMove, { name: "other", action: "live" }));
   const moves = { moves: [...live, message(readPlannedMove, { name: "db", action: "restart", to: "n2" })], omitted: 5 };
-  const plan = roundPlan({ turns: [], moves, problems: [] });
+  const plan = roundPlan({ turns: [], moves, problems: [], problemPhrases: [] });
   expect([plan.moves[0]?.state.word, plan.notes]).toEqual(["restarts on n2", ["The plan has 16 further moves."]]);
 });

@@ -4,7 +4,6 @@ import { Readable } from "node:stream";
 import { gzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
 import { failoverWarnings } from "../../../src/client/cluster/failover-warnings.ts";
-import { catchingUpDetail } from "../../../src/base/check-details.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
 import type { TraceCheck, VmView } from "../../../src/transport/messages.generated.ts";
 import { bold, plainText, say } from "../../../src/web/sentence.ts";
@@ -21,6 +20,8 @@ import { overviewPage } from "../../../src/web/views/overview.ts";
 import { decisionsPage, eventsPage } from "../../../src/web/views/timeline-page.ts";
 import { Workloads } from "../../../src/web/views/workloads.ts";
 import { eventOf, nodes, settings, stateOf, vmOf } from "./sample-state.ts";
+
+const catchingUpDetail = "catching up with the lines from before its start";
 
 test.each<[string, readonly VmView[], Partial<ClusterState>]>([
   ["a runs", [vmOf("a"), vmOf("b", { desired: "stopped", observed: "pending" })], {}],

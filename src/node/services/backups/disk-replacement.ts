@@ -12,13 +12,13 @@ import { findImage } from "../../../machine/decisions/image.ts";
 import { hasNoProcess } from "../../../machine/decisions/vm-patch.ts";
 import type { VmSettings } from "../../../machine/model/commands.ts";
 import { instanceIdOf, needsSeed, originFor, originOf, withOrigin } from "../../../machine/model/guest-identity.ts";
-import { levelOf, patchLevel } from "../../../machine/model/level.ts";
+import { patchLevel } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
 import type { VmRecord, VmSpec } from "../../../machine/model/records.ts";
 import { withNextSettings } from "../../../machine/model/vm-size.ts";
 import { disksOf, type Volume } from "../../../machine/model/volume-layout.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
-import { textOf } from "../../../machine/texts/wording.ts";
+import { phrasedError } from "../../../machine/texts/wording.ts";
 import type { ReplaceDiskRequest, ReplaceDiskResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
@@ -117,7 +117,7 @@ function planReplacement(state: MachineState, vm: VmRecord, saved: SavedVm): Rep
     .filter((disk) => disk.diskMib > (disksOf(spec).find((own) => own.name === disk.name)?.diskMib ?? 0))
     .map((disk) => ({ name: disk.name, diskMib: disk.diskMib }));
   const larger = withDisks(state, vm, volumes);
-  if ("accepted" in larger) throw new UserError(larger.code, textOf(larger.message, levelOf(state)));
+  if ("accepted" in larger) throw phrasedError(larger.code, larger.message);
   // The guest in the backup may have configured its network for other MAC addresses.
   const origin = originFor(saved.spec, saved.uuid);
   const isOwn = originOf(saved.spec.cloudInit) === undefined && `${origin.macs}` === `${originFor(spec, vm.uuid).macs}`;

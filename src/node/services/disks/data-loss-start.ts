@@ -13,7 +13,7 @@ import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
 import { isHeldBack } from "../../../machine/state/former-disks.ts";
 import { copyInSync, getVm, isAlive, workerName } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
-import { textOf } from "../../../machine/texts/wording.ts";
+import { phrasedError } from "../../../machine/texts/wording.ts";
 import type { VmNameRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import { callRoll } from "../../membership/roll-call.ts";
@@ -79,7 +79,7 @@ async function execute(parts: VmServiceParts, command: Command, context: CallCon
 /** Returns the worker of the copy from which the VM starts, or null for an empty disk. Throws if it cannot start. */
 function sourceOf(machine: MachineState, vm: VmRecord, from: NodeId | undefined): NodeId | null {
   const source = chooseSource(machine, vm, from);
-  if ("accepted" in source) throw new UserError(source.code, textOf(source.message, levelOf(machine)));
+  if ("accepted" in source) throw phrasedError(source.code, source.message);
   const node = source.copy?.node ?? null;
   if (levelOf(machine) < copyOrderLevel) requireOwnChoice(machine, vm, node);
   return node;

@@ -13,12 +13,13 @@ import { type DiskFault, hasVolume, wantsSecondCopy } from "../../../machine/mod
 import { isHeldBack } from "../../../machine/state/former-disks.ts";
 import { copyInSync, isAlive, listCopies, workerName } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
-import { textOf } from "../../../machine/texts/wording.ts";
+import { phrase } from "../../../machine/texts/wording.ts";
 import { formerWorkerAdvice } from "./brought-view.ts";
 import { survivingPoolAdvice } from "./left-disk-view.ts";
+import type { Text } from "../../../machine/texts/phrase.ts";
 
 /** Returns "" if the VM has all its data, or can get it by itself. */
-export function volumeAdvice(machine: MachineState, vm: VmRecord): string {
+export function volumeAdvice(machine: MachineState, vm: VmRecord): Text {
   const brought = broughtSource(machine, vm)?.kind;
   if (brought !== undefined && isHeldBack(machine, vm) && isAlive(machine, vm.owner))
     return adviceOnFounder(machine, vm, brought);
@@ -29,18 +30,18 @@ export function volumeAdvice(machine: MachineState, vm: VmRecord): string {
   const copy = copyInSync(machine, vm);
   if (vm.disk === "given-up" && isExpired(machine, vm.owner)) {
     const placed = placeWithoutVolume(machine, vm);
-    const again = `\`blixard vm start ${vm.spec.name} --accept-data-loss\` chooses again`;
-    return "accepted" in placed ? `${textOf(placed.message, levelOf(machine))}; ${again}` : "";
+    const again = "accepted" in chooseSource(machine, vm) ? "loss-start-later" : "loss-start-again";
+    return "accepted" in placed ? phrase(again, placed.message, vm.spec.name) : "";
   }
   if (isLost && copy !== undefined && isAlive(machine, copy.node)) {
     const placed = placeBeside(machine, vm, copy);
-    return "accepted" in placed ? textOf(placed.message, levelOf(machine)) : "";
+    return "accepted" in placed ? placed.message : "";
   }
   return isLost ? adviceForLostWorker(machine, vm) : adviceForOtherVolumes(machine, vm);
 }
 
 /** Returns what happens to a VM that stands still because of its own disk, or what its user can do. */
-export function faultAdvice(machine: MachineState, vm: VmRecord, fault: DiskFault): string {
+export function faultAdvice(machine: MachineState, vm: VmRecord, fault: DiskFault): Text {
   const { name } = vm.spec;
   const worker = workerName(machine, vm.owner);
   const level = levelOf(machine);
@@ -52,17 +53,16 @@ export function faultAdvice(machine: MachineState, vm: VmRecord, fault: DiskFaul
       ? `\`blixard vm migrate ${name}\` restarts it from ${to}`
       : `it restarts from ${to} by itself`;
   if (vm.migration !== undefined) return "";
-  const why = wantsSecondCopy(vm.spec) ? `${textOf(decision.message, level)}; ` : "";
-  if (fault === "full") return `${why}make room on ${worker}, and the guest continues by itself`;
-  return `${why}look for the cause in the kernel log of ${worker}, and correct it. If the guest still waits, a flush has failed, which QEMU never repeats: \`blixard vm restart ${name} --force\` starts it with all that it had flushed before`;
+  const why = wantsSecondCopy(vm.spec) ? decision.message : "";
+  if (fault === "full") return phrase("clauses", why, `make room on ${worker}, and the guest continues by itself`);
+  const repair = `look for the cause in the kernel log of ${worker}, and correct it. If the guest still waits, a flush has failed, which QEMU never repeats: \`blixard vm restart ${name} --force\` starts it with all that it had flushed before`;
+  return phrase("clauses", why, repair);
 }
 
-function adviceOnFounder(machine: MachineState, vm: VmRecord, brought: BroughtSource["kind"]): string {
+function adviceOnFounder(machine: MachineState, vm: VmRecord, brought: BroughtSource["kind"]): Text {
   const advice = formerWorkerAdvice(machine, vm);
   if (brought === "own" || brought === "found") return advice;
-  const start = `\`blixard vm start ${vm.spec.name} --accept-data-loss\``;
-  const worker = workerName(machine, vm.owner);
-  return `${advice}. ${start} starts it now with the disk on ${worker}, or with that of --from WORKER`;
+  return phrase("loss-start-here", advice, vm.spec.name, workerName(machine, vm.owner));
 }
 
 function adviceForBond(machine: MachineState, vm: VmRecord): string {
@@ -75,7 +75,7 @@ function adviceForBond(machine: MachineState, vm: VmRecord): string {
   return `${back}${survivingPoolAdvice(machine, vm)}. ${dead}`;
 }
 
-function adviceForLostWorker(machine: MachineState, vm: VmRecord): string {
+function adviceForLostWorker(machine: MachineState, vm: VmRecord): Text {
   const { owner } = vm;
   const { name } = vm.spec;
   const worker = workerName(machine, owner);
@@ -83,12 +83,9 @@ function adviceForLostWorker(machine: MachineState, vm: VmRecord): string {
     ? formerWorkerAdvice(machine, vm)
     : `start the daemon on ${worker}, and ${name} starts there with all its data`;
   const back = `${restart}${survivingPoolAdvice(machine, vm)}`;
-  const start = `\`blixard vm start ${name} --accept-data-loss\``;
   const source = chooseSource(machine, vm);
-  if ("accepted" in source) return `${back}. ${start} is refused: ${textOf(source.message, levelOf(machine))}`;
-  const other =
-    source.copy === null ? "with an empty disk" : `from the older copy on ${workerName(machine, source.copy.node)}`;
-  return `${back}. To start it elsewhere ${other}: ${start}`;
+  if ("accepted" in source) return phrase("loss-start-refused", back, name, source.message);
+  return phrase("loss-start", back, name, source.copy && workerName(machine, source.copy.node));
 }
 
 /** The VM has started without these volumes, which may therefore have data that its present volume lacks. */

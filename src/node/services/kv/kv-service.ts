@@ -128,8 +128,8 @@ function swapOf({ key, value, ifVersion, ifValue }: KvCompareAndSwapRequest): Kv
   return { kind: "kv-cas", key, value, ...byVersion, ...(ifValue === null ? {} : { ifValue }) };
 }
 
-function errorIn({ replica }: ServiceParts, group: string, { code, message }: Refusal): UserError {
-  return new UserError(code, message, { node: replica.raft.self, group });
+function errorIn({ replica }: ServiceParts, group: string, { code, message, phrase }: Refusal): UserError {
+  return new UserError(code, message, { node: replica.raft.self, group }, phrase);
 }
 
 /** Returns the group of a key for an error, if the cluster has shards. */
@@ -239,7 +239,7 @@ class ProgramSession implements SessionHandler {
     if (!reply.ok) {
       this.#stream.refuse(
         sequence,
-        new UserError(reply.code, reply.message, key === "" ? {} : placeOf(this.#parts, key)),
+        new UserError(reply.code, reply.message, key === "" ? {} : placeOf(this.#parts, key), reply.phrase),
       );
       return;
     }

@@ -3,6 +3,7 @@
 import type { ShownEvent } from "../../../machine/state/events.ts";
 import type { Caller } from "../../../transport/caller.ts";
 import type { ClusterEvent } from "../../../transport/messages.generated.ts";
+import { phraseField } from "../../../base/phrase.ts";
 
 /** A node that asks for a client names that client, which is the caller then. */
 export function maySeeSources(caller: Caller): boolean {
@@ -28,6 +29,7 @@ export function eventOf(event: ShownEvent, caller: Caller): ClusterEvent {
     subject,
     nodeId: node ?? "",
     text,
+    phrase: phraseField(event.phrase),
     by: by ?? "",
     request: request ?? "",
     credential,

@@ -3,7 +3,7 @@
 import { UserError } from "../../../base/errors.ts";
 import { waitingForVolumesOf } from "../../../machine/decisions/local-volume.ts";
 import { keyEventsOf } from "../../../machine/key-requests.ts";
-import { eventFloor, eventsAfter, type ShownEvent } from "../../../machine/state/events.ts";
+import { eventFloor, eventsAfter, type ShownEvent, withPhrase } from "../../../machine/state/events.ts";
 import { getShard, layoutOf } from "../../../machine/state/shards.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import type { Replica } from "../../../replica/replica.ts";
@@ -19,6 +19,7 @@ import { compacted } from "../../../shell/shards/tree-questions.ts";
 import { type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { checkStart } from "../kv/watch-service.ts";
 import { eventOf } from "./event-message.ts";
+import { phrase, textOf } from "../../../machine/texts/wording.ts";
 
 const eventsPerPage = 256;
 /** Time for a shard to answer. */
@@ -118,7 +119,7 @@ function pageOfMeta(replica: Replica, after: number, { kinds, by, hasKeys }: Wan
   const ofKeys = keys.requests.flatMap((request) => keyEventsOf(machine, request, by));
   const floor = kinds.size === 1 && kinds.has("key") ? 0 : eventFloor(machine);
   return {
-    entries: byEntry([...shown.map((event) => withWaiting(machine, event)), ...ofKeys]),
+    entries: byEntry([...shown.map((event) => withWaiting(machine, withPhrase(machine, event))), ...ofKeys]),
     reached: keys.reached,
     more: more || keys.reached < end,
     missingUpTo: Math.max(keys.missingUpTo, after < floor ? floor : 0),
@@ -136,7 +137,8 @@ function withWaiting(machine: MachineState, event: ShownEvent): ShownEvent {
     names.length === 1
       ? `${names[0]} waits for it, since it holds its disk`
       : `${names.join(", ")} wait for it, since it holds their disks`;
-  return { ...event, text: `${event.text}; ${wait}` };
+  const said = phrase("clauses", event.phrase ?? event.text, wait);
+  return { ...event, text: textOf(said), phrase: said };
 }
 
 /** Groups events by log entry, in order. */

@@ -1,38 +1,24 @@
 /**
  * Removes the names of foreign workloads from the answers and refusals that a user of projects gets. The state of the
  * user's own VM can name them: a port is taken by one, or the VM was preempted by one.
+ *
+ * A phrase loses these values, and its text is made anew. A text without a phrase is searched by `former-texts.ts`.
  */
 
 import { UserError } from "../../../base/errors.ts";
-import { fullName, type WorkloadKind } from "../../../base/workload-name.ts";
+import { anotherVm } from "../../../base/workload-name.ts";
 import { MissingVm } from "./missing-vm.ts";
 import type { ProjectScope } from "./project-scope.ts";
+import { type Phrase, phraseField, readPhrase } from "../../../base/phrase.ts";
+import { hideWorkloads } from "../../../machine/texts/former-texts.ts";
+import { isSameText } from "../../../machine/texts/phrase.ts";
+import { isKnown, otherWorkloads, textOf, type WordingName } from "../../../machine/texts/wording.ts";
 
 type Scope = Pick<ProjectScope, "hasName" | "isForeign">;
 
-export const anotherVm = "a workload of another project";
-
-const name = "[a-z0-9](?:[a-z0-9-]*[a-z0-9])?";
-const full = `(?:service/|task/)?${name}`;
-const title = `(?:VM|service|task) ${name}`;
-
-/**
- * The places at which wordings name a second workload. Stored texts outlive it, so there every name is removed that is
- * not the user's own.
- */
-const places = new RegExp(
-  [
-    `(?<=\\b(?:publishes|keeps) (?:tcp|udp) \\S+ for )${title}`,
-    `${title}(?= has (?:it on the bridge|it in network|this one))`,
-    `(?<=\\bpreempted by )${full}`,
-    `(?<=\\b(?:waits until|room when) (?:${full}, )*)${full}(?=(?:, ${full})* made way)`,
-  ].join("|"),
-  "g",
-);
-/** In all other places, only a workload that exists can be told from an ordinary word. */
-const titles = new RegExp(`\\b${title}`, "g");
-/** Tells without parsing that a text of JSON has nothing to remove. */
-const mayName = /\b(?:VM|service|task) |preempt|made way/;
+const unknownText = "the text is hidden, because this node cannot tell which workloads it names";
+/** Tells without parsing that a text of JSON has no field with names. */
+const namingField = /"preempt|[pP]hrase"/;
 
 /** Fields with the settings of a VM. They have the user's own text, which must return as it was sent. */
 const settings: ReadonlySet<string> = new Set([
@@ -47,11 +33,6 @@ const settings: ReadonlySet<string> = new Set([
   "further",
 ]);
 
-function workloadIn(words: string): string {
-  const [kind = "", short] = words.split(" ");
-  return short === undefined ? words : fullName(kind.toLowerCase() as WorkloadKind, short);
-}
-
 export class ForeignNames {
   readonly #scope: Scope;
   readonly #asked: readonly unknown[];
@@ -63,11 +44,30 @@ export class ForeignNames {
   }
 
   fromText(text: string): string {
-    const scope = this.#scope;
-    const isAsked = (words: string): boolean => this.#asked.includes(workloadIn(words));
-    return text
-      .replace(places, (words) => (scope.hasName(workloadIn(words)) ? words : anotherVm))
-      .replace(titles, (words) => (scope.isForeign(workloadIn(words)) && !isAsked(words) ? anotherVm : words));
+    return hideWorkloads(text, (name, isCertain) =>
+      isCertain ? !this.#scope.hasName(name) : this.#scope.isForeign(name) && !this.#asked.includes(name),
+    );
+  }
+
+  #fromPhrase([name, ...values]: Phrase): Phrase {
+    const place = otherWorkloads[name as WordingName];
+    const shown = values.map((value, at) => {
+      if (place === "all" || place === at + 1) return this.#scope.hasName(String(value)) ? value : anotherVm;
+      return typeof value === "object" && value !== null ? this.#fromPhrase(value) : value;
+    });
+    return [name, ...shown];
+  }
+
+  /** Takes a text and the field with its phrase. In case of doubt, the user gets no phrase. */
+  #fromPair(text: string, field: unknown): { readonly text: string; readonly phrase: Phrase | undefined } {
+    if (!field) return { text: this.fromText(text), phrase: undefined };
+    const whole = readPhrase(field);
+    if (whole === undefined || !isKnown(whole)) return { text: unknownText, phrase: undefined };
+    const phrase = this.#fromPhrase(whole);
+    const worded = textOf(phrase);
+    // A value may be a plain text that names a workload, such as the report of a worker.
+    const isClean = this.fromText(worded) === worded;
+    return { text: this.fromText(isSameText(phrase, whole) ? text : worded), phrase: isClean ? phrase : undefined };
   }
 
   fromError(error: unknown): unknown {
@@ -75,7 +75,8 @@ export class ForeignNames {
     if (!(error instanceof UserError) || error instanceof MissingVm) return error;
     const { next } = error.place;
     const place = next === undefined ? error.place : { ...error.place, next: this.fromText(next) };
-    return new UserError(error.code, this.fromText(error.message), place);
+    const { text, phrase } = this.#fromPair(error.message, error.phrase);
+    return new UserError(error.code, text, place, phrase);
   }
 
   /** Works at any depth, and also in fields that contain JSON. */
@@ -84,10 +85,19 @@ export class ForeignNames {
   }
 
   #fromValue(value: unknown): unknown {
-    if (typeof value === "string") return mayName.test(value) ? this.#fromString(value) : value;
+    if (typeof value === "string") return this.#fromString(value);
     if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return value;
     if (Array.isArray(value)) return value.map((item) => this.#fromValue(item));
-    return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, this.#fromField(key, field)]));
+    const shown = Object.fromEntries(Object.entries(value).map(([key, field]) => [key, this.#fromField(key, field)]));
+    for (const [key, field] of Object.entries(value)) {
+      if (!field || !/^phrase$|Phrases?$/.test(key)) continue;
+      const beside = key === "phrase" ? ("text" in shown ? "text" : "message") : key.replace(/Phrases?$/, "");
+      // A rule that has removed a text has not allowed its phrase.
+      const pair = shown[beside] ? this.#fromPair(String(shown[beside]), field) : undefined;
+      if (pair !== undefined) shown[beside] = pair.text;
+      shown[key] = typeof field === "string" ? phraseField(pair?.phrase) : pair?.phrase;
+    }
+    return shown;
   }
 
   #fromField(key: string, field: unknown): unknown {
@@ -99,12 +109,13 @@ export class ForeignNames {
   }
 
   #fromString(text: string): string {
-    if (!text.startsWith("{") && !text.startsWith("[")) return this.fromText(text);
+    const plain = this.fromText(text);
+    if (!/^[{[]/.test(text) || (plain === text && !namingField.test(text))) return plain;
     let parsed: unknown;
     try {
       parsed = JSON.parse(text);
     } catch {
-      return this.fromText(text);
+      return plain;
     }
     return JSON.stringify(this.#fromValue(parsed));
   }

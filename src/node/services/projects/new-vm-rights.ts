@@ -4,28 +4,27 @@ import { UserError } from "../../../base/errors.ts";
 import { poolRefusal, quotaRefusal } from "../../../machine/decisions/project.ts";
 import { settingsRefusal } from "../../../machine/decisions/project-rights.ts";
 import type { Refused } from "../../../machine/model/decision.ts";
-import { levelOf } from "../../../machine/model/level.ts";
 import { shareOfNew } from "../../../machine/model/project-record.ts";
 import type { VmRecord, VmSpec } from "../../../machine/model/records.ts";
-import { textOf } from "../../../machine/texts/wording.ts";
+import { phrasedError } from "../../../machine/texts/wording.ts";
 import type { ProjectScope } from "./project-scope.ts";
 
 const mebibyte = 2 ** 20;
 
-function throwIfRefused({ machine }: ProjectScope, refusal: Refused | null): void {
-  if (refusal !== null) throw new UserError(refusal.code, textOf(refusal.message, levelOf(machine)));
+function throwIfRefused(refusal: Refused | null): void {
+  if (refusal !== null) throw phrasedError(refusal.code, refusal.message);
 }
 
 /** `before` is the VM, if it exists. */
 export function requireSettings(scope: ProjectScope, spec: VmSpec, before?: VmRecord): void {
-  throwIfRefused(scope, settingsRefusal(scope.machine, spec, scope.projects, before));
-  throwIfRefused(scope, poolRefusal(scope.machine, spec));
+  throwIfRefused(settingsRefusal(scope.machine, spec, scope.projects, before));
+  throwIfRefused(poolRefusal(scope.machine, spec));
 }
 
 /** Throws unless a disk of `bytes` fits into a quota. Without `spec`, the disk is for a VM that exists. */
 export function requireQuota(scope: ProjectScope, spec: VmSpec | null, bytes: number): void {
   const { machine, projects } = scope;
-  if (spec !== null) throwIfRefused(scope, quotaRefusal(machine, spec, shareOfNew(spec)));
+  if (spec !== null) throwIfRefused(quotaRefusal(machine, spec, shareOfNew(spec)));
   const limits = projects.map((name) => machine.projects.get(name)?.diskMib ?? Infinity);
   // A volume keeps the ranges that its disks had before they grew, which no quota counts.
   const mostMib = spec?.diskMib ?? Math.max(...limits, largestVolumeMib(scope));

@@ -1,7 +1,7 @@
 /** Details of a VM: its record, its events, and the state of its process on the worker. */
 
 import { UserError } from "../../../base/errors.ts";
-import { eventsAfter } from "../../../machine/state/events.ts";
+import { eventsAfter, withPhrase } from "../../../machine/state/events.ts";
 import { levelOf } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
 import { vmInWords } from "../../../machine/model/vm-text.ts";
@@ -36,7 +36,9 @@ export async function inspectVm(
     freshness: freshness(parts.replica, false),
     vm: vmView(machine, vm, workerNames(machine).get(vm.owner) ?? "", knownHere(parts, vm, silenceOf)),
     record: JSON.stringify(vmInWords(vm, levelOf(machine))),
-    history: JSON.stringify(history.slice(-historyLimit).map((event) => visibleTo(context.caller, event))),
+    history: JSON.stringify(
+      history.slice(-historyLimit).map((event) => visibleTo(context.caller, withPhrase(machine, event))),
+    ),
   };
   try {
     return { ...answer, ...(await runOf(parts, vm, context)) };

@@ -21,6 +21,7 @@ import { memberTimeOf, requireLevel, type ServiceParts } from "../service-parts.
 import { isStarted } from "./setting-details.ts";
 import { changeNotes, patchFor } from "./vm-settings.ts";
 import { withAddresses } from "../../../machine/decisions/network-addresses.ts";
+import type { Phrase } from "../../../base/phrase.ts";
 
 type Parts = ServiceParts & RefusalParts;
 
@@ -35,7 +36,12 @@ export interface PlannedChange {
   /** The differences that `PlannedCreate` lacks. */
   readonly further: readonly Difference[];
   /** Why `vm set` cannot remove the differences now. */
-  readonly refusal: { readonly code: ErrorCode; readonly message: string; readonly next?: string | undefined } | null;
+  readonly refusal: {
+    readonly code: ErrorCode;
+    readonly message: string;
+    readonly phrase?: Phrase | undefined;
+    readonly next?: string | undefined;
+  } | null;
   /** The settings that would wait for the next start. */
   readonly nextStart: readonly SettingName[];
   readonly notes: readonly string[];
@@ -104,11 +110,15 @@ async function outcomeOf(
     await refuseLostFailover(parts, command, memberTimeOf(context));
     const decision = decideSet(machine, command, 0);
     if (!decision.accepted)
-      return outcome(vm, { code: decision.code, message: textOf(decision.message, levelOf(machine)) });
+      return outcome(vm, {
+        code: decision.code,
+        message: textOf(decision.message, levelOf(machine)),
+        phrase: decision.message,
+      });
     const [write] = decision.writes;
     return outcome(write?.table === "vm" ? (write.record ?? vm) : vm);
   } catch (error) {
     if (!(error instanceof UserError)) throw error;
-    return outcome(vm, { code: error.code, message: error.message, next: error.place.next });
+    return outcome(vm, { code: error.code, message: error.message, phrase: error.phrase, next: error.place.next });
   }
 }

@@ -65,6 +65,8 @@ import { localMoveOf } from "../disks/storage-move.ts";
 import { scheduleWarnings } from "../backups/schedule-warnings.ts";
 import { ProjectScope } from "../projects/project-scope.ts";
 import { derivedUuid } from "../../../system/derived-uuid.ts";
+import { phraseField } from "../../../base/phrase.ts";
+import { textOf } from "../../../machine/texts/wording.ts";
 
 /** Executes a command through the log, and returns the VM as this node has applied it. */
 export async function changeVm(
@@ -138,8 +140,14 @@ const fixedBytes = 2_048;
 const framingBytes = 8;
 
 /** Returns the size of the fields whose length users determine. */
-function textBytesOf({ details = "", placement = "", failure = "", exit = "" }: Init<VmView>): number {
-  return [details, placement, failure, exit].reduce((sum, text) => sum + Buffer.byteLength(text), 0);
+function textBytesOf({
+  details = "",
+  placement = "",
+  failure = "",
+  failurePhrase = "",
+  exit = "",
+}: Init<VmView>): number {
+  return [details, placement, failure, failurePhrase, exit].reduce((sum, text) => sum + Buffer.byteLength(text), 0);
 }
 
 export async function getNamed(
@@ -362,6 +370,13 @@ function respond(
   return {
     index,
     freshness: fresh,
-    vm: { ...view, observed, doing: here.doing, jobs: jobViews(replica.machine, vm, here), advice },
+    vm: {
+      ...view,
+      observed,
+      doing: here.doing,
+      jobs: jobViews(replica.machine, vm, here),
+      advice: textOf(advice),
+      advicePhrase: phraseField(advice),
+    },
   };
 }

@@ -28,6 +28,8 @@ import {
   type ServiceParts,
   timeoutOf,
 } from "../service-parts.ts";
+import type { Text } from "../../../machine/texts/phrase.ts";
+import { phraseField } from "../../../base/phrase.ts";
 
 export type MaintenanceHandlers = Pick<
   ServiceHandlers["cluster"],
@@ -91,7 +93,7 @@ async function planOf(parts: Parts, asked: MaintenanceRequest, context: CallCont
   const chosen = survey.filter(({ id }) => only.length === 0 || only.includes(id));
   const all = chosen.map(({ id, name }): RoundMachine => ({ node: id, name: name as Name }));
   const machines = pendingMachines(machine, { machines: all, done: [] }, raft.leader);
-  const problems = runningRound(machine) === undefined ? [] : [textOf(phrase("round-running"), maintenanceLevel)];
+  const problems: Text[] = runningRound(machine) === undefined ? [] : [phrase("round-running")];
   const plans: WorkloadPlan[] = [];
   const turns = [] as MaintenancePlan["turns"][number][];
   for (const [at, { node, name }] of machines.entries()) {
@@ -105,21 +107,26 @@ async function planOf(parts: Parts, asked: MaintenanceRequest, context: CallCont
     turns.push({ name, unprotected: unprotected.slice(0, namedLimit), unprotectedCount: unprotected.length });
     problems.push(...memberProblems(survey, node, settings), ...moves.flatMap((move) => moveProblems(move, settings)));
   }
-  const plan: MaintenancePlan = { turns, moves: movePlanView(machine, plans), problems: problems.slice(0, namedLimit) };
+  const named = problems.slice(0, namedLimit);
+  const plan: MaintenancePlan = {
+    turns,
+    moves: movePlanView(machine, plans),
+    problems: named.map((problem) => textOf(problem)),
+    problemPhrases: named.map(phraseField),
+  };
   return { plan, machines };
 }
 
-function memberProblems(survey: readonly SurveyedMember[], node: NodeId, settings: RoundSettings): readonly string[] {
+function memberProblems(survey: readonly SurveyedMember[], node: NodeId, settings: RoundSettings): readonly Text[] {
   const { name = node, status = null, failure = null } = survey.find(({ id }) => id === node) ?? {};
-  if (status === null) return [`${name} does not answer: ${failure}; start it, or leave it out with --only`];
+  if (status === null) return [phrase("round-member-silent", name, String(failure))];
   // The round waits for what may pass.
   const refusal = stopRefusal(survey, node, new Map());
   return [settingProblem(name, settings, status) ?? [], refusal?.passing === false ? refusal.message : []].flat();
 }
 
-function moveProblems({ action, reason }: WorkloadPlan, { fallback }: RoundSettings): readonly string[] {
-  const choices = fallback === "stop" ? "restart or --if-not-live shutdown" : "shutdown";
-  return action === "blocked" ? [`${reason}; stop it, or choose --if-not-live ${choices}`] : [];
+function moveProblems({ action, reason }: WorkloadPlan, { fallback }: RoundSettings): readonly Text[] {
+  return action === "blocked" ? [phrase("round-move-blocked", String(reason), fallback)] : [];
 }
 
 /** Returns the running VMs that have a copy on `node` during its reboot: also those that move to their copy. */

@@ -16,6 +16,7 @@ import { verifyResult } from "../valid-result.ts";
 import { context, type Row, rows } from "./bad-commands.ts";
 import { BadDay, type Fault, faults, type Part, parts, roles, uuid } from "./bad-day.ts";
 import { daemonOf, pass } from "./virtual-daemon.ts";
+import { textOf } from "../../../../src/machine/texts/wording.ts";
 
 export interface Cell {
   readonly command: string;
@@ -109,7 +110,7 @@ class Play {
     if (advice === null) await this.#expect(`exit status 0 means what it says`, () => rows[command]!.means(day, aim));
     const end = day.machine.rounds.get(roundKey)?.end;
     if (end !== undefined) this.story.push(`the round: ${end.outcome} ${end.reason}`);
-    if (!returns && day.vm !== undefined) await this.#follow(volumeAdvice(day.machine, day.vm));
+    if (!returns && day.vm !== undefined) await this.#follow(textOf(volumeAdvice(day.machine, day.vm)));
     await this.#check(newest, couldFailOver);
   }
 

@@ -1,13 +1,15 @@
 import { expect, test } from "vitest";
-import { catchingUpDetail } from "../../../../src/base/check-details.ts";
 import { checkText } from "../../../../src/cli/views/check-view.ts";
 import type { TraceCheck } from "../../../../src/transport/messages.generated.ts";
+
+const catchingUpDetail = "catching up with the lines from before its start";
 
 const following: TraceCheck = {
   state: "following",
   lines: 0,
   behindMs: 0,
   detail: "",
+  detailPhrase: "",
   nodes: [],
   hasGaps: false,
   hasOverdueGuests: false,

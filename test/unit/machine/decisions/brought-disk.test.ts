@@ -11,6 +11,7 @@ import { digest, rowsOf, stateFromRows } from "../../../../src/machine/state/sta
 import { volumeAdvice } from "../../../../src/node/services/disks/volume-advice.ts";
 import { name, report } from "../machine-log.ts";
 import { CopyStory, db, uuid } from "./copy-story.ts";
+import { textOf } from "../../../../src/machine/texts/wording.ts";
 
 const nodes = ["n1", "n2", "n3", "n4"];
 const members = nodes.map((id) => ({ id, name: id, address: id, role: "voter" as const }));
@@ -229,7 +230,9 @@ describe("a VM of the recovered node", () => {
     const cluster = recovered().join("n2");
     cluster.log.accept({ kind: "former-settle", name: db, uuid });
     expect(startsOn(cluster)).toBeNull();
-    expect(volumeAdvice(cluster.log.state, cluster.story.vm)).toMatch(/former workers.*: n3\..*--accept-data-loss/);
+    expect(textOf(volumeAdvice(cluster.log.state, cluster.story.vm))).toMatch(
+      /former workers.*: n3\..*--accept-data-loss/,
+    );
     expect([startsOn(cluster.dead("n3")), cluster.story.vm.damages]).toEqual(["n1", undefined]);
   });
 
@@ -276,7 +279,7 @@ describe("a VM of the recovered node", () => {
     expect(damages).toMatchObject([{ node: "s2", detail: expect.stringMatching(/s2 has brought is newer/) }]);
     cluster.log.accept({ kind: "volume-acknowledge", name: db });
     expect([startsOn(cluster), cluster.story.vm.damages]).toEqual(["n1", undefined]);
-    const advice = volumeAdvice(cluster.log.state, cluster.story.vm);
+    const advice = textOf(volumeAdvice(cluster.log.state, cluster.story.vm));
     expect(advice).toMatch(/worker s2 keeps a disk of db that is newer/);
     expect(advice + damages![0]!.detail).not.toMatch(/forget/);
   });

@@ -13,4 +13,5 @@ test.each<[string, Options, RegExp]>([
   const reply = new FailoverCluster([500]).log.run(create("web", options));
   expect(reply).toMatchObject({ code: "NO_CAPACITY" });
   expect(reply.ok || capacityAdvice(reply.message)).toMatch(advice);
+  expect(reply.ok || capacityAdvice(reply.phrase!)).toMatch(advice);
 });

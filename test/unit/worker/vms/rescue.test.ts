@@ -7,6 +7,7 @@ import { getVm } from "../../../../src/machine/state/query.ts";
 import { faultAdvice } from "../../../../src/node/services/disks/volume-advice.ts";
 import { create, name, uuidFor, worker } from "../../machine/machine-log.ts";
 import { Scenario } from "./scenario.ts";
+import { textOf } from "../../../../src/machine/texts/wording.ts";
 
 const db = name("db");
 const uuid = uuidFor("db");
@@ -17,7 +18,7 @@ function running(level = rescueLevel, replicas = 2) {
   run.held.add("watch-link");
   run.ask(create("db", { node: "n1", diskMib: 8, driver: "qemu", replicas }));
   const vm = () => getVm(run.log.state, "db")!;
-  return { run, vm, advice: (fault: "failed" | "full") => faultAdvice(run.log.state, vm(), fault) };
+  return { run, vm, advice: (fault: "failed" | "full") => textOf(faultAdvice(run.log.state, vm(), fault)) };
 }
 
 test("the VM is stopped by force, and its copy stays in sync for the move", () => {

@@ -8,12 +8,13 @@ import { getVm } from "../../../../../src/machine/state/query.ts";
 import { emptyState } from "../../../../../src/machine/state/state.ts";
 import { volumeAdvice } from "../../../../../src/node/services/disks/volume-advice.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../../../machine/machine-log.ts";
+import { textOf } from "../../../../../src/machine/texts/wording.ts";
 
 const db = name("db");
 const uuid = uuidFor("db");
 let log: MachineLog;
 const vm = () => getVm(log.state, "db")!;
-const advice = () => volumeAdvice(log.state, vm());
+const advice = () => textOf(volumeAdvice(log.state, vm()));
 const epochOf = (node: string): number => log.state.leases.get(node)?.epoch ?? 0;
 const getLease = (node: string): void =>
   log.accept({ kind: "lease-acquire", node, epoch: epochOf(node), leaseMs: 1, killBudgetMs: 1 });

@@ -1,0 +1,40 @@
+/** Texts of answers, errors and advice that no row stores; see `wording.ts`. */
+
+import type { Wording } from "./phrase.ts";
+
+const startWithLoss = (vm: string): string => `\`blixard vm start ${vm} --accept-data-loss\``;
+const choosesAgain = (why: string, vm: string): string => `${why}; ${startWithLoss(vm)} chooses again`;
+
+export const answerWordings = {
+  clauses: (...clauses: string[]) => clauses.filter((clause) => clause !== "").join("; "),
+
+  "loss-start": (back: string, vm: string, copy: string | null) =>
+    `${back}. To start it elsewhere ${copy === null ? "with an empty disk" : `from the older copy on ${copy}`}: ${startWithLoss(vm)}`,
+  "loss-start-refused": (back: string, vm: string, why: string) => `${back}. ${startWithLoss(vm)} is refused: ${why}`,
+  "loss-start-here": (wait: string, vm: string, worker: string) =>
+    `${wait}. ${startWithLoss(vm)} starts it now with the disk on ${worker}, or with that of --from WORKER`,
+  "loss-start-again": choosesAgain,
+  /** At present, the command would be refused unless it names a copy. */
+  "loss-start-later": choosesAgain,
+
+  "room-after-preemption": (...vms: string[]) => `would have room when ${vms.join(", ")} made way`,
+  "without-failover": (vm: string, why: string) => `VM ${vm} cannot fail over to a second copy: ${why}`,
+  "round-member-silent": (member: string, why: string) =>
+    `${member} does not answer: ${why}; start it, or leave it out with --only`,
+  "round-move-blocked": (why: string, fallback: string) =>
+    `${why}; stop it, or choose --if-not-live ${fallback === "stop" ? "restart or --if-not-live shutdown" : "shutdown"}`,
+
+  "check-waits": (what: string) => `waiting for ${what}`,
+  /** Lines have no time, so a check knows of those from before its start only how long it has worked on them. */
+  "check-catches-up": () => "catching up with the lines from before its start",
+
+  compacted: (what: string, after: number, first: number) =>
+    `the ${what} after index ${after} are not all known here any more; the first --since that this node can serve is ${first}`,
+  "daemon-silent": (address: string, connection: "accepted" | "none") =>
+    `no daemon can be reached at ${address}: ${connection === "accepted" ? "it has accepted the connection, but " : ""}it does not answer`,
+  "joiner-unreachable": (member: string, why: string) => `${member} cannot connect to the joining node: ${why}`,
+  "download-refused": (url: string, status: number) =>
+    `cannot download ${url}: the server answers with HTTP status ${status}`,
+  "not-a-disk": (path: string, kind: string | null) =>
+    `${path} is not ${kind === null ? "a disk with a boot loader" : `a disk: it is ${kind}`}`,
+} as const satisfies Readonly<Record<string, Wording>>;

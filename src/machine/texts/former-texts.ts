@@ -1,0 +1,148 @@
+/**
+ * The only module that parses blixard's own texts. It is for those that come without a phrase: from former daemons,
+ * from rows of level 1, from the history and exports, and from fields that have only a text.
+ *
+ * A text is read by a pattern that is derived from its present wording. Stored texts outlive a wording: if you change
+ * one that `former-texts.test.ts` has, add a pattern for the former one here.
+ */
+
+import type { Rights } from "../../base/rights-text.ts";
+import { anotherVm, fullName, type WorkloadKind } from "../../base/workload-name.ts";
+import { type Cause, causeTexts } from "./event-wording.ts";
+import { otherWorkloads, phrase, textOf, valueCount, type WordingName } from "./wording.ts";
+
+/** For wordings that vary, or stand inside other texts. The group `v1` is the first value. */
+const patterns: Partial<Record<WordingName, RegExp>> = {
+  "no-worker": /\bno worker is registered\b/,
+  "image-missing": /\bthere is no image\b/,
+  "no-room": /^no worker has room/,
+  "no-room-there": /cannot go to worker/,
+  "no-room-for-copy": /^no worker can keep a second copy/,
+  "lacks-room": /has free only/,
+  "disk-without-room": /has \d+ MiB left$/,
+  "without-driver": /lacks the driver/,
+  "without-pool": /has no pool/,
+  "pool-unavailable": /cannot use its pool/,
+  "free-in-pool": /MiB in pool/,
+  "disk-not-moved": /it was to move .*/s,
+  "loss-start": /--accept-data-loss`(?! is refused)/,
+  "round-move-blocked": /^(?<v1>.*); stop it, or choose --if-not-live .*$/s,
+  "check-waits": /waiting for/,
+  "check-catches-up": /catching up with the lines from before its start/,
+  "daemon-silent": /it does not answer$/,
+  compacted: /can serve is (?<v3>\d+)/,
+  "vm-moved": /^from (?:worker (?<v2>\S+) \()?(?<v1>[^\s)]+)\)?$/,
+  "vm-end": /^(?<v1>[\w-]+)(?:, code (?<v2>-?\d+))?(?:, signal (?<v3>\w+))?(?:, (?<v4>.+))?$/s,
+  "user-role-changed": /^(?:(?<v1>.*); )?formerly (?<v2>.*)$/,
+  "request-refused": /^refused: (?<v2>.*?)(?: \((?<v1>[A-Z_]+)\))?$/s,
+  "requests-refused": /^refused (?<v1>\d{1,15}) times: (?<v3>.*?)(?: \((?<v2>[A-Z_]+)\))?$/s,
+};
+
+const placeholder = /@(\d)@/g;
+const derived = new Map<WordingName, RegExp>();
+
+/** Returns the present wording as the source of a pattern, with `@1@` in place of the first value, and so on. */
+function template(name: WordingName, count = valueCount(name)): string {
+  const values = Array.from({ length: count }, (_, at) => `@${at + 1}@`);
+  return textOf([name, ...values]).replaceAll(/[$()*+.?[\\\]^{|}]/g, "\\$&");
+}
+
+function derive(name: WordingName): RegExp {
+  const source = template(name).replaceAll(placeholder, (found, value: string, at: number, all: string) =>
+    all.indexOf(found) === at ? `(?<v${value}>.{0,2000}?)` : `\\k<v${value}>`,
+  );
+  return new RegExp(`^${source}$`, "s");
+}
+
+/** Does for a plain text what `matchPhrase` does. A value that the pattern does not read is "". */
+export function matchText(text: string, name: WordingName): readonly string[] | undefined {
+  if (!derived.has(name)) derived.set(name, derive(name));
+  const found = patterns[name]?.exec(text) ?? derived.get(name)?.exec(text);
+  if (!found) return undefined;
+  return [found[0], ...Array.from({ length: valueCount(name) }, (_, at) => found.groups?.[`v${at + 1}`] ?? "")];
+}
+
+export function causeIn(text: string): Cause | undefined {
+  return (Object.keys(causeTexts) as Cause[]).find((cause) => textOf(phrase("asked-for", cause)) === text);
+}
+
+/** Returns the number of refused requests that an event counts, or 0. */
+export function refusalsIn({ kind, text }: { readonly kind: string; readonly text: string }): number {
+  if (kind !== "access") return 0;
+  return matchText(text, "request-refused") === undefined ? Number(matchText(text, "requests-refused")?.[1]) || 0 : 1;
+}
+
+/** Reads the text of an event about the role of a user. Only events from level 8 on name the former one. */
+export function rightsIn(text: string): { readonly rights: Rights | undefined; readonly former: Rights | undefined } {
+  const [, ...values] = matchText(text, "user-role-changed") ?? matchText(text, "user-role") ?? [text, text];
+  const [rights, former] = values.map((words) => {
+    const [, role, projects] = /^(viewer|operator|admin)(?: of (.+))?$/.exec(words) ?? [];
+    return role === undefined ? undefined : { role, projects: projects?.split(", ") ?? [] };
+  });
+  return { rights, former };
+}
+
+const subjects = {
+  term: /^term (\d+)$/,
+  epoch: /^epoch (\d+)$/,
+  shards: /^(\d+) shards?$/,
+  region: /^leader in (.+)/,
+  keyLimit: /^(\d+) MiB of keys$/,
+};
+
+/** Returns the value in the subject of an event about the cluster. Rows store subjects as texts at every level. */
+export function subjectValue(subject: string, kind: keyof typeof subjects): string | undefined {
+  return subjects[kind].exec(subject)?.[1];
+}
+
+/** Returns whether the reason for the state of a workload can follow its name. */
+export const isPredicate = (reason: string): boolean => reason.startsWith("waits");
+
+/** The stored failure of a VM ends with the advice of its driver. */
+export const withoutLogsAdvice = (failure: string): string => failure.replace(/\. [^.]*vm logs \S+$/, "");
+
+/** Rewords the refusal of a malformed command, which begins with the path of a field. */
+export function withFieldName(message: string, nameOf: (path: string) => string): string {
+  return message.replace(/^the command is refused: /, "").replace(/^field ([\w.]+)/, (_, path: string) => nameOf(path));
+}
+
+const short = "[a-z0-9](?:[a-z0-9-]*[a-z0-9])?";
+const title = `(?:VM|service|task) ${short}`;
+const full = `(?:service/|task/)?${short}`;
+
+/** Where releases up to 0.4.0 name another workload. They also fit a text whose end was cut off. */
+const formerPlaces = [
+  `(?<=\\b(?:publishes|keeps) (?:tcp|udp) \\S+ for )${title}`,
+  `${title}(?= has (?:it on the bridge|it in network|this one))`,
+  `(?<=\\bpreempted by )${full}`,
+  `(?<=\\b(?:waits until|room when) (?:${full}, )*)${full}(?=(?:, ${full})* made way)`,
+];
+
+function presentPlace(name: WordingName, at: number | "all"): string {
+  if (at === "all") {
+    const [before, between, after] = template(name, 2).split(/(?:VM )?@\d@/);
+    const any = `(?:${title}|${full})`;
+    return `(?<=${before}(?:${any}${between})*)${any}(?=(?:${between}${any})*${after})`;
+  }
+  const [before = "", kind, after = ""] = template(name).split(new RegExp(`(VM )?@${at}@`));
+  const lead = before.replaceAll(placeholder, "\\S{1,80}(?: \\S{1,80})?");
+  return `(?<=${lead})${kind === undefined ? full : title}(?=${after.split(placeholder)[0]})`;
+}
+
+let workloads: RegExp | undefined;
+
+/**
+ * Replaces the workloads that `hides` chooses. `isCertain`: a wording has another workload at this place. Elsewhere,
+ * the name may be an ordinary word, as in "the VM needs".
+ */
+export function hideWorkloads(text: string, hides: (name: string, isCertain: boolean) => boolean): string {
+  if (workloads === undefined) {
+    const places = Object.entries(otherWorkloads).map(([name, at]) => presentPlace(name as WordingName, at));
+    workloads = new RegExp(`\\b(?!${anotherVm})(?:(${[...formerPlaces, ...places].join("|")})|${title})`, "g");
+  }
+  return text.replace(workloads, (words, certain: string | undefined) => {
+    const [kind = "", name] = words.split(" ");
+    const workload = name === undefined ? words : fullName(kind.toLowerCase() as WorkloadKind, name);
+    return hides(workload, certain !== undefined) ? anotherVm : words;
+  });
+}

@@ -1,0 +1,39 @@
+/** How code learns what a text says, and how a front end says it in its own words. */
+
+import { readPhrase } from "../../base/phrase.ts";
+import { matchText } from "./former-texts.ts";
+import type { Phrase, Text, Value } from "./phrase.ts";
+import { isKnown, type OwnWordings, textOf, type WordingName } from "./wording.ts";
+
+/** Returns the phrase that has come beside a text. If there is none that this release knows, returns the text. */
+export function received(text: string, field: Phrase | string | undefined): Text {
+  const phrase = readPhrase(field);
+  return phrase !== undefined && isKnown(phrase) ? phrase : text;
+}
+
+/** Finds a phrase with one of the names, at any depth. Returns its text, then its values as texts; "" is null. */
+export function matchPhrase(text: Value, ...names: readonly WordingName[]): readonly string[] | undefined {
+  if (typeof text === "string") return names.map((name) => matchText(text, name)).find(Boolean);
+  if (typeof text === "number" || text === null) return undefined;
+  const [name, ...values] = text;
+  if (names.includes(name as WordingName))
+    return [text, ...values].map((value) => (typeof value === "number" ? String(value) : textOf(value ?? "")));
+  // A plain value may be the text of a user.
+  return values.map((value) => (typeof value === "string" ? undefined : matchPhrase(value, ...names))).find(Boolean);
+}
+
+export function says(text: Text, ...names: readonly WordingName[]): boolean {
+  return matchPhrase(text, ...names) !== undefined;
+}
+
+/** Words a text anew if `own` has a wording for its phrase, or for one inside. Other texts stay as they have come. */
+export function inOwnWords(text: string, field: Phrase | string | undefined, own: OwnWordings): string {
+  const said = received(text, field);
+  for (const name of Object.keys(own) as WordingName[]) {
+    const [part, ...values] = matchPhrase(said, name) ?? [];
+    if (part === undefined) continue;
+    if (typeof said !== "string") return textOf(said, Infinity, own);
+    return text.replace(part, () => textOf([name, ...values], Infinity, own));
+  }
+  return text;
+}

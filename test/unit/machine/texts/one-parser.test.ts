@@ -1,0 +1,81 @@
+/** Only `former-texts.ts` searches texts for words that blixard itself has written. */
+
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+
+const src = join(import.meta.dirname, "../../../../src");
+const parser = "machine/texts/former-texts.ts";
+const sources = readdirSync(src, { recursive: true, encoding: "utf8" })
+  .filter((path) => /(?<!\.generated)\.tsx?$/.test(path))
+  .map((path) => ({ path, code: readFileSync(join(src, path), "utf8").replace(/^\s*(?:\/\/|\/?\*).*$/gm, "") }));
+
+const search = "(?:includes|startsWith|endsWith|indexOf|split|replace|replaceAll|match|RegExp)";
+const subject = "(?:message|next|advice|reason|failure|detail|note)";
+/** Regular expressions, and the strings that code searches for. */
+const needles = new RegExp(
+  String.raw`/(?<=(?:[(,=:[!?&|>]|^|return)\s{0,20}/)(?![/*> ])(?:[^/\\\n]|\\.)+/(?=[a-z]*[.,;)\]])|\b${search}\(\s*(?:"[^"\n]*"|\x60[^\x60\n]*\x60)`,
+  "gm",
+);
+/** A search in a message for a named constant, for a flag, or for the digits at its end. */
+const wordless = new RegExp(
+  String.raw`\b${subject}\??\.(?:includes|startsWith|endsWith)\((?:\w+\)|"--)|\$/\.exec\([\w.]*${subject}\)`,
+  "g",
+);
+
+const wordPairs = (text: string): string[] =>
+  [...text.matchAll(/\b(?=([a-z]{2,} [a-z]{2,})\b)/gi)].map(([, pair]) => pair!);
+/** Each run of two words that the sources write into a text. */
+const written = new Set(sources.flatMap(({ code }) => wordPairs(code.replace(needles, ""))));
+
+function searchesIn(code: string): readonly string[] {
+  const isOwn = (needle: string) => wordPairs(needle.replaceAll(/\\\w/g, "|")).some((pair) => written.has(pair));
+  return [...(code.match(needles) ?? []).filter(isOwn), ...(code.match(wordless) ?? [])];
+}
+
+/** By reason, the files that may search, and how often. */
+const exceptions: Readonly<Record<string, Readonly<Record<string, number>>>> = {
+  "the words are those of a library or a standard": {
+    "base/pem-certificates.ts": 1,
+    "forms/cloud-config.ts": 2,
+    "forms/settings-file.ts": 2,
+  },
+  "grpc-js passes on only the text of a failed handshake, which has a constant of this process": {
+    "client/logins/clock-difference.ts": 1,
+    "client/logins/login.ts": 1,
+    "node/membership/seed.ts": 1,
+  },
+  "it adapts the help of a flag, or drops advice about flags": {
+    "client/session/own-advice.ts": 1,
+    "forms/change-flags.ts": 1,
+    "provider/attributes.ts": 2,
+    "web/page/plan-dialogs.tsx": 1,
+    "web/views/vm-form.ts": 1,
+  },
+  "it avoids saying a title or a note twice": { "apply/planned-change.ts": 1, "base/first-boot-note.ts": 1 },
+};
+
+test("no other module parses the texts of blixard", () => {
+  const allowed: Record<string, number> = Object.assign({}, ...Object.values(exceptions));
+  const wrong = sources
+    // The drivers parse the output of other programs, and get no texts of daemons.
+    .filter(({ path }) => !path.startsWith("vm/"))
+    .map(({ path, code }) => ({ path, found: searchesIn(code) }))
+    .filter(({ path, found }) => path !== parser && found.length > (allowed[path] ?? 0));
+  expect(
+    wrong.map(({ path, found }) => `${path}: ${found.join("  ")}`),
+    "use `matchPhrase`",
+  ).toEqual([]);
+});
+
+test.each([
+  'refusal.message.startsWith("no worker has")',
+  "const advice = [[/lacks the driver/, next]];",
+  "const found = /^former name (.+)$/s.exec(text);",
+  "new RegExp(`(?<=preempted by )${name}`)",
+  'view.advice.includes("--accept-data-loss")',
+  String.raw`Number(/\d+$/.exec(message)?.[0])`,
+  "error.message.includes(someSentence)",
+])("the search for parsers finds %s", (code) => {
+  expect(searchesIn(code)).toHaveLength(1);
+});
