@@ -114,6 +114,8 @@ interface Needs {
   /** Further flags of the daemons. */
   readonly flags?: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
+  /** The directory of the daemons' program, if it is not the one under test. */
+  readonly program?: string;
 }
 
 interface Opened {
@@ -122,9 +124,9 @@ interface Opened {
   readonly node?: TestNode;
 }
 
-async function startSite(run: Run, { nodes = 1, flags = [], environment = {} }: Needs): Promise<ConsoleSite> {
+async function startSite(run: Run, { nodes = 1, flags = [], ...launch }: Needs): Promise<ConsoleSite> {
   const own = flags.includes("--heartbeat") ? [] : steady;
-  const site = new ConsoleSite(await run.cluster(nodes, { flags: [...own, ...flags], environment }));
+  const site = new ConsoleSite(await run.cluster(nodes, { flags: [...own, ...flags], ...launch }));
   await Promise.all([site.web("--on", "--port", "0"), site.cluster.work("--cpus", "8", "--memory", "16GiB")]);
   site.admin = await site.addUser("root-admin", "admin");
   return site;

@@ -21,6 +21,8 @@ export interface TeamOutcome {
 /** A cluster that serves the HTTP API. Spaces separate the words of a line. */
 export interface TeamSite {
   readonly waitMs: number;
+  /** The daemon words every phrase in another way, which ends with "reworded". */
+  readonly isReworded?: boolean;
   /** Gives a command that must succeed, and returns its JSON. */
   admin(line: string): Promise<Json>;
   login(user: string, token: string): Promise<void>;
@@ -52,11 +54,12 @@ export class TeamDay {
   }
 
   /** The command must be able to follow its own advice. */
-  async #refused(line: string, reason: string): Promise<void> {
+  async #refused(line: string, code: string, reason: string): Promise<void> {
     const { isOk, stdout } = await this.#outcome(line);
     expect(isOk, line).toBe(false);
-    const { message, next } = JSON.parse(stdout).error;
-    expect(message, line).toContain(reason);
+    const { message, next, ...error } = JSON.parse(stdout).error;
+    expect(error.code, line).toBe(code);
+    expect(message, line).toMatch(this.#site.isReworded ? new RegExp(`${reason}|reworded`) : reason);
     expect(await unknownAdvice(findCommand(line.split(" ")).id!, `${message} ${next}`), line).toEqual([]);
   }
 
@@ -124,8 +127,12 @@ export class TeamDay {
     expect(restored).toMatchObject({ vm: { project: "team", priority: 3 }, leftOut: [] });
     const replaced = await this.#tina("vm restore basket --at latest --in-place --yes");
     expect(replaced.former).toMatch(/^before-restore/);
-    await this.#refused("vm restore basket --at latest --name again", "exists already");
-    await this.#refused("vm restore basket --at latest --name third --storage fast", "may use only default");
+    await this.#refused("vm restore basket --at latest --name again", "ALREADY_EXISTS", "exists already");
+    await this.#refused(
+      "vm restore basket --at latest --name third --storage fast",
+      "NO_CAPACITY",
+      "may use only default",
+    );
     await this.#tina("vm delete again basket --yes --wait");
     await this.#tina("vm restore cart --at latest");
     expect((await this.#tina("vm list")).vms).toMatchObject([{ name: "cart" }]);
@@ -139,8 +146,8 @@ export class TeamDay {
     await this.#tina("backup run team --wait --vm cart");
     const lacking = async (line: string) => (await this.#tina(line)).leftOut.map(({ setting }: Json) => setting);
     expect(await lacking("vm clone cart twin --no-publish")).toContain("preempt");
-    await this.#refused("vm clone cart other --publish", "cannot publish port 31109");
-    await this.#refused("vm clone cart other --project none-of-hers", "must be in one of your projects");
+    await this.#refused("vm clone cart other --publish", "FORBIDDEN", "cannot publish port 31109");
+    await this.#refused("vm clone cart other --project none-of-hers", "FORBIDDEN", "must be in one of your projects");
     await this.#tina("vm delete cart twin --yes --wait");
     expect(await lacking(`vm restore ${file} --name from-file`)).toEqual(["preempt", "publish"]);
     await this.#tina("vm delete from-file --yes --wait");
@@ -156,7 +163,11 @@ export class TeamDay {
       <disk type='file' device='disk'><driver name='qemu' type='raw'/><source file='${site.path("team.raw")}'/>
       <target dev='vda' bus='virtio'/></disk><interface type='bridge'><source bridge='br0'/></interface></devices></domain>`,
     );
-    await this.#refused(`vm import ${site.path("old.xml")} --project none-of-hers`, "must be in one of your projects");
+    await this.#refused(
+      `vm import ${site.path("old.xml")} --project none-of-hers`,
+      "FORBIDDEN",
+      "must be in one of your projects",
+    );
     expect(await this.#tina(`vm import ${site.path("old.xml")}`)).toMatchObject({ vm: { project: "team" } });
     await site.admin("vm create loose --disk 1 --no-start");
     await site.admin(`vm export loose ${site.path("loose.vm")}`);
@@ -174,7 +185,7 @@ export class TeamDay {
     expect((await this.#tina("node list")).nodes[0]).toMatchObject(hidden("pid"));
     expect((await this.#tina("cluster web")).servers[0]).toMatchObject(hidden("user"));
     expect(await this.#tina("cluster health")).toMatchObject({ health: "healthy", warnings: [] });
-    await this.#refused("cluster verify", "users of projects do not see");
+    await this.#refused("cluster verify", "FORBIDDEN", "users of projects do not see");
   }
 
   async workByHttp(): Promise<void> {

@@ -12,17 +12,22 @@ import type { TeamOutcome, TeamSite } from "./team-day.ts";
 
 export class OneDaemonSite implements TeamSite {
   readonly waitMs = 200_000;
+  readonly isReworded: boolean;
   readonly #run: Run;
   readonly #connections: Connection[] = [];
   #site: ConsoleSite | undefined;
 
-  /** Starts the daemon before the tests of the calling suite. */
-  constructor(run: Run) {
+  /** Starts the daemon before the tests of the calling suite. `reworded` makes a program with other texts. */
+  constructor(run: Run, reworded?: () => string) {
+    this.isReworded = reworded !== undefined;
     this.#run = run;
     const { start } = useConsole(run);
     beforeAll(async () => {
       vi.stubEnv("XDG_CONFIG_HOME", this.path("config"));
-      this.#site = await start({ flags: ["--worker-lease", "10m", "--failover-after", "12m"] });
+      this.#site = await start({
+        flags: ["--worker-lease", "10m", "--failover-after", "12m"],
+        ...(reworded && { program: reworded() }),
+      });
     }, this.waitMs);
     afterAll(() => {
       for (const connection of this.#connections) connection.close();
