@@ -39,7 +39,7 @@ export function isAnswerSince({ matchIndex, heardMs, delayMs }: Contact, sinceMs
 
 /**
  * On the leader. A member has also answered if it has acknowledged a round of heartbeats that began after this call, so
- * a consistent read gets the answers without waiting for the next heartbeat.
+ * a roll call gets the answers without waiting for the next heartbeat.
  */
 export function answersSince(state: RaftState, sinceMs: number): HasAnswered {
   const { currentTerm, round } = state;

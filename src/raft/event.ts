@@ -44,6 +44,8 @@ export type RaftEvent =
   | { readonly kind: "propose"; readonly proposals: readonly Proposal[]; readonly timeMs: number }
   | { readonly kind: "change"; readonly id: number; readonly change: ConfigurationChange; readonly timeMs: number }
   | { readonly kind: "read"; readonly ids: readonly number[] }
+  /** Learners must acknowledge the next round, too, because a change of the members waits for their answers. */
+  | { readonly kind: "roll-call" }
   | { readonly kind: "transfer"; readonly id: number; readonly to: NodeId | null }
   /** A request at that follower waits until the follower has applied what is committed here. */
   | { readonly kind: "awaited"; readonly peer: NodeId }

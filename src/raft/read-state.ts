@@ -41,6 +41,8 @@ export interface Reads {
    * rest of the term.
    */
   hasTransferred: boolean;
+  /** Leader: the latest round that learners get, too; 0: none in this term. It may not have begun yet. */
+  rollCall: number;
   /** Follower: the request to the leader in progress; at most one. */
   asked: ReadQuestion | null;
   /** Follower: reads that arrived after that request was sent. */
@@ -59,6 +61,7 @@ export function noReads(): Reads {
     queue: [],
     confirmed: null,
     hasTransferred: false,
+    rollCall: 0,
     asked: null,
     next: [],
     repeated: 0,

@@ -76,6 +76,15 @@ function maySendEntries(state: RaftState, progress: Progress): boolean {
   return progress.inflight.length < maxInflightMessages && progress.inflightBytes < maxInflightBytes;
 }
 
+/**
+ * Returns the round that a member must acknowledge; 0: none. Each acknowledgement is a line in its trace, and that of a
+ * learner confirms no read. So a learner gets only the round of a roll call.
+ */
+function roundFor({ round, reads }: RaftState, { isLearner }: Progress): number {
+  if (!isLearner) return round;
+  return reads.rollCall <= round ? reads.rollCall : 0;
+}
+
 function sendEntries(
   state: RaftState,
   to: NodeId,
@@ -85,7 +94,8 @@ function sendEntries(
 ): void {
   const prevLogIndex = progress.nextIndex - 1;
   const prevLogTerm = present(state.log.termAt(prevLogIndex), "the entry before the first one sent is known");
-  const { group, self: from, currentTerm: term, commitIndex: leaderCommit, round } = state;
+  const { group, self: from, currentTerm: term, commitIndex: leaderCommit } = state;
+  const round = roundFor(state, progress);
   const message = {
     kind: "AppendEntriesRequest",
     group,
@@ -129,7 +139,8 @@ export function isSameHeartbeat(
 }
 
 function sendInstallSnapshot(state: RaftState, to: NodeId, progress: Progress): void {
-  const { group, self: from, currentTerm: term, round } = state;
+  const { group, self: from, currentTerm: term } = state;
+  const round = roundFor(state, progress);
   const offer: Heartbeat = { from, term, prevLogIndex: -1, prevLogTerm: -1, leaderCommit: -1 };
   if (!isSameHeartbeat(progress.latestHeartbeat, offer)) trace(state, { event: "OfferSnapshot", to });
   progress.latestHeartbeat = offer;

@@ -104,7 +104,7 @@ function becomeLeader(state: RaftState): void {
   state.role = "Leader";
   state.leader = state.self;
   state.votes = new Set();
-  state.reads = { ...state.reads, confirmed: null, hasTransferred: false };
+  state.reads = { ...state.reads, confirmed: null, hasTransferred: false, rollCall: 0 };
   state.round = 0;
   state.preference.fitSinceMs = null;
   state.progress = new Map();

@@ -54,6 +54,9 @@ function handle(state: RaftState, event: RaftEvent): void {
       return changeConfiguration(state, event.id, event.change, event.timeMs);
     case "read":
       return readIndex(state, event.ids);
+    case "roll-call":
+      state.reads.rollCall = state.round + 1;
+      return;
     case "transfer":
       return startTransfer(state, event.id, event.to);
     case "awaited":

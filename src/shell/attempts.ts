@@ -128,6 +128,12 @@ export class Attempts {
     this.#loop.ask();
   }
 
+  /** Begins a round of heartbeats that learners acknowledge, too. */
+  callRoll(timeoutMs: number): void {
+    this.#loop.handle(this.#group, { kind: "roll-call" });
+    this.read(timeoutMs, () => {});
+  }
+
   change(change: ConfigurationChange, timeoutMs: number, done: Answered): void {
     const open = this.#enter(timeoutMs, done);
     if (open !== null)

@@ -10,6 +10,7 @@ import type { NodeId } from "../machine/model/records.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { TracedClusterStep } from "../trace/event.ts";
+import { RenewalBatch } from "../worker/duties/renewal-batch.ts";
 import { LeaderDuties } from "../worker/duties/leader-duties.ts";
 import type { CommandAnswer, DutyEffect, DutyEvent, PendingRenewal, Submission } from "../worker/duties/duty-event.ts";
 import type { Attempt } from "./attempts.ts";
@@ -51,6 +52,7 @@ interface Waiting {
 export class DutyLoop {
   readonly #options: DutyLoopOptions;
   readonly #duties: LeaderDuties;
+  readonly #renewals = new RenewalBatch();
   readonly #session: OwnSession;
   /** Requests without an answer, by id. */
   readonly #waiting = new Map<number, Waiting>();
@@ -66,6 +68,7 @@ export class DutyLoop {
   passTime(): void {
     const { replica, clock, count } = this.#options;
     this.#step({ kind: "time" });
+    this.#confirmDue();
     count.passTime(replica.machine, clock());
   }
 
@@ -110,7 +113,8 @@ export class DutyLoop {
       case "submit":
         return spawn(this.#submit(effect.submission));
       case "confirm-leadership":
-        return spawn(this.#confirm(effect.renewal));
+        this.#renewals.add(effect.renewal, this.#options.replica.machine);
+        return this.#confirmDue();
       case "answer":
         return this.#answer(effect.request, effect.answer);
       default:
@@ -132,10 +136,16 @@ export class DutyLoop {
     this.#step({ kind: "submit-answered", submission, answer });
   }
 
+  /** The reads of one turn share a round. */
+  #confirmDue(): void {
+    for (const renewal of this.#renewals.takeDue(this.#options.clock())) spawn(this.#confirm(renewal));
+  }
+
   *#confirm(renewal: PendingRenewal): Task<void> {
     const timeoutMs = this.#waiting.get(renewal.request)?.timeoutMs ?? 0;
     const attempt = yield* wait(this.#options.requests.attemptHere({ kind: "read-index" }, timeoutMs));
-    if (attempt.kind === "readable") this.#step({ kind: "leadership-confirmed", renewal });
-    else this.#answer(renewal.request, attempt);
+    if (attempt.kind !== "readable") return this.#answer(renewal.request, attempt);
+    this.#renewals.noteConfirmed(renewal);
+    this.#step({ kind: "leadership-confirmed", renewal });
   }
 }

@@ -16,7 +16,7 @@ const longestPauseMs = 20;
 
 export interface GuardedGroup {
   readonly raft: RaftState;
-  readonly attempts: Pick<Attempts, "read">;
+  readonly attempts: Pick<Attempts, "callRoll">;
   /** The clock of the group's loop. */
   readonly clock: Clock;
   /** Waits at most this long. */
@@ -34,8 +34,8 @@ export function* awaitAnswers(
 ): Task<Refusal | null> {
   const deadlineMs = clock() + timeoutMs - responseReserveMs(timeoutMs);
   const hasAnswered = answersSince(raft, clock());
-  // The read begins a round of heartbeats. Writers of keys may be waiting for the members of a new shard.
-  if (obstacleOf(raft, change, hasAnswered) !== null) attempts.read(timeoutMs, () => {});
+  // The next heartbeat would do, but writers of keys may be waiting for the members of a new shard.
+  if (obstacleOf(raft, change, hasAnswered) !== null) attempts.callRoll(timeoutMs);
   for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(pauseMs + 1, longestPauseMs)) {
     const silent = obstacleOf(raft, change, hasAnswered);
     if (silent === null) return null;

@@ -150,6 +150,7 @@ function newWorld(options: SimulationOptions, chance: Chance): World {
     launchCrashChance: 0,
     networkShare: options.networkShare ?? 0,
     scarce: options.scarce === true,
+    workerCpus: options.workerCpus ?? (options.scarce === true ? 5 : 16),
     slowVmsMs: options.slowVmsMs ?? 0,
     backups: null,
     ceph: new Ceph(scheduler, chance.stream("ceph"), (text) => recordProblem({ problems, scheduler }, text)),

@@ -46,6 +46,8 @@ export interface SimulationOptions {
   readonly leaseTimes?: LeaseWorld;
   /** Whether workers have little room, VMs have priorities, and some starts hang. Only with `leases`. */
   readonly scarce?: boolean;
+  /** The CPUs of each worker. By default 16, or 5 if room is scarce. */
+  readonly workerCpus?: number;
   /** Up to this time passes before a machine begins a request about a VM, so the state changes meanwhile. */
   readonly slowVmsMs?: number;
   /** Whether the nodes carry out schedules of backups. Only with `leases`. */

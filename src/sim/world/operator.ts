@@ -176,9 +176,8 @@ function nextChange(
   return member === undefined ? null : { kind: "add-learner", member };
 }
 
-/** In runs with scarce room, workers are small, so that VMs preempt others. */
-function capacityOf({ scarce }: World): { cpus: number; memoryMib: number; diskMib: number } {
-  return { cpus: scarce ? 5 : 16, memoryMib: 4_096, diskMib: 4_096 };
+function capacityOf({ workerCpus }: World): { cpus: number; memoryMib: number; diskMib: number } {
+  return { cpus: workerCpus, memoryMib: 4_096, diskMib: 4_096 };
 }
 
 function overlayOf({ world, member }: SimulatedNode): Pick<WorkerRecord, "overlay"> {

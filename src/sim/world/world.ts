@@ -73,6 +73,7 @@ export interface World {
   readonly networkShare: number;
   /** Whether workers have little room, so that VMs preempt others. */
   readonly scarce: boolean;
+  readonly workerCpus: number;
   /** Up to this time passes before a machine begins a request about a VM. */
   readonly slowVmsMs: number;
   /** Null if the nodes carry out no schedules of backups. */

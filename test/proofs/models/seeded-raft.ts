@@ -34,6 +34,7 @@ export interface Planted {
     | "Disks"
     | "Cluster"
     | "MCLease"
+    | "MCRenewals"
     | "Reads"
     | "Volumes"
     | "Replicas"
@@ -104,6 +105,11 @@ export function exploreLease(planted?: Planted, maxTime = 4): ModelResult {
     `MaxTime = ${maxTime}`,
   );
   return explore("MCLease", text, 100_000, planted);
+}
+
+/** Explores the model of renewals that share a round. */
+export function exploreRenewals(planted?: Planted): ModelResult {
+  return explore("MCRenewals", readFileSync(join(specDirectory, "MCRenewals.cfg"), "utf8"), 100_000, planted);
 }
 
 /** Explores the model of the disk of a VM that moves between two workers. */

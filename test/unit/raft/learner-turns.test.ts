@@ -69,6 +69,20 @@ describe("a leader with many learners", () => {
     expect(sent(answered, "ReadIndexResponse")).toMatchObject([{ to: "l4", granted: true, index: 3 }]);
   });
 
+  test("lets learners acknowledge only the round of a roll call", () => {
+    const a = leader();
+    const roundsAfterRead = (id: number): readonly number[] => {
+      a.step({ kind: "read", ids: [id] });
+      a.acknowledge("b", 2);
+      return sent(a.wait(16), "AppendEntriesRequest").flatMap(({ to, round }) => (to.startsWith("l") ? round : []));
+    };
+    expect(roundsAfterRead(1)).toEqual([0, 0]);
+    a.step({ kind: "roll-call" });
+    expect(sent(a.wait(16), "AppendEntriesRequest").filter(({ round }) => round > 1)).toEqual([]);
+    expect(roundsAfterRead(2)).toEqual([2, 2]);
+    expect(roundsAfterRead(3)).toEqual([2, 2]);
+  });
+
   test("sends the rest at once to a learner that lags", () => {
     const entries = logOf(configuration, 1, 1, 1);
     const options = { learnersPerTick: 2, maxAppendEntries: 1, maxInflightMessages: 1 };
