@@ -44,6 +44,7 @@ export class Dialler {
   /** The attempts since the last greeting that the peer's machine has accepted, and that have run out of time. */
   #lateAttempts = 0;
   #upSinceMs = 0;
+  #slowdown = 1;
   /** When the peer may be asked again after it has refused this node. */
   #refusedUntilMs = -Infinity;
 
@@ -103,7 +104,17 @@ export class Dialler {
     const pauseMs = backoffMs({ firstMs: firstBackoffMs, lastMs: maxBackoffMs }, this.#failures);
     this.#failures += 1;
     if (refused) this.#refusedUntilMs = performance.now() + pauseMs;
-    if (redial) this.#connectLater(address, pauseMs);
+    if (redial) this.#connectLater(address, pauseMs * this.#slowdown);
+  }
+
+  /** Multiplies the pauses between attempts, and their time limits. A smaller factor ends the present pause. */
+  slowDown(factor: number): void {
+    const isFaster = factor < this.#slowdown;
+    this.#slowdown = factor;
+    if (!isFaster || this.state !== "waiting" || this.#address === undefined) return;
+    clearTimeout(this.#timer);
+    this.state = "idle";
+    this.dial(this.#address);
   }
 
   /** Cancels the scheduled attempt, because the peer has connected to this node. */
@@ -155,7 +166,10 @@ export class Dialler {
       if (this.stream !== stream || this.state !== "connecting") return;
       if (dialled.handshakeStep !== before) return this.#awaitGreeting(dialled, stream);
       const reason = `no greeting within ${waitedMs} ms`;
-      const limitMs = backoffMs({ firstMs: connectTimeoutMs, lastMs: hungDaemonMs }, this.#lateAttempts);
+      const limitMs = backoffMs(
+        { firstMs: connectTimeoutMs * this.#slowdown, lastMs: hungDaemonMs },
+        this.#lateAttempts,
+      );
       // A machine that is cut off gets no more time, so that it is reached soon after its return.
       if (dialled.isAccepted && waitedMs < limitMs) {
         this.#awaitGreeting(dialled, stream, waitedMs);

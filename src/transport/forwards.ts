@@ -29,6 +29,11 @@ export class Forwards {
     this.#limit = limit;
   }
 
+  /** No request waits for its response. */
+  get isIdle(): boolean {
+    return this.#pending.size === 0;
+  }
+
   /** Forwards `body` and waits up to `timeoutMs` for the response. */
   request(
     group: GroupId,

@@ -82,6 +82,9 @@ export class PeerLink implements DialEvents {
   #connectedNow = false;
   #lostAtMs: number | null = null;
   #lastTrouble = "";
+  /** Whether a message was sent or received since the last `slowDownIfIdle`. */
+  #wasUsed = false;
+  #slowdown = 1;
 
   constructor(peer: NodeId, context: LinkContext) {
     const { limits, security } = context;
@@ -158,6 +161,24 @@ export class PeerLink implements DialEvents {
     this.#dialIfAlone();
   }
 
+  /** Must be called periodically. Until its next message, an idle link pings and reconnects less often. */
+  slowDownIfIdle(factor: number): void {
+    if (!this.#wasUsed && this.#forwards.isIdle) this.#slowDown(factor);
+    this.#wasUsed = false;
+  }
+
+  #noteUse(): void {
+    this.#wasUsed = true;
+    if (this.#slowdown > 1) this.#slowDown(1);
+  }
+
+  #slowDown(factor: number): void {
+    this.#slowdown = factor;
+    this.#accepted?.call.slowPings(factor);
+    this.#dialler.stream?.call.slowPings(factor);
+    this.#dialler.slowDown(factor);
+  }
+
   send(message: RaftMessage, clock: number): void {
     const frame = toFrame(message, clock, this.#context.packer);
     const entriesBytes = frame.entries?.length ?? 0;
@@ -226,6 +247,7 @@ export class PeerLink implements DialEvents {
   }
 
   frame(_stream: PeerStream, { frame }: PeerFrame): void {
+    this.#noteUse();
     switch (frame?.kind) {
       case "raft": {
         const message = fromFrame(frame.value);
@@ -305,6 +327,7 @@ export class PeerLink implements DialEvents {
     const sender = this.#sender();
     this.#outbox.attach(sender?.call);
     if (sender === undefined) return;
+    sender.call.slowPings(this.#slowdown);
     if (sender === this.#accepted && this.#dialler.state === "up") this.#dialler.stream?.retire();
     if (this.#connectedNow) return;
     this.#connectedNow = true;
@@ -317,6 +340,7 @@ export class PeerLink implements DialEvents {
   }
 
   #push(message: Frame, outgoing: Omit<Outgoing<unknown>, "message">): boolean {
+    this.#noteUse();
     if (this.#sender() === undefined) {
       this.#dialIfAlone();
       if (this.#dialler.state !== "connecting") return false;

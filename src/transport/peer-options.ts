@@ -16,6 +16,13 @@ export interface PeerLimits extends DialLimits {
   readonly forwardsInFlight: number;
   /** Maximum time without data while a snapshot is received. */
   readonly snapshotSilenceMs: number;
+  /** A link is idle after one to two times this long without a message. */
+  readonly idleAfterMs: number;
+  /**
+   * All idle links of a node together ping and reconnect as often as this many others. Most links of a large cluster
+   * are idle. At the usual pace, a dead rack or a busy moment would make all members reconnect to each other.
+   */
+  readonly idleLinksAtFullPace: number;
 }
 
 export const defaultPeerLimits: PeerLimits = {
@@ -26,6 +33,8 @@ export const defaultPeerLimits: PeerLimits = {
   queueBytes: 16 * 1024 * 1024,
   forwardsInFlight: 1024,
   snapshotSilenceMs: 10_000,
+  idleAfterMs: 2000,
+  idleLinksAtFullPace: 6,
 };
 
 /** Events for the log. An error that repeats is reported once. */

@@ -69,6 +69,7 @@ class Peers implements RunningPeerTransport {
   readonly #context: LinkContext;
   readonly #links = new Map<NodeId, PeerLink>();
   readonly #loggedRefusals = new Set<string>();
+  readonly #idleTimer: NodeJS.Timeout;
   #droppedElsewhere = 0;
   #closed = false;
 
@@ -97,6 +98,12 @@ class Peers implements RunningPeerTransport {
       report: (event) => this.#report(event),
     };
     this.service = { connect: (call) => this.#accept(call), pullSnapshot: (call) => this.#servePull(call) };
+    this.#idleTimer = setInterval(() => this.#slowDownIdleLinks(), this.#limits.idleAfterMs).unref();
+  }
+
+  #slowDownIdleLinks(): void {
+    const factor = Math.ceil(this.#links.size / this.#limits.idleLinksAtFullPace);
+    for (const link of this.#links.values()) link.slowDownIfIdle(factor);
   }
 
   setMembers(members: readonly Member[]): void {
@@ -173,6 +180,7 @@ class Peers implements RunningPeerTransport {
 
   close(): Promise<void> {
     this.#closed = true;
+    clearInterval(this.#idleTimer);
     for (const link of this.#links.values()) link.close();
     this.#links.clear();
     return Promise.resolve();

@@ -17,6 +17,22 @@ import { wrongAddress } from "./own-address.ts";
 /** Silence proves nothing: the next member is asked, and later all of them again. */
 const answerWithinMs = 2_000;
 const askAgainMs = 1_000;
+/** So many members ask within `askAgainMs`. */
+const askingAtOnce = 7;
+
+/**
+ * Returns how long a member without a leader waits before it asks, and before it asks again. Each question is a TLS
+ * handshake on the thread that runs Raft. Members take turns, or they would keep the voters from electing a leader.
+ */
+export function askingTimes(configuration: Configuration, self: NodeId): { firstMs: number; againMs: number } {
+  const all = members(configuration);
+  const rank = all.findIndex(({ id }) => id === self) + 1;
+  if (rank === 0) return { firstMs: askAgainMs, againMs: askAgainMs };
+  return {
+    firstMs: askAgainMs * Math.ceil(rank / askingAtOnce),
+    againMs: askAgainMs * Math.ceil(all.length / askingAtOnce),
+  };
+}
 
 /**
  * Returns the other members in the `known` configurations. After a crash, the committed one can be older than the log,
@@ -46,12 +62,13 @@ export class RemovalCheck {
     // A learner keeps its leader however long that is silent.
     const isSilent = role !== "Leader" && clock() - heardLeaderMs > 2 * options.electionTimeoutMs;
     if (leader !== null && !isSilent) this.#leaderSeenMs = clock();
-    const lacksLeader = this.#isKeyed && clock() - this.#leaderSeenMs > askAgainMs;
+    const leaderlessMs = this.#isKeyed ? clock() - this.#leaderSeenMs : 0;
     if (this.#isAsking || index === 0 || clusterId() === "") return;
-    if (isMember(configuration, self.id) && !lacksLeader) return;
+    const { firstMs, againMs } = askingTimes(configuration, self.id);
+    if (isMember(configuration, self.id) && leaderlessMs <= firstMs) return;
     this.#isAsking = true;
     const others = membersToAsk([configuration, configurationInForce(replica.raft).configuration], self.id, leader);
-    this.#ask(others).finally(() => setTimeout(() => (this.#isAsking = false), askAgainMs).unref());
+    this.#ask(others).finally(() => setTimeout(() => (this.#isAsking = false), againMs).unref());
   }
 
   get #isKeyed(): boolean {

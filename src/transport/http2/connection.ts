@@ -106,6 +106,7 @@ export class Connection implements CallConnection, IncomingEvents {
   readonly remote: string;
   readonly caller: Caller;
   working = 0;
+  pingEveryS = 1;
   readonly #socket: Socket;
   readonly #parts: ConnectionParts;
   readonly #rights: number;
@@ -126,6 +127,7 @@ export class Connection implements CallConnection, IncomingEvents {
   #isOfPeer = false;
   #heard = true;
   #silent = 0;
+  #ticksSincePing = 0;
   #mostSilent = silentTicks;
   #congested = 0;
   #retired = false;
@@ -164,6 +166,14 @@ export class Connection implements CallConnection, IncomingEvents {
    * has passed.
    */
   tick(): void {
+    this.#ticksSincePing += 1;
+    if (this.#ticksSincePing >= this.pingEveryS || this.#calls.size === 0) this.#ping();
+    const now = Date.now();
+    for (const call of this.#calls.values()) if (call.deadline < now) call.expire();
+  }
+
+  #ping(): void {
+    this.#ticksSincePing = 0;
     this.#congested = this.writer.congested ? this.#congested + 1 : 0;
     if (this.#congested === 0) {
       this.#silent = this.#heard ? 0 : this.#silent + 1;
@@ -173,8 +183,6 @@ export class Connection implements CallConnection, IncomingEvents {
     const isLingering = this.#stranger?.isLingering(isServed()) === true;
     if (this.#silent > this.#mostSilent || this.#congested > congestedTicks || isLingering) this.#socket.destroy();
     else if (this.#isGreeted) this.writer.write(frameOf(frameType.ping, 0, 0, Buffer.alloc(8)));
-    const now = Date.now();
-    for (const call of this.#calls.values()) if (call.deadline < now) call.expire();
   }
 
   /** Accepts no new calls, and closes the connection when the calls in progress have ended. */

@@ -65,7 +65,9 @@ export class DialledStream implements MessageStream, IncomingEvents {
   readonly #frames: IncomingFrames;
   readonly #sender: MessageSender;
   readonly #inlet: MessageInlet;
-  readonly #timer: NodeJS.Timeout;
+  readonly #silenceMs: number;
+  #pingFactor = 1;
+  #timer: NodeJS.Timeout;
   #events: StreamEvents | undefined;
   readonly #startMs = performance.now();
   #isSecured = false;
@@ -103,6 +105,7 @@ export class DialledStream implements MessageStream, IncomingEvents {
     });
     this.#socket.once("secureConnect", () => (this.#isSecured = true));
     this.#socket.on("close", () => this.#fail(unavailable("the connection closed")));
+    this.#silenceMs = silenceMs;
     this.#timer = setInterval(() => this.#tick(), silenceMs).unref();
     this.#writer.write(preface);
     this.#writer.write(
@@ -152,6 +155,13 @@ export class DialledStream implements MessageStream, IncomingEvents {
 
   resume(): void {
     this.#inlet.resume();
+  }
+
+  slowPings(factor: number): void {
+    if (this.#closed || factor === this.#pingFactor) return;
+    this.#pingFactor = factor;
+    clearInterval(this.#timer);
+    this.#timer = setInterval(() => this.#tick(), this.#silenceMs * factor).unref();
   }
 
   headers(_stream: number, fields: readonly Field[], last: boolean, bytes: number): void {

@@ -52,4 +52,6 @@ export interface MessageStream {
   /** Delivers no messages until `resume`. The other side stops sending when its window is used up. */
   pause(): void;
   resume(): void;
+  /** Multiplies the time between pings, and the time for their answers, by a whole number. 1 restores them. */
+  slowPings(factor: number): void;
 }

@@ -14,6 +14,8 @@ export interface CallConnection {
   readonly caller: Caller;
   /** Requests that handlers are working on, including those that the client has cancelled. */
   working: number;
+  /** Seconds from one ping to the next. The client may be silent for as many times longer. */
+  pingEveryS: number;
   /** Upper limit for the size of a request. */
   readonly largestRequest: number;
   /** Must be called when `held` of a call has changed. */

@@ -51,6 +51,10 @@ export class StreamCall implements ServedCall, MessageStream {
     this.#events = events;
   }
 
+  slowPings(factor: number): void {
+    this.#connection.pingEveryS = factor;
+  }
+
   write(message: Outgoing, onFlushed?: () => void): void {
     if (this.#over) return;
     this.#begin();

@@ -177,7 +177,8 @@ export class LeaseBook {
    */
   moves(state: MachineState, nowMs: number, isBusy: (name: string) => boolean): readonly VmRecord[] {
     const lost = new Set([...state.usage.keys()].filter((node) => isExpired(state, node)));
-    if (lost.size === 0) return [];
+    // The failover of a rack waits for minutes, in which the leader must not sort all VMs again and again.
+    if (lost.size === 0 || this.#pace.left(nowMs) === 0) return [];
     const leaving = listVms(state).filter((vm) => lost.has(vm.owner) && mustLeave(state, vm) && !isBusy(vm.spec.name));
     return this.#pace.allow(inFailoverOrder(leaving), nowMs);
   }

@@ -13,10 +13,15 @@ export class Pace {
     this.#perMinute = perMinute;
   }
 
+  /** Returns how many moves are allowed now. */
+  left(nowMs: number): number {
+    this.#moves = this.#moves.filter((ms) => nowMs - ms < minuteMs);
+    return Math.max(0, this.#perMinute - this.#moves.length);
+  }
+
   /** Returns as many of `moves` as are allowed now. Each of them counts as made. */
   allow<T>(moves: readonly T[], nowMs: number): readonly T[] {
-    this.#moves = this.#moves.filter((ms) => nowMs - ms < minuteMs);
-    const allowed = moves.slice(0, Math.max(0, this.#perMinute - this.#moves.length));
+    const allowed = moves.slice(0, this.left(nowMs));
     for (let at = 0; at < allowed.length; at += 1) this.#moves.push(nowMs);
     return allowed;
   }
