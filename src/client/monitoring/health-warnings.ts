@@ -19,6 +19,7 @@ import { presentShutdown, shutdownWarnings } from "../cluster/cluster-shutdown.t
 import { listedPools, poolWarnings } from "../disks/pool-warnings.ts";
 import type { Phrase, Text } from "../../machine/texts/phrase.ts";
 import { textOf } from "../../machine/texts/wording.ts";
+import { retentionWarnings } from "../traces/retention-warnings.ts";
 
 export type WarningTopic =
   | "vms"
@@ -27,6 +28,7 @@ export type WarningTopic =
   | "failover"
   | "disks"
   | "keys"
+  | "traces"
   | "regions"
   | "notifications"
   | "backups"
@@ -70,6 +72,7 @@ async function clusterWarnings(
     failover: failoverWarnings(survey),
     disks: [...diskWarnings(nodes), ...poolWarnings((await daemon.read(listedPools)) ?? [])],
     keys: keyWarnings(survey),
+    traces: retentionWarnings(nodes),
     regions: regionWarnings(leader?.groups[0]),
     notifications: failureWarnings(survey.failingTargets ?? []),
     console: webProblems(nodes.flatMap(({ status }) => status?.web ?? [])),
