@@ -29,6 +29,7 @@ import { promiseOf } from "./host/task-promise.ts";
 import type { Loop } from "../shell/loop.ts";
 import { DaemonPort } from "./host/daemon-port.ts";
 import type { IntroducedKeys } from "./host/node-security.ts";
+import type { TraceNotices } from "./host/trace-notices.ts";
 import type { OwnIdentity } from "./host/own-identity.ts";
 import type { Reload } from "./host/reload.ts";
 import { stackOf } from "./host/stack.ts";
@@ -74,6 +75,7 @@ export interface NetworkParts {
   readonly log: Log;
   readonly storage: Storage;
   readonly trace: TraceWriter;
+  readonly notices: TraceNotices;
   readonly identity: OwnIdentity;
   /** `config.listen`, with the recorded port in place of 0. */
   readonly listen: string;

@@ -13,14 +13,14 @@ import { parseLine } from "./parse-line.ts";
 import { lastRemoved, recordRemoval } from "./removed-files.ts";
 import { compressedSuffix, TraceBytes } from "./trace-bytes.ts";
 import { isBefore, parseTraceFileName, traceFileName, type TraceFileName } from "./trace-file-name.ts";
+import type { SizedFile } from "./growth.ts";
 
 const pieceBytes = 256 * 1024;
 
-interface StoredFile {
+interface StoredFile extends SizedFile {
   readonly name: TraceFileName;
   /** Bytes on disk, in both forms if both exist. */
   readonly bytes: number;
-  readonly changedMs: number;
 }
 
 /** Returns the size of all trace files in `directory`. */
@@ -73,7 +73,7 @@ function total(files: readonly StoredFile[]): number {
 }
 
 /** Returns the trace files in `directory`, the oldest first. */
-function storedFiles(directory: string): readonly StoredFile[] {
+export function storedFiles(directory: string): readonly StoredFile[] {
   const files = new Map<string, StoredFile>();
   for (const entry of readdirSync(directory)) {
     const name = parseTraceFileName(entry);
@@ -81,7 +81,8 @@ function storedFiles(directory: string): readonly StoredFile[] {
     const plain = traceFileName(name);
     // A user may compress or delete files at any time.
     const { size = 0, mtimeMs = 0 } = statSync(join(directory, entry), { throwIfNoEntry: false }) ?? {};
-    files.set(plain, { name, bytes: (files.get(plain)?.bytes ?? 0) + size, changedMs: mtimeMs });
+    const isCompressed = entry !== plain && !files.has(plain);
+    files.set(plain, { name, bytes: (files.get(plain)?.bytes ?? 0) + size, isCompressed, changedMs: mtimeMs });
   }
   return [...files.values()].sort((a, b) => (isBefore(a.name, b.name) ? -1 : 1));
 }

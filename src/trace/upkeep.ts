@@ -7,9 +7,10 @@
 import { statSync } from "node:fs";
 import type { Worker } from "node:worker_threads";
 import { uncompressedFiles } from "./compression.ts";
-import { type Removal, type RemovalRules, storedBytes } from "./removal.ts";
+import { type Removal, type RemovalRules, storedBytes, storedFiles } from "./removal.ts";
 import { startThreadBeside } from "../system/start-thread.ts";
 import type { TraceFileName } from "./trace-file-name.ts";
+import { bytesPerDay } from "./growth.ts";
 
 /** Delay before the upkeep, because a daemon that starts or has just filled a file has more urgent work. */
 const delayMs = 2000;
@@ -37,8 +38,8 @@ export type UpkeepReport =
       readonly path: string;
       readonly reason: string;
     }
-  /** Size of all files when a new one is begun. */
-  | { readonly kind: "use"; readonly bytes: number }
+  /** Size of all files when a new one is begun, and how fast they grow, if that is known. */
+  | { readonly kind: "use"; readonly bytes: number; readonly bytesPerDay?: number }
   | ({ readonly kind: "removed" } & Removal);
 
 export class TraceUpkeep {
@@ -98,7 +99,8 @@ export class TraceUpkeep {
       this.#report({ kind: "failure", task: "compressed", path: directory, reason: (error as Error).message });
     try {
       const bytes = storedBytes(directory);
-      this.#report({ kind: "use", bytes });
+      const growth = bytesPerDay(storedFiles(directory), Date.now(), rules?.mostBytes ?? Infinity);
+      this.#report({ kind: "use", bytes, ...(growth !== null && { bytesPerDay: growth }) });
       const isOver = rules !== null && bytes > rules.mostBytes;
       const files = uncompressedFiles(directory, open);
       if (!isOver && files.length === 0) return;

@@ -4,6 +4,7 @@ import { unreachable } from "../../base/assert.ts";
 import type { ArchiveLimits } from "../../trace/archive/archive-plan.ts";
 import type { RemovalRules } from "../../trace/removal.ts";
 import type { UpkeepReport } from "../../trace/upkeep.ts";
+import type { TraceBudget } from "../../transport/messages.generated.ts";
 import type { TraceFull } from "./config.ts";
 import type { Log } from "./log.ts";
 
@@ -22,6 +23,7 @@ export class TraceNotices {
   readonly #log: Log;
   /** The highest step that was reported. */
   #reported = 0;
+  #bytesPerDay = 0;
 
   constructor(mostBytes: number, whenFull: TraceFull, log: Log) {
     this.#mostBytes = mostBytes;
@@ -41,11 +43,22 @@ export class TraceNotices {
     return { mostBytes: this.#mostBytes, checkedSeq: this.checkedSeq, retentionMs: this.keeping.retentionMs };
   }
 
+  get status(): TraceBudget {
+    const { retentionMs, archiveBytes } = this.keeping;
+    return {
+      bytesPerDay: this.#bytesPerDay,
+      ownBytes: this.rules?.mostBytes ?? 0,
+      archiveBytes,
+      retentionMs,
+    };
+  }
+
   receive(report: UpkeepReport): void {
     switch (report.kind) {
       case "failure":
         return this.#log.warn(`trace files were not ${report.task}`, { path: report.path, reason: report.reason });
       case "use":
+        this.#bytesPerDay = report.bytesPerDay ?? 0;
         return this.#checkSteps(report.bytes);
       case "removed":
         return this.#noteRemoved(report.files, report.unchecked);

@@ -26,6 +26,7 @@ import type { NodeKeys } from "../../../transport/tls/node-keys.ts";
 import { groupStatus, treeSizeOf } from "../views.ts";
 import type { Shards } from "../../shards/shards.ts";
 import { takeoverLack } from "../../../machine/decisions/takeover.ts";
+import type { TraceNotices } from "../../host/trace-notices.ts";
 
 export interface StatusParts {
   readonly config: Pick<DaemonConfig, "dataDir">;
@@ -41,6 +42,7 @@ export interface StatusParts {
   readonly probes: ReadonlyMap<DriverName, Probe>;
   readonly executor: { handles(): GuestObservation["guests"] };
   readonly checkDuty: Pick<CheckDuty, "status">;
+  readonly notices: Pick<TraceNotices, "status">;
   readonly webDuty: Pick<WebDuty, "status" | "expiresMs">;
   readonly maintenance: {
     readonly status: Pick<NodeStatusResponse, "stopping" | "endingGuests" | "boot" | "mayRun" | "mayReboot">;
@@ -77,6 +79,7 @@ export function nodeStatus(parts: StatusParts): Init<NodeStatusResponse> {
     writeP99Ms,
     diskLatencyMs: Math.floor(parts.loop.diskLatencyMs),
     traceCheck: parts.checkDuty.status,
+    traceBudget: parts.notices.status,
     certificates: certificatesOf(parts.keys, parts.webDuty.expiresMs),
     authorities: parts.keys.authorities.map(fingerprintOf),
     tree: treeSizeOf(replica.machine, ...shards.map(({ machine }) => machine)),
