@@ -35,6 +35,7 @@ import { shardWordings } from "./shard-wording.ts";
 import { sharedWordings } from "./shared-wording.ts";
 import { answerWordings } from "./answer-wording.ts";
 import { type ErrorCode, type ErrorPlace, UserError } from "../../base/errors.ts";
+import { validationWordings } from "./validation-wording.ts";
 
 const wordings = {
   ...refusalWordings,
@@ -49,6 +50,7 @@ const wordings = {
   ...settingsWordings,
   ...traceWordings,
   ...backupWordings,
+  ...validationWordings,
   ...maintenanceWordings,
   ...processorWordings,
   ...projectWordings,
