@@ -150,7 +150,8 @@ export class NbdProcess {
     for (const end = performance.now() + hangMs; !hasEnded() && performance.now() < end; await delay(startPollMs))
       if (existsSync(listening) && (await this.pid()) !== null) return true;
     child.kill("SIGKILL");
-    if (child.exitCode === 127) throw notInstalled();
+    // The shell ends with 126 for a missing program if the confined user may not search a directory of PATH.
+    if (child.exitCode === 126 || child.exitCode === 127) throw notInstalled();
     const said = readFileSync(logPath, "utf8").trim();
     if (said.includes("Address already in use")) return false;
     throw new UserError("DRIVER_FAILED", `${program} did not start: ${said || `no answer within ${hangMs} ms`}`);
