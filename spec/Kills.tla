@@ -51,6 +51,9 @@ IsSettled(i, vm, uuid) ==
     LET record == vms[i][vm]
     IN  Owns(i, vm, uuid) /\ IsWanted(record) /\ record.seen = record.generation /\ record.observed = record.desired
 
+(* Only the entry that creates a VM can make it a guest of a validation.   *)
+IsTestGuest(record) == Has(record.size, "testGuest")
+
 (* No line has the health of a guest, or the worker's clock.  An earlier   *)
 (* daemon may have reported a start that this one sees fail.               *)
 ReasonHolds(i, vm, uuid, reason) ==
@@ -66,6 +69,7 @@ ReasonHolds(i, vm, uuid, reason) ==
                                              /\ (IsFollowed(p) /\ settled => Guest(i, uuid, record.generation) \notin ready)
              [] reason = "unhealthy"      -> own /\ record.desired = "running" /\ record.seen = record.generation
              [] reason = "time-limit"     -> own /\ Attempt(uuid, record.generation) \in late
+             [] reason = "fence-test"     -> own /\ HasEvidence(applied[i]) /\ IsTestGuest(record)
              [] reason = "move-over"      -> ~settled /\ (IsFollowed(p) /\ p \in running /\ own => record.seen < record.generation)
              [] reason = "reported-ended" -> own /\ HasEnded(record)
              [] reason = "not-owner"      -> ~IsFollowed(p) /\ ~settled

@@ -89,6 +89,8 @@ import { decideSharedVolume } from "./decisions/shared-volume.ts";
 import { decideWriter } from "./decisions/writers.ts";
 import { isSharedPoolCommand } from "./model/shared-pool-record.ts";
 import { isSharedVolumeCommand, isWriterCommand } from "./model/shared-volume-record.ts";
+import { isValidationCommand } from "./model/validation-record.ts";
+import { decideValidation, testGuestRefusal } from "./decisions/validation.ts";
 
 export type { LeaseChange, OfferChange, ReservationChange, VmChange, VmState } from "./state/write.ts";
 
@@ -311,7 +313,7 @@ export function validateCommand(state: MachineState, command: Command, timeMs: n
 function decide(state: MachineState, command: Command, moment: Moment, newest: number): Decision {
   if (state.cluster.size === 0 && command.kind !== "cluster-init")
     return refuse("NOT_INITIALIZED", "cluster-uninitialized");
-  const untimely = shutdownRefusal(state, command);
+  const untimely = shutdownRefusal(state, command) ?? testGuestRefusal(state, command);
   if (untimely !== null) return untimely;
   const decided = withProjectIds(state, command, decideByKind(state, command, moment, newest), moment);
   const decision = withScheduledVms(state, command, withinLimits(state, command, decided));
@@ -377,6 +379,7 @@ function decideByKind(state: MachineState, command: Command, moment: Moment, new
       if (isMaintenanceCommand(command)) return decideMaintenance(state, command, index);
       if (isSharedPoolCommand(command)) return decideSharedPool(state, command);
       if (isSharedVolumeCommand(command)) return decideSharedVolume(state, command, moment);
+      if (isValidationCommand(command)) return decideValidation(state, command, index);
       if (isWriterCommand(command)) return decideWriter(state, command, index);
       return isBackupCommand(command) ? decideBackup(state, command, moment) : decideOther(state, command, moment);
   }

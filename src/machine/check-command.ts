@@ -72,6 +72,7 @@ import { areStoredVolumes, areWorkerPools } from "./model/pool-record.ts";
 import { areProjects } from "./model/project-rights.ts";
 import { sharedPoolShapes } from "./model/shared-pool-record.ts";
 import { sharedVolumeShapes, writerShapes } from "./model/shared-volume-record.ts";
+import { validationShapes } from "./model/validation-record.ts";
 
 const voterLimit = 99;
 const ttlLimitMs = 3_600_000;
@@ -118,6 +119,7 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ...projectShapes,
   ...notifyShapes,
   ...networkShapes,
+  ...validationShapes,
   ...roundShapes,
   ...shutdownShapes,
   ...shardShapes,

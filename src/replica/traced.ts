@@ -233,7 +233,13 @@ function tracedOtherCommand(command: Command): TracedVmCommand {
 
 /** Returns the resources that the VM needs, and its other fields that the rules for reservations use. */
 function tracedSize(spec: VmSpec): TracedSize {
-  return { cpus: spec.cpus, memoryMib: spec.memoryMib, priority: priorityOf(spec), ttlMs: startWithinMs(spec) };
+  return {
+    cpus: spec.cpus,
+    memoryMib: spec.memoryMib,
+    priority: priorityOf(spec),
+    ttlMs: startWithinMs(spec),
+    ...(spec.validation !== undefined && { testGuest: true }),
+  };
 }
 
 /** True for commands that are stored in entries of kind `vm`: those about VMs, leases, workers and reservations. */

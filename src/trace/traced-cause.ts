@@ -10,6 +10,8 @@ export type KillReason =
   | "start-failed"
   | "unhealthy"
   | "time-limit"
+  /** From level 8 on: `cluster validate` lets the deadline of a test guest pass. */
+  | "fence-test"
   /** The process was a side of a live migration, and the guest does not continue in it. */
   | "move-over"
   /** The log says that the VM has ended, because a late report of an earlier daemon was committed. */

@@ -74,6 +74,8 @@ export interface TracedSize {
   readonly memoryMib: number;
   readonly priority: number;
   readonly ttlMs: number;
+  /** From level 8 on: `cluster validate` has created the VM. */
+  readonly testGuest?: true;
 }
 
 /**

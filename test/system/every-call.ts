@@ -87,7 +87,8 @@ export async function callEverything(round: Round): Promise<void> {
   for (const [name, { sample }] of Object.entries(callTable)) if (sample) await row(name, () => sample(client));
   for (const calls of [statusCalls, webCalls, userCalls, keyCalls, listCalls, imageCalls, poolCalls, programCalls])
     await calls(round);
-  for (const calls of [vmCalls, volumeCalls, diskCalls, archiveCalls, shutdownCalls, memberCalls]) await calls(round);
+  for (const calls of [vmCalls, volumeCalls, diskCalls, archiveCalls, validationCalls, shutdownCalls, memberCalls])
+    await calls(round);
   await row("Vm.Carry Vm.MirrorDisk", () => refusal.finally(() => mirror.destroy()));
 }
 
@@ -389,7 +390,13 @@ async function archiveCalls({ row, name, client: { vm } }: Round): Promise<void>
   await row("Vm.Delete", () => settled(vm, copy, "gone", vm.delete({ ...newId(), name: copy })));
 }
 
-/** Adds a node, moves a VM and a service to it, lets it lead, and removes it. */
+async function validationCalls({ row, name: run, client: { cluster } }: Round): Promise<void> {
+  await row("Cluster.BeginValidation", () => cluster.beginValidation({ ...newId(), run }));
+  await row("Cluster.ContinueValidation", () => cluster.continueValidation({ run }));
+  await row("Cluster.EndValidation", () => cluster.endValidation({ ...newId(), run, outcome: "interrupted" }));
+  await row("Cluster.GetValidation", () => cluster.getValidation({}));
+}
+
 async function shutdownCalls({ row, client: { cluster } }: Round): Promise<void> {
   const reach = async (phase: string, change: Promise<unknown>): Promise<void> => {
     await change;
@@ -404,6 +411,7 @@ async function shutdownCalls({ row, client: { cluster } }: Round): Promise<void>
   await row("Cluster.BeginStartup", () => reach("running", cluster.beginStartup(newId())));
 }
 
+/** Adds a node, moves a VM and a service to it, lets it lead, and removes it. */
 async function memberCalls({ row, name, node, client, startNode }: Round): Promise<void> {
   const { cluster, vm, service, worker } = client;
   const other = await startNode();

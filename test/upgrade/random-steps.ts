@@ -45,7 +45,12 @@ type LaterCommand =
   | Extract<Command, { kind: "vm-set" | "vm-rename" | "worker-leave" | "volume-damage" | "volume-acknowledge" }>;
 type CommandKind = Exclude<
   Command["kind"],
-  "cluster-level" | "failover-set" | "terms-set" | "stop-report" | (LaterCommand | MaintenanceCommand)["kind"]
+  | "cluster-level"
+  | "failover-set"
+  | "terms-set"
+  | "stop-report"
+  | `validation-${string}`
+  | (LaterCommand | MaintenanceCommand)["kind"]
 >;
 type Draw = (state: MachineState, chance: Chance) => Command;
 

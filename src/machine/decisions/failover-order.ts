@@ -7,6 +7,7 @@ import type { MachineState } from "../state/state.ts";
 import { mayRunUnseen } from "./bond.ts";
 import { failsOverToCopy, mayHaveData } from "./local-volume.ts";
 import { needOf } from "./placement.ts";
+import { isTestGuest } from "../model/validation-record.ts";
 
 /** A VM whose only volume is on the worker stays and waits for it, and so does a bound one. */
 export function mustLeave(state: MachineState, vm: VmRecord): boolean {
@@ -17,6 +18,7 @@ export function mustLeave(state: MachineState, vm: VmRecord): boolean {
 /**
  * A VM with a disk can start only at its second copy, so it comes before those that have a choice. Of these, the large
  * ones come first, because small ones would fill the gaps that they need. Names decide between equal ones.
+ * Test guests get only the capacity that is left.
  */
 export function inFailoverOrder(vms: readonly VmRecord[]): readonly VmRecord[] {
   const ranked = vms.map((vm) => {
@@ -25,6 +27,7 @@ export function inFailoverOrder(vms: readonly VmRecord[]): readonly VmRecord[] {
   });
   ranked.sort(
     (one, other) =>
+      Number(isTestGuest(one.vm)) - Number(isTestGuest(other.vm)) ||
       Number(other.hasDisk) - Number(one.hasDisk) ||
       other.memoryMib - one.memoryMib ||
       (one.vm.spec.name < other.vm.spec.name ? -1 : 1),

@@ -17,6 +17,7 @@ import { mayHaveData } from "./local-volume.ts";
 import { freeOn, isAble, lackBeside, needOf } from "./placement.ts";
 import { isToRun } from "./start-order.ts";
 import { takeoverProblem } from "./takeover.ts";
+import { isTestGuest } from "../model/validation-record.ts";
 
 export interface BlockedFailover {
   readonly worker: WorkerRecord;
@@ -59,7 +60,7 @@ function needsPlace(state: MachineState, vm: VmRecord): boolean {
 function isReported(state: MachineState, { vm, action, to }: FailoverOutcome): boolean {
   if (action !== "blocked" || to !== undefined) return false;
   if (vm.disk === "shared" && !reachesPool(state, vm.owner, presentPoolOf(vm))) return false;
-  return isToRun(vm) && !isTask(vm) && takeoverProblem(state, vm) === null;
+  return isToRun(vm) && !isTask(vm) && !isTestGuest(vm) && takeoverProblem(state, vm) === null;
 }
 
 /** Returns true only if all these VMs of one worker find a place, in any order and by any strategy. */

@@ -11,6 +11,7 @@ import { recordEvent } from "../state/events.ts";
 import { listIncidents } from "../state/incidents.ts";
 import type { MachineState } from "../state/state.ts";
 import { failureOf } from "./vm-incidents.ts";
+import { belongsToValidation } from "../state/validation.ts";
 
 /** No incident opens while this many are stored. */
 const mostIncidents = 20_000;
@@ -89,7 +90,7 @@ function opened(state: MachineState, problems: readonly Problem[], moment: Momen
 export function withIncident(state: MachineState, command: Command, decision: Decision, moment: Moment): Decision {
   if (state.targets.size === 0 || !decision.accepted || decision.writes.length === 0) return decision;
   const problem = problemOf(state, command, decision.writes);
-  return problem === null
+  return problem === null || belongsToValidation(state, problem)
     ? decision
     : { ...decision, writes: [...decision.writes, ...opened(state, [problem], moment)] };
 }

@@ -26,6 +26,8 @@ import { overlayMissing } from "./network-addresses.ts";
 import { presentPoolOf, storageOf } from "../model/pool-record.ts";
 import { poolLack, poolUnavailable, unassignedMib } from "./pool-room.ts";
 import { wantsSharedPool } from "../state/shared-volumes.ts";
+import { awaitsPowerCut, runningValidation } from "../state/validation.ts";
+import { isEmptied } from "../model/drain-record.ts";
 
 /** Maximum number of workers that a refusal or a placement lists. A refusal gives the number of the others. */
 const explainedLimit = 64;
@@ -202,6 +204,7 @@ export function lackBeside(state: MachineState, vm: VmRecord, { node, diskMib }:
 export function placeSecondCopy(state: MachineState, vm: VmRecord): NodeId | Refused {
   const objection: Objection = ({ node }) => {
     if (node === vm.owner) return phrase("has-volume");
+    if ((vm.spec.validation?.replica ?? node) !== node) return phrase("not-under-test");
     const { isOnly, isForgotten, state: second } = state.copies.get(copyKey(vm.uuid, node)) ?? {};
     return state.former.has(node) || (isOnly ?? isForgotten ?? second) !== undefined ? phrase("has-other-copy") : null;
   };
@@ -289,15 +292,29 @@ export function freeOn(
  */
 function unfitReason(state: MachineState, worker: WorkerRecord, wanted: VmSpec): Phrase | null {
   const spec = withNeededPool(state, wanted);
-  if (worker.admin !== "active") return phrase("not-active", worker.admin);
+  if (worker.admin !== "active" && !admitsTestGuest(state, worker, spec)) return phrase("not-active", worker.admin);
+  if (spec.validation === undefined && awaitsPowerCut(state, worker.node)) return phrase("awaits-power-cut");
   if (state.leases.get(worker.node)?.held === false) return phrase("without-lease");
   return (
     equipmentMissing(state, worker, spec) ??
     (levelOf(state) < takeoverLevel ? null : firmwareMissing(state, worker, spec)) ??
     (hasCopyOn(state, spec, worker.node) ? null : portsKept(state, worker.node, spec)) ??
     poolUnavailable(worker, storageOf(spec)) ??
-    lacking(freeOn(state, worker, spec.name, storageOf(spec)), spec)
+    lacking(freeOn(state, worker, spec.name, storageOf(spec)), spec) ??
+    keptForFailover(state, worker, spec)
   );
+}
+
+/** A test guest may enter a worker that an operator has emptied, and has named for the validation. */
+function admitsTestGuest(state: MachineState, worker: WorkerRecord, { validation }: VmSpec): boolean {
+  if (validation === undefined || runningValidation(state)?.worker !== worker.node) return false;
+  return worker.admin === "drained" && isEmptied(worker);
+}
+
+/** Other VMs only prefer to leave capacity for a failover. A test guest must leave it. */
+function keptForFailover(state: MachineState, { node }: WorkerRecord, spec: VmSpec): Phrase | null {
+  if (spec.validation === undefined) return null;
+  return (failoverRisk(state, spec)?.ofVm(node) ?? 0) > 0 ? phrase("kept-for-failover") : null;
 }
 
 /**

@@ -21,6 +21,7 @@ import { isExpired } from "./lease.ts";
 import { decideLiveMigration } from "./live-migration.ts";
 import { decideMigrate } from "./migration.ts";
 import { evaluateWorkers, placeElsewhere } from "./placement.ts";
+import { isTestGuest } from "../model/validation-record.ts";
 
 export type MoveCommand = Extract<VmCommand, { kind: "vm-carry" | "vm-migrate" }>;
 type SeenGuest = Extract<VmCommand, { kind: "vm-carry" }>["guest"];
@@ -97,7 +98,7 @@ export function planDeparture(
   options: MoveOptions = {},
 ): PlannedMove {
   const title = titleOf(vm.spec.name);
-  if (isTask(vm)) {
+  if (isTask(vm) || isTestGuest(vm)) {
     const reason = `${title} is not moved`;
     if (by === "shutdown") return { action: "shutdown", reason };
     return { action: "stay", reason, waits: `${reason}; the drain waits until it ends or is cancelled` };

@@ -17,6 +17,7 @@ import { backupKey, type NameHolder, type ScheduleRecord } from "../model/schedu
 import { projectIdOf } from "../state/project-ids.ts";
 import { getVmByUuid } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
+import { isTestGuest } from "../model/validation-record.ts";
 
 /** Label of the VMs that `backup test` creates. */
 const testLabel = "backup-test=yes";
@@ -25,6 +26,7 @@ type Selection = Pick<ScheduleRecord, "settings" | "holders">;
 
 /** Returns whether the schedule backs up this VM. */
 export function covers(schedule: Selection, vm: VmRecord): boolean {
+  if (isTestGuest(vm)) return false;
   const { all, project } = schedule.settings;
   const isSelected = all || (project !== undefined && project === vm.spec.project);
   return (isSelected && isAmongAll(vm)) || isNamedIn(schedule, vm);

@@ -8,6 +8,7 @@ import type { NodeId, VmRecord } from "../model/records.ts";
 import { steadyAfterMs } from "../model/restart-policy.ts";
 import type { MachineState } from "../state/state.ts";
 import { textOf } from "../texts/wording.ts";
+import { isTestGuest } from "../model/validation-record.ts";
 
 const longestDetail = 300;
 
@@ -49,7 +50,7 @@ export function diskPauseOf(vm: VmRecord, worker: string, reason: string): Probl
   return { ...problemOf("vm-paused-by-disk", vm, `on ${worker}, ${reason}`), about: `${vm.uuid}/${vm.owner}` };
 }
 
-/** Returns whether the VM has a process on this worker. Only that worker knows whether its disk pauses it. */
+/** Returns whether a VM of a user has a process on this worker. Only that worker knows whether its disk pauses it. */
 export function mayBePausedOn(vm: VmRecord, node: NodeId): boolean {
-  return vm.owner === node && ["starting", "running", "paused"].includes(vm.observed);
+  return vm.owner === node && !isTestGuest(vm) && ["starting", "running", "paused"].includes(vm.observed);
 }

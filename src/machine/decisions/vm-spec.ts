@@ -29,6 +29,7 @@ import { copyOfDisk, disksProblem, isNvram, isVmDisks } from "../model/vm-disks.
 import { areNics, arePlainNics, isNetwork, networkCopy, networkProblem, nicCopy } from "../model/vm-network.ts";
 import { areDevices, areFolders, resourcesProblem } from "../model/worker-resources.ts";
 import { collidesWithin } from "../state/ports.ts";
+import { isTestGuestMark } from "../model/validation-record.ts";
 
 export const cpuLimit = 4_096;
 export const mibLimit = 2 ** 40;
@@ -126,6 +127,7 @@ const optionalChecks = inOrder(checkOrder, {
   boot: isDiskBoot,
   folders: areFolders,
   devices: areDevices,
+  validation: isTestGuestMark,
 });
 
 export const specShape: Shape = shape(requiredChecks, optionalChecks);
@@ -134,7 +136,7 @@ export const specShape: Shape = shape(requiredChecks, optionalChecks);
 export const plainSpecShape: Shape = shape(requiredChecks, { ...optionalChecks, nics: arePlainNics });
 
 /** Fields that no patch has: they stay, or follow from other decisions. */
-const unpatched = new Set(["name", "driver", "diskMib", "disks", "nvram", "boot", "timeoutMs"]);
+const unpatched = new Set(["name", "driver", "diskMib", "disks", "nvram", "boot", "timeoutMs", "validation"]);
 
 /** The shape of a `SpecPatch` in a command. */
 export const patchShape: Shape = specShape
@@ -155,6 +157,8 @@ export function specProblem(spec: VmSpec): string | null {
     return "field boot is for a VM of the driver qemu with a disk and without an image";
   const misfit = disksProblem(spec) ?? resourcesProblem(spec) ?? kindProblem(spec) ?? unreachedPort(spec);
   if (misfit !== null) return misfit;
+  if (spec.validation !== undefined && (spec.preempt === true || spec.protect === true || spec.failover === "never"))
+    return "field validation is for a VM that does not preempt, and is neither protected nor pinned";
   if (spec.storage !== undefined && (driver === "runner" || spec.run !== undefined))
     return "field storage is for a VM whose disks blixard manages";
   if (publish.length > 0 && driver !== "qemu") return `cannot publish ports of a VM of the driver ${driver}`;
@@ -204,6 +208,7 @@ const copies: { readonly [Field in keyof VmSpec]?: (value: NonNullable<VmSpec[Fi
   disks: (disks) => disks.map(copyOfDisk),
   nvram: ({ offsetMib }) => ({ offsetMib }),
   boot: copyOfBoot,
+  validation: ({ run, replica }) => ({ run, ...(replica !== undefined && { replica }) }),
   folders: (folders) => folders.map(({ name, path }) => ({ name, path })),
   devices: (devices) => [...devices],
 };

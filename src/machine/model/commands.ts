@@ -43,6 +43,7 @@ import type { StopCommand, StopReport } from "./stop-timeout.ts";
 import type { StoredVolume, WorkerPool } from "./pool-record.ts";
 import type { SharedPoolCommand } from "./shared-pool-record.ts";
 import type { SharedVolumeCommand, WriterCommand } from "./shared-volume-record.ts";
+import type { ValidationCommand } from "./validation-record.ts";
 
 /** One operation on the tree (row S1). `ifVersion` 0 means that the key must be absent. */
 export type KvOperation =
@@ -421,6 +422,7 @@ export type Command =
   | WebCommand
   | BackupCommand
   | MaintenanceCommand
+  | ValidationCommand
   | ProjectCommand
   | NetworkCommand
   | UserCommand;

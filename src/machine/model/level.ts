@@ -319,10 +319,22 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   8: {
     summary:
-      "the files of disks have stamps that show when they go back in time, traces show the members that each node uses, and refused attempts of users are events",
-    commands: ["access-refused", "shared-layout", "volume-stamp", "former-settle"],
+      "the files of disks have stamps that show when they go back in time, traces show the members that each node uses, refused attempts of users are events, and the cluster can be validated",
+    commands: [
+      "access-refused",
+      "shared-layout",
+      "volume-stamp",
+      "former-settle",
+      "validation-begin",
+      "validation-renew",
+      "validation-fence",
+      "validation-measure",
+      "validation-end",
+      "validation-clear",
+    ],
     fields: [
       "envelope.isCounted",
+      "vm-create.spec.validation",
       "backup-schedule.settings.project",
       "project-create.snapshotMib",
       "project-set.snapshotMib",
@@ -551,3 +563,6 @@ export const evidenceTraceLevel = 8;
 
 /** From this level on, the state refuses settings that cancel a failover (`failover-guard.ts`). */
 export const failoverGuardLevel = 8;
+
+/** From this level on, there are test guests (`validation-record.ts`). */
+export const validationLevel = 8;

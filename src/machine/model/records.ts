@@ -12,6 +12,7 @@ import type { Name, NodeId } from "./names.ts";
 import type { WorkerSnapshots } from "./snapshot-record.ts";
 import type { StampRecord } from "./stamp-record.ts";
 import type { PcSettings } from "./pc-settings.ts";
+import type { TestGuestMark, Trial, ValidationRecord } from "./validation-record.ts";
 import type { ShutdownRecord } from "./shutdown-record.ts";
 
 export type { Migration, Placement, PlacementPolicy, Rejection, Victim } from "./placement-record.ts";
@@ -92,6 +93,8 @@ export interface VmSpec extends PcSettings {
   readonly stopTimeoutMs?: number;
   /** Lower numbers start first with the cluster, and shut down last. Absent or 0: after all numbers. */
   readonly startOrder?: number;
+  /** The VM is a test guest of `cluster validate`. */
+  readonly validation?: TestGuestMark;
 }
 
 /** New values of fields of a specification. Null removes a field. */
@@ -323,6 +326,8 @@ export interface VmRecord {
   readonly attempts?: number;
   /** For a task: the end of the output of its last attempt. */
   readonly output?: string;
+  /** Only of a test guest. */
+  readonly trial?: Trial;
   /** Last result of the health check. Read it with `healthOf`. */
   readonly health?: HealthFound;
   /** The addresses that the guest reported last. Read them with `addressesOf`. */
@@ -422,6 +427,7 @@ export interface ClusterRecord {
   readonly failoverAfterMs?: number;
   /** Present from `cluster shutdown` until the end of the startup. */
   readonly shutdown?: ShutdownRecord;
+  readonly validation?: ValidationRecord;
 }
 
 /** A join token. Only the hash of the secret is stored. */

@@ -7,6 +7,7 @@ import type { NodeId, VmRecord } from "../model/records.ts";
 import { isTask } from "../model/task-state.ts";
 import { neededSize, type VmSize } from "../model/vm-size.ts";
 import { hasVolume, wantsSecondCopy } from "../model/volume-record.ts";
+import { isTestGuest } from "../model/validation-record.ts";
 
 /** A number of VMs, and the sum of their sizes. */
 export interface Load extends VmSize {
@@ -35,11 +36,11 @@ export interface FailoverViews {
 export const noLoad: FailoverLoad = { replicated: new Map(), diskless: new Map() };
 
 /**
- * Returns null for a workload that waits for its worker, and for a task, which may wait for a place. A VM whose volume
- * is in Ceph has no disk on any worker.
+ * Returns null for a workload that waits for its worker, for a task, which may wait for a place, and for a test guest.
+ * A VM whose volume is in Ceph has no disk on any worker.
  */
 export function failoverKind({ spec, disk }: Pick<VmRecord, "spec" | "disk">): keyof FailoverLoad | null {
-  if (spec.failover === "never" || isTask({ spec })) return null;
+  if (spec.failover === "never" || isTask({ spec }) || isTestGuest({ spec })) return null;
   if (!hasVolume(spec) || disk === "shared") return "diskless";
   return wantsSecondCopy(spec) ? "replicated" : null;
 }

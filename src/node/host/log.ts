@@ -3,6 +3,8 @@
  * where it applies (row O5).
  */
 
+import { keepLogLine } from "./recent-log.ts";
+
 export type LogLevel = "debug" | "info" | "warn" | "error";
 export type LogFormat = "json" | "text";
 
@@ -63,6 +65,7 @@ export function makeLog(
         if (levels.indexOf(level) < levels.indexOf(typeof lowest === "string" ? lowest : lowest())) return;
         const time = isJournal ? {} : { time: new Date().toISOString() };
         const line = { ...time, level, ...common, ...fields, message };
+        keepLogLine(line);
         write(`${isJournal ? priorities[level] : ""}${format === "json" ? JSON.stringify(line) : textOf(line)}\n`);
       };
     return { for: at, debug: writeAt("debug"), info: writeAt("info"), warn: writeAt("warn"), error: writeAt("error") };

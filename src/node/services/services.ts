@@ -67,10 +67,12 @@ import { shutdownHandlers } from "./cluster/shutdown-service.ts";
 import type { PoolDuty } from "../worker/pool-duty.ts";
 import { poolHandlers } from "./disks/pool-service.ts";
 import { limitToProjects } from "./projects/project-wall.ts";
+import type { ProbeParts } from "./cluster/node-probe.ts";
+import { validationHandlers } from "./cluster/validation-service.ts";
 
 export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimParts, AddressParts, HistoryParts {
   readonly self: { readonly id: NodeId; readonly name: string };
-  readonly config: ClaimParts["config"] & NotifyParts["config"];
+  readonly config: ClaimParts["config"] & NotifyParts["config"] & ProbeParts["config"];
   readonly dataDir: string;
   /** Acquires the lease that a worker needs to run VMs. */
   readonly acquireLease: (timeoutMs: number) => Promise<void>;
@@ -143,6 +145,7 @@ function unlimitedHandlers(parts: DaemonParts): ServiceHandlers {
       ...notifyHandlers(parts),
       ...maintenanceHandlers({ ...parts, resolveNode }),
       ...shutdownHandlers(parts),
+      ...validationHandlers({ ...parts, resolveNode }),
       ...shardHandlers(parts),
       ...apiTokenHandlers(parts),
       ...userHandlers(parts),

@@ -15,6 +15,7 @@ const killReasons: Readonly<Record<KillReason, string>> = {
   "start-failed": "its start has failed",
   unhealthy: "it is unhealthy",
   "time-limit": "its time limit has passed",
+  "fence-test": "a validation tests the fence with it",
   "move-over": "its live migration is over",
   "reported-ended": "it was reported as ended",
   "not-owner": "it belongs to another worker",

@@ -8,6 +8,7 @@ import type { MachineState } from "../../machine/state/state.ts";
 import type { Refusal } from "../../raft/event.ts";
 import type { RaftState } from "../../raft/state.ts";
 import type { RecordEffect } from "../record-effect.ts";
+import type { CleanupCommand } from "./validation-duty.ts";
 
 /** The state of this node's replica at the time of an event. */
 export interface ReplicaView {
@@ -19,6 +20,7 @@ export interface ReplicaView {
 export type DutyCommand =
   | MigrationCommand
   | ReturnCommand
+  | CleanupCommand
   | Extract<Command, { kind: "lease-expire" | "vm-rollback" | "vm-reassign" | "vm-stop" | "shutdown-step" }>;
 
 /** A command that the leader submits. `request` is the id of a request that waits for the reply, or null. */

@@ -23,6 +23,7 @@ import { FailoverWatch } from "./failover-watch.ts";
 import { LastingProblems } from "./lasting-problems.ts";
 import { cephProblems, cutOffWorkers } from "./ceph-problems.ts";
 import { poolProblems } from "./pool-problems.ts";
+import { belongsToValidation } from "../../machine/state/validation.ts";
 
 /** A new or restarted VM is without its copy for a moment, and may fail its health check. */
 const graceMs = 60_000;
@@ -71,7 +72,10 @@ export class IncidentWatch {
     ];
     const present = new Set(problems.map(incidentKey));
     const begun = problems.filter(
-      (problem) => incidentLevels[problem.kind] <= levelOf(machine) && !machine.incidents.has(incidentKey(problem)),
+      (problem) =>
+        incidentLevels[problem.kind] <= levelOf(machine) &&
+        !machine.incidents.has(incidentKey(problem)) &&
+        !belongsToValidation(machine, problem),
     );
     const open = listIncidents(machine).filter(([, { over }]) => over === undefined);
     const over = open.flatMap(([key, incident]) =>

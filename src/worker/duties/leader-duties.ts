@@ -33,6 +33,7 @@ import { log } from "../record-effect.ts";
 import { shutdownRefusal } from "../../machine/decisions/cluster-shutdown.ts";
 import { isShutDown, shutdownOf } from "../../machine/state/shutdown.ts";
 import { ShutdownDuty } from "./shutdown-duty.ts";
+import { ValidationDuty } from "./validation-duty.ts";
 
 export interface LeaderDutiesOptions {
   readonly policy: FailoverPolicy;
@@ -55,6 +56,7 @@ export class LeaderDuties {
   /** By kind and subject, so that a refused move does not delay a failover. */
   readonly #refusals = new GrowingPauses(refusalPause.firstMs, refusalPause.lastMs);
   readonly #shutdown = new ShutdownDuty();
+  readonly #validation = new ValidationDuty();
   #turn = 0;
 
   constructor({ policy, noRoomPauseMs }: LeaderDutiesOptions) {
@@ -123,6 +125,7 @@ export class LeaderDuties {
     for (const vm of failovers) effects.push(this.#submit(reassignOf(vm)));
     const pending = [
       ...this.#shutdown.step(machine, nowMs),
+      ...this.#validation.step(machine, raft.currentTerm, nowMs),
       ...pendingMigrations(machine, this.#turn++),
       ...pendingReturns(machine),
     ];
@@ -237,6 +240,7 @@ export class LeaderDuties {
 /** Returns the worker or VM of a command. Only one command for each is in progress at a time. */
 function subjectOf(command: DutyCommand): string {
   if (command.kind === "shutdown-step") return "the cluster";
+  if ("run" in command) return "the validation";
   return "name" in command ? command.name : command.node;
 }
 

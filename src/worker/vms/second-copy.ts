@@ -26,6 +26,7 @@ import type { MachineState } from "../../machine/state/state.ts";
 import type { CopyFilled, Request } from "./event.ts";
 import { isLeaving } from "../../machine/decisions/copy-drain.ts";
 import { lastingLack } from "../../machine/decisions/takeover.ts";
+import { reportReplicaFailure } from "./measurements.ts";
 
 export const pause = { firstMs: 500, lastMs: 30_000 };
 /** After so long without a copy in sync, another worker gets the copy. */
@@ -133,6 +134,7 @@ function* keepSecondCopy(worker: Worker, running: Process): Steps {
     } catch (error) {
       if (!(error instanceof RequestFailed)) throw error;
       if (!running.mayBeLinked && leavesAlone(worker, running)) break;
+      reportReplicaFailure(worker, vm.uuid, error.message);
       const before = circumstances(worker, running);
       // The guest may wait for the end of a link.
       yield* sleep(

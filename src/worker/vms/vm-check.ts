@@ -25,6 +25,7 @@ import { watchStoppedCopies } from "./stopped-copy.ts";
 import { watchCopyImages } from "./copy-images.ts";
 import { rescueVms } from "./rescue.ts";
 import { checkSharedVolumes } from "./shared-check.ts";
+import { checkFenceTests } from "./fence-test.ts";
 
 export function checkVms(worker: Worker): void {
   const { machine, mayRun, options } = worker;
@@ -46,6 +47,7 @@ export function checkVms(worker: Worker): void {
   watchCopyImages(worker);
   checkLiveMigrations(worker, own);
   checkTimeLimits(worker, own);
+  checkFenceTests(worker, own);
   checkVolumes(worker, own);
   checkSharedVolumes(worker);
   for (const vm of own) {

@@ -201,9 +201,9 @@ export function renewLease(worker: Worker, untilMs: number): void {
 /**
  * Extends the deadline of one process. If this fails, its watchdog ends the VM, because no VM may outlive the lease.
  */
-export function* renewProcess(worker: Worker, { uuid, name, isFree }: LeasedProcess): Steps {
+export function* renewProcess(worker: Worker, { uuid, name, isFree, keepsDeadline }: LeasedProcess): Steps {
   const untilMs = isFree ? noDeadlineMs : worker.leaseUntilMs;
-  if (untilMs === undefined) return;
+  if (untilMs === undefined || keepsDeadline === true) return;
   try {
     yield* request(worker, { kind: "renew", uuid, untilMs });
   } catch (error) {

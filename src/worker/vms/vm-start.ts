@@ -16,6 +16,8 @@ import { reportInterruption, reportOwnEnd, reportVm } from "./vm-report.ts";
 import { cancel, log, request, RequestFailed, send, trace, workBeside } from "./work.ts";
 import type { EndedProcess, Process, Steps, Worker } from "./worker.ts";
 import { delayStart, isDelay, NotAdmitted } from "./shared-start.ts";
+import { isTestGuest } from "../../machine/model/validation-record.ts";
+import { reportMeasurement } from "./measurements.ts";
 
 const lostLease = "its worker lost its lease";
 
@@ -87,6 +89,7 @@ function* continueWithMemory(worker: Worker, vm: VmRecord, running: Process | un
   workBeside(worker, renewStamp(worker, vm.uuid, "handover"));
   const stillMs = Math.round(worker.nowMs - (running.stillSinceMs ?? worker.nowMs));
   log(worker, "info", "a VM continues here with its memory", { vm: vm.spec.name, stillMs });
+  reportMeasurement(worker, vm.uuid, { pauseMs: stillMs });
   return running;
 }
 
@@ -139,7 +142,8 @@ export function* handleOwnEnd(worker: Worker, read: VmRecord): Steps {
   // The VM must not boot here while the target of its move may continue with its memory.
   if (isMigratingLive(vm) && restarts !== null) return yield* giveUpMigration(worker, vm, restarts);
   const isLost = restarts !== null || endedWithWorker(machine, vm, ended?.exit, worker.seen.has(vm.uuid));
-  if (vm.desired !== "running" || isTask(vm) || !isLost) return yield* reportOwnEnd(worker, vm);
+  // A validation must see how its test guest has ended.
+  if (vm.desired !== "running" || isTask(vm) || isTestGuest(vm) || !isLost) return yield* reportOwnEnd(worker, vm);
   if (!startsOnce(worker, vm)) return yield* startVm(worker, vm);
   yield* reportInterruption(worker, vm, restarts ?? lostLease);
 }

@@ -62,6 +62,8 @@ export interface Process {
   adopted?: Sighting | undefined;
   /** Whether a work watches it, because its deadline has passed. */
   isWatchedOverdue: boolean;
+  /** Whether its deadline is not extended any more, to test the fence (`fence-test.ts`). */
+  keepsDeadline?: true;
   /** Whether a graceful stop was turned into a forced one. */
   isForced: boolean;
   /** When the guest is killed, if it was asked to shut down. */
@@ -119,7 +121,7 @@ export type Outcome =
 export type TurnQueue = { readonly id: number; readonly ask: TurnAsk }[];
 
 /** What the renewal of a lease needs to know about a process. */
-export type LeasedProcess = Pick<Process, "uuid" | "name" | "isFree">;
+export type LeasedProcess = Pick<Process, "uuid" | "name" | "isFree" | "keepsDeadline">;
 
 export interface Worker extends StepContext {
   readonly options: WorkerOptions;

@@ -155,6 +155,8 @@ export const commands: Readonly<Record<string, Variants | string>> = {
   ...row("it changes no VM; the leader follows it with vm-stop or vm-start", "cluster-shutdown", "cluster-startup"),
   ...row("it changes no VM; the drains that follow are those of worker-admin", "maintenance-begin", "maintenance-stop"),
   ...row(notAboutVms, "kv-put", "kv-put-if-absent", "kv-cas", "kv-delete", "kv-batch", "voters-set"),
+  ...row(notAboutVms, "validation-begin", "validation-renew", "validation-end", "validation-clear"),
+  ...row("it is refused for every VM but a test guest", "validation-fence", "validation-measure"),
   ...row(notAboutVms, "tree-limit", "region-prefer", "failover-set", "terms-set"),
   ...row(notAboutVms, "cluster-init", "cluster-level", "token-create", "token-use"),
   ...row(notAboutVms, "backup-schedule", "backup-remove", "backup-run", "backup-advance", "backup-report"),

@@ -131,6 +131,20 @@ function* kills(it: Narrator): Steps {
   yield* it.order({ kind: "vm-stop", name, force: true }, "stopped");
 }
 
+/** The watchdog ends a test guest, beside a VM that keeps running. */
+function* fenceTest(it: Narrator): Steps {
+  const run = "run-1";
+  yield* it.start();
+  yield* it.order({ kind: "validation-begin", run });
+  yield* it.start({ name: "guest" as Name, validation: { run } });
+  yield* it.order({ kind: "validation-fence", run, uuid: "uuid-of-guest" });
+  yield* it.untilVm((vm) => is("failed")(vm) && vm.trial?.fence?.outcome === "killed", "guest");
+  yield* it.restart(it.other);
+  yield* it.order({ kind: "validation-end", run, outcome: "passed", summary: "" });
+  yield* it.until(() => it.vm("guest") === undefined);
+  yield* it.untilVm((vm) => is("running")(vm) && vm.generation === 1);
+}
+
 function* room(it: Narrator): Steps {
   const { trouble } = it.owner.host;
   yield* it.start({ cpus: 10 });
@@ -268,6 +282,7 @@ export const stories = {
   requests: { steps: requests },
   refusals: { steps: refusals },
   kills: { steps: kills },
+  "fence-test": { steps: fenceTest },
   room: { steps: room },
   task: { steps: task },
   "long-lease": { steps: longLease, options: { level: 6, raft: { keepEntries: 2 } } },

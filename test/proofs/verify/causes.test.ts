@@ -87,7 +87,7 @@ describe("kills", () => {
   test("each kill of the stories has its reason", () => {
     const kills = [...played.values()].flatMap(linesOf).filter(({ event }) => event === "KillVm");
     expect(new Set(kills.map((line) => line["reason"]))).toEqual(
-      new Set(["requested", "unhealthy", "start-failed", "time-limit", "lease-ended", "move-over"]),
+      new Set(["requested", "unhealthy", "start-failed", "time-limit", "lease-ended", "move-over", "fence-test"]),
     );
   });
 
@@ -97,7 +97,7 @@ describe("kills", () => {
     ["and names a reason only afterwards", [ended({ reason: "unhealthy" }), failed]],
     ["as if its lease had ended", [...killed("lease-ended"), failed]],
     ["as if its machine shut down", [ended({ reason: "outside" }), failed]],
-    ...["requested", "start-failed", "time-limit", "move-over", "reported-ended", "not-owner"].map(
+    ...["requested", "start-failed", "time-limit", "move-over", "reported-ended", "not-owner", "fence-test"].map(
       (reason): [string, NewLine[]] => [`with the false reason ${reason}`, killed(reason)],
     ),
   ])("a worker with a lease ends a guest %s", async (_how, lines) => {

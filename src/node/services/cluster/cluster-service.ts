@@ -57,6 +57,7 @@ import { preferLeader } from "./region-service.ts";
 import { shardingOf, type ShardHandlers } from "../kv/shard-service.ts";
 import { isShardName, openedFor, preferInShard, transferInShard, wholeTreeOf } from "../kv/shard-orders.ts";
 import type { ShutdownHandlers } from "./shutdown-service.ts";
+import type { ValidationHandlers } from "./validation-service.ts";
 
 export interface ClusterServiceParts extends BackupParts, AddressParts, JoinParts {
   readonly duplicateCheck: () => DuplicateCheck;
@@ -85,6 +86,7 @@ type ClusterHandlers = Omit<
   | keyof NotifyHandlers
   | keyof MaintenanceHandlers
   | keyof ShutdownHandlers
+  | keyof ValidationHandlers
   | keyof ShardHandlers
   | keyof ApiTokenHandlers
   | keyof UserHandlers

@@ -17,6 +17,10 @@ export function requireHostAccess(caller: Caller, driver: DriverName): void {
 /** Throws if the caller may not create this VM, because it would give access to a worker. */
 export function requireResources(caller: Caller, spec: VmSpec): void {
   requireHostAccess(caller, spec.driver);
+  if (spec.validation !== undefined && caller.kind === "user" && caller.role !== "admin")
+    throw new UserError("FORBIDDEN", `${caller.name} is ${caller.role}; the test guests of a validation need admin`, {
+      next: "Ask an admin to run `blixard cluster validate`.",
+    });
   if (caller.kind === "user" && caller.byWeb && spec.driver === "process" && spec.health?.probe.kind === "exec")
     throw new UserError("FORBIDDEN", "the web console and its API cannot name a health check that runs on a worker", {
       next: "Use the command line.",

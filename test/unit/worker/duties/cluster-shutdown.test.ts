@@ -56,7 +56,7 @@ function lead(seconds = 2): readonly string[] {
       expect(reply).toMatchObject({ ok: true });
       duties.step({ kind: "submit-answered", submission, answer: { kind: "replied", reply } }, replica, nowMs);
       if (command.kind !== "shutdown-step")
-        given.push(`${command.kind} ${"name" in command ? command.name : command.node}`);
+        given.push(`${command.kind} ${"name" in command ? command.name : "node" in command && command.node}`);
     }
   }
   return given;

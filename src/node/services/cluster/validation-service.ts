@@ -1,0 +1,62 @@
+/** Handlers for the runs of `cluster validate` (`machine/model/validation-record.ts`). */
+
+import { validationLevel } from "../../../machine/model/level.ts";
+import { parseName } from "../../../machine/model/names.ts";
+import type { NodeId } from "../../../machine/model/records.ts";
+import type { ValidationCommand, ValidationOutcome } from "../../../machine/model/validation-record.ts";
+import { leftTestGuests, validationOf } from "../../../machine/state/validation.ts";
+import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
+import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
+import { type Asked, hashedEnvelope, readAs, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { probeNode, type ProbeParts } from "./node-probe.ts";
+
+export type ValidationHandlers = Pick<
+  ServiceHandlers["cluster"],
+  "beginValidation" | "continueValidation" | "endValidation" | "getValidation" | "probeNode"
+>;
+
+export function validationHandlers(
+  parts: ServiceParts & ProbeParts & { readonly resolveNode: (node: string) => NodeId },
+): ValidationHandlers {
+  /** Without `asked`, the entry has no author, and so no event. */
+  const execute = <Value>(asked: Asked | null, command: ValidationCommand, context: CallContext) => {
+    requireLevel(parts, validationLevel, "a cluster can be validated");
+    const envelope = asked === null ? oneTimeEnvelope(command) : hashedEnvelope(parts, asked, command, context);
+    return parts.requests.execute<Value>(envelope, timeoutOf(context));
+  };
+  return {
+    async beginValidation(asked, context) {
+      const { run, worker, cutsPower, network } = asked;
+      const command: ValidationCommand = {
+        kind: "validation-begin",
+        run,
+        ...(worker !== "" && { worker: parts.resolveNode(worker) }),
+        ...(cutsPower && { cutsPower }),
+        ...(network !== "" && { network: parseName(network, "network name") }),
+      };
+      return (await execute<{ network: string }>(asked, command, context)).value;
+    },
+    async continueValidation({ run, fencedUuid: uuid }, context) {
+      await execute(
+        null,
+        uuid === "" ? { kind: "validation-renew", run } : { kind: "validation-fence", run, uuid },
+        context,
+      );
+      return {};
+    },
+    async endValidation(asked, context) {
+      const { run, outcome, summary } = asked;
+      await execute(asked, { kind: "validation-end", run, outcome: outcome as ValidationOutcome, summary }, context);
+      return {};
+    },
+    async getValidation(_asked, context) {
+      await readAs(parts, { consistent: true }, context);
+      const { machine } = parts.replica;
+      return {
+        run: validationOf(machine)?.run ?? "",
+        leftGuests: leftTestGuests(machine).map(({ spec }) => spec.name),
+      };
+    },
+    probeNode: (asked, context) => probeNode(parts, asked, context),
+  };
+}
