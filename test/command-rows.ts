@@ -69,6 +69,10 @@ export const commandRows: Readonly<Record<string, CommandRow>> = {
   "cluster:token": { badDay: harmless },
   "cluster:transfer": { badDay: played },
   "cluster:upgrade": { badDay: harmless },
+  "cluster:validate": {
+    badDay: "it changes only guests of its own; `validate.test.ts` has a dead machine",
+    notInWeek: "It uses no VM of the week, and validate.test.ts runs it beside one.",
+  },
   "cluster:verify": { badDay: harmless },
   "cluster:voters": { badDay: played },
   "cluster:wait": { badDay: harmless },

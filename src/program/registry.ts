@@ -38,6 +38,7 @@ export const registry: Readonly<Record<string, LoadCommand>> = {
   "cluster:token": () => import("../commands/cluster/token.ts"),
   "cluster:transfer": () => import("../commands/cluster/transfer.ts"),
   "cluster:upgrade": () => import("../commands/cluster/upgrade.ts"),
+  "cluster:validate": () => import("../commands/cluster/validate.ts"),
   "cluster:verify": () => import("../commands/cluster/verify.ts"),
   "cluster:voters": () => import("../commands/cluster/voters.ts"),
   "cluster:wait": () => import("../commands/cluster/wait.ts"),

@@ -255,13 +255,15 @@ const snapshotChanges = ["create", "restore", "delete"].map((verb) => `snapshot 
 const maintenanceCommands = [
   ["cluster failover", { afterMs: null }],
   ["cluster maintain --status", { state: "none" }],
+  // The cluster has no worker yet.
+  ["cluster validate", { ok: true, outcome: "warning" }],
   ["cluster shutdown --yes", { phase: "stopped", count: 0 }],
   ["cluster startup", { phase: "running", warnings: [] }],
 ] as const;
 
 /** The same commands with daemons of the first release. */
 const unknownToFormer = (directory: string): readonly (readonly [string, number, string])[] => [
-  ...["failover", "web", "maintain --status", "balance", "shutdown --yes", "startup"].map(
+  ...["failover", "web", "maintain --status", "balance", "shutdown --yes", "startup", "validate"].map(
     (it) => [`cluster ${it}`, 1, "NOT_IMPLEMENTED"] as const,
   ),
   ...["add ops --webhook http://127.0.0.1:1/", "list", "remove ops", "test ops"].map(

@@ -1,9 +1,10 @@
-/** The steps of the demo in which a VM survives the loss of its machine, with the second copy of its disk. */
+/** The steps of the demo in which a VM survives the loss of its machine. `cluster validate` takes the same ones. */
 
 import { spawnSync } from "node:child_process";
-import { randomUUID } from "node:crypto";
-import { fallBack } from "../../system/expected-errors.ts";
-import { assertResult, type DemoCluster, type DemoNode, eventually } from "./cluster.ts";
+import { DaemonSession, unattendedRequestMs } from "../../client/session/daemon-session.ts";
+import { type Blocks, requireBlocks, writeBlocks } from "../../client/validation/numbered-blocks.ts";
+import { ObservedGuest } from "../../client/validation/observed-guest.ts";
+import type { DemoCluster, DemoNode } from "./cluster.ts";
 import type { DemoReport } from "./report.ts";
 
 export interface VmStatus {
@@ -26,36 +27,33 @@ export async function loseMachine(
   returns: boolean,
 ): Promise<number> {
   const other = cluster.nodes.find((node) => node !== owner) ?? owner;
-  const status = (): Promise<VmStatus | null> =>
-    cluster.ask<VmStatus>(other, "vm", "status", "web", "--consistent").catch(fallBack(null, "UserError"));
-  const inGuest = async (script: string): Promise<string> =>
-    (await cluster.ask<{ stdout: string }>(other, "vm", "exec", "web", "--timeout", "60s", "--", "sh", "-c", script))
-      .stdout;
-  const text = randomUUID();
-  await report.step("the guest writes to its disk, and flushes it", async () => {
-    await inGuest(`echo ${text} | dd of=/dev/vda conv=fsync`);
-    const { worker } = await eventually("the second copy to be in sync", async () => {
-      const copy = (await status())?.secondCopy;
-      return copy?.state === "in-sync" ? copy : null;
-    });
-    return `${text} is on ${owner.name} and on ${worker}`;
+  const daemon = new DaemonSession({
+    address: other.address,
+    timeoutMs: null,
+    requestMs: unattendedRequestMs,
+    notify() {},
   });
-  await report.step(`${returns ? "switch off" : "destroy"} the machine of the VM, ${owner.name}`, async () => {
-    await (returns ? cluster.powerOff(owner) : cluster.loseMachine(owner));
-    return `its daemon, QEMU and watchdog are killed${returns ? "" : ", and its directory is deleted"}`;
-  });
+  const guest = new ObservedGuest(daemon, await cluster.ask(other, "vm", "status", "web", "--consistent"));
+  let blocks: Blocks = { mark: "", count: 0 };
   let pid = 0;
-  await report.step("the VM runs elsewhere, with its data", async () => {
-    const vm = await eventually("the VM to run on another worker", async () => {
-      const now = await status();
-      if (now?.observed === "running" && now.ownerName !== owner.name) return now;
-      return new Promise<null>((resolve) => setTimeout(resolve, 300, null));
+  try {
+    await report.step("the guest writes to its disk, and flushes it", async () => {
+      blocks = await writeBlocks(guest, 4);
+      return `${blocks.mark} is on ${owner.name} and on ${await guest.awaitReplica()}`;
     });
-    const found = await inGuest(`head -c ${text.length} /dev/vda`);
-    assertResult(found === text, `the guest finds ${JSON.stringify(found)} instead of ${text}`);
-    pid = vm.pid;
-    return `running on ${vm.ownerName}, pid ${pid}; the guest reads ${found}`;
-  });
+    await report.step(`${returns ? "switch off" : "destroy"} the machine of the VM, ${owner.name}`, async () => {
+      await (returns ? cluster.powerOff(owner) : cluster.loseMachine(owner));
+      return `its daemon, QEMU and watchdog are killed${returns ? "" : ", and its directory is deleted"}`;
+    });
+    await report.step("the VM runs elsewhere, with its data", async () => {
+      const vm = await guest.awaitFailover(owner.name);
+      await requireBlocks(guest, blocks, "the replica has lost data", "Report this bug.");
+      pid = vm.pid;
+      return `running on ${vm.ownerName}, pid ${pid}; the guest reads ${blocks.mark}`;
+    });
+  } finally {
+    daemon.close();
+  }
   if (returns)
     await report.step(`start ${owner.name} again`, async () => {
       await cluster.start(owner);

@@ -19,10 +19,13 @@ export interface MachineSetup {
   readonly warnings: readonly string[];
 }
 
+const validateStep = ["blixard cluster validate", "test the machines with small guests"] as const;
+
 const firstSteps = [
   ["blixard vm create box --image debian:13 --wait", "create a VM"],
   ["blixard vm ssh box", "log in to it"],
   ["blixard cluster token n2", "add a machine"],
+  validateStep,
 ] as const;
 
 const loginStep = ["blixard user add anna --role admin", "get a link that logs you in to the console"] as const;
@@ -46,7 +49,7 @@ export function machineSetUp(setup: MachineSetup): Answer {
     ...(startedBy === null ? [] : [["daemon", daemonTexts[startedBy]]]),
     ["role", `${role}, ${worker === null ? "a witness without VMs" : offerOf(worker)}`],
   ];
-  const steps = [...(web === null ? [] : [loginStep]), ...firstSteps].map(
+  const steps = (members.length > 1 ? [validateStep] : [...(web === null ? [] : [loginStep]), ...firstSteps]).map(
     ([command, purpose]) => `  ${command.padEnd(48)}# ${purpose}`,
   );
   const hasTwoVoters = members.filter((member) => member.role.startsWith("voter")).length === 2;
@@ -72,7 +75,9 @@ export function machineSetUp(setup: MachineSetup): Answer {
       [
         headline,
         ...fields.map(([label = "", value]) => `  ${label.padEnd(10)}${value}`),
-        ...(members.length > 1 ? [] : ["", "Next steps:", ...steps]),
+        "",
+        "Next steps:",
+        ...steps,
       ].join("\n"),
   };
 }

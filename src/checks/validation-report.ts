@@ -1,0 +1,98 @@
+/** `cluster validate --report`: one archive for a bug report. It asks for no VM, no KV key and no credential. */
+
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { UserError } from "../base/errors.ts";
+import { hidden } from "../base/hidden-secret.ts";
+import { shareableText } from "../base/shareable-text.ts";
+import { clusterHealth } from "../cli/work/cluster/cluster-health.ts";
+import { surveyCluster } from "../client/cluster/cluster-wait.ts";
+import { type ReachedNode, surveyNodes } from "../client/cluster/node-survey.ts";
+import { healthWarnings } from "../client/monitoring/health-warnings.ts";
+import type { DaemonSession } from "../client/session/daemon-session.ts";
+import { attempt } from "../client/validation/validation-run.ts";
+import { writeTarFile } from "../system/tar-file.ts";
+import { downloadExport } from "./audit-download.ts";
+
+export const reportContents =
+  "It contains the results, the health of the cluster, redacted traces, and the versions, settings and recent logs of the nodes. It names nodes, VMs, users, addresses and paths. It has no key, token, password, user data or KV value.";
+
+const fileList = `results.json               the results of the validation
+health.json                the output of \`blixard cluster health\`
+traces.jsonl.gz            the recent traces and events, with pseudonyms; see \`blixard trace check-export\`
+nodes/NAME/versions.json   the versions of blixard and of its drivers
+nodes/NAME/settings.json   the settings of the daemon, without its reboot command
+nodes/NAME/log.jsonl       its last 1,000 log lines since its start, without commands and the output of guests`;
+
+const folder = "blixard-report";
+
+interface ReportOptions {
+  readonly daemon: DaemonSession;
+  readonly results: object;
+  readonly fromMs: number;
+  /** A temporary directory, which the caller deletes. */
+  readonly scratch: string;
+  readonly signal: AbortSignal;
+}
+
+/** Writes what can be read, also without a quorum. Returns a sentence for each missing part. */
+export async function writeReport(path: string, options: ReportOptions): Promise<readonly string[]> {
+  const { daemon, results, fromMs, scratch, signal } = options;
+  const names: string[] = [];
+  const missing: string[] = [];
+  const pathOf = (name: string): string => {
+    names.push(join(folder, name));
+    mkdirSync(dirname(join(scratch, folder, name)), { recursive: true });
+    return join(scratch, folder, name);
+  };
+  const collect = async (part: string, work: () => Promise<unknown>): Promise<void> => {
+    signal.throwIfAborted();
+    const error = await attempt(work());
+    if (error instanceof UserError) missing.push(`The report lacks ${part}: ${shareableText(error.message)}`);
+  };
+  writeFileSync(pathOf("results.json"), jsonOf(results));
+  await collect("the health", async () => writeFileSync(pathOf("health.json"), jsonOf(await healthOf(daemon))));
+  await collect("the nodes", async () => {
+    for (const node of await daemon.read(surveyNodes))
+      await collect(`node ${node.name}`, async () => {
+        for (const [name, text] of Object.entries(await filesOf(daemon, node)))
+          writeFileSync(pathOf(`nodes/${encodeURIComponent(node.name)}/${name}`), text);
+      });
+  });
+  const period = { fromMs, toMs: 0, redact: true, group: "" };
+  await collect("the traces", () => downloadExport(daemon, period, pathOf("traces.jsonl.gz"), signal));
+  const readme = [`This is a report of \`blixard cluster validate\`. ${reportContents}`, fileList, ...missing];
+  writeFileSync(pathOf("README.txt"), `${readme.join("\n\n")}\n`);
+  await writeTarFile(path, scratch, names.filter((name) => existsSync(join(scratch, name))).sort());
+  return missing;
+}
+
+function jsonOf(value: unknown): string {
+  return `${JSON.stringify(value, (_, field: unknown) => (typeof field === "string" ? shareableText(field) : field), 2)}\n`;
+}
+
+async function healthOf(daemon: DaemonSession): Promise<unknown> {
+  const survey = await daemon.read((asked, options) => surveyCluster(asked, options, { withCopies: true }));
+  const warnings = await healthWarnings(daemon, survey, null);
+  // These can quote the output of a command, or the answer of another server.
+  const quoting = ["maintenance", "notifications"];
+  const texts = warnings.map(({ topic, text }) => (quoting.includes(topic) ? `${topic}: ${hidden}` : text));
+  return clusterHealth(survey, texts).answer.json;
+}
+
+async function filesOf(
+  daemon: DaemonSession,
+  { id: nodeId, status, failure }: ReachedNode,
+): Promise<Record<string, string>> {
+  if (status === null) throw new UserError("UNREACHABLE", failure ?? "it does not answer");
+  const { version, commit, program, drivers } = status;
+  const { log, settings } = await daemon.read((asked, options) =>
+    asked.cluster.probeNode({ nodeId, withLog: true }, options),
+  );
+  return {
+    "versions.json": jsonOf({ nodeId, version, commit, program, drivers }),
+    // A command for a management controller may contain its password.
+    "settings.json": jsonOf(settings.filter(({ name }) => name !== "reboot-command")),
+    "log.jsonl": log.map((line) => `${line}\n`).join(""),
+  };
+}

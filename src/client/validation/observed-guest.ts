@@ -1,0 +1,140 @@
+/** A VM with the built-in image, which `cluster validate` and `demo` give commands and wait for. */
+
+import { present } from "../../base/assert.ts";
+import { UserError } from "../../base/errors.ts";
+import type { VmRecord } from "../../machine/model/records.ts";
+import type { VmView } from "../../transport/messages.generated.ts";
+import { realClock } from "../session/clock.ts";
+import type { DaemonSession } from "../session/daemon-session.ts";
+import { pollUntil } from "../session/poll.ts";
+
+/** Guards against a hang. An emulated guest on a busy machine needs far less for any step. */
+export const stepMs = 600_000;
+
+/** A single attempt can fail because a machine is busy. */
+const replicaAttempts = 3;
+
+export interface Inspection {
+  readonly trial: NonNullable<VmRecord["trial"]>;
+  /** Whether the watchdog of its last process is alive; undefined if its worker does not answer. */
+  readonly hasWatchdog: boolean | undefined;
+}
+
+export class ObservedGuest {
+  readonly name: string;
+  readonly uuid: string;
+  readonly #daemon: DaemonSession;
+
+  constructor(daemon: DaemonSession, { name, uuid }: Pick<VmView, "name" | "uuid">) {
+    this.#daemon = daemon;
+    this.name = name;
+    this.uuid = uuid;
+  }
+
+  /** Throws if another VM has taken the name. Calls go by name, so this precedes each change. */
+  async view(): Promise<VmView> {
+    const request = { name: this.name, read: { consistent: true } };
+    const { vm } = await this.#daemon.read((asked, options) => asked.vm.get(request, options));
+    if (vm?.uuid === this.uuid) return vm;
+    throw new UserError("NOT_FOUND", `VM ${this.name} was deleted, and another VM has its name`);
+  }
+
+  async inspect(): Promise<Inspection> {
+    const { record, run } = await this.#daemon.read((asked, options) => asked.vm.inspect({ name: this.name }, options));
+    const { watchdog } = JSON.parse(run || "{}") as { watchdog?: { alive: boolean } | null };
+    return {
+      trial: (JSON.parse(record) as VmRecord).trial ?? {},
+      hasWatchdog: run === "" ? undefined : watchdog?.alive === true,
+    };
+  }
+
+  /** Runs a shell script in the guest, and yields what it prints. Throws if it fails. */
+  async *stream(script: string, timeoutMs: number, signal?: AbortSignal): AsyncIterable<string> {
+    await this.view();
+    const request = { name: this.name, argv: ["sh", "-c", script], timeoutMs };
+    let errors = "";
+    for await (const chunk of this.#daemon.stream((asked) => asked.vm.exec(request, signal ? { signal } : {}))) {
+      errors += chunk.stderr.toString();
+      yield chunk.stdout.toString();
+      if (chunk.ended && chunk.code === 0) return;
+      if (chunk.ended)
+        throw new UserError(
+          "FAILED",
+          `a command in the guest has ended with ${chunk.code}: ${errors.trim().slice(-300)}`,
+        );
+    }
+    throw new UserError("OUTCOME_UNKNOWN", "the daemon has not reported how a command in the guest ended");
+  }
+
+  async run(script: string): Promise<string> {
+    let output = "";
+    for await (const text of this.stream(script, stepMs)) output += text;
+    return output.trim();
+  }
+
+  /** Polls until `check` returns a value. */
+  until<T>(
+    goal: string,
+    check: (vm: VmView) => Promise<T | undefined> | T | undefined,
+    timeoutMs = stepMs,
+  ): Promise<T> {
+    const poll = async () => {
+      const vm = await this.view();
+      const value = await check(vm);
+      const state = [`${vm.observed} on ${vm.ownerName}`, vm.doing || vm.status?.waiting].filter(Boolean).join(", ");
+      return value === undefined ? ({ done: false, state } as const) : ({ done: true, value } as const);
+    };
+    return pollUntil<T>(poll, {
+      goal,
+      timeoutMs,
+      clock: realClock,
+      onState() {},
+      next: "See `blixard cluster health`.",
+    });
+  }
+
+  awaitRunning(): Promise<VmView> {
+    return this.until("the guest to run", (vm) => (isRunning(vm) ? vm : undefined));
+  }
+
+  /** Returns the name of the worker that has the replica. */
+  awaitReplica(): Promise<string> {
+    return this.until("the replica to be in sync", async (vm) => {
+      const { worker, state } = present(vm.status?.secondCopy ?? undefined, "the VM was created with a replica");
+      if (isRunning(vm) && state === "in-sync") return worker;
+      const { failures = 0, error } = (await this.inspect()).trial.replica ?? {};
+      if (failures < replicaAttempts) return undefined;
+      throw new UserError("FAILED", `the replica does not get in sync: ${error}`, {
+        next: `${worker} needs qemu-nbd, a writable pool, and disk ports (by default TCP 7200-7299) that ${vm.ownerName} can reach.`,
+      });
+    });
+  }
+
+  awaitFailover(from: string): Promise<VmView> {
+    return this.until("the guest to run on another worker", (vm) =>
+      vm.ownerName !== from && isRunning(vm) ? vm : undefined,
+    );
+  }
+
+  async start(): Promise<void> {
+    const { name } = await this.view();
+    await this.#daemon.write((asked, request, options) => asked.vm.start({ request, name }, options));
+    await this.awaitRunning();
+  }
+
+  async stop(): Promise<void> {
+    const { name } = await this.view();
+    await this.#daemon.write((asked, request, options) => asked.vm.stop({ request, name, force: true }, options));
+    await this.until("the guest to stop", (vm) => hasEnded(vm) || undefined);
+  }
+}
+
+export function hasEnded({ observed, generation, status }: VmView): boolean {
+  return (observed === "failed" || observed === "stopped") && status?.observedGeneration === generation;
+}
+
+/** Throws if the guest has ended, because nothing restarts it. */
+export function isRunning(vm: VmView): boolean {
+  if (!hasEnded(vm)) return vm.observed === "running";
+  throw new UserError("DRIVER_FAILED", `the guest does not run on ${vm.ownerName}: ${vm.failure || vm.ended?.how}`);
+}

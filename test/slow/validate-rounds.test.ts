@@ -1,0 +1,49 @@
+/**
+ * A healthy cluster passes `cluster validate` ten times in a row, every second time beside busy loops (row O13).
+ * BLIXARD_ROUNDS sets the number of rounds.
+ */
+
+import { spawn } from "node:child_process";
+import { availableParallelism } from "node:os";
+import { expect } from "vitest";
+import { story } from "../system/story.ts";
+import { expectFailures, reason, subjectsWith, ValidatedMachines } from "../system/validated-machines.ts";
+
+const rounds = Number(process.env["BLIXARD_ROUNDS"] ?? 10);
+const machines = new ValidatedMachines();
+const step = story(`a healthy cluster passes ${rounds} validations`, { skip: reason !== null, stepMs: 3_600_000 });
+
+/** Each loop has its own session, as a guest has, so that the scheduler gives it the same share. */
+const startLoop = () =>
+  spawn("sh", ["-c", "while :; do :; done"], { cwd: machines.directory, detached: true, stdio: "ignore" });
+
+step("three machines become a cluster", async () => {
+  await machines.form();
+  await machines.addPool(machines.n2);
+});
+
+for (let round = 1; round <= rounds; round += 1) {
+  const isBusy = round % 2 === 1;
+  step(`round ${round}${isBusy ? ", beside busy loops" : ""}`, async () => {
+    const loops = Array.from({ length: isBusy ? availableParallelism() : 0 }, startLoop);
+    try {
+      expectFailures(await machines.validate().ended, []);
+    } finally {
+      for (const loop of loops) loop.kill("SIGKILL");
+    }
+    await machines.expectNothingLeft();
+  });
+}
+
+step("a drained worker passes alone, with one partner in both directions", async () => {
+  await machines.n1.json("worker", "drain", "n3", "--monitor");
+  const validated = await machines.validate("--worker", "n3").ended;
+  const passed = subjectsWith(validated, "passed").filter((subject) => !/^(kvm|clock|traces)/.test(subject));
+  const own = [
+    ...["boot", "confinement", "fence", "snapshot", "backup"].map((check) => `${check} n3`),
+    "disk n3, pool default",
+  ];
+  const ofPairs = ["network", "replica", "live-migration"].flatMap((check) => [`${check} n1 → n3`, `${check} n3 → n1`]);
+  expect(passed, validated.output).toEqual([...own, ...ofPairs].sort());
+  await machines.expectNothingLeft();
+});

@@ -1,0 +1,75 @@
+/** Faults on three machines: each must fail its own check of `cluster validate`, and no other one (row O13). */
+
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "vitest";
+import type { SmallMachine } from "./small-machine.ts";
+import { story } from "./story.ts";
+import { expectFailures, reason, ValidatedMachines } from "./validated-machines.ts";
+
+const fakeTime = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1";
+if (!existsSync(fakeTime)) process.stdout.write("no fault is planted: libfaketime is not installed\n");
+
+const machines = new ValidatedMachines();
+const { n1, n2, n3 } = machines;
+
+const drop = (packets: string): string =>
+  `nft 'table inet test { chain in { type filter hook input priority 0; ${packets} drop; }; }'`;
+
+/** Suspends the watchdog of the guest that has just booted on the machine, and with `guard` its backup. */
+function suspendWatchdog(machine: SmallMachine, { guard }: { guard: boolean }): void {
+  const [directory = "", ...others] = machines
+    .runDirectories(machine)
+    .filter((one) => existsSync(join(one, "watchdog.json")));
+  expect(others).toEqual([]);
+  const read = (file: string): string => readFileSync(join(directory, file), "utf8");
+  machine.do(`kill -STOP ${JSON.parse(read("watchdog.json")).pid} ${guard ? read("guard").split(/\s/)[1] : ""}`);
+}
+
+/** By the check that must fail: its cause and its advice. */
+const expected: Readonly<Record<string, RegExp>> = {
+  "replica n3 → n1": /192\.0\.2\.1 accepts no connection at port 72\d\d.*--disk-ports/,
+  "replica n1 → n2": /qemu-nbd cannot be run.*qemu-utils/,
+  // The source of a live migration gets the replica.
+  "live-migration n2 → n3": /qemu-nbd cannot be run.*both workers need qemu-nbd/,
+  "network n2 → n3": /n2 → n3: nothing arrives.*Open UDP port 7100/,
+  "network n1 → n2": /not those of 1380 bytes.*Raise the MTU/,
+  "disk n2, pool fast": /read-only.*is mounted and writable/,
+  "clock n3": /runs at 1\.(49|50)\d times the speed/,
+  "fence n1": /the watchdog does not kill/,
+  "fence n2": /the watchdog hangs.*the guard/,
+};
+
+const step = story("a validation finds planted faults", { skip: reason !== null || !existsSync(fakeTime) });
+
+step("three machines get their faults", async () => {
+  n3.environment = { ...n3.environment, LD_PRELOAD: fakeTime, FAKETIME: "+0 x1.5" };
+  await machines.form();
+  n2.do(`mount -o remount,bind,ro ${await machines.addPool(n2)}`);
+  n1.do(drop("tcp dport 7200-7299"));
+  n3.do(drop(`ip saddr ${n2.host} udp dport 7100`));
+  n1.do(`ip route add ${n2.host} dev eth0 mtu 1300`);
+  n2.do(`ip route add ${n1.host} dev eth0 mtu 1300`);
+  // In an overlay, this device hides the file of the same name, and only from this machine.
+  n2.do(
+    "mkdir /run/hidden; mknod /run/hidden/qemu-nbd c 0 0; mount -t overlay overlay -o lowerdir=/run/hidden:/usr/bin /usr/bin",
+  );
+});
+
+step(
+  "each fault fails its check, with its cause",
+  async () => {
+    const run = machines.validate();
+    await run.prints("boot n1");
+    suspendWatchdog(n1, { guard: true });
+    await run.prints("boot n2");
+    suspendWatchdog(n2, { guard: false });
+    const validated = await run.ended;
+    expectFailures(validated, Object.keys(expected));
+    for (const [subject, cause] of Object.entries(expected))
+      expect.soft(`${validated.checks[subject]?.text} ${validated.checks[subject]?.next}`).toMatch(cause);
+    expect(await machines.events()).toMatch(/validation-failed.*9 failed.*fence n1/);
+    await machines.expectNothingLeft();
+  },
+  2_400_000,
+);
