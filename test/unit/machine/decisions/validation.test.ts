@@ -45,7 +45,7 @@ test("one run is in progress at a time, and its result is an event", () => {
 describe("a test guest", () => {
   test.each([{ preempt: true }, { protect: true }, { failover: "never" }] as const)("cannot have %o", (settings) => {
     const log = begun();
-    expect(log.refuse(guest(settings))).toContain("field validation");
+    expect(log.refuse(guest(settings))).toContain("neither protected nor pinned");
     log.accept(guest());
     expect(log.refuse({ kind: "vm-set", name: name("guest"), settings })).toContain("cannot be changed");
   });

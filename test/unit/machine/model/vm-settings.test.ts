@@ -282,6 +282,7 @@ test("every field of a specification and every flag of `vm create` belongs to a 
     "timeoutMs",
     "boot",
     "nvram",
+    "validation",
   ]);
   const ofVms = settingNames.filter((setting) => vmSettings[setting].isOfServices !== true).flatMap(flagsOf);
   expect(Object.keys(settingFlags).sort()).toEqual([...ofVms].sort());
