@@ -161,7 +161,10 @@ async function checkReturn(drill: Drill): Promise<void> {
 /** `how` is the end of the guest as its worker has found it. A power cut leaves no record of a request or a signal. */
 export function cutFinding(hasRebooted: boolean, how: string): Finding {
   if (!hasRebooted)
-    return warning("the machine has not rebooted, so only its network or its daemon was away", repeatAdvice);
+    return warning(
+      "the machine has not lost its power: it is shutting down, or only its network or its daemon was away",
+      repeatAdvice,
+    );
   if (how === "unknown" || how === "lease-expired") return passed("the machine has rebooted without a shutdown");
   return warning(`this was an orderly shutdown, which proves nothing: the guest ended by ${how}`, repeatAdvice);
 }
