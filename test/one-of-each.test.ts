@@ -41,7 +41,7 @@ const rules: readonly Rule[] = [
       "stat(path).then(\n  () => true,\n  () => false,\n);",
     ],
     // The page shows each failure to its user, and has no log.
-    except: [...standalone, "web/page/", "vm/"],
+    except: [...standalone, "web/page/"],
   },
   {
     rule: "a file is written whole by system/whole-file.ts",
@@ -54,7 +54,7 @@ const rules: readonly Rule[] = [
     rule: "a pause grows by base/backoff.ts",
     pattern: /Math\.min\(.*(?:\b2 \* [\w.#]*[pP]auseMs|[pP]auseMs \* [\d.]+)|Ms \* 2 \*\* [a-z]|[pP]auseMs \*= /,
     samples: ["Math.min(mostMs, pauseMs * 1.5)", "Math.min(2 * this.#pauseMs, mostMs)", "firstMs * 2 ** attempt"],
-    except: ["vm/qemu/"],
+    except: [],
   },
   {
     rule: "a program beside the daemon runs as a ChildProgram",

@@ -176,7 +176,7 @@ describe("folders", () => {
       const there = folderOf(to);
       if (here === there || there === "base") return false;
       if (here === "system" || here === "base") return true;
-      if (there === "system" || vmDescription.includes(to) || to.startsWith("machine/texts/")) return false;
+      if (there === "system" || vmDescription.includes(to)) return false;
       // The client of the package is a front end, so it may use operations that stand on the rest of its folder.
       if (from === "client/vm-operations.ts" && there === "backup") return false;
       const rule = folderRules[here];

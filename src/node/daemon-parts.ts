@@ -2,6 +2,7 @@
 
 import type { Replica } from "../replica/replica.ts";
 import type { FencedStorage } from "../storage/storage.ts";
+import { logUnexpected } from "../system/expected-errors.ts";
 import type { EpochTrace } from "../trace/epoch-trace.ts";
 import type { NodeKeys } from "../transport/tls/node-keys.ts";
 import type { DaemonConfig } from "./host/config.ts";
@@ -93,7 +94,7 @@ export function orderedParts(parts: RunningParts, runner: Runner): readonly Part
     {
       name: "the storage",
       // After a failed write, closing fails too, and must not replace the first error.
-      close: ({ kind }) => (kind === "orderly" ? storage.close() : storage.close().catch(() => undefined)),
+      close: ({ kind }) => (kind === "orderly" ? storage.close() : storage.close().catch(logUnexpected)),
     },
     { name: "the trace file", close: unlessFailed(() => trace.close()) },
     checkPart(parts),

@@ -16,6 +16,7 @@ import { promisify } from "node:util";
 import { hangMs } from "../base/time-limits.ts";
 import { titleOf } from "../base/workload-name.ts";
 import type { VmSpec } from "../machine/model/records.ts";
+import { fallBack, ignore } from "../system/expected-errors.ts";
 import type { RunDir, VmIdentity } from "./driver.ts";
 import { runningGuard, vmEnvironment } from "./guard.ts";
 import type { VmCommand } from "./mechanism.ts";
@@ -53,14 +54,16 @@ export async function moveGuardIntoScope({ pid, uuid }: VmIdentity, dir: RunDir)
 async function moveWithChildren(pid: number, guest: number, scope: string): Promise<void> {
   if (pid === guest) return;
   if ((await cgroupOf(pid)) !== scope)
-    await writeFile(join("/sys/fs/cgroup", scope, "cgroup.procs"), String(pid), { flag: "r+" }).catch(() => undefined);
-  const children = await readFile(`/proc/${pid}/task/${pid}/children`, "utf8").catch(() => "");
+    await writeFile(join("/sys/fs/cgroup", scope, "cgroup.procs"), String(pid), { flag: "r+" }).catch(
+      ignore("process-ended"),
+    );
+  const children = await readFile(`/proc/${pid}/task/${pid}/children`, "utf8").catch(fallBack("", "process-ended"));
   for (const child of children.match(/\d+/g) ?? []) await moveWithChildren(Number(child), guest, scope);
 }
 
 /** Returns the path in the unified hierarchy; empty if there is none, or the process has ended. */
 async function cgroupOf(pid: number): Promise<string> {
-  const cgroups = await readFile(`/proc/${pid}/cgroup`, "utf8").catch(() => "");
+  const cgroups = await readFile(`/proc/${pid}/cgroup`, "utf8").catch(fallBack("", "process-ended"));
   return /^0::(.*)$/m.exec(cgroups)?.[1] ?? "";
 }
 

@@ -3,6 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../base/errors.ts";
 import type { Name, VmSpec } from "../../machine/model/records.ts";
+import { reportedElsewhere } from "../../system/expected-errors.ts";
 import type { VmView, WorkerView } from "../../transport/messages.generated.ts";
 import { placeRefusal } from "../disks/volume-sending.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
@@ -57,7 +58,7 @@ export class ValidationRun {
     this.observer = observer;
     this.signal = AbortSignal.any([signal, this.#lost.signal]);
     this.#aborted = new Promise((_, reject) => this.signal.addEventListener("abort", () => reject(this.signal.reason)));
-    this.#aborted.catch(() => undefined);
+    this.#aborted.catch(reportedElsewhere);
   }
 
   /** Registers the run, performs `checks`, records the result, and waits until the cluster has deleted the rest. */

@@ -101,6 +101,10 @@ export const isPredicate = (reason: string): boolean => reason.startsWith("waits
 /** The stored failure of a VM ends with the advice of its driver. */
 export const withoutLogsAdvice = (failure: string): string => failure.replace(/\. [^.]*vm logs \S+$/, "");
 
+/** The stored failure of a VM may end with the output of its guest. */
+export const withoutConsoleLine = (failure: string, instead: string): string =>
+  failure.replace(/(?<=last console line: )[^]*/, instead);
+
 /** Rewords the refusal of a malformed command, which begins with the path of a field. */
 export function withFieldName(message: string, nameOf: (path: string) => string): string {
   return message.replace(/^the command is refused: /, "").replace(/^field ([\w.]+)/, (_, path: string) => nameOf(path));

@@ -69,7 +69,7 @@ export class CopyLinks {
     if (link === undefined) throw new UserError("WRONG_STATE", "the VM does not run here any more");
     // The guest does not wait for this write. The watch of the disk reports what fails.
     if (request.kind === "unlink-copy")
-      promiseOf(this.#vms.disks.stamps.own.noteRecorded(request.uuid)).catch(() => undefined);
+      promiseOf(this.#vms.disks.stamps.own.noteRecorded(request.uuid)).catch(ignore("UserError"));
     const work = async (): Promise<string | CopyFilled | undefined> => {
       if (request.kind === "unlink-copy") return void (await link.detach());
       const peer = this.#options.dialNode(request.to, hangMs);

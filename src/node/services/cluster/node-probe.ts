@@ -3,6 +3,7 @@
 import { readdir, readFile } from "node:fs/promises";
 import { UserError } from "../../../base/errors.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
+import { fallBack } from "../../../system/expected-errors.ts";
 import { machineIdentity } from "../../../system/machine-identity.ts";
 import type { ProbeNodeRequest, ProbeNodeResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
@@ -55,7 +56,9 @@ async function askMember(parts: ProbeParts, request: ProbeNodeRequest, context: 
 async function cephDaemons(): Promise<readonly string[]> {
   const found = new Set<string>();
   for (const pid of (await readdir("/proc")).filter((name) => /^\d+$/.test(name))) {
-    const program = (await readFile(`/proc/${pid}/comm`, "latin1").catch(() => "")).trim();
+    const program = (
+      await readFile(`/proc/${pid}/comm`, "latin1").catch(fallBack("", "process-ended", "denied"))
+    ).trim();
     if (/^(?:ceph-(?:mon|osd|mgr|mds)|crimson-osd|radosgw)$/.test(program)) found.add(program);
   }
   return [...found].sort();

@@ -1,8 +1,0 @@
-import { hidden } from "./hidden-secret.ts";
-
-/** Removes from a message what a bug report must not contain: the output of guests, and all of a URL but its host. */
-export function shareableText(text: string): string {
-  return text
-    .replace(/(last console line: )[^]*/, `$1${hidden}`)
-    .replace(/\b(?!file:)([a-z][a-z0-9+]*:\/\/)(?:[^\s/]*@)?([^\s/?#]*)\S*/gi, "$1$2");
-}
