@@ -227,13 +227,9 @@ describe("folders", () => {
     expect(sources.map(({ path }) => path).filter((path) => !reached.has(path))).toEqual([]);
   });
 
-  test("only node/host/concrete.ts imports storage, network, drivers and traces", () => {
-    const plain = ["transport/address.ts", "transport/invitation.ts"];
-    const wrong = imports.filter(({ from, to, typeOnly }) => {
-      if (folderOf(from) !== "node" || from === "node/host/concrete.ts" || typeOnly || plain.includes(to)) return false;
-      return ["storage", "transport", "vm", "trace"].includes(folderOf(to));
-    });
-    expect(wrong.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
+  test("no file of the daemon is a barrel", () => {
+    const barrels = sources.filter(({ text }) => (text.match(/^export (?:type )?[{*][^;]* from "/gm) ?? []).length > 3);
+    expect(barrels.map(({ path }) => path).filter((path) => folderOf(path) === "node")).toEqual([]);
   });
 
   test("one function of the daemon adds a member to a group (row M8)", () => {

@@ -7,31 +7,16 @@ import type { GroupId } from "../raft/message.ts";
 import type { FencedStorage } from "../storage/storage.ts";
 import { fallBack, logUnexpected, logUnexpectedErrors } from "../system/expected-errors.ts";
 import type { PeerTransport } from "../transport/transport.ts";
-import {
-  bridgeAddresses,
-  confinementObstacle,
-  type DialNode,
-  dial,
-  monotonicClock,
-  openCheckpointStore,
-  openDrivers,
-  openImageStore,
-  openKeys,
-  openNetworks,
-  openPieceReader,
-  openMountOrder,
-  openPools,
-  openRunDirectories,
-  openStorage,
-  openTraceWithUpkeep,
-  overlayObstacle,
-  qemuDescriber,
-  serverCheck,
-  wallClock,
-} from "./host/concrete.ts";
+import { machineObstacle as confinementObstacle } from "../vm/confinement-support.ts";
+import { bridgeAddresses } from "../vm/network/bridge-addresses.ts";
+import { overlayObstacle } from "../vm/network/overlay-support.ts";
+import { qemuDescriber } from "../vm/qemu/qemu-driver.ts";
+import { monotonicClock, wallClock } from "./host/clocks.ts";
 import { DaemonSuccession } from "./daemon-succession.ts";
 import { readBrought } from "./host/brought-file.ts";
 import { parseConfig, type DaemonConfig, type DaemonOptions } from "./host/config.ts";
+import { dial, type DialNode, openKeys, serverCheck } from "./host/connections.ts";
+import { openDrivers, openImageStore, openNetworks } from "./host/drivers.ts";
 import { revokeRemoval } from "./host/false-removal.ts";
 import { identify } from "./host/identify.ts";
 import { loadGroup, openReplica } from "./host/load-group.ts";
@@ -41,8 +26,11 @@ import { lastingIndex } from "../raft/forgotten.ts";
 import { Loop } from "../shell/loop.ts";
 import { usualTerms } from "../worker/lease/lease-terms.ts";
 import { type IntroducedKeys, nodeSecurity } from "./host/node-security.ts";
+import { openStorage } from "./host/node-storage.ts";
+import { openCheckpointStore, openPieceReader, openTraceWithUpkeep } from "./host/node-traces.ts";
 import { OwnIdentity } from "./host/own-identity.ts";
 import { type InForce, Reload } from "./host/reload.ts";
+import { openMountOrder, openPools, openRunDirectories } from "./host/run-directories.ts";
 import { finishSettingAside, setFormerNodeAside } from "./host/set-aside.ts";
 import { timers } from "./host/timers.ts";
 import { Leases } from "./leases/leases.ts";

@@ -10,7 +10,7 @@ import type { Clock } from "../shell/ports.ts";
 import { RoundLoop } from "../shell/round-loop.ts";
 import { drainTimeMs, ShutdownDrain, wholeShutdownMs } from "../shell/shutdown-drain.ts";
 import type { PeerTransport } from "../transport/transport.ts";
-import { presentBoot } from "./host/concrete.ts";
+import { presentBoot } from "../vm/present-boot.ts";
 import type { Log } from "./host/log.ts";
 import { CommandDirectory } from "./host/machine-commands.ts";
 import type { InForce } from "./host/reload.ts";

@@ -13,18 +13,14 @@ import type { CheckpointStore } from "../trace/checkpoint-files.ts";
 import type { TraceWriter } from "../trace/writer-contract.ts";
 import type { RunningServer } from "../transport/server.ts";
 import type { NodeKeys } from "../transport/tls/node-keys.ts";
-import type { RunningPeerTransport } from "../transport/peer.ts";
+import { type RunningPeerTransport, startPeerTransport } from "../transport/peer.ts";
 import type { Probe } from "../vm/driver.ts";
-import {
-  builtInOf,
-  monotonicClock,
-  openServer,
-  openTransport,
-  type DialNode,
-  type RunDirectories,
-} from "./host/concrete.ts";
+import { monotonicClock } from "./host/clocks.ts";
 import type { DaemonConfig } from "./host/config.ts";
+import { type DialNode, openServer } from "./host/connections.ts";
+import { builtInOf } from "./host/drivers.ts";
 import type { Log } from "./host/log.ts";
+import type { RunDirectories } from "./host/run-directories.ts";
 import { promiseOf } from "./host/task-promise.ts";
 import type { Loop } from "../shell/loop.ts";
 import { DaemonPort } from "./host/daemon-port.ts";
@@ -193,7 +189,7 @@ function openPeers(parts: NetworkParts, address: string): Pick<Network, "transpo
   const { log, identity, replica, executor, levels, security } = parts;
   const { nodeId: id, incarnation } = identity.stored;
   const checks = makeChecks(parts, () => transport);
-  const transport: RunningPeerTransport = openTransport({
+  const transport: RunningPeerTransport = startPeerTransport({
     self: { id, address, incarnation, instance: checks.duplicate.instance },
     instanceAt: (peer) => checks.duplicate.instanceAt(peer),
     clusterId: () => identity.clusterId,

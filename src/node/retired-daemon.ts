@@ -6,9 +6,11 @@
 import { exitStatus, withAdvice } from "../base/errors.ts";
 import type { FencedStorage, Retirement } from "../storage/storage.ts";
 import { formatAddress, parseAddress } from "../transport/address.ts";
+import { refusingHandlers } from "../transport/refusing-handlers.ts";
 import type { ServiceHandlers } from "../transport/service.ts";
-import { build, openKeys, openServer, refusingHandlers } from "./host/concrete.ts";
+import { build } from "./host/build.ts";
 import type { DaemonConfig } from "./host/config.ts";
+import { openKeys, openServer } from "./host/connections.ts";
 import { endLeasedVms, endLocalVms } from "./host/end-vms.ts";
 import type { Log } from "./host/log.ts";
 import { type OwnDirectory, readRecoveryState } from "./host/offline.ts";

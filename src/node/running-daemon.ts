@@ -7,7 +7,7 @@ import { committedEntryStays } from "../raft/append-entries.ts";
 import type { GroupId } from "../raft/message.ts";
 import type { Output } from "../replica/replica.ts";
 import type { Retirement } from "../storage/storage.ts";
-import { endNetworks } from "./host/concrete.ts";
+import { endNetworks } from "../vm/network/machine-networks.ts";
 import { endFreeVms } from "./host/end-vms.ts";
 import { stackOf } from "./host/stack.ts";
 import { memberName } from "./membership/past-parts.ts";

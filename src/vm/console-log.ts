@@ -158,3 +158,9 @@ export async function readRange(path: string, start: number, length: number): Pr
     await file.close();
   }
 }
+
+/** Returns the end of a VM's console: valid text of at most `characters`. */
+export async function endOfConsole(dir: RunDir, characters: number): Promise<string> {
+  const { text } = await readConsole(dir);
+  return text.slice(-characters).replace(/^[\udc00-\udfff]/, "");
+}

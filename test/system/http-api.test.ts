@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 import { Validator } from "@seriousme/openapi-schema-validator";
 import { Ajv } from "ajv";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
-import { hashOfSecret } from "../../src/node/host/concrete.ts";
+import { hashOfSecret } from "../../src/transport/tls/login-token.ts";
 import { blocksIn, commandsIn, root } from "../manual.ts";
 import { skipWithout } from "../optional-programs.ts";
 import { type Asked, type ConsoleSite, useConsole } from "./console-cluster.ts";

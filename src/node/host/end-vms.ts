@@ -4,8 +4,12 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { UserError } from "../../base/errors.ts";
 import type { VmExit } from "../../machine/model/records.ts";
+import { lockDirectory } from "../../storage/disk/directory.ts";
 import type { RunDir, StopOptions, VmDriver } from "../../vm/driver.ts";
-import { endNetworks, lockDirectory, notedStopTimeout, openDrivers, openRunDirectories } from "./concrete.ts";
+import { endNetworks } from "../../vm/network/machine-networks.ts";
+import { notedStopTimeout } from "../../vm/noted-stop-timeout.ts";
+import { openDrivers } from "./drivers.ts";
+import { openRunDirectories } from "./run-directories.ts";
 
 export interface EndedVm {
   readonly name: string;

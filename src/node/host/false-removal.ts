@@ -7,7 +7,7 @@ import { UserError } from "../../base/errors.ts";
 import { configurationOf, isMember, type Member } from "../../raft/configuration.ts";
 import type { StoredGroup, StoredIdentity } from "../../storage/storage.ts";
 import type { IdentifyResponse } from "../../transport/messages.generated.ts";
-import type { DialNode } from "./concrete.ts";
+import type { DialNode } from "./connections.ts";
 import { tryCall } from "./member-call.ts";
 import type { OwnIdentity } from "./own-identity.ts";
 import { joinWithDisks } from "./retirement.ts";

@@ -9,7 +9,7 @@ import { Replica } from "../../replica/replica.ts";
 import type { LoadedGroup } from "../../shell/shards/local-groups.ts";
 import type { Storage } from "../../storage/storage.ts";
 import type { TraceWriter } from "../../trace/writer-contract.ts";
-import { monotonicClock } from "./concrete.ts";
+import { monotonicClock } from "./clocks.ts";
 import type { DaemonConfig } from "./config.ts";
 
 /** Loads a group. The state is built while the rows are read. */

@@ -1,7 +1,8 @@
 /** What `blixard init` and `blixard join` find out about a machine before they start its daemon. */
 
+import { hasDatabase } from "../../storage/sqlite.ts";
 import { recover } from "../../system/expected-errors.ts";
-import { holdsDatabase, missingSoftware, pcObstacles } from "./concrete.ts";
+import { missingSoftware, pcObstacles } from "../../vm/qemu/missing-software.ts";
 import { readRecoveryState, withStorage } from "./offline.ts";
 import { retirementError } from "./retirement.ts";
 import { finishSettingAside, setFormerNodeAside } from "./set-aside.ts";
@@ -19,7 +20,7 @@ export type MachineCheck = typeof machineCheck;
 /** Returns the node of a data directory on which no daemon runs; null if there is none. */
 async function storedNode(dataDir: string): Promise<StoredNode | null> {
   await finishSettingAside(dataDir);
-  if (!(await holdsDatabase(dataDir))) return null;
+  if (!(await hasDatabase(dataDir))) return null;
   return withStorage(dataDir, async (storage) => {
     const identity = await storage.identity();
     if (identity === undefined) return null;

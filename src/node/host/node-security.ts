@@ -11,10 +11,9 @@ import type { NodeId } from "../../raft/message.ts";
 import { configurationInForce } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";
 import { parseAddress } from "../../transport/address.ts";
-import type { Caller } from "../../transport/caller.ts";
-import type { KnownKeys, KnownUser } from "../../transport/tls/identify.ts";
+import { type Caller, local } from "../../transport/caller.ts";
+import { identify as identifyCertificate, type KnownKeys, type KnownUser } from "../../transport/tls/identify.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
-import { identifyCertificate, local } from "./concrete.ts";
 import { LoggedKeys } from "./logged-keys.ts";
 import type { TlsSecurity } from "../../transport/security.ts";
 

@@ -17,12 +17,15 @@ import { layoutOf } from "../../machine/state/shards.ts";
 import { digest, stateFromRows } from "../../machine/state/state.ts";
 import { levelIn } from "../../replica/entry-level.ts";
 import { foundCluster, recoveryGap, recoveryStateOf, type RecoveryState } from "../../replica/recovery-state.ts";
+import { hasDatabase } from "../../storage/sqlite.ts";
 import type { FencedStorage, Row, Storage, StoredIdentity } from "../../storage/storage.ts";
 import { fallBack } from "../../system/expected-errors.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { BackupHead } from "../services/backups/backup-head.ts";
-import { formatOf, holdsDatabase, openKeys, openStorageIn, openTrace } from "./concrete.ts";
+import { openKeys } from "./connections.ts";
 import { loadGroup } from "./load-group.ts";
+import { formatOf, openStorageIn } from "./node-storage.ts";
+import { openTrace } from "./node-traces.ts";
 import { findShards, groupEvidence, requireShards, storedLogs } from "./offline-shards.ts";
 import type { FoundShards, GroupEvidence, NodeDirectory, ShardLosses, ShardSource } from "./offline-shards.ts";
 import { askMember, type OtherMember } from "./other-members.ts";
@@ -199,7 +202,7 @@ export async function restoreIn(
   });
   const [recoverable, merged] =
     meta.machine.layout.size === 0 ? [meta] : withoutShards(meta, groupsOfBackup(meta, head, shardRows));
-  if (await holdsDatabase(dataDir)) {
+  if (await hasDatabase(dataDir)) {
     throw new UserError("DATA_DIR_FOREIGN", `${dataDir} holds the data of a node already`, {
       next: "Name an empty or a new directory.",
     });
@@ -343,7 +346,7 @@ export async function withStorage<T>(
   work: (storage: FencedStorage) => Promise<T>,
   newest = newestLevel,
 ): Promise<T> {
-  if (!(await holdsDatabase(dataDir))) {
+  if (!(await hasDatabase(dataDir))) {
     throw new UserError("NOT_FOUND", `there is no data of a node in ${dataDir}`, {
       next: "Name the --data-dir that the daemon was started with.",
     });

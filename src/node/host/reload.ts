@@ -5,9 +5,9 @@ import { nodeSubject } from "../../machine/model/credential-record.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type { EpochTrace } from "../../trace/epoch-trace.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
-import { archiveLimitsOf, traceSizesOf } from "./concrete.ts";
 import { type DaemonConfig, type DaemonOptions, parseConfig } from "./config.ts";
 import type { Log } from "./log.ts";
+import { archiveLimitsOf, traceSizesOf } from "./node-traces.ts";
 import { type Setting, type SettingChange, changesBetween, settingsIn, takenOver } from "./settings.ts";
 import type { TraceNotices } from "./trace-notices.ts";
 

@@ -6,7 +6,7 @@
 import { UserError } from "../../base/errors.ts";
 import type { GroupId } from "../../raft/message.ts";
 import type { SnapshotReader, Storage } from "../../storage/storage.ts";
-import { monotonicClock } from "./concrete.ts";
+import { monotonicClock } from "./clocks.ts";
 
 const pauseMs = 10;
 

@@ -10,12 +10,14 @@ import { UserError } from "../../base/errors.ts";
 import { parseName } from "../../machine/model/names.ts";
 import { viewOf } from "../../machine/state/former-disks.ts";
 import { getVmByUuid, listImages, listVms, listWorkers } from "../../machine/state/query.ts";
+import { lockDirectory } from "../../storage/disk/directory.ts";
 import { makeOwnDirectory, syncDirectory } from "../../system/own-directory.ts";
 import { writeWhole } from "../../system/whole-file.ts";
+import { poolOf } from "../../vm/volume-directory.ts";
 import { type Brought, broughtName, readBrought, writeBrought } from "./brought-file.ts";
-import { lockDirectory, openRunDirectories, poolFiles } from "./concrete.ts";
 import { type EndedVm, endLocalVms } from "./end-vms.ts";
 import { type OwnDirectory, readRecoveryState, withStorage } from "./offline.ts";
+import { openRunDirectories } from "./run-directories.ts";
 
 /** A real guest may need minutes to shut down. */
 const graceMs = 180_000;
@@ -67,7 +69,7 @@ async function describe({ dataDir, identity, recoverable }: OwnDirectory): Promi
   const vms = (await runs.list()).flatMap((dir) => {
     const uuid = runs.uuidOf(dir);
     const vm = getVmByUuid(machine, uuid) ?? earlier.find((one) => one.uuid === uuid);
-    return vm !== undefined && (poolFiles.poolOf(dir) !== null || existsSync(runs.volumeOf(dir)))
+    return vm !== undefined && (poolOf(dir) !== null || existsSync(runs.volumeOf(dir)))
       ? [{ uuid, spec: vm.spec, generation: vm.generation }]
       : [];
   });

@@ -1,9 +1,10 @@
 /** Security of a node whose replica does not run. It knows the keys that its data directory has. */
 
 import type { MachineState } from "../../machine/state/state.ts";
+import { local } from "../../transport/caller.ts";
 import type { TlsSecurity } from "../../transport/security.ts";
+import { identify as identifyCertificate } from "../../transport/tls/identify.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
-import { identifyCertificate, local } from "./concrete.ts";
 import { keysIn } from "./node-security.ts";
 
 export function storedSecurity(clusterId: string, keys: NodeKeys, machine: MachineState): TlsSecurity {

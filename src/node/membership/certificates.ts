@@ -16,20 +16,18 @@ import type { NodeId } from "../../raft/message.ts";
 import { committedConfiguration } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";
 import { fallBack, reportedElsewhere } from "../../system/expected-errors.ts";
-import type { Issuer } from "../../transport/tls/certificate.ts";
-import type { NodeKeys, OwnKey } from "../../transport/tls/node-keys.ts";
 import {
   certifyAuthority,
   certifySubject,
   createKeyPair,
   hashOfKey,
   isIssuedBy,
+  type Issuer,
   nodeDays,
   uriOf,
-  createSealKey,
-  seal,
-  unseal,
-} from "../host/concrete.ts";
+} from "../../transport/tls/certificate.ts";
+import type { NodeKeys, OwnKey } from "../../transport/tls/node-keys.ts";
+import { createSealKey, seal, unseal } from "../../transport/tls/sealed-key.ts";
 import type { PeerTransport } from "../../transport/transport.ts";
 import type { TraceWriter } from "../../trace/writer-contract.ts";
 import type { Log } from "../host/log.ts";

@@ -8,7 +8,7 @@ import { briefMs, hungDaemonMs, settlesWithin } from "../../base/time-limits.ts"
 import type { NodeId } from "../../raft/message.ts";
 import type { HeldCalls } from "../../trace/archive/held-survey.ts";
 import type { Connection } from "../../transport/client.ts";
-import type { DialNode } from "../host/concrete.ts";
+import type { DialNode } from "../host/connections.ts";
 import type { Log } from "../host/log.ts";
 import { longestClosingMs } from "./trace-closing.ts";
 

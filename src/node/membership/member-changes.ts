@@ -15,6 +15,7 @@ import { committedConfiguration, configurationInForce } from "../../raft/state.t
 import type { PlacedConfiguration } from "../../raft/configuration.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type { Clock } from "../../shell/ports.ts";
+import type { DialNode } from "../host/connections.ts";
 import { refuseOccupied, requireFailed } from "./occupied-worker.ts";
 import type { Requests } from "../requests/requests.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
@@ -22,7 +23,6 @@ import { hasEnoughVoters, setVoters } from "./voter-keeping.ts";
 import { leaveShards } from "./shard-leaving.ts";
 import { copyOrderLevel, levelOf } from "../../machine/model/level.ts";
 import { silentVoters } from "../../raft/change-guard.ts";
-import type { DialNode } from "../host/concrete.ts";
 import { guardCopies } from "./guarded-copies.ts";
 import { callRoll } from "./roll-call.ts";
 import type { TraceArchive } from "./trace-archive.ts";

@@ -21,7 +21,7 @@ import type { Connection } from "../../transport/client.ts";
 import type { AddMemberRequest, AddMemberResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
-import { dial } from "../host/concrete.ts";
+import { dial, type DialNode } from "../host/connections.ts";
 import type { Certificates } from "./certificates.ts";
 import { pinOf } from "../../transport/invitation.ts";
 import { newToken, useOfToken } from "./join-token.ts";
@@ -38,7 +38,6 @@ import { VoterKeeping, hasEnoughVoters } from "./voter-keeping.ts";
 import type { Security } from "../../transport/security.ts";
 import type { StoredAddresses } from "./addresses.ts";
 import { addMember } from "./add-member.ts";
-import type { DialNode } from "../host/concrete.ts";
 
 /** Identity of this node. */
 export interface Self {

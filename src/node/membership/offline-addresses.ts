@@ -1,8 +1,8 @@
 /** `cluster readdress --data-dir`: gives a stopped node new addresses of members, by which it finds them again. */
 
 import { present } from "../../base/assert.ts";
+import { openKeys } from "../host/connections.ts";
 import { type WantedAddress, addressChanges, requireVacated } from "./addresses.ts";
-import { openKeys } from "../host/concrete.ts";
 import { readRecoveryState, withStorage } from "../host/offline.ts";
 
 export interface ChangedAddress {

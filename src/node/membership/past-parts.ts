@@ -9,7 +9,7 @@ import type { TraceWriter } from "../../trace/writer-contract.ts";
 import type { RunningPeerTransport } from "../../transport/peer.ts";
 import type { TlsSecurity } from "../../transport/security.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
-import type { DialNode } from "../host/concrete.ts";
+import type { DialNode } from "../host/connections.ts";
 import type { Log } from "../host/log.ts";
 import type { OwnIdentity } from "../host/own-identity.ts";
 import type { Requests } from "../requests/requests.ts";

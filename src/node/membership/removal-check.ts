@@ -10,7 +10,7 @@ import { committedConfiguration, configurationInForce } from "../../raft/state.t
 import { isSameAddress } from "../../transport/address.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { IdentifyResponse } from "../../transport/messages.generated.ts";
-import { dial } from "../host/concrete.ts";
+import { dial } from "../host/connections.ts";
 import type { MembershipOptions } from "./membership.ts";
 import { wrongAddress } from "./own-address.ts";
 

@@ -8,7 +8,7 @@ import { UserError } from "../../base/errors.ts";
 import { answersSince, type HasAnswered, isAnswerSince } from "../../raft/change-guard.ts";
 import type { NodeId } from "../../raft/message.ts";
 import type { Replica } from "../../replica/replica.ts";
-import type { DialNode } from "../host/concrete.ts";
+import type { DialNode } from "../host/connections.ts";
 import type { Requests } from "../requests/requests.ts";
 
 export interface RollCallParts {

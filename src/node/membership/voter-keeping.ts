@@ -10,11 +10,11 @@ import { lagOf } from "../../raft/learner-turns.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";
+import type { DialNode } from "../host/connections.ts";
 import type { Log } from "../host/log.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { Requests } from "../requests/requests.ts";
 import { callRoll } from "./roll-call.ts";
-import type { DialNode } from "../host/concrete.ts";
 import {
   type VoterChange,
   type VoterOptions,

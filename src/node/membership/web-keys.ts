@@ -11,8 +11,10 @@ import type { Replica } from "../../replica/replica.ts";
 import type { Clock } from "../../shell/ports.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { TlsKeys } from "../../transport/security.ts";
+import { createKeyPair, hashOfKey } from "../../transport/tls/certificate.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
-import { certifyWebAuthority, certifyWebServer, createKeyPair, hashOfKey, seal, unseal } from "../host/concrete.ts";
+import { seal, unseal } from "../../transport/tls/sealed-key.ts";
+import { certifyWebAuthority, certifyWebServer } from "../../transport/tls/web-certificate.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { Requests } from "../requests/requests.ts";
 

@@ -4,7 +4,7 @@ import type { Replica } from "../../replica/replica.ts";
 import { freshnessOf, mustAskLeader } from "../../shell/freshness.ts";
 import type { Freshness, Read } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import { monotonicClock } from "../host/concrete.ts";
+import { monotonicClock } from "../host/clocks.ts";
 
 export function freshness(replica: Replica, consistent: boolean): Init<Freshness> {
   return freshnessOf(replica, consistent, monotonicClock);

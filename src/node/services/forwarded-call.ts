@@ -3,7 +3,7 @@
 import type { NodeId } from "../../raft/message.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { CallContext } from "../../transport/service.ts";
-import type { DialNode } from "../host/concrete.ts";
+import type { DialNode } from "../host/connections.ts";
 import { type Call, callAndClose, requireConnection, streamAndClose } from "../host/member-call.ts";
 import { timeoutOf } from "./service-parts.ts";
 

@@ -14,6 +14,8 @@ import type {
 import type { ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { KvmObstacle, RunDir } from "../../vm/driver.ts";
+import type { DialNode } from "../host/connections.ts";
+import type { BuiltInImage } from "../host/drivers.ts";
 import { apiTokenHandlers } from "./logins/api-token-service.ts";
 import { importVolume } from "./disks/volume-import.ts";
 import { clusterService } from "./cluster/cluster-service.ts";
@@ -21,7 +23,6 @@ import { kvService } from "./kv/kv-service.ts";
 import { failoverHandlers } from "./workers/failover-service.ts";
 import { maintenanceHandlers } from "./workers/maintenance-service.ts";
 import { imageService } from "./disks/image-service.ts";
-import type { BuiltInImage, DialNode } from "../host/concrete.ts";
 import type { Reload } from "../host/reload.ts";
 import type { CheckDuty } from "../membership/check-duty.ts";
 import type { Certificates } from "../membership/certificates.ts";

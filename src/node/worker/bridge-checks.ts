@@ -3,8 +3,9 @@
 import { within } from "../../base/time-limits.ts";
 import { nicsOf } from "../../machine/model/nic.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
-import type { Bridges } from "../../vm/network/bridge-warnings.ts";
-import { bridgeObstacle, bridgeWarnings, monotonicClock, readBridges } from "../host/concrete.ts";
+import { bridgeObstacle } from "../../vm/network/bridge-firewall.ts";
+import { type Bridges, bridgeWarnings, readBridges } from "../../vm/network/bridge-warnings.ts";
+import { monotonicClock } from "../host/clocks.ts";
 import type { Log } from "../host/log.ts";
 
 const validMs = 5_000;

@@ -25,11 +25,12 @@ import { isMember } from "../../raft/configuration.ts";
 import { committedConfiguration } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
+import { inspectVolume } from "../../vm/volume-integrity.ts";
 import { type Brought, type BroughtVm, writeBrought } from "../host/brought-file.ts";
-import { type RunDirectories, volumeFiles } from "../host/concrete.ts";
 import type { DaemonConfig } from "../host/config.ts";
 import type { Log } from "../host/log.ts";
 import type { OwnIdentity } from "../host/own-identity.ts";
+import type { RunDirectories } from "../host/run-directories.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { Requests } from "../requests/requests.ts";
 import type { LocalImages } from "./local-images.ts";
@@ -142,7 +143,7 @@ export class BroughtDisks {
       const vm = getVmByUuid(replica.machine, uuid);
       if (vm === undefined || !hasVolume(vm.spec)) continue;
       await this.#execute({ kind: "volume-found", name: vm.spec.name, uuid, node });
-      const isIntact = !isOld && (await volumeFiles.inspect(runs.of(uuid), false)) === null;
+      const isIntact = !isOld && (await inspectVolume(runs.of(uuid), false)) === null;
       if (isIntact && !(await isMismatchOf(runs.of(uuid), vm, former.node))) intact.add(uuid);
     }
     if (clusterId !== identity.clusterId) return;

@@ -9,7 +9,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import { sharedVolumeOf } from "../../machine/state/shared-volumes.ts";
 import { reportedElsewhere } from "../../system/expected-errors.ts";
-import { probeTimeoutMs, tryWrite } from "../host/concrete.ts";
+import { probeTimeoutMs, tryWrite } from "../../vm/ceph/ceph-probe.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms } from "./local-vms.ts";
 

@@ -13,9 +13,10 @@ import { listSharedPools, sharedVolumeOf } from "../../machine/state/shared-volu
 import type { MachineState } from "../../machine/state/state.ts";
 import { fallBack, logUnexpected, tryOr } from "../../system/expected-errors.ts";
 import type { CephAccess } from "../../vm/ceph/ceph-files.ts";
-import type { CephRunner } from "../../vm/ceph/ceph-runner.ts";
-import type { CephWatch } from "../../vm/ceph/ceph-watch.ts";
-import { hasServerHere, openCeph, watchCeph } from "../host/concrete.ts";
+import { CephRunner } from "../../vm/ceph/ceph-runner.ts";
+import { hasServerHere } from "../../vm/ceph/ceph-servers.ts";
+import { CephWatch } from "../../vm/ceph/ceph-watch.ts";
+import { monotonicClock } from "../host/clocks.ts";
 
 interface Options {
   readonly self: NodeId;
@@ -67,7 +68,7 @@ export class CephPools {
     const row = this.#options.machine().sharedPools.get(name);
     if (row === undefined) return undefined;
     const access = accessOf(row);
-    const watch = this.#watches.get(name) ?? watchCeph(openCeph(join(this.#directory, name), access));
+    const watch = this.#watches.get(name) ?? watchCeph(new CephRunner(join(this.#directory, name), access));
     this.#watches.set(name, watch);
     if (JSON.stringify(watch.ceph.access) !== JSON.stringify(access)) watch.change(access);
     return watch;
@@ -90,7 +91,7 @@ export class CephPools {
     this.#forgetRemoved(this.#options.machine());
     const name = trialPrefix + randomUUID();
     try {
-      return await work(openCeph(join(this.#directory, name), access));
+      return await work(new CephRunner(join(this.#directory, name), access));
     } finally {
       this.#removeFiles(name);
     }
@@ -124,4 +125,8 @@ export class CephPools {
 
 function accessOf({ name, cephPool, user, secretKey, config, fsid }: SharedPoolSettings): CephAccess {
   return { name, cephPool, user, key: secretKey, config: { ...config, fsid } };
+}
+
+function watchCeph(ceph: CephRunner): CephWatch {
+  return new CephWatch(ceph, monotonicClock);
 }

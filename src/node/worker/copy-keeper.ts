@@ -12,9 +12,16 @@ import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";
 import { logUnexpected } from "../../system/expected-errors.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import type { ReceiveOptions, SectionRequest } from "../../vm/volume-transfer.ts";
+import { dropRestingMarks } from "../../vm/backup-marks.ts";
+import { scrubChunks } from "../../vm/volume-scrub.ts";
+import {
+  isFileError,
+  listDataAt,
+  type ReceiveOptions,
+  type SectionRequest,
+  unwritable,
+} from "../../vm/volume-transfer.ts";
 import { joinedVm, mayFill, mayReopen } from "../../worker/vms/second-copy.ts";
-import { dropRestingMarks, isFileError, listDataAt, scrubChunks, unwritable } from "../host/concrete.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { digestFrom, parseGiven, parseQuestion } from "./local-stamps.ts";

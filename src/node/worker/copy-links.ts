@@ -18,11 +18,12 @@ import type { GivenStamp } from "../../shell/stamp-ports.ts";
 import { fallBack, ignore, sleep } from "../../system/expected-errors.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { Connection } from "../../transport/client.ts";
+import { knock } from "../../transport/knock.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { CopyTarget, OnProgress, VmLink, VolumeGrowth } from "../../vm/driver.ts";
+import { unlessStalled } from "../../vm/volume-directory.ts";
 import type { CopyFilled, Request, VmEvent } from "../../worker/vms/event.ts";
-import { knock, poolFiles } from "../host/concrete.ts";
 import { tryCall } from "../host/member-call.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
@@ -347,7 +348,7 @@ export class CopyLinks {
     let reported: DiskFault | null = null;
     let ticks = 0;
     let isDamaged = false;
-    const find = () => poolFiles.unlessStalled(this.#options.runs.of(uuid), () => this.#vms.disks.find(uuid));
+    const find = () => unlessStalled(this.#options.runs.of(uuid), () => this.#vms.disks.find(uuid));
     const inspect = async (): Promise<void> => void (isDamaged = (await find()) !== null);
     const timer = setInterval(() => {
       if (over.aborted || this.#vms.handleOf(uuid) !== handle) return clearInterval(timer);

@@ -11,7 +11,9 @@ import { freedCopyLevel, levelOf } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { gapsOf } from "../../machine/model/volume-layout.ts";
 import { copyInSync, getVmByUuid, listVms } from "../../machine/state/query.ts";
-import { freeDeletedRanges, hasDeletedData, monotonicClock, volumeOf } from "../host/concrete.ts";
+import { freeDeletedRanges, hasDeletedData } from "../../vm/deleted-ranges.ts";
+import { volumeOf } from "../../vm/volume-choice.ts";
+import { monotonicClock } from "../host/clocks.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms } from "./local-vms.ts";
 

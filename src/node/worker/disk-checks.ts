@@ -21,8 +21,18 @@ import type { StampOccasion } from "../../shell/own-stamps.ts";
 import { Stamps } from "../../shell/stamps.ts";
 import { type Task, wait } from "../../shell/task.ts";
 import { fallBack, ignore } from "../../system/expected-errors.ts";
+import { isWrittenSinceMark, removeEqualMark } from "../../vm/equal-mark.ts";
+import { giveUpVolume, keepVolume, separateVolume } from "../../vm/kept-volume.ts";
+import { volumeOf } from "../../vm/volume-choice.ts";
+import {
+  hasSizeRecord,
+  inspectVolume,
+  mayRecordBeOutdated,
+  noteSize,
+  removeSizeRecord,
+  truncation,
+} from "../../vm/volume-integrity.ts";
 import type { VolumeStore } from "../../vm/volume-store.ts";
-import { volumeFiles, volumeOf } from "../host/concrete.ts";
 import { tryCall } from "../host/member-call.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
@@ -75,7 +85,7 @@ export class DiskChecks {
   /** Like `find`, for a copy. One that this release has never written may be absent. */
   async findInCopy(uuid: string): Promise<Damage | null> {
     const dir = this.#options.runs.of(uuid);
-    const damage = (await volumeFiles.hasSizeRecord(dir)) ? await volumeFiles.inspect(dir, false) : null;
+    const damage = (await hasSizeRecord(dir)) ? await inspectVolume(dir, false) : null;
     if (damage !== null) await this.#handle(uuid, damage);
     return damage;
   }
@@ -137,10 +147,10 @@ export class DiskChecks {
     const damage = await this.findBeforeUse(uuid, this.#volumeOf(uuid), true);
     if (damage !== null) return damage;
     const stamps = await this.advanceStamp(uuid, "start");
-    await volumeFiles.separate(dir);
+    await separateVolume(dir);
     await runs.requireVolume(dir, spec);
     // What this worker has just written must not look like the work of another program.
-    if (await this.#isWrittenAtRest(uuid)) await volumeFiles.removeEqualMark(dir);
+    if (await this.#isWrittenAtRest(uuid)) await removeEqualMark(dir);
     return stamps;
   }
 
@@ -160,7 +170,7 @@ export class DiskChecks {
     if (!(await this.#isWrittenAtRest(uuid))) return null;
     const detail = `another program has changed the disk ${runs.volumeOf(runs.of(uuid))} while the VM was stopped; the second copy becomes a snapshot before its resync`;
     await this.report(uuid, { kind: "changed", detail }, { keepsCopies: true });
-    await volumeFiles.removeEqualMark(runs.of(uuid));
+    await removeEqualMark(runs.of(uuid));
     return null;
   }
 
@@ -171,7 +181,7 @@ export class DiskChecks {
   async #isWrittenAtRest(uuid: string): Promise<boolean> {
     const { runs, machine, self } = this.#options;
     const { sinceIndex: since, node } = copyInSync(machine(), { uuid }) ?? {};
-    return since !== undefined && node !== self && volumeFiles.isWrittenSinceMark(runs.of(uuid), since);
+    return since !== undefined && node !== self && isWrittenSinceMark(runs.of(uuid), since);
   }
 
   /** A short file without a record of its size may wait for growth. But then its copy in sync is short, too. */
@@ -180,10 +190,10 @@ export class DiskChecks {
     const path = runs.volumeOf(runs.of(uuid));
     const { size } = await stat(path);
     const isShort = size < (getVmByUuid(machine(), uuid)?.spec.diskMib ?? 0) * 2 ** 20;
-    if (!isShort || (await volumeFiles.hasSizeRecord(runs.of(uuid)))) return null;
+    if (!isShort || (await hasSizeRecord(runs.of(uuid)))) return null;
     const copyBytes = (await this.sizeOfCopy(uuid)) ?? 0;
     if (copyBytes <= size) return null;
-    const damage = volumeFiles.truncation(path, size, copyBytes);
+    const damage = truncation(path, size, copyBytes);
     await this.#handle(uuid, damage);
     return damage;
   }
@@ -203,21 +213,21 @@ export class DiskChecks {
   async adopt(uuid: string): Promise<void> {
     const { runs, machine } = this.#options;
     const dir = runs.of(uuid);
-    if (await volumeFiles.mayRecordBeOutdated(dir).catch(fallBack(false, "POOL_UNAVAILABLE", "absent"))) {
+    if (await mayRecordBeOutdated(dir).catch(fallBack(false, "POOL_UNAVAILABLE", "absent"))) {
       await this.#options.requests.linearize(hangMs);
       // Release 0.3.0 runs only below this level.
-      if (levelOf(machine()) < damageLevel) await volumeFiles.removeSizeRecord(dir);
+      if (levelOf(machine()) < damageLevel) await removeSizeRecord(dir);
     }
-    if (!this.#users.isRunning(uuid)) await volumeFiles.inspect(dir, false).catch(fallBack(null, "POOL_UNAVAILABLE")); // each use tries again
+    if (!this.#users.isRunning(uuid)) await inspectVolume(dir, false).catch(fallBack(null, "POOL_UNAVAILABLE")); // each use tries again
     const diskMib = getVmByUuid(machine(), uuid)?.spec.diskMib ?? 0;
     const found = diskMib === 0 ? undefined : await stat(runs.volumeOf(dir)).catch(ignore("absent"));
-    if (found !== undefined && found.size >= diskMib * 2 ** 20) await volumeFiles.noteSize(dir);
+    if (found !== undefined && found.size >= diskMib * 2 ** 20) await noteSize(dir);
     await promiseOf(this.stamps.adopt(uuid));
   }
 
   /** Makes the file here a snapshot whose name begins with `prefix`. Returns the name, or null if there is no file. */
   async keep({ uuid, spec }: VmRecord, prefix: string): Promise<string | null> {
-    const name = await volumeFiles.keep(this.#options.runs.of(uuid), datedName(prefix), layoutOf(spec));
+    const name = await keepVolume(this.#options.runs.of(uuid), datedName(prefix), layoutOf(spec));
     this.#users.onSnapshot(uuid);
     return name;
   }
@@ -225,7 +235,7 @@ export class DiskChecks {
   /** Deletes the copy here, and the snapshot that a scrub has made of it, if that gives room for `usedBytes`. */
   async giveUp(uuid: string, usedBytes: number): Promise<boolean> {
     const { runs, log } = this.#options;
-    const snapshots = await volumeFiles.giveUp(runs.of(uuid), "scrub-", usedBytes);
+    const snapshots = await giveUpVolume(runs.of(uuid), "scrub-", usedBytes);
     if (snapshots === null) return false;
     log.warn("an acknowledged version of a disk is deleted for lack of room", { uuid, snapshots: snapshots.join() });
     this.#users.onSnapshot(uuid);

@@ -8,8 +8,8 @@ import type { VmRecord } from "../../machine/model/records.ts";
 import { withNextSettings } from "../../machine/model/vm-size.ts";
 import { copyKey } from "../../machine/model/volume-record.ts";
 import { getVmByUuid, workerName } from "../../machine/state/query.ts";
-import type { DiskDescription } from "../../vm/pools/disk-description.ts";
-import { poolFiles } from "../host/concrete.ts";
+import { type DiskDescription, writeDescription } from "../../vm/pools/disk-description.ts";
+import { linkTarget, poolOf, unlessStalled } from "../../vm/volume-directory.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 
 type Options = Pick<ExecutorOptions, "self" | "runs" | "pools" | "machine" | "log">;
@@ -57,13 +57,13 @@ export class DiskDescriptions {
     if (vm === undefined || vm.desired === "deleted") return;
     if (machine().copies.get(copyKey(uuid, self))?.isForgotten === true) return;
     const dir = runs.of(uuid);
-    const directory = poolFiles.linkTarget(dir);
+    const directory = linkTarget(dir);
     // A pool that comes back may be another disk.
-    if (directory === null || pools.at(poolFiles.poolOf(dir) ?? "")?.watch.problem !== null)
+    if (directory === null || pools.at(poolOf(dir) ?? "")?.watch.problem !== null)
       return void this.#written.delete(uuid);
     const version = `${directory} ${vm.changedIndex}`;
     if (this.#written.get(uuid) === version) return;
-    await poolFiles.unlessStalled(dir, () => poolFiles.writeDescription(directory, this.#descriptionOf(vm)));
+    await unlessStalled(dir, () => writeDescription(directory, this.#descriptionOf(vm)));
     this.#written.set(uuid, version);
   }
 

@@ -8,7 +8,7 @@ import type { VmRecord } from "../../machine/model/records.ts";
 import { holdsData } from "../../machine/model/volume-record.ts";
 import { listCopies } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
-import { volumeFiles } from "../host/concrete.ts";
+import { acceptVolume } from "../../vm/volume-integrity.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms } from "./local-vms.ts";
 import { beginReplacement, type ReplacementOptions } from "./volume-replacement.ts";
@@ -32,7 +32,7 @@ export function salvageVolume(
     // An earlier moment of the disk is whole, and the guest only goes on from it.
     const kept = damage.kind === "outdated" ? null : await vms.disks.keep(vm, "damaged");
     announce();
-    await volumeFiles.accept(options.runs.of(uuid));
+    await acceptVolume(options.runs.of(uuid));
     await vms.disks.noteReplaced(uuid);
     if (damage.kind === "outdated") return `VM ${spec.name} starts with an earlier state: ${damage.detail}`;
     if (damage.kind === "foreign")

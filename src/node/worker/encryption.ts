@@ -7,7 +7,8 @@ import type { Clock } from "../../shell/ports.ts";
 import type { Caller } from "../../transport/caller.ts";
 import type { TunnelKeyRequest, TunnelKeyResponse } from "../../transport/messages.generated.ts";
 import type { TlsSecurity } from "../../transport/security.ts";
-import { type DialNode, Esp, newKey } from "../host/concrete.ts";
+import { Esp, newKey } from "../../vm/network/esp.ts";
+import type { DialNode } from "../host/connections.ts";
 import type { Log } from "../host/log.ts";
 import { TunnelKeys } from "./tunnel-keys.ts";
 

@@ -18,8 +18,10 @@ import type { Name, NodeId } from "../../machine/model/records.ts";
 import { usedMib } from "../../machine/model/volume-layout.ts";
 import { copyKey } from "../../machine/model/volume-record.ts";
 import { getVmByUuid, workerName } from "../../machine/state/query.ts";
+import { exists, takeDisk } from "../../vm/pools/disk-takeover.ts";
 import type { MachinePool } from "../../vm/pools/machine-pools.ts";
-import { poolFiles, volumeFiles } from "../host/concrete.ts";
+import { readJson, writeJson } from "../../vm/run-directory.ts";
+import { inspectVolume } from "../../vm/volume-integrity.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LeftDisk } from "./left-disks.ts";
@@ -60,7 +62,7 @@ export class FormerPools {
   }
 
   async load(): Promise<void> {
-    const stored = await poolFiles.readJson({ path: this.#options.runs.dataDir }, listFile);
+    const stored = await readJson({ path: this.#options.runs.dataDir }, listFile);
     this.#pending = (stored?.["pending"] as readonly FormerPool[] | undefined) ?? [];
   }
 
@@ -148,9 +150,9 @@ export class FormerPools {
     if ((machine().formerWorkers.get(former)?.successor ?? node) === node)
       await this.#reportDisks(former, viewsWithoutLog(machine(), seen, former), { epoch });
     for (const { uuid, from } of disks) {
-      const hasOtherFiles = (await poolFiles.exists(runs.of(uuid).path)) && (await poolFiles.exists(from));
+      const hasOtherFiles = (await exists(runs.of(uuid).path)) && (await exists(from));
       if (hasOtherFiles || !(await this.#recordCopy(uuid))) continue;
-      await poolFiles.takeDisk(runs.of(uuid), from, pool);
+      await takeDisk(runs.of(uuid), from, pool);
       await this.#onTaken(uuid);
     }
   }
@@ -176,9 +178,9 @@ export class FormerPools {
     const { machine, runs } = this.#options;
     const intact: DiskReport[] = [];
     for (const { uuid, from, isKnown } of disks) {
-      if (!isKnown || !this.#isRecorded(uuid) || (await poolFiles.exists(from))) continue;
+      if (!isKnown || !this.#isRecorded(uuid) || (await exists(from))) continue;
       const vm = getVmByUuid(machine(), uuid);
-      if (vm === undefined || (await volumeFiles.inspect(runs.of(uuid), false)) !== null) continue;
+      if (vm === undefined || (await inspectVolume(runs.of(uuid), false)) !== null) continue;
       // The pool may have gone back in time.
       if (!(await isMismatchOf(runs.of(uuid), vm, former))) intact.push({ uuid, isBrought: true });
     }
@@ -211,7 +213,7 @@ export class FormerPools {
   }
 
   async #store(pending: readonly FormerPool[]): Promise<void> {
-    await poolFiles.writeJson({ path: this.#options.runs.dataDir }, listFile, { pending }, "durable");
+    await writeJson({ path: this.#options.runs.dataDir }, listFile, { pending }, "durable");
     this.#pending = pending;
   }
 

@@ -15,19 +15,15 @@ import { hasVolume, isVolumeMade } from "../../machine/model/volume-record.ts";
 import type { HeldDisk, HeldDiskRequest, HoldDiskRequest, VmDiskPiece } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { Grant } from "../../shell/job-grants.ts";
+import { FileVolume } from "../../vm/file-volume.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
+import { guidedByMarks, withoutDeletedDisks } from "../../vm/held-reading.ts";
 import type { HeldVolume, WriteTracking } from "../../vm/held-volume.ts";
+import { canShare } from "../../vm/shared-file.ts";
+import { volumeOf } from "../../vm/volume-choice.ts";
 import type { VolumeStore } from "../../vm/volume-store.ts";
 import { titleOf } from "../../base/workload-name.ts";
-import {
-  canShare,
-  FileVolume,
-  guidedByMarks,
-  readChunk,
-  sectionOf,
-  volumeOf,
-  withoutDeletedDisks,
-} from "../host/concrete.ts";
+import { readChunk, sectionOf } from "../../vm/volume-transfer.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { heartbeat } from "./heartbeat.ts";
 import type { JobClient, LocalVms, VmGrant } from "./local-vms.ts";

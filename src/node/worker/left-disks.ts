@@ -4,9 +4,10 @@ import { UserError } from "../../base/errors.ts";
 import { fitsVm, isDescribed, lastUserOf } from "../../machine/decisions/left-disks.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import { copyKey } from "../../machine/model/volume-record.ts";
+import { takeDisk } from "../../vm/pools/disk-takeover.ts";
 import type { MachinePool } from "../../vm/pools/machine-pools.ts";
-import type { NodeDirectory, StoredDisk } from "../../vm/pools/node-directories.ts";
-import { poolFiles } from "../host/concrete.ts";
+import { type NodeDirectory, type StoredDisk, userOfDirectory } from "../../vm/pools/node-directories.ts";
+import { linkTarget } from "../../vm/volume-directory.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 
 type Options = Pick<ExecutorOptions, "self" | "runs" | "pools" | "machine">;
@@ -53,7 +54,7 @@ export class LeftDisks {
   async requireUnused(disks: readonly LeftDisk[]): Promise<void> {
     const { pools, self } = this.#options;
     for (const directory of new Set(disks.map(({ parent }) => parent.directory))) {
-      const user = pools.at(directory) === undefined ? await poolFiles.userOfDirectory(directory) : null;
+      const user = pools.at(directory) === undefined ? await userOfDirectory(directory) : null;
       if (user !== null)
         throw new UserError("WRONG_STATE", `${directory} is still in use: ${user}`, {
           node: self,
@@ -66,7 +67,7 @@ export class LeftDisks {
   async take(disk: LeftDisk, pool: MachinePool, uuid: string): Promise<void> {
     const dir = this.#options.runs.of(uuid);
     await this.requireUnused([disk]);
-    if (this.#isLinked({ ...disk, uuid }) || (await poolFiles.takeDisk(dir, disk.directory, pool.directory))) return;
+    if (this.#isLinked({ ...disk, uuid }) || (await takeDisk(dir, disk.directory, pool.directory))) return;
     throw new UserError("CONFLICT", `another command has taken the disk in ${disk.directory}`, {
       next: "See `blixard vm list`.",
     });
@@ -103,6 +104,6 @@ export class LeftDisks {
   }
 
   #isLinked({ uuid, directory }: StoredDisk): boolean {
-    return poolFiles.linkTarget(this.#options.runs.of(uuid)) === directory;
+    return linkTarget(this.#options.runs.of(uuid)) === directory;
   }
 }

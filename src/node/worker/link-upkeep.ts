@@ -6,7 +6,9 @@ import type { Connection } from "../../transport/client.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { VmLink } from "../../vm/driver.ts";
-import { findDamage, noteScrubProgress, readScrubProgress, wallClock } from "../host/concrete.ts";
+import { noteScrubProgress, readScrubProgress } from "../../vm/scrub-progress.ts";
+import { findDamage } from "../../vm/volume-scrub.ts";
+import { wallClock } from "../host/clocks.ts";
 import type { DiskChecks } from "./disk-checks.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 

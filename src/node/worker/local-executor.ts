@@ -9,9 +9,11 @@ import { getVmByUuid } from "../../machine/state/query.ts";
 import { within } from "../../base/time-limits.ts";
 import { Executor, type MachineRequest } from "../../shell/executor.ts";
 import type { LeasedVms } from "../../shell/lease-loop.ts";
+import { isUuid } from "../../vm/vm-name.ts";
+import { unlessStalled } from "../../vm/volume-directory.ts";
 import type { MemoryQuestion, Request, Result } from "../../worker/vms/event.ts";
 import type { WaitingDisks } from "../../vm/driver.ts";
-import { isUuid, leaseClock, poolFiles } from "../host/concrete.ts";
+import { leaseClock } from "../host/clocks.ts";
 import { timers } from "../host/timers.ts";
 import type { VmHere } from "../peers.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
@@ -233,7 +235,7 @@ export class LocalExecutor {
   serveCopy(request: LinkCopyRequest, signal: AbortSignal): ReturnType<CopyKeeper["serve"]> {
     const serve = () => this.#copyKeeper.serve(request, signal);
     const isRegular = ["check", "sync", "hash"].includes(request.step) && isUuid(request.uuid);
-    return isRegular ? poolFiles.unlessStalled(this.#options.runs.of(request.uuid), serve) : serve();
+    return isRegular ? unlessStalled(this.#options.runs.of(request.uuid), serve) : serve();
   }
 
   /** Returns the information about a VM that only this node has. */

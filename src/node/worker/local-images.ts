@@ -16,7 +16,7 @@ import { succeeds } from "../../system/expected-errors.ts";
 import { withSilenceLimit } from "../../system/silence-limit.ts";
 import type { GuestImage } from "../../vm/qemu/guest-image.ts";
 import type { BlobState, ImageStore } from "../../vm/images/image-store.ts";
-import type { DialNode } from "../host/concrete.ts";
+import type { DialNode } from "../host/connections.ts";
 import type { Log } from "../host/log.ts";
 import { streamAndClose } from "../host/member-call.ts";
 import type { Requests } from "../requests/requests.ts";

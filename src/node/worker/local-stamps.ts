@@ -13,7 +13,12 @@ import { getVmByUuid } from "../../machine/state/query.ts";
 import type { GivenStamp, StampAnswer, StampPorts, StampQuestion } from "../../shell/stamp-ports.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { RunDir } from "../../vm/driver.ts";
-import { isFileError, listDataAt, poolFiles, stampFiles, syncVolume, volumeFiles } from "../host/concrete.ts";
+import { renewEqualMark } from "../../vm/equal-mark.ts";
+import { readStamped, writeStampNote } from "../../vm/stamp-file.ts";
+import { digestOfData } from "../../vm/volume-digest.ts";
+import { unlessStalled } from "../../vm/volume-directory.ts";
+import { inspectVolume } from "../../vm/volume-integrity.ts";
+import { isFileError, listDataAt, syncVolume } from "../../vm/volume-transfer.ts";
 import { callAndClose } from "../host/member-call.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
@@ -63,7 +68,7 @@ export function localStampPorts(options: StampOptions, { isRunning, keep, report
     });
   };
   const onFiles = <T>(uuid: string, work: () => Promise<T>): Promise<T> =>
-    poolFiles.unlessStalled(runs.of(uuid), work).catch(explain);
+    unlessStalled(runs.of(uuid), work).catch(explain);
   const settle = async (uuid: string): Promise<void> => {
     await runs.copyServer(runs.of(uuid)).end();
     await syncVolume(runs.volumeOf(runs.of(uuid)));
@@ -77,7 +82,7 @@ export function localStampPorts(options: StampOptions, { isRunning, keep, report
     keep: (uuid, prefix) => onFiles(uuid, async () => keep(uuid, prefix)),
     pathOf: (uuid) => runs.volumeOf(runs.of(uuid)),
     read: (uuid) => onFiles(uuid, () => readFile(options, uuid, isRunning(uuid))),
-    write: (uuid, note) => onFiles(uuid, () => stampFiles.write(runs.of(uuid), note)),
+    write: (uuid, note) => onFiles(uuid, () => writeStampNote(runs.of(uuid), note)),
     settle: (uuid) => settle(uuid).catch(explain),
     forgetBase: (uuid) => runs.copyServer(runs.of(uuid)).forgetBase(),
     isEqual: (copy) => isEqual(options, copy).catch(explain),
@@ -89,15 +94,15 @@ export function localStampPorts(options: StampOptions, { isRunning, keep, report
 
 /** Returns whether the file that this node has brought from `former` is provably not the one that the log knows. */
 export async function isMismatchOf(dir: RunDir, vm: VmRecord, former: NodeId): Promise<boolean> {
-  const file = await stampFiles.read(dir);
+  const file = await readStamped(dir);
   return file !== null && isMismatch(stampVerdict(vm.uuid, recordedStamp(vm, former), { ...file, isOpen: false }));
 }
 
 async function readFile({ runs }: StampOptions, uuid: string, isRunning: boolean): Promise<StampedFile | null> {
   const dir = runs.of(uuid);
   const isOpen = isRunning || (await runs.copyServer(dir).isServing());
-  if (!isOpen && (await volumeFiles.inspect(dir, false)) !== null) return null;
-  const file = await stampFiles.read(dir);
+  if (!isOpen && (await inspectVolume(dir, false)) !== null) return null;
+  const file = await readStamped(dir);
   return file && { ...file, isOpen };
 }
 
@@ -131,7 +136,7 @@ function isEqual(options: StampOptions, { uuid, node, sinceIndex }: CopyRecord):
       if (!own.equals(hashes)) return false;
       first = until;
     }
-    await stampFiles.renewEqualMark(runs.of(uuid), sinceIndex);
+    await renewEqualMark(runs.of(uuid), sinceIndex);
     return true;
   });
 }
@@ -144,7 +149,7 @@ export async function digestFrom(
 ) {
   const path = runs.volumeOf(runs.of(uuid));
   if (first === 0) await syncVolume(path);
-  return stampFiles.digestOfData(path, getVmByUuid(machine(), uuid)?.spec ?? { diskMib: 0 }, first, until);
+  return digestOfData(path, getVmByUuid(machine(), uuid)?.spec ?? { diskMib: 0 }, first, until);
 }
 
 async function withPeer<T>({ dialNode }: StampOptions, node: NodeId, use: (peer: Connection) => Promise<T>) {

@@ -11,23 +11,18 @@ import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
 import type { Executor } from "../../shell/executor.ts";
 import type { Grant, JobRequest } from "../../shell/job-grants.ts";
 import { fallBack, ignore } from "../../system/expected-errors.ts";
+import { endOfConsole } from "../../vm/console-log.ts";
+import { endReason } from "../../vm/end-reason.ts";
+import { markReported, readUnreported } from "../../vm/last-sighting.ts";
+import { readScrubProgress } from "../../vm/scrub-progress.ts";
+import { startedMs } from "../../vm/vm-process.ts";
+import { confirmHome, poolOf } from "../../vm/volume-directory.ts";
+import { listSnapshots } from "../../vm/volume-snapshots.ts";
 import type { JobKind } from "../../worker/vms/job-table.ts";
 import type { VmDriver, VmHandle } from "../../vm/driver.ts";
-import type { ProbeOnce, Reach } from "../../vm/health-probe.ts";
-import type { VolumeHome } from "../../vm/volume-choice.ts";
+import { probeOf, type ProbeOnce, type Reach } from "../../vm/health-probe.ts";
+import { type VolumeHome, volumeOf } from "../../vm/volume-choice.ts";
 import type { FoundVm, Request, Result, SharedRequest } from "../../worker/vms/event.ts";
-import {
-  endOfConsole,
-  endReason,
-  markReported,
-  poolFiles,
-  probeOf,
-  readScrubProgress,
-  readUnreported,
-  snapshotFiles,
-  startedMs,
-  volumeOf,
-} from "../host/concrete.ts";
 import type { VmHere } from "../peers.ts";
 import { BridgeChecks } from "./bridge-checks.ts";
 import { type DiskCheckOptions, DiskChecks } from "./disk-checks.ts";
@@ -153,8 +148,7 @@ export class LocalVms {
   async beginJob<Kind extends JobRequest["kind"]>(uuid: string, kind: Kind, client = noClient): Promise<VmGrant<Kind>> {
     const dir = jobsWithFiles.has(kind) ? this.#options.runs.of(uuid) : null;
     // If the pool has just begun to hang, all jobs wait for one check, instead of taking a thread each.
-    if (dir !== null && poolFiles.poolOf(dir) !== null)
-      await poolFiles.confirmHome(dir, readingJobs.has(kind) ? "read" : "write");
+    if (dir !== null && poolOf(dir) !== null) await confirmHome(dir, readingJobs.has(kind) ? "read" : "write");
     return new Promise((resolve, reject) =>
       this.#worker().grants.ask(
         { uuid, kind, user: client.user, signal: client.signal },
@@ -268,7 +262,7 @@ export class LocalVms {
       case "check-data":
         return (
           (await runs.findData(runs.of(request.uuid), request.spec)) ||
-          (await snapshotFiles.list(runs.of(request.uuid))).length > 0
+          (await listSnapshots(runs.of(request.uuid))).length > 0
         );
       case "remove-directory":
         return void (await this.#driver(request.spec.driver).remove(runs.of(request.uuid)));

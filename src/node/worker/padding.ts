@@ -5,7 +5,7 @@ import { randomBytes } from "node:crypto";
 import { UserError } from "../../base/errors.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { Connection } from "../../transport/client.ts";
-import type { DialNode } from "../host/concrete.ts";
+import type { DialNode } from "../host/connections.ts";
 
 /** A connection takes only 1 MiB for each round trip, so a large burst uses several. */
 const partBytes = 512 * 1024;

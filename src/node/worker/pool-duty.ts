@@ -17,8 +17,10 @@ import { getVmByUuid } from "../../machine/state/query.ts";
 import { listSharedPools } from "../../machine/state/shared-volumes.ts";
 import { fallBack } from "../../system/expected-errors.ts";
 import type { AddedPool, MachinePool, NewPool } from "../../vm/pools/machine-pools.ts";
-import type { PoolSpace } from "../../vm/pools/pool-directory.ts";
-import { isUuid, monotonicClock, poolFiles } from "../host/concrete.ts";
+import { type PoolSpace, spaceAt } from "../../vm/pools/pool-directory.ts";
+import { isUuid } from "../../vm/vm-name.ts";
+import { poolOf } from "../../vm/volume-directory.ts";
+import { monotonicClock } from "../host/clocks.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { DiskChecks } from "./disk-checks.ts";
 import { DiskDescriptions } from "./disk-descriptions.ts";
@@ -128,7 +130,7 @@ export class PoolDuty {
     const { pools, runs } = this.#options;
     const directory = pools.named(name)?.directory ?? "";
     for (const uuid of (await runs.linkedTo(directory)).filter(isUuid)) {
-      if (poolFiles.poolOf(runs.of(uuid)) !== directory) continue;
+      if (poolOf(runs.of(uuid)) !== directory) continue;
       // A restore needs the directory to which the link leads.
       await runs.newVolume(runs.of(uuid));
       await this.#disks.findInCopy(uuid);
@@ -216,7 +218,7 @@ export class PoolDuty {
   async #fillingDefault(): Promise<readonly WorkerPool[]> {
     const { machine, self, runs } = this.#options;
     if ((machine().usage.get(self)?.diskMib ?? 0) === 0) return [];
-    this.#ownSpace = await poolFiles.spaceAt(runs.dataDir).catch(fallBack(this.#ownSpace));
+    this.#ownSpace = await spaceAt(runs.dataDir).catch(fallBack(this.#ownSpace));
     const space = this.#spaceToReport(defaultPool, this.#ownSpace);
     const share = this.#reported(defaultPool) === undefined ? fillingShares.begin : fillingShares.end;
     const pool = { name: defaultPool, kind: "directory", path: runs.dataDir, sizeMib: 0, snapshotMib: 0 } as const;

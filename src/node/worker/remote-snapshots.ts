@@ -2,7 +2,9 @@
 
 import type { NodeId } from "../../machine/model/records.ts";
 import type { Connection } from "../../transport/client.ts";
-import { type DialNode, parseDescription, type SnapshotSource, type VolumeSnapshot } from "../host/concrete.ts";
+import { parseDescription } from "../../vm/snapshot-description.ts";
+import type { SnapshotSource, VolumeSnapshot } from "../../vm/volume-snapshots.ts";
+import type { DialNode } from "../host/connections.ts";
 import { callAndClose, requireConnection } from "../host/member-call.ts";
 import { volumePieces } from "./volume-pieces.ts";
 

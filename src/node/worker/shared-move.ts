@@ -20,9 +20,10 @@ import { sharedVolumeOf } from "../../machine/state/shared-volumes.ts";
 import { textOf } from "../../machine/texts/wording.ts";
 import type { Turn } from "../../shell/volume-writers.ts";
 import { ignore, logUnexpected } from "../../system/expected-errors.ts";
+import { FileVolume } from "../../vm/file-volume.ts";
+import { hasDraftMark, removeDraftMark, setDraftMark } from "../../vm/pools/draft-mark.ts";
 import type { CopyOptions } from "../../vm/volume-snapshots.ts";
 import type { VolumeStore } from "../../vm/volume-store.ts";
-import { draftMark, FileVolume } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 
 export type SharedMoveOptions = Pick<
@@ -69,7 +70,7 @@ export class SharedMove {
     const dir = this.#options.runs.of(vm.uuid, pool);
     const target = new FileVolume(dir);
     await this.#requireNoFiles(vm, target);
-    await draftMark.set(dir);
+    await setDraftMark(dir);
     try {
       await this.#copy(vm, source, target, copying);
     } catch (error) {
@@ -77,7 +78,7 @@ export class SharedMove {
       throw error;
     }
     await turn.commit({ kind: "shared-leave", pool });
-    await draftMark.remove(dir);
+    await removeDraftMark(dir);
   }
 
   async #requireNoFiles(vm: VmRecord, files: VolumeStore): Promise<void> {
@@ -101,7 +102,7 @@ export class SharedMove {
 
   /** Returns whether a move out of a shared pool runs, or has left its mark. */
   isUnsettled(uuid: string): boolean {
-    return draftMark.isSet(this.#options.runs.of(uuid));
+    return hasDraftMark(this.#options.runs.of(uuid));
   }
 
   /** Deletes the files of an interrupted move, unless they have become the volume. No move may run meanwhile. */
@@ -113,7 +114,7 @@ export class SharedMove {
     const volume = sharedVolumeOf(machine(), vm);
     // Files that a former owner has kept are a copy, which only an entry gives up.
     if (vm?.owner !== self || volume === undefined || ownCopyRefusal(machine(), vm) !== null)
-      return draftMark.remove(runs.of(uuid));
+      return removeDraftMark(runs.of(uuid));
     // From this turn on, the entry of the interrupted move is refused.
     await sharedVolumes.inTurn(volume, async (image) => {
       if (getVmByUuid(machine(), uuid)?.sharedImage === volume.image && (await image.exists()))
@@ -124,7 +125,7 @@ export class SharedMove {
   async #deleteDraft(uuid: string): Promise<void> {
     const dir = this.#options.runs.of(uuid);
     await new FileVolume(dir).remove();
-    await draftMark.remove(dir);
+    await removeDraftMark(dir);
   }
 }
 

@@ -5,9 +5,10 @@ import type { SharedVolumeRecord } from "../../machine/model/shared-volume-recor
 import { getVmByUuid } from "../../machine/state/query.ts";
 import { sharedVolumeOf } from "../../machine/state/shared-volumes.ts";
 import { noteGuest, performOnImage } from "../../shell/ceph/image-requests.ts";
+import { findAddresses } from "../../vm/ceph/image-client.ts";
 import type { VmAdmission } from "../../vm/driver.ts";
+import { closedAddresses } from "../../vm/qemu/qemu-admission.ts";
 import type { Result, SharedRequest } from "../../worker/vms/event.ts";
-import { closedAddresses, findAddresses } from "../host/concrete.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms } from "./local-vms.ts";

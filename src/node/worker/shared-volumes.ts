@@ -16,11 +16,12 @@ import type { ImageSite } from "../../shell/ceph/ceph-port.ts";
 import type { Turn, VolumeWriters } from "../../shell/volume-writers.ts";
 import type { CephRunner } from "../../vm/ceph/ceph-runner.ts";
 import type { ImageRecord } from "../../vm/ceph/image-record.ts";
-import type { ServerPlace } from "../../vm/ceph/image-server.ts";
-import type { RbdImage } from "../../vm/ceph/rbd-image.ts";
+import { removeFormerServers, type ServerPlace } from "../../vm/ceph/image-server.ts";
+import { RbdImage } from "../../vm/ceph/rbd-image.ts";
+import { RbdVolume } from "../../vm/ceph/rbd-volume.ts";
 import type { RunDir } from "../../vm/driver.ts";
 import type { VolumeStore } from "../../vm/volume-store.ts";
-import { monotonicClock, rbdVolumes, wallClock } from "../host/concrete.ts";
+import { monotonicClock, wallClock } from "../host/clocks.ts";
 import type { Requests } from "../requests/requests.ts";
 import { imageSteps } from "./image-steps.ts";
 
@@ -59,7 +60,7 @@ export class SharedVolumes {
 
   /** Deletes the files of the servers that have ended with a former daemon. Must precede the use of any volume. */
   removeRemains(): Promise<void> {
-    return rbdVolumes.removeFormerServers(this.#place);
+    return removeFormerServers(this.#place);
   }
 
   /** Returns the volume of a VM if it is in Ceph, or the draft in which this worker makes its first one. */
@@ -105,7 +106,7 @@ export class SharedVolumes {
     if (known?.ceph === ceph) return known;
     for (const name of this.#images.keys()) if (!machine().sharedVolumes.has(name)) this.#images.delete(name);
     const { clusterId } = present(machine().cluster.get(clusterKey), "an initialized cluster has an id");
-    const opened = rbdVolumes.image(ceph, { namespace, image }, clusterId);
+    const opened = new RbdImage(ceph, { namespace, image }, clusterId);
     this.#images.set(image, opened);
     return opened;
   }
@@ -142,7 +143,7 @@ export class SharedVolumes {
       requireRight: () => requireRight(this.#options, row()),
       begin,
     };
-    return rbdVolumes.open(runDirectory(first.uuid), this.image(first), record, this.#place);
+    return new RbdVolume(runDirectory(first.uuid), this.image(first), record, this.#place);
   }
 }
 

@@ -11,7 +11,7 @@ import { isName } from "../../machine/model/names.ts";
 import { isSameSnapshots, type ReportedSnapshot, summaryOf } from "../../machine/model/snapshot-record.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import { OwnSession } from "../../shell/own-session.ts";
-import { monotonicClock } from "../host/concrete.ts";
+import { monotonicClock } from "../host/clocks.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { RemoteSnapshots } from "./remote-snapshots.ts";

@@ -13,10 +13,14 @@ import { getVmByUuid } from "../../machine/state/query.ts";
 import { sharedVolumeOf } from "../../machine/state/shared-volumes.ts";
 import type { SectionRequest } from "../../system/disk-section.ts";
 import { logUnexpected } from "../../system/expected-errors.ts";
+import { FileVolume } from "../../vm/file-volume.ts";
 import type { Freeze } from "../../vm/freeze-result.ts";
+import { setVolumeAside } from "../../vm/kept-volume.ts";
+import { volumeOf } from "../../vm/volume-choice.ts";
+import { confirmHome } from "../../vm/volume-directory.ts";
+import { readSnapshot, receiveSnapshot, type SnapshotSource, type VolumeSnapshot } from "../../vm/volume-snapshots.ts";
 import type { ArrivedVolume, Replacement, VolumeStore } from "../../vm/volume-store.ts";
-import { FileVolume, snapshotFiles, poolFiles, volumeOf } from "../host/concrete.ts";
-import type { SnapshotSource, VolumePiece, VolumeSnapshot } from "../host/concrete.ts";
+import type { VolumePiece } from "../../vm/volume-transfer.ts";
 import { freeDeletedDisks } from "./deleted-disks.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { HeldVolumes } from "./held-volumes.ts";
@@ -163,13 +167,13 @@ export class Snapshots {
   fetch(placed: PlacedSnapshot, remote: RemoteSnapshots, stopped: AbortSignal): Promise<string> {
     const { uuid, name } = placed;
     return this.#change(uuid, "fetch", { user: "", signal: stopped }, (_grant, signal) =>
-      remote.read(placed, signal, (source) => snapshotFiles.receive(this.#runs.of(uuid), name, source)),
+      remote.read(placed, signal, (source) => receiveSnapshot(this.#runs.of(uuid), name, source)),
     );
   }
 
   /** Sends a section of a snapshot to another worker. */
   read(uuid: string, name: string, createdMs: number, section: SectionRequest): AsyncGenerator<VolumePiece> {
-    return snapshotFiles.read(this.#runs.of(uuid), name, createdMs, section);
+    return readSnapshot(this.#runs.of(uuid), name, createdMs, section);
   }
 
   /** Like `revert`, with content that a client has sent. */
@@ -210,7 +214,7 @@ export class Snapshots {
 
   /** Makes the copy here a snapshot, once for each start that has passed it over. Returns the name, or null. */
   async setAside({ uuid, spec }: VmRecord, index: number): Promise<string | null> {
-    const name = await snapshotFiles.setAside(this.#runs.of(uuid), index, layoutOf(spec));
+    const name = await setVolumeAside(this.#runs.of(uuid), index, layoutOf(spec));
     if (name !== null) await this.#onChange(uuid);
     return name;
   }
@@ -220,7 +224,7 @@ export class Snapshots {
     const store = await this.storeOf(uuid, name);
     await store.removeSnapshot(name, createdMs).catch(async (error: unknown) => {
       // A pool that is read-only explains the error.
-      if (!store.isShared && !(error instanceof UserError)) await poolFiles.confirmHome(this.#runs.of(uuid));
+      if (!store.isShared && !(error instanceof UserError)) await confirmHome(this.#runs.of(uuid));
       throw error;
     });
     await this.#onChange(uuid);

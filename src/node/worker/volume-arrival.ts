@@ -5,7 +5,8 @@ import type { Duplex } from "node:stream";
 import { UserError } from "../../base/errors.ts";
 import { sleep } from "../../system/expected-errors.ts";
 import type { RunDir, VmMemory } from "../../vm/driver.ts";
-import { connectBoth, type RunDirectories } from "../host/concrete.ts";
+import { connectBoth } from "../../vm/qemu/disk-mirror.ts";
+import type { RunDirectories } from "../host/run-directories.ts";
 
 /** Data is synced this often, so that little is left to sync while the guest is suspended. */
 const syncEveryMs = 1_000;

@@ -2,9 +2,9 @@
 
 import type { Name } from "../../machine/model/records.ts";
 import { ignore } from "../../system/expected-errors.ts";
+import { FileVolume } from "../../vm/file-volume.ts";
 import type { NewVolume } from "../../vm/incoming-volume.ts";
 import type { VolumeDraft } from "../../vm/volume-store.ts";
-import { FileVolume } from "../host/concrete.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 
 export type DraftOptions = Pick<ExecutorOptions, "runs" | "machine" | "sharedVolumes">;

@@ -12,7 +12,9 @@ import type { Name, VmRecord } from "../../machine/model/records.ts";
 import { hasVolume, isVolumeAtRest } from "../../machine/model/volume-record.ts";
 import { getVmByUuid, listVms, secondCopyOf } from "../../machine/state/query.ts";
 import { wantsSharedPool } from "../../machine/state/shared-volumes.ts";
-import { monotonicClock, poolFiles } from "../host/concrete.ts";
+import { endRelocation, isRelocating, relocateVolume } from "../../vm/pools/volume-relocation.ts";
+import { confirmHome, hasOwnVolume, poolOf } from "../../vm/volume-directory.ts";
+import { monotonicClock } from "../host/clocks.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms } from "./local-vms.ts";
 import { SharedMove, type SharedMoveOptions } from "./shared-move.ts";
@@ -53,9 +55,9 @@ export class VolumeMover {
   /** Returns the pool that has the files of a VM. Undefined if there are none, or their pool is not known. */
   poolOf(uuid: string): Name | undefined {
     const { runs, pools } = this.#options;
-    const directory = poolFiles.poolOf(runs.of(uuid));
+    const directory = poolOf(runs.of(uuid));
     if (directory !== null) return pools.at(directory)?.name as Name | undefined;
-    return poolFiles.hasOwnVolume(runs.of(uuid)) ? defaultPool : undefined;
+    return hasOwnVolume(runs.of(uuid)) ? defaultPool : undefined;
   }
 
   doingFor(uuid: string): string {
@@ -72,7 +74,7 @@ export class VolumeMover {
   maintain(uuid: string): void {
     const pool = this.#targetOf(uuid);
     const needsRest = pool !== undefined || this.#shared.isUnsettled(uuid);
-    const isDue = (needsRest && this.#isIdle(uuid)) || poolFiles.isRelocating(this.#options.runs.of(uuid));
+    const isDue = (needsRest && this.#isIdle(uuid)) || isRelocating(this.#options.runs.of(uuid));
     if (isDue && this.#moves.size < mostInBackground && !this.#pauses.isPaused(this.#requestOf(uuid), monotonicClock()))
       void this.#move(uuid);
   }
@@ -108,7 +110,7 @@ export class VolumeMover {
     const over = AbortSignal.any([signal, this.#stopped.signal]);
     const { runs } = this.#options;
     for (;;) {
-      const problem = await poolFiles.confirmHome(runs.of(uuid)).then(() => null, unavailability);
+      const problem = await confirmHome(runs.of(uuid)).then(() => null, unavailability);
       over.throwIfAborted();
       if (problem === null) break;
       if (this.#leavesPool(uuid)) return { kind: "unreadable", detail: problem.message };
@@ -172,7 +174,7 @@ export class VolumeMover {
     const request = this.#requestOf(uuid);
     try {
       // What an interrupted move has left is used by no job, so a guest may run meanwhile.
-      await poolFiles.endRelocation(runs.of(uuid));
+      await endRelocation(runs.of(uuid));
       if (this.#vms.launched().includes(uuid)) return;
       await this.#shared.settle(uuid);
       if (pool === undefined) return;
@@ -217,7 +219,7 @@ export class VolumeMover {
         throw new UserError("DISK_FAILED", "it is damaged");
       const signal = AbortSignal.any([cancelled, outdated.signal, this.#stopped.signal]);
       if (vm !== undefined && this.#involvesSharedPool(vm)) await this.#shared.move(vm, pool, { onBytes, signal });
-      else await poolFiles.relocate(dir, runs.of(uuid, pool).pools?.wanted() ?? null, { onBytes, signal });
+      else await relocateVolume(dir, runs.of(uuid, pool).pools?.wanted() ?? null, { onBytes, signal });
     } finally {
       clearInterval(timer);
     }

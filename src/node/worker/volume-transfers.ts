@@ -7,16 +7,11 @@ import { succeeds } from "../../system/expected-errors.ts";
 import type { VmDiskPiece, VmDiskRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { titleOf } from "../../base/workload-name.ts";
+import { placeVolume } from "../../vm/volume-integrity.ts";
+import { readSection, receiveVolume, syncVolume, type VolumeProgress } from "../../vm/volume-transfer.ts";
 import type { VolumeReceived, Request } from "../../worker/vms/event.ts";
-import {
-  monotonicClock,
-  readSection,
-  receiveVolume,
-  type VolumeProgress,
-  syncVolume,
-  volumeFiles,
-} from "../host/concrete.ts";
 import { asksForSize, type SectionRequest, type VolumePiece } from "../../system/disk-section.ts";
+import { monotonicClock } from "../host/clocks.ts";
 import { volumePieces } from "./volume-pieces.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms } from "./local-vms.ts";
@@ -89,7 +84,7 @@ export class VolumeTransfers {
     try {
       await this.#vms.endCopyServer(uuid);
       const path = await runs.newVolume(runs.of(uuid));
-      const place = (file: string): Promise<void> => volumeFiles.place(runs.of(uuid), file);
+      const place = (file: string): Promise<void> => placeVolume(runs.of(uuid), file);
       const { sent, total } = await receiveVolume({ path, place, ask, onProgress });
       this.#reached.delete(uuid);
       log.info("the disk of a VM is here", { vm: name, uuid, total, sent });

@@ -1,7 +1,7 @@
 /** What the tests of planted bugs do with one node, and ask it. Nothing here reads a trace. */
 
 import { randomUUID } from "node:crypto";
-import { openStorageIn } from "../../../src/node/host/concrete.ts";
+import { openStorageIn } from "../../../src/node/host/node-storage.ts";
 import type { StoredGroup } from "../../../src/storage/storage.ts";
 import type { GroupStatus } from "../../../src/transport/messages.generated.ts";
 import { eventually } from "../eventually.ts";

@@ -18,11 +18,11 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { openRunDirectories } from "../../../src/node/host/concrete.ts";
 import type { DaemonConfig } from "../../../src/node/host/config.ts";
 import { newestLevel } from "../../../src/machine/model/level.ts";
 import type { VmRecord } from "../../../src/machine/model/records.ts";
 import { UserError } from "../../../src/base/errors.ts";
+import { openRunDirectories } from "../../../src/node/host/run-directories.ts";
 import { HeldVolumes } from "../../../src/node/worker/held-volumes.ts";
 import { IncomingVolumes } from "../../../src/node/worker/incoming-volumes.ts";
 import type { LocalVms } from "../../../src/node/worker/local-vms.ts";

@@ -7,13 +7,13 @@ import { Parser } from "@oclif/core";
 import { describe, expect, test } from "vitest";
 import { benchmarks } from "../../../bench/benchmarks.ts";
 import NodeStart from "../../../src/commands/node/start.ts";
+import { formatOf } from "../../../src/node/host/node-storage.ts";
 import { commandReference } from "../../../src/program/command-reference.ts";
 import { findCommand } from "../../../src/program/program.ts";
 import { registry } from "../../../src/program/registry.ts";
 import { firstSteps } from "../../../src/program/root-help.ts";
 import { UserError, isErrorCode } from "../../../src/base/errors.ts";
 import { newestLevel } from "../../../src/machine/model/level.ts";
-import { formatOf } from "../../../src/node/host/concrete.ts";
 import { toStatus } from "../../../src/transport/status.ts";
 import {
   blocksIn,

@@ -24,6 +24,7 @@ import type {
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { kindOf, titleOf } from "../../../base/workload-name.ts";
+import { requireWholeSnapshot } from "../../../vm/snapshot-description.ts";
 import { forwardCall, forwardStream } from "../forwarded-call.ts";
 import { withBoundVolume } from "../vms/bound-vms.ts";
 import { recordAccess } from "../logins/access-record.ts";
@@ -32,7 +33,6 @@ import { replaceDisk } from "./disk-replacement.ts";
 import { requireResources } from "../consoles/host-access.ts";
 import { SpareSpace } from "../projects/spare-space.ts";
 import { readAs, requireCluster, timeoutOf } from "../service-parts.ts";
-import { requireWholeSnapshot } from "../../host/concrete.ts";
 import { chooseSnapshot, searchSnapshots } from "../snapshots/snapshot-search.ts";
 import { type SnapshotCalls, snapshotHandlers } from "../snapshots/snapshot-service.ts";
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";

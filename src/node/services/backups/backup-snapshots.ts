@@ -16,7 +16,7 @@ import type { GroupId } from "../../../raft/message.ts";
 import type { Loop } from "../../../shell/loop.ts";
 import type { AppliedState, Row, Storage } from "../../../storage/storage.ts";
 import type { PeerTransport } from "../../../transport/transport.ts";
-import { monotonicClock } from "../../host/concrete.ts";
+import { monotonicClock } from "../../host/clocks.ts";
 import { openRows } from "../../host/rows-on-disk.ts";
 import type { ServiceParts } from "../service-parts.ts";
 

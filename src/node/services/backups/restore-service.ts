@@ -14,7 +14,7 @@ import type {
   RestoreView,
 } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
-import type { DialNode } from "../../host/concrete.ts";
+import type { DialNode } from "../../host/connections.ts";
 import type { Restore, TargetReadings } from "../../worker/target-readings.ts";
 import { forwardCall } from "../forwarded-call.ts";
 import { recordAccess } from "../logins/access-record.ts";

@@ -16,7 +16,8 @@ import type {
 } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { type DialNode, monotonicClock } from "../../host/concrete.ts";
+import { monotonicClock } from "../../host/clocks.ts";
+import type { DialNode } from "../../host/connections.ts";
 import type { Reload } from "../../host/reload.ts";
 import type { Certificates } from "../../membership/certificates.ts";
 import type { CheckDuty } from "../../membership/check-duty.ts";

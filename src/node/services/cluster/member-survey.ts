@@ -6,7 +6,7 @@ import { members } from "../../../raft/configuration.ts";
 import { configurationInForce } from "../../../raft/state.ts";
 import type { Replica } from "../../../replica/replica.ts";
 import type { NodeStatusResponse } from "../../../transport/messages.generated.ts";
-import type { DialNode } from "../../host/concrete.ts";
+import type { DialNode } from "../../host/connections.ts";
 
 export interface SurveyParts {
   readonly replica: Replica;

@@ -15,7 +15,7 @@ import type { PeerTransport } from "../../../transport/transport.ts";
 import type { Init } from "../../../transport/wire.ts";
 import type { Probe } from "../../../vm/driver.ts";
 import { diskWaitOf, type GuestObservation } from "../../../worker/duties/disk-pause-watch.ts";
-import { build } from "../../host/concrete.ts";
+import { build } from "../../host/build.ts";
 import type { DaemonConfig } from "../../host/config.ts";
 import type { OwnIdentity } from "../../host/own-identity.ts";
 import type { CheckDuty } from "../../membership/check-duty.ts";

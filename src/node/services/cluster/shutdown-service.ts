@@ -5,10 +5,10 @@ import { shutdownLevel } from "../../../machine/model/level.ts";
 import type { Name, NodeId } from "../../../machine/model/records.ts";
 import type { ClusterShutdownCommand } from "../../../machine/model/shutdown-record.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
+import { presentBoot } from "../../../vm/present-boot.ts";
 import { surveyMembers, type SurveyParts } from "./member-survey.ts";
 import { type Asked, hashedEnvelope, memberTimeOf, readAs, requireLevel } from "../service-parts.ts";
 import { type ServiceParts, timeoutOf } from "../service-parts.ts";
-import { presentBoot } from "../../host/concrete.ts";
 
 export type ShutdownHandlers = Pick<ServiceHandlers["cluster"], "beginShutdown" | "beginStartup" | "getShutdown">;
 

@@ -10,7 +10,7 @@ import { ignore } from "../../../system/expected-errors.ts";
 import type { VmLogsChunk, VmLogsRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { FollowedConsole } from "../../host/concrete.ts";
+import { FollowedConsole } from "../../../vm/followed-console.ts";
 import { requireCluster } from "../service-parts.ts";
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
 import { askOwner } from "./vm-streams.ts";

@@ -12,7 +12,7 @@ import { ignore } from "../../../system/expected-errors.ts";
 import type { VmExecChunk, VmSshRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { connectOnBridge } from "../../host/concrete.ts";
+import { connectOnBridge } from "../../../vm/qemu/bridge-port.ts";
 import { recordAccess } from "../logins/access-record.ts";
 import type { ExecInputs } from "./exec-input.ts";
 import { requireCluster } from "../service-parts.ts";

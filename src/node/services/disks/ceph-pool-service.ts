@@ -15,14 +15,10 @@ import type { TryCephRequest, TryCephResponse } from "../../../transport/message
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import type { CephAccess } from "../../../vm/ceph/ceph-files.ts";
-import {
-  accessProblem,
-  type DialNode,
-  examineCeph,
-  monotonicClock,
-  rbdVolumes,
-  wallClock,
-} from "../../host/concrete.ts";
+import { accessProblem, examineCeph } from "../../../vm/ceph/ceph-trial.ts";
+import { PoolObject } from "../../../vm/ceph/pool-object.ts";
+import { monotonicClock, wallClock } from "../../host/clocks.ts";
+import type { DialNode } from "../../host/connections.ts";
 import { promiseOf } from "../../host/task-promise.ts";
 import { clientEnvelope } from "../../requests/client-envelope.ts";
 import type { PoolDuty } from "../../worker/pool-duty.ts";
@@ -125,7 +121,7 @@ async function claimAnywhere(parts: CephParts, name: Name, endMs: number): Promi
 }
 
 async function claimHere(parts: CephParts, name: string): Promise<Init<TryCephResponse>> {
-  const pool = rbdVolumes.pool(parts.poolDuty.cephPools.runner(name), parts.clusterId());
+  const pool = new PoolObject(parts.poolDuty.cephPools.runner(name), parts.clusterId());
   try {
     await promiseOf(claimPool(pool, parts.epoch(), wallClock()));
     return {};
@@ -155,7 +151,7 @@ export function tryCeph(parts: CephParts, asked: TryCephRequest): Promise<Init<T
     // A cluster that may be a trial beside the living one changes nothing in Ceph, nor does one that has lost the pool.
     const mayWrite = async (): Promise<boolean> =>
       parts.replica.machine.sharedPools.get(asked.name)?.isUnconfirmed !== true &&
-      !(await promiseOf(hasLostPool(rbdVolumes.pool(ceph, parts.clusterId()), parts.epoch())));
+      !(await promiseOf(hasLostPool(new PoolObject(ceph, parts.clusterId()), parts.epoch())));
     const found = await examineCeph(ceph, mayWrite);
     if ("problem" in found) return found;
     return { fsid: found.fsid, freeMib: found.space?.freeMib ?? 0, readOnly: found.isReadOnly };

@@ -30,7 +30,10 @@ import type {
 } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { type BuiltInImage, type DialNode, manifestDigest, prepareSpare } from "../../host/concrete.ts";
+import { manifestDigest } from "../../../vm/images/image-manifest.ts";
+import { prepareSpare } from "../../../vm/images/spare-disk.ts";
+import type { DialNode } from "../../host/connections.ts";
+import type { BuiltInImage } from "../../host/drivers.ts";
 import type { LocalImages, ImageProgress as Progress } from "../../worker/local-images.ts";
 import { forwardStream } from "../forwarded-call.ts";
 import { hashedEnvelope, readAs, requireCluster, timeoutOf } from "../service-parts.ts";

@@ -13,8 +13,8 @@ import type { VmResponse, VolumeImportRequest } from "../../../transport/message
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import type { MachinePool } from "../../../vm/pools/machine-pools.ts";
-import { wallClock } from "../../host/concrete.ts";
 import type { BroughtVm } from "../../host/brought-file.ts";
+import { wallClock } from "../../host/clocks.ts";
 import type { LeftDisk } from "../../worker/left-disks.ts";
 import type { PoolDuty } from "../../worker/pool-duty.ts";
 import { readAs, timeoutOf } from "../service-parts.ts";

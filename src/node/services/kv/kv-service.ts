@@ -15,6 +15,7 @@ import { shardName, shardOf } from "../../../machine/model/shard-layout.ts";
 import { layoutOf } from "../../../machine/state/shards.ts";
 import { kvGet } from "../../../machine/state/query.ts";
 import type { KvRecord } from "../../../machine/model/records.ts";
+import { maxMessageBytes } from "../../../transport/channel.ts";
 import type {
   KvBatchOperation,
   KvBatchRequest,
@@ -31,7 +32,6 @@ import type { CallContext, ServiceHandlers, SessionHandler, SessionStream } from
 import type { Init } from "../../../transport/wire.ts";
 import { clientIdOf } from "../../requests/client-id.ts";
 import type { Answered } from "../../../shell/attempts.ts";
-import { maxMessageBytes } from "../../host/concrete.ts";
 import { promiseOf } from "../../host/task-promise.ts";
 import { envelopeOf, hashedEnvelope, requireCluster, timeoutOf } from "../service-parts.ts";
 import type { ServiceParts } from "../service-parts.ts";

@@ -5,10 +5,10 @@ import type { KeyChange } from "../../../machine/state/history.ts";
 import type { KvChange, KvWatchRequest, KvWatchResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
+import { monotonicClock } from "../../host/clocks.ts";
 import type { Feed } from "../../requests/followers.ts";
 import { requireCluster, timeoutOf } from "../service-parts.ts";
 import type { ServiceParts } from "../service-parts.ts";
-import { monotonicClock } from "../../host/concrete.ts";
 import { firstCursors, isAhead, watchShards } from "../../shards/shard-watch.ts";
 import { compactedChanges, notYet, pageBytes, pageEntries } from "../../../shell/shards/tree-questions.ts";
 

@@ -8,7 +8,7 @@ import { apiTokenLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import type { CreateApiTokenRequest, CreateApiTokenResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
-import { createSecret, hashOfSecret } from "../../host/concrete.ts";
+import { createSecret, hashOfSecret } from "../../../transport/tls/login-token.ts";
 import { clientEnvelope } from "../../requests/client-envelope.ts";
 import { type ServiceParts, hashedEnvelope, requireLevel, timeoutOf } from "../service-parts.ts";
 import { roleOf } from "./user-service.ts";

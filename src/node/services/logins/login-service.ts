@@ -19,9 +19,11 @@ import type {
   WebLogin,
 } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
+import { createSecret, hashOfSecret } from "../../../transport/tls/login-token.ts";
 import type { NodeKeys } from "../../../transport/tls/node-keys.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { type DialNode, createSecret, hashOfSecret, monotonicClock, wallClock } from "../../host/concrete.ts";
+import { monotonicClock, wallClock } from "../../host/clocks.ts";
+import type { DialNode } from "../../host/connections.ts";
 import type { Log } from "../../host/log.ts";
 import { withOrigin } from "../../requests/client-envelope.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";

@@ -6,7 +6,7 @@
 import { createHmac } from "node:crypto";
 import { UserError } from "../../../base/errors.ts";
 import type { NodeId } from "../../../raft/message.ts";
-import type { DialNode } from "../../host/concrete.ts";
+import type { DialNode } from "../../host/connections.ts";
 import { tryCall } from "../../host/member-call.ts";
 import { isSame } from "./passwords.ts";
 

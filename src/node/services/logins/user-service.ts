@@ -22,8 +22,8 @@ import type {
   UserTokenResponse,
 } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
+import { createSecret, formatToken, hashOfSecret } from "../../../transport/tls/login-token.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { createSecret, formatToken, hashOfSecret } from "../../host/concrete.ts";
 import { type Asked, type ServiceParts, hashedEnvelope, readAs, requireCluster, timeoutOf } from "../service-parts.ts";
 import { clientEnvelope, withOrigin } from "../../requests/client-envelope.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";

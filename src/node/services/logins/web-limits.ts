@@ -8,8 +8,9 @@ import { holderOf } from "../../../machine/state/logins.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import type { VmCreateRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
+import { hashOfSecret } from "../../../transport/tls/login-token.ts";
 import type { IdentifySecret } from "../../../transport/web-secrets.ts";
-import { hashOfSecret, wallClock } from "../../host/concrete.ts";
+import { wallClock } from "../../host/clocks.ts";
 
 export function webCallerOf(state: MachineState, secret: string): ReturnType<IdentifySecret> {
   const sha256 = hashOfSecret(secret);

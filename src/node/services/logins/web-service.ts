@@ -14,7 +14,7 @@ import { configurationInForce } from "../../../raft/state.ts";
 import type * as messages from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import type { DialNode } from "../../host/concrete.ts";
+import type { DialNode } from "../../host/connections.ts";
 import { tryCall } from "../../host/member-call.ts";
 import type { Certificates } from "../../membership/certificates.ts";
 import type { WebDuty } from "../../membership/web-duty.ts";

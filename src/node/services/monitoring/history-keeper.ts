@@ -17,7 +17,7 @@ import { configurationInForce } from "../../../raft/state.ts";
 import type { Replica } from "../../../replica/replica.ts";
 import type { Clock } from "../../../shell/ports.ts";
 import { withSilenceLimit } from "../../../system/silence-limit.ts";
-import type { DialNode } from "../../host/concrete.ts";
+import type { DialNode } from "../../host/connections.ts";
 import type { Log } from "../../host/log.ts";
 import type { InForce } from "../../host/reload.ts";
 

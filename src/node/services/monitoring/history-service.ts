@@ -20,7 +20,8 @@ import type {
 } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { type DialNode, wallClock } from "../../host/concrete.ts";
+import { wallClock } from "../../host/clocks.ts";
+import type { DialNode } from "../../host/connections.ts";
 import { memberTimeOf, requireCluster, type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { eventOf, maySeeSources } from "./event-message.ts";
 import type { HistoryKeeper } from "./history-keeper.ts";

@@ -9,7 +9,7 @@ import type { CallContext, ServiceHandlers } from "../../../transport/service.ts
 import type { Init } from "../../../transport/wire.ts";
 import { History, type Mark } from "../../../usage/history.ts";
 import { type RangeName, rangeNames, ranges } from "../../../usage/series.ts";
-import type { DialNode } from "../../host/concrete.ts";
+import type { DialNode } from "../../host/connections.ts";
 import type { UsageKeeper } from "../../worker/usage-keeper.ts";
 import { workerId } from "../../worker/usage-sampler.ts";
 import { memberTimeOf, requireCluster, type ServiceParts, timeoutOf } from "../service-parts.ts";

@@ -18,7 +18,7 @@ import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { type NetworkFinding, pathFindings } from "../../../worker/network-findings.ts";
 import { daemonPortError, membersOf, tunnelPort, vmsIn } from "../../../worker/networks.ts";
-import type { DialNode } from "../../host/concrete.ts";
+import type { DialNode } from "../../host/connections.ts";
 import type { Encryption } from "../../worker/encryption.ts";
 import type { LocalNetworks, NetworkHere } from "../../worker/local-networks.ts";
 import { memberTimeOf, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";

@@ -12,7 +12,7 @@ import { usedMib } from "../../../machine/model/volume-layout.ts";
 import { dataMibOf } from "../../../system/data-size.ts";
 import { fallBack } from "../../../system/expected-errors.ts";
 import type { CallContext } from "../../../transport/service.ts";
-import { volumePath } from "../../host/concrete.ts";
+import { volumePath } from "../../../vm/run-directory.ts";
 import { readAs } from "../service-parts.ts";
 import type { VmServiceParts } from "../vms/vm-service-parts.ts";
 import { ProjectScope } from "./project-scope.ts";

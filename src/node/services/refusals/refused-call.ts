@@ -2,8 +2,8 @@
 
 import { fullName } from "../../../base/workload-name.ts";
 import type { FailedCall } from "../../../transport/failed-call.ts";
+import { methodsByService } from "../../../transport/methods-by-service.ts";
 import type { AnyMethod } from "../../../transport/wire.ts";
-import { methodsByService } from "../../host/concrete.ts";
 import { MissingVm } from "../projects/missing-vm.ts";
 import type { Refusal, User } from "./refusal-counts.ts";
 

@@ -6,7 +6,7 @@ import { titleOf } from "../../../base/workload-name.ts";
 import { snapshotWorkers } from "../../../machine/decisions/snapshot-drain.ts";
 import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
 import type { CallContext } from "../../../transport/service.ts";
-import { isSameSnapshot } from "../../host/concrete.ts";
+import { isSameSnapshot } from "../../../vm/volume-snapshots.ts";
 import { type PlacedSnapshot, RemoteSnapshots } from "../../worker/remote-snapshots.ts";
 import { memberTimeOf } from "../service-parts.ts";
 import type { VmServiceParts } from "../vms/vm-service-parts.ts";

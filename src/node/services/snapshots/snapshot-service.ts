@@ -16,6 +16,7 @@ import type {
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { titleOf } from "../../../base/workload-name.ts";
+import { isUuid } from "../../../vm/vm-name.ts";
 import { reportUntil } from "../../worker/heartbeat.ts";
 import { hasVolumeHere } from "../../worker/held-volumes.ts";
 import { recordAccess } from "../logins/access-record.ts";
@@ -27,7 +28,6 @@ import { jobClientOf } from "../vms/vm-jobs.ts";
 import { askOwner } from "../consoles/vm-streams.ts";
 import { splitSnapshotName } from "../../../base/snapshot-name.ts";
 import { snapshotWorkers, storedSnapshots } from "../../../machine/decisions/snapshot-drain.ts";
-import { isUuid } from "../../host/concrete.ts";
 import { RemoteSnapshots } from "../../worker/remote-snapshots.ts";
 import { rollBack, rollbackEffects } from "./snapshot-rollback.ts";
 

@@ -13,7 +13,7 @@ import type { ExportAuditPart, ExportAuditRequest } from "../../../transport/mes
 import type { CallContext } from "../../../transport/service.ts";
 import type { NodeKeys } from "../../../transport/tls/node-keys.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { wallClock } from "../../host/concrete.ts";
+import { wallClock } from "../../host/clocks.ts";
 import { maySeeSources } from "../monitoring/event-message.ts";
 import { requireCluster, type ServiceParts } from "../service-parts.ts";
 import type { AuditExports } from "./audit-exports.ts";

@@ -10,7 +10,7 @@ import type { TracePiece } from "../../../trace/trace-pieces.ts";
 import type { Connection } from "../../../transport/client.ts";
 import type { TracePart, TraceRequest } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";
-import type { DialNode } from "../../host/concrete.ts";
+import type { DialNode } from "../../host/connections.ts";
 
 /** A reader asks again and again, and a new connection costs more than many requests. So it is kept for this time. */
 const idleMs = 30_000;

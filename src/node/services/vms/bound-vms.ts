@@ -13,8 +13,8 @@ import type { MachineState } from "../../../machine/state/state.ts";
 import { members } from "../../../raft/configuration.ts";
 import { configurationInForce } from "../../../raft/state.ts";
 import { parseAddress } from "../../../transport/address.ts";
+import { knock } from "../../../transport/knock.ts";
 import type { CallContext } from "../../../transport/service.ts";
-import { knock } from "../../host/concrete.ts";
 import { hashedEnvelope, readAs, type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { wantsSecondCopy } from "../../../machine/model/volume-record.ts";
 

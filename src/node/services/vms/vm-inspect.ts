@@ -8,7 +8,7 @@ import { vmInWords } from "../../../machine/model/vm-text.ts";
 import type { VmInspectResponse, VmNameRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { inspectRun } from "../../host/concrete.ts";
+import { inspectRun } from "../../../vm/inspect-run.ts";
 import { callAndClose } from "../../host/member-call.ts";
 import { visibleTo } from "../monitoring/event-message.ts";
 import { timeoutOf } from "../service-parts.ts";

@@ -9,6 +9,8 @@ import { type MigrationPlan, planMigration } from "../../../machine/decisions/mi
 import { parseName, parseWorkload } from "../../../machine/model/names.ts";
 import { getVm, listVms } from "../../../machine/state/query.ts";
 import type { Name, NodeId, VmRecord } from "../../../machine/model/records.ts";
+import { maxMessageBytes } from "../../../transport/channel.ts";
+import { vmViewBytes } from "../../../transport/message-size.ts";
 import type {
   Read,
   RequestId,
@@ -25,10 +27,10 @@ import type {
 import type { CallContext, InParts, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { kindOf, shortName, type WorkloadKind } from "../../../base/workload-name.ts";
+import { monotonicClock } from "../../host/clocks.ts";
 import { ConsoleRecords } from "../logins/access-record.ts";
 import { archiveHandlers } from "../backups/archive-service.ts";
 import { consoleOf } from "../consoles/console-stream.ts";
-import { maxMessageBytes, monotonicClock, vmViewBytes } from "../../host/concrete.ts";
 import { takesMemoryOfImage } from "./default-memory.ts";
 import { builtInImage } from "../../../machine/model/image-record.ts";
 import { withBoundVolume } from "./bound-vms.ts";

@@ -11,7 +11,7 @@ import type { VmSetRequest, VmSetResponse } from "../../../transport/messages.ge
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { kindOf, shortName, titleOf } from "../../../base/workload-name.ts";
-import { builtInMemoryMib } from "../../host/concrete.ts";
+import { leastMemoryMib as builtInMemoryMib } from "../../../vm/qemu/guest-image.ts";
 import { fitDisks } from "../disks/guest-disks.ts";
 import { refuseLostFailover } from "../disks/volume-refusals.ts";
 import { hashedEnvelope, memberTimeOf, readAs, requireLevel, timeoutOf } from "../service-parts.ts";

@@ -23,7 +23,7 @@ import type { Init } from "../../../transport/wire.ts";
 import type { KvmObstacle } from "../../../vm/driver.ts";
 import { isDeviceName } from "../../../machine/model/vm-network.ts";
 import { kindOf, shortName } from "../../../base/workload-name.ts";
-import { bridgesHere } from "../../host/concrete.ts";
+import { bridgesHere } from "../../../vm/qemu/tap.ts";
 import { callAndClose, requireConnection } from "../../host/member-call.ts";
 import { releaseBoundVms } from "../vms/bound-vms.ts";
 import { awaitedWorker } from "../disks/brought-view.ts";

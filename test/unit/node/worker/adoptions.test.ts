@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { openRunDirectories } from "../../../../src/node/host/concrete.ts";
+import { openRunDirectories } from "../../../../src/node/host/run-directories.ts";
 import { VmShutdown } from "../../../../src/node/worker/vm-shutdown.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { create, name } from "../../machine/machine-log.ts";

@@ -10,7 +10,7 @@ import type { Command } from "../../../../src/machine/model/commands.ts";
 import { newestLevel } from "../../../../src/machine/model/level.ts";
 import { applyMembers, applyRecovery } from "../../../../src/machine/state/group-events.ts";
 import { getVm, secondCopyOf } from "../../../../src/machine/state/query.ts";
-import { openRunDirectories } from "../../../../src/node/host/concrete.ts";
+import { openRunDirectories } from "../../../../src/node/host/run-directories.ts";
 import { unknownDisks } from "../../../../src/node/services/disks/brought-view.ts";
 import { FormerPools } from "../../../../src/node/worker/former-pools.ts";
 import { LeftDisks } from "../../../../src/node/worker/left-disks.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { beforeEach, expect, onTestFinished, test } from "vitest";
 import type { VmRecord } from "../../../../src/machine/model/records.ts";
 import type { DaemonConfig } from "../../../../src/node/host/config.ts";
-import { openRunDirectories } from "../../../../src/node/host/concrete.ts";
+import { openRunDirectories } from "../../../../src/node/host/run-directories.ts";
 import { freeDeletedDisks } from "../../../../src/node/worker/deleted-disks.ts";
 import { HeldVolumes } from "../../../../src/node/worker/held-volumes.ts";
 import { Snapshots } from "../../../../src/node/worker/snapshots.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import type { VmRecord } from "../../../../src/machine/model/records.ts";
 import type { DaemonConfig } from "../../../../src/node/host/config.ts";
-import { openRunDirectories } from "../../../../src/node/host/concrete.ts";
+import { openRunDirectories } from "../../../../src/node/host/run-directories.ts";
 import { HeldVolumes } from "../../../../src/node/worker/held-volumes.ts";
 import { Snapshots } from "../../../../src/node/worker/snapshots.ts";
 import { startedWorker } from "./job-worker.ts";

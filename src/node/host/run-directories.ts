@@ -1,0 +1,150 @@
+/** The run directories of the VMs on this node, and the pools that have their disks. */
+
+import { readdir } from "node:fs/promises";
+import { join } from "node:path";
+import { performance } from "node:perf_hooks";
+import { defaultPool } from "../../machine/model/pool-record.ts";
+import type { Name, VmSpec } from "../../machine/model/records.ts";
+import { fallBack } from "../../system/expected-errors.ts";
+import type { RunDir } from "../../vm/driver.ts";
+import { markEqual, takeEqualMark } from "../../vm/equal-mark.ts";
+import { removeIncomingVolumes } from "../../vm/incoming-volume.ts";
+import { MountOrder } from "../../vm/mount-order.ts";
+import { MachinePools } from "../../vm/pools/machine-pools.ts";
+import { CopyServer } from "../../vm/qemu/copy-server.ts";
+import {
+  clearRunDirectory,
+  isUp,
+  listRunDirectories,
+  makeRunDirectory,
+  readIsolation,
+  readUnconfined,
+  runDirectory,
+  uuidOf,
+  volumePath,
+} from "../../vm/run-directory.ts";
+import type { VolumeHome } from "../../vm/volume-choice.ts";
+import { linkedPools } from "../../vm/volume-directory.ts";
+import {
+  findData,
+  hadVolume,
+  placeArrivedVolume,
+  removeArrivingVolume,
+  requireVolume,
+  syncArrivingVolume,
+} from "../../vm/volume-file.ts";
+import { undoReplacements } from "../../vm/volume-snapshots.ts";
+import type { VolumeStore } from "../../vm/volume-store.ts";
+import { hasNoDeadline } from "../../vm/watchdog.ts";
+import type { DaemonConfig } from "./config.ts";
+import type { Log } from "./log.ts";
+
+/** Directories of the VMs on this node. */
+export interface RunDirectories {
+  readonly dataDir: string;
+  /** `storage` is the pool for new files. Default: that of the VM. */
+  readonly of: (uuid: string, storage?: Name) => RunDir;
+  /** Returns the VMs that have a link into the pool with this directory, also those that are being created. */
+  readonly linkedTo: (pool: string) => Promise<readonly string[]>;
+  readonly list: () => Promise<readonly RunDir[]>;
+  readonly uuidOf: (dir: RunDir) => string;
+  /** Returns true if the directory contains data that the VM has written. Throws if its pool is unavailable. */
+  readonly findData: (dir: RunDir, spec: VmSpec) => Promise<boolean>;
+  /** Returns true if the VM has a volume here, or ran here and therefore had one. */
+  readonly hadVolume: (dir: RunDir) => Promise<boolean>;
+  /** Path of the volume of a VM. */
+  readonly volumeOf: (dir: RunDir) => string;
+  /** Creates the directory for a new volume, and returns the path of the volume. */
+  readonly newVolume: (dir: RunDir) => Promise<string>;
+  /** The volume that comes with a live migration, until it is in its place. */
+  readonly arriving: {
+    /** Makes durable what has come so far. Returns the free space beside it. */
+    readonly sync: (dir: RunDir) => Promise<number>;
+    readonly place: (dir: RunDir) => Promise<void>;
+    readonly remove: (dir: RunDir) => Promise<void>;
+  };
+  /** Receives the second copy of the volume of a VM that runs elsewhere. */
+  readonly copyServer: (dir: RunDir) => CopyServer;
+  readonly markEqual: typeof markEqual;
+  readonly takeEqualMark: typeof takeEqualMark;
+  /** Returns true if the guest of the latest process has reported that it is up. */
+  readonly isUp: (dir: RunDir) => boolean;
+  /** Returns true if the latest process has no deadline. */
+  readonly isFree: (dir: RunDir) => Promise<boolean>;
+  /** Returns why the guest reaches no other machine, or null. */
+  readonly isolation: (dir: RunDir) => string | null;
+  /** Returns why the running VM has the rights of the daemon, or null. */
+  readonly unconfined: (dir: RunDir) => string | null;
+  /** Deletes the volumes that clients sent to an earlier daemon for VMs that were not created. */
+  readonly removeIncoming: () => Promise<void>;
+  /** Ends the server of a second copy, and deletes all that describes earlier runs. The VM must have ended. */
+  readonly forgetRuns: (dir: RunDir) => Promise<void>;
+  /** Prepares the disks of a VM for its start. Throws if they are damaged. */
+  readonly requireVolume: (dir: RunDir, spec: VmSpec) => Promise<void>;
+}
+
+export function openMountOrder({ dataDir }: Pick<DaemonConfig, "dataDir">, pools: MachinePools, log: Log): MountOrder {
+  const warn = (problem: string): void =>
+    log.warn("at a shutdown, systemd may unmount a disk before its guests have ended", { problem });
+  return new MountOrder({ dataDir, pools, clock: () => performance.now(), warn });
+}
+
+export function openPools({ dataDir }: Pick<DaemonConfig, "dataDir">, log: Log): Promise<MachinePools> {
+  const recover = (pool: string): Promise<void> => removeRemains(join(dataDir, "vms"), pool);
+  return MachinePools.open({ dataDir, recover }, (problem) =>
+    log.error("the list of pools cannot be read; add them again with `blixard pool add`", { problem }),
+  );
+}
+
+async function removeRemains(parent: string, pool: string | null): Promise<void> {
+  await removeIncomingVolumes(parent, pool);
+  await undoReplacements(parent, pool);
+}
+
+interface VolumePlaces {
+  readonly pools: MachinePools;
+  /** Returns the pool of this machine in which the files of a VM belong. */
+  readonly poolOf: (uuid: string) => Name;
+  /** Returns the volume of a VM if it is in Ceph. */
+  readonly sharedVolume?: (uuid: string) => VolumeStore | null;
+}
+
+/** Without `storage`, no pool is checked, and none gets new files. */
+export function openRunDirectories({ dataDir }: Pick<DaemonConfig, "dataDir">, storage?: VolumePlaces): RunDirectories {
+  const parent = join(dataDir, "vms");
+  return {
+    dataDir,
+    of: (uuid, chosen): VolumeHome => {
+      const wanted = (): Name | null => {
+        const pool = chosen ?? storage?.poolOf(uuid) ?? defaultPool;
+        return pool === defaultPool ? null : pool;
+      };
+      const sharedVolume = (): VolumeStore | null => storage?.sharedVolume?.(uuid) ?? null;
+      return { ...runDirectory(parent, uuid), pools: storage?.pools.access(wanted), sharedVolume };
+    },
+    linkedTo: async (pool) =>
+      (await readdir(parent).catch(fallBack([], "absent"))).filter((name) =>
+        linkedPools({ path: join(parent, name) }).includes(pool),
+      ),
+    list: () => listRunDirectories(parent),
+    uuidOf,
+    findData,
+    hadVolume,
+    volumeOf: volumePath,
+    newVolume: async (dir) => {
+      await makeRunDirectory(dir);
+      return volumePath(dir);
+    },
+    arriving: { sync: syncArrivingVolume, place: placeArrivedVolume, remove: removeArrivingVolume },
+    copyServer: (dir) => new CopyServer(dir),
+    markEqual,
+    takeEqualMark,
+    isUp,
+    isFree: hasNoDeadline,
+    isolation: readIsolation,
+    unconfined: readUnconfined,
+    removeIncoming: () => removeRemains(parent, null),
+    forgetRuns: (dir) => new CopyServer(dir).breakLink().then(() => clearRunDirectory(dir)),
+    requireVolume,
+  };
+}
