@@ -85,8 +85,11 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
     uses: ["client", "backup", "forms", "importers", "apply", "transport", "metrics", "schedule", "usage"],
     types: ["machine", "node"],
   },
-  audit: { uses: ["trace", "transport", "verify", "tla", "client", "web", "history"], types: [] },
-  checks: { uses: ["cli", "client", "backup", "verify", "sim", "trace", "audit"], types: ["machine", "transport"] },
+  audit: { uses: ["trace", "transport", "verify", "tla", "history"], types: [] },
+  checks: {
+    uses: ["cli", "client", "backup", "verify", "sim", "trace", "audit", "tla", "web"],
+    types: ["machine", "transport"],
+  },
   commands: {
     uses: [...withoutCommandLine, "cli", "checks", "verify", "sim", "node", "trace", "transport"],
     types: ["machine"],
@@ -164,6 +167,16 @@ describe("folders", () => {
   test("every folder of src has rules", () => {
     const folders = [...new Set(sources.map(({ path }) => folderOf(path)))].filter((folder) => folder !== "");
     expect(folders.filter((folder) => folderRules[folder] === undefined)).toEqual([]);
+  });
+
+  test("the rules allow no cycle of folders, not even for types", () => {
+    const targetsOf = (folder: string) => Object.values(folderRules[folder]!).flat();
+    const reachesItself = (folder: string): boolean => {
+      const reached = new Set(targetsOf(folder));
+      for (const other of reached) for (const target of targetsOf(other)) reached.add(target);
+      return reached.has(folder);
+    };
+    expect(Object.keys(folderRules).filter(reachesItself)).toEqual([]);
   });
 
   test("no file is directly in src", () => {

@@ -1,7 +1,7 @@
 /** The last check of `cluster validate`: the specification accepts the traces of its period. */
 
-import { isViolation } from "../audit/page/conclusion.ts";
-import { checkUnpacked } from "../audit/page/specification-check.ts";
+import { isViolation } from "./audit-page/conclusion.ts";
+import { checkUnpacked } from "./audit-page/specification-check.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { failed, type Finding, passed, warning } from "../client/validation/results.ts";
 import { overdueTexts } from "../verify/overdue-guests.ts";

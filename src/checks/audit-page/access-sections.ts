@@ -2,7 +2,7 @@
 
 import { rightsInWords } from "../../base/rights-text.ts";
 import { authorText, counted } from "../../web/sentence.ts";
-import { clusterForm, type ExportRole } from "../records.ts";
+import { clusterForm, type ExportRole } from "../../audit/records.ts";
 import type { Findings } from "./findings.ts";
 import { type Content, type Markup, markup, omission, paragraph, row, section, table } from "./markup.ts";
 import { eventTitles, quiet, timeText, type Wording } from "./wording.ts";

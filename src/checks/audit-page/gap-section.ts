@@ -3,7 +3,7 @@
 import { findingSummary } from "../../verify/report/report.ts";
 import type { Verdict } from "../../verify/verdict.ts";
 import { asSentence, counted, digits } from "../../web/sentence.ts";
-import { clusterForm, type ExportGap } from "../records.ts";
+import { clusterForm, type ExportGap } from "../../audit/records.ts";
 import { isViolation, unnamedGaps } from "./conclusion.ts";
 import type { Findings } from "./findings.ts";
 import { type Content, list, type Markup, markup, omission, paragraph, row, section, table } from "./markup.ts";

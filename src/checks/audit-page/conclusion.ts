@@ -6,8 +6,8 @@ import { lawTable } from "../../verify/law-table.ts";
 import { lawWords } from "../../verify/law-words.ts";
 import { overdueTexts } from "../../verify/overdue-guests.ts";
 import type { Verdict } from "../../verify/verdict.ts";
-import { exportWarnings } from "../export-warnings.ts";
-import { clusterForm } from "../records.ts";
+import { exportWarnings } from "../../audit/export-warnings.ts";
+import { clusterForm } from "../../audit/records.ts";
 import type { Findings } from "./findings.ts";
 
 export interface Conclusion {

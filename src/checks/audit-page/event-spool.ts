@@ -1,6 +1,6 @@
 import { appendFileSync, writeFileSync } from "node:fs";
 import { LineFile } from "../../trace/line-file.ts";
-import type { ExportEvent } from "../records.ts";
+import type { ExportEvent } from "../../audit/records.ts";
 
 const eventsAtOnce = 1000;
 

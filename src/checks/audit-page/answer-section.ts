@@ -2,7 +2,7 @@
 
 import { formatDuration } from "../../client/values/duration.ts";
 import { authorText, counted, listed } from "../../web/sentence.ts";
-import { clusterForm } from "../records.ts";
+import { clusterForm } from "../../audit/records.ts";
 import { hasAllRoles } from "./access-sections.ts";
 import { periodText } from "./export-section.ts";
 import type { Findings } from "./findings.ts";

@@ -2,7 +2,7 @@
 
 import type { WorkloadKind } from "../../base/workload-name.ts";
 import { counted, listed, nouns } from "../../web/sentence.ts";
-import type { ExportEvent } from "../records.ts";
+import type { ExportEvent } from "../../audit/records.ts";
 import type { Findings } from "./findings.ts";
 import { code, type Content, joined, type Markup, markup, omission, paragraph, row, section, table } from "./markup.ts";
 import { type Distinct, isSilent, type Run, type VmLife } from "./vm-lives.ts";

@@ -2,7 +2,7 @@
 
 import { kindOf, shortName } from "../../base/workload-name.ts";
 import type { TracedVmChange } from "../../trace/event.ts";
-import type { ExportEvent } from "../records.ts";
+import type { ExportEvent } from "../../audit/records.ts";
 import type { LogPosition, TracedWorkload } from "./traced-workloads.ts";
 
 const unknown = { place: 0, timeMs: 0, vm: "", text: "", by: "", credential: "", source: "", request: "" };

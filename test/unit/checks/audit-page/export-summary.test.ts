@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import type { VmLife } from "../../../../src/audit/page/vm-lives.ts";
-import { alice, bob, n1, n2, n3, SampleEvents, summaryOf, uuidOf } from "./sample-events.ts";
-import { checkpointAfter, linesOf } from "./sample-traces.ts";
+import type { VmLife } from "../../../../src/checks/audit-page/vm-lives.ts";
+import { alice, bob, n1, n2, n3, SampleEvents, summaryOf, uuidOf } from "../../audit/page/sample-events.ts";
+import { checkpointAfter, linesOf } from "../../audit/page/sample-traces.ts";
 
 const livesOf = ({ events }: SampleEvents): readonly VmLife[] => summaryOf(events).vms.lives;
 const failoversOf = ({ events }: SampleEvents) => summaryOf(events).failovers.all.items;

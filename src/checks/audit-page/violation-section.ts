@@ -5,7 +5,7 @@ import { lawWords } from "../../verify/law-words.ts";
 import { findingSummary } from "../../verify/report/report.ts";
 import type { RejectedVerdict } from "../../verify/verdict.ts";
 import { counted } from "../../web/sentence.ts";
-import type { ExportAcknowledgement, ExportEvent } from "../records.ts";
+import type { ExportAcknowledgement, ExportEvent } from "../../audit/records.ts";
 import { checkedSteps, isInPeriod, isViolation } from "./conclusion.ts";
 import type { Findings } from "./findings.ts";
 import { code, type Content, joined, type Markup, markup, omission, paragraph, row, section, table } from "./markup.ts";

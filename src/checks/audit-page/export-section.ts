@@ -1,7 +1,7 @@
 /** The section that says which export was checked, and who vouches for it. */
 
 import { counted } from "../../web/sentence.ts";
-import { type ClusterHead, clusterForm, type ExportMember } from "../records.ts";
+import { type ClusterHead, clusterForm, type ExportMember } from "../../audit/records.ts";
 import type { Findings } from "./findings.ts";
 import { code, type Content, type Markup, markup, omission, row, section, table } from "./markup.ts";
 import { quiet, timeText, type Wording } from "./wording.ts";

@@ -1,5 +1,5 @@
 import type { Verdict } from "../../verify/verdict.ts";
-import type { CheckedExport } from "../records.ts";
+import type { CheckedExport } from "../../audit/records.ts";
 import type { ExportSummary } from "./export-summary.ts";
 
 /** The result of checking the lines of an export against the specification. */

@@ -1,6 +1,6 @@
 /** Derives from the events which workers failed, and when their workloads ran again on other workers. */
 
-import type { ExportEvent } from "../records.ts";
+import type { ExportEvent } from "../../audit/records.ts";
 import { Latest } from "./latest.ts";
 import { matchText } from "../../machine/texts/former-texts.ts";
 
