@@ -23,10 +23,9 @@ const sources = [...filesBelow(src, ".ts"), ...filesBelow(src, ".tsx")].map((pat
 }));
 const handwritten = sources.filter(({ path }) => !path.endsWith(".generated.ts"));
 
-/** Every folder may use `base`, `system`, `machine/texts`, and the files of the model that describe a VM. */
-const vmDescription = ["guest-identity", "nic", "pc-settings", "snapshot-layout", "vm-settings", "volume-layout"].map(
-  (name) => `machine/model/${name}.ts`,
-);
+/** The records, values and texts of the cluster. They load no state, so all but the generic folders may use them. */
+const isVocabulary = (path: string): boolean => /^machine\/(?:model|texts)\//.test(path);
+const genericFolders = ["raft", "storage", "trace", "tla", "verify"];
 
 /** The client, and what stands on it beside the command line or below it. */
 const withoutCommandLine = ["client", "backup", "forms", "importers", "apply", "web"];
@@ -189,7 +188,7 @@ describe("folders", () => {
       const there = folderOf(to);
       if (here === there || there === "base") return false;
       if (here === "system" || here === "base") return true;
-      if (there === "system" || vmDescription.includes(to)) return false;
+      if (there === "system" || (isVocabulary(to) && !genericFolders.includes(here))) return false;
       // The client of the package is a front end, so it may use operations that stand on the rest of its folder.
       if (from === "client/vm-operations.ts" && there === "backup") return false;
       const rule = folderRules[here];
@@ -230,9 +229,9 @@ describe("folders", () => {
     expect(wrong.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
   });
 
-  test("the description of a VM loads no other code of the state machine", () => {
-    const loaded = imports.filter(({ from, typeOnly }) => vmDescription.includes(from) && !typeOnly);
-    expect(loaded.filter(({ to }) => folderOf(to) !== "base" && !vmDescription.includes(to))).toEqual([]);
+  test("the model and the texts load no other code of the state machine", () => {
+    const loaded = imports.filter(({ from, typeOnly }) => isVocabulary(from) && !typeOnly);
+    expect(loaded.filter(({ to }) => folderOf(to) !== "base" && !isVocabulary(to))).toEqual([]);
   });
 
   test("every file of src is used by the program, not only by tests", () => {

@@ -10,7 +10,7 @@ import { titleIn } from "../base/workload-name.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { nothingChanged, type ShownChange, type ShownDifference, titled } from "./planned-change.ts";
 import { ownFieldsOf, sendSettings, tooOld, waitingIn } from "../client/vms/vm-set.ts";
-import { hidden, secretsIn } from "../base/hidden-secret.ts";
+import { hidden, secretsIn } from "../machine/model/hidden-secret.ts";
 import { newVmDefaults } from "../client/vms/new-vm-defaults.ts";
 
 export interface Wanted {

@@ -4,7 +4,7 @@
  * names the role.
  */
 
-import type { Rights } from "../base/rights-text.ts";
+import type { Rights } from "../machine/texts/rights-text.ts";
 import type { ExportEvent, ExportRole } from "./records.ts";
 import { rightsIn } from "../machine/texts/former-texts.ts";
 

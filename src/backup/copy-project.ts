@@ -1,6 +1,6 @@
 /** Decides the project of a VM that is cloned, restored or imported, and leaves out what it cannot have there. */
 
-import { includesPort } from "../base/port-ranges.ts";
+import { includesPort } from "../machine/model/port-ranges.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { nullIfUnavailable } from "../client/session/user-error.ts";
 import { formatPublishedPort } from "../client/values/published-port.ts";

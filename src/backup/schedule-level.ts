@@ -3,7 +3,7 @@
 import { UserError } from "../base/errors.ts";
 import { requireProjectIdLevel } from "../client/logins/project-id-level.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { largeBackupLevel } from "../base/schedule-limits.ts";
+import { largeBackupLevel } from "../machine/model/level.ts";
 import type { ScheduleView } from "../transport/messages.generated.ts";
 
 type LaterSettings = Partial<Pick<ScheduleView, "encrypt" | "parallel" | "bandwidthMib" | "test" | "project">>;

@@ -3,7 +3,7 @@
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { UserError } from "../base/errors.ts";
-import { hidden } from "../base/hidden-secret.ts";
+import { hidden } from "../machine/model/hidden-secret.ts";
 import { shareableText } from "../machine/model/shareable-text.ts";
 import { clusterHealth } from "../cli/work/cluster/cluster-health.ts";
 import { surveyCluster } from "../client/cluster/cluster-wait.ts";

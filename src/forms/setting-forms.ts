@@ -13,7 +13,7 @@ import type { NewDisk } from "../machine/model/vm-disks.ts";
 import { type PlainName, plainSettings, type SettingName } from "../machine/model/vm-settings.ts";
 import { probeText } from "./health-check.ts";
 import { formatPublishedPort } from "../client/values/published-port.ts";
-import { hidden } from "../base/hidden-secret.ts";
+import { hidden } from "../machine/model/hidden-secret.ts";
 import { hostOf } from "../base/ip-address.ts";
 
 /** Values by the names of their flags, as a user would type them. */

@@ -1,6 +1,6 @@
 /** Finds out from the answer of a webhook whether the message has arrived, and why not. */
 
-import type { WebhookFormat } from "../base/webhook-format.ts";
+import type { WebhookFormat } from "../machine/model/incident-record.ts";
 
 /** Where each service puts the reason of a refusal. Other servers may repeat the secret address in their answer. */
 const reasonPatterns: Readonly<Record<WebhookFormat, RegExp | null>> = {

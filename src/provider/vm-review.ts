@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 
 import { UserError } from "../base/errors.ts";
-import { withFirstBootNote } from "../base/first-boot-note.ts";
+import { withFirstBootNote } from "../machine/texts/first-boot-note.ts";
 import { parseNewDisk } from "../forms/new-disk.ts";
 import { settingsIn } from "../client/vms/viewed-settings.ts";
 import { catalogueRowOf } from "../importers/catalogue-vm.ts";

@@ -1,6 +1,6 @@
 /** What a daemon and the process that writes a backup for it tell each other. */
 
-import { largeBackupLevel } from "../base/schedule-limits.ts";
+import { largeBackupLevel } from "../machine/model/level.ts";
 import type {
   BackupEffort,
   BackupFile,

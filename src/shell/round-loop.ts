@@ -1,6 +1,6 @@
 /** Carries out the steps of a round of maintenance: those of the leader, and those of this machine in its turn. */
 
-import type { SurveyedNode } from "../base/stop-refusal.ts";
+import type { SurveyedNode } from "../machine/model/stop-refusal.ts";
 import type { Command } from "../machine/model/commands.ts";
 import type { NodeId } from "../machine/model/records.ts";
 import { type RoundRecord, runningRound, type Turn } from "../machine/model/round-record.ts";

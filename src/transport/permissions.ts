@@ -1,7 +1,7 @@
 /** Decides which callers may call a method. `blixard.proto` names the roles beside each method. */
 
 import { UserError } from "../base/errors.ts";
-import { rightsInWords } from "../base/rights-text.ts";
+import { rightsInWords } from "../machine/texts/rights-text.ts";
 import type { Role } from "../machine/model/role.ts";
 import type { Caller } from "./caller.ts";
 

@@ -6,7 +6,7 @@
 import { readdir, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
-import { datedName } from "../base/snapshot-name.ts";
+import { datedName } from "../machine/model/snapshot-name.ts";
 import { fallBack, ignore } from "../system/expected-errors.ts";
 import { chunkBytes } from "./chunk-reader.ts";
 import { snapshotFolderName } from "./volume-directory.ts";

@@ -10,9 +10,9 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 import { assert } from "../base/assert.ts";
+import { noDeadlineMs } from "../base/time-limits.ts";
 import { fallBack, logUnexpected } from "../system/expected-errors.ts";
 import { UserError } from "../base/errors.ts";
-import { noDeadlineMs } from "../base/no-deadline.ts";
 import { SerialQueue } from "../base/serial-queue.ts";
 import { sinceBootMs } from "./boot-clock.ts";
 import type { RunDir, VmSighting } from "./driver.ts";

@@ -1,6 +1,6 @@
 /** The sections that say who was allowed to do what, and who has tried more. */
 
-import { rightsInWords } from "../../base/rights-text.ts";
+import { rightsInWords } from "../../machine/texts/rights-text.ts";
 import { authorText, counted } from "../../web/sentence.ts";
 import { clusterForm, type ExportRole } from "../../audit/records.ts";
 import type { Findings } from "./findings.ts";

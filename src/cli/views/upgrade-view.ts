@@ -1,6 +1,6 @@
 /** `cluster upgrade`: shows the version of each member, and what is missing until all run the same. */
 
-import { commitIndices, stopRefusal } from "../../base/stop-refusal.ts";
+import { commitIndices, stopRefusal } from "../../machine/model/stop-refusal.ts";
 import { buildText } from "../../system/build-info.ts";
 import { UserError } from "../../base/errors.ts";
 import type { MemberStatus } from "../../transport/messages.generated.ts";

@@ -10,6 +10,7 @@ import type {
   VmRecord,
   VmSpec,
 } from "../../machine/model/records.ts";
+import { killText } from "../../machine/texts/event-wording.ts";
 import type { DiskDamage, VmInspectResponse, VmResponse, VmScrub, VmView } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { formatDuration } from "../../client/values/duration.ts";
@@ -27,7 +28,6 @@ import { differingSettings, type SettingName, settingNames, settingValue } from 
 import { settingText } from "../../forms/setting-forms.ts";
 import { settingsIn, type ViewedSettings } from "../../client/vms/viewed-settings.ts";
 import { counted } from "../../base/counted.ts";
-import { killText } from "../../base/stop-timeout.ts";
 import { parsed } from "../../client/vms/vm-details.ts";
 import { choiceText, eventWords, exitWords } from "../../client/vms/vm-words.ts";
 import type { ShownEvent } from "../../machine/state/events.ts";

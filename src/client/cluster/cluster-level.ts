@@ -1,11 +1,11 @@
 /** Asks for the level of the cluster. An older daemon ignores the fields of a request that it does not know. */
 
 import { UserError } from "../../base/errors.ts";
+import { stopTimeoutLevel } from "../../machine/model/level.ts";
 import { pcFields, pcLevel } from "../../machine/model/pc-settings.ts";
 import type { VmCreateRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
-import { stopTimeoutLevel } from "../../base/stop-timeout.ts";
 
 export async function clusterLevel(daemon: Pick<DaemonSession, "read">): Promise<number> {
   return (await daemon.read((asked, options) => asked.cluster.clusterStatus({}, options))).level || 1;

@@ -1,6 +1,6 @@
 /** Warnings about workers whose loss would leave VMs down that are meant to fail over. */
 
-import { blockedNames } from "../../base/blocked-failover-text.ts";
+import { blockedNames } from "../../machine/texts/blocked-failover-text.ts";
 import type { ClusterSurvey } from "./cluster-wait.ts";
 
 export function failoverWarnings({ blockedFailovers }: Pick<ClusterSurvey, "blockedFailovers">): readonly string[] {

@@ -2,7 +2,7 @@
 
 import { UserError } from "../../base/errors.ts";
 import { certificatesIn } from "../../base/pem-certificates.ts";
-import { targetOptionLevel } from "../../base/webhook-format.ts";
+import { targetOptionLevel } from "../../machine/model/level.ts";
 import type { NotifyTargetResponse, SetNotifyTargetRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { clusterLevel } from "../cluster/cluster-level.ts";

@@ -1,6 +1,6 @@
 /** How the stop timeouts of VMs lengthen a wait, and which guests were killed. */
 
-import { killText } from "../../base/stop-timeout.ts";
+import { killText } from "../../machine/texts/event-wording.ts";
 import type { ViewDetails } from "../../node/services/vms/typed-view.ts";
 import { fallBack } from "../../system/expected-errors.ts";
 import type { VmView } from "../../transport/messages.generated.ts";

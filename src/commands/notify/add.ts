@@ -1,11 +1,11 @@
 import { Flags } from "@oclif/core";
 import { UserError } from "../../base/errors.ts";
-import { webhookFormats } from "../../base/webhook-format.ts";
 import { setNotifyTarget } from "../../client/monitoring/notify-target.ts";
 import { formatWarnings } from "../../client/monitoring/notify-warnings.ts";
 import { parseNotifyInterval } from "../../forms/notify-interval.ts";
 import { targetArgument } from "../../cli/flags/target-argument.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
+import { webhookFormats } from "../../machine/model/incident-record.ts";
 import { readCertificateFile } from "../../system/certificate-file.ts";
 import { readTextFileSync } from "../../system/text-file.ts";
 

@@ -1,6 +1,6 @@
 /** Decisions about tokens for the HTTP API. */
 
-import { rightsInWords } from "../../base/rights-text.ts";
+import { rightsInWords } from "../texts/rights-text.ts";
 import { type ApiToken, type ApiTokenCommand, idOfToken, lowerRole } from "../model/api-token.ts";
 import { userSubject } from "../model/credential-record.ts";
 import { type Decision, type Write, accept, refuse } from "../model/decision.ts";

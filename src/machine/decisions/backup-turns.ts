@@ -8,12 +8,11 @@
  *     lease or disk is gone
  */
 
-import { largeBackupLevel, scheduleLimits } from "../../base/schedule-limits.ts";
 import type { Write } from "../model/decision.ts";
-import { levelOf, projectIdLevel } from "../model/level.ts";
+import { largeBackupLevel, levelOf, projectIdLevel } from "../model/level.ts";
 import type { Moment } from "../model/moment.ts";
 import type { NodeId, VmRecord } from "../model/records.ts";
-import type { BackupRecord } from "../model/schedule-record.ts";
+import { type BackupRecord, scheduleLimits } from "../model/schedule-record.ts";
 import { identityOf } from "../state/event-subject.ts";
 import { recordEvent } from "../state/events.ts";
 import { getVmByUuid } from "../state/query.ts";

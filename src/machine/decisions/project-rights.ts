@@ -3,7 +3,7 @@
  * its project before the entry is applied. So the envelope carries the projects, and the log checks them again.
  */
 
-import { includesPort } from "../../base/port-ranges.ts";
+import { includesPort } from "../model/port-ranges.ts";
 import { hostOf } from "../../base/ip-address.ts";
 import type { Command, Envelope } from "../model/commands.ts";
 import { type Refused, refuse } from "../model/decision.ts";

@@ -1,17 +1,17 @@
 /** Says how far the shutdown or the startup of the cluster is, for its commands and for `cluster health`. */
 
-import { defaultStopTimeoutMs, killText } from "../../base/stop-timeout.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import { runsAsDesired } from "../model/health.ts";
 import { levelOf } from "../model/level.ts";
 import type { VmRecord } from "../model/records.ts";
 import { startWithinMs } from "../model/reservation.ts";
 import type { ShutdownPhase } from "../model/shutdown-record.ts";
-import { stopTimeoutOf } from "../model/stop-timeout.ts";
+import { defaultStopTimeoutMs, stopTimeoutOf } from "../model/stop-timeout.ts";
 import { isTask } from "../model/task-state.ts";
 import { listVms, workerName } from "../state/query.ts";
 import { awaitedMachines, shutdownOf } from "../state/shutdown.ts";
 import type { MachineState } from "../state/state.ts";
+import { killText } from "../texts/event-wording.ts";
 import { textOf } from "../texts/wording.ts";
 import { isExpired } from "./lease.ts";
 import { startProblem } from "./placement.ts";

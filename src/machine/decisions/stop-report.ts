@@ -2,7 +2,7 @@
 
 import { kindOf } from "../../base/workload-name.ts";
 import { accept, type Decision, refuse } from "../model/decision.ts";
-import { levelOf } from "../model/level.ts";
+import { levelOf, stopTimeoutLevel } from "../model/level.ts";
 import type { VmRecord } from "../model/records.ts";
 import type { StopReport } from "../model/stop-timeout.ts";
 import { recordVmEvent } from "../state/events.ts";
@@ -10,7 +10,6 @@ import { getVmByUuid } from "../state/query.ts";
 import type { MachineState } from "../state/state.ts";
 import { phrase } from "../texts/wording.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
-import { stopTimeoutLevel } from "../../base/stop-timeout.ts";
 
 /** Returns the report about an orderly stop, or null if there is nothing to record. */
 export function stopReportOf(

@@ -6,7 +6,7 @@ import type { VmRecord, VmSpec } from "../model/records.ts";
 import type { NewDisk } from "../model/vm-disks.ts";
 import { withNextSettings } from "../model/vm-size.ts";
 import { copyOfSpec } from "./vm-spec.ts";
-import { hidden } from "../../base/hidden-secret.ts";
+import { hidden } from "../model/hidden-secret.ts";
 
 export interface Difference {
   readonly setting: SettingName;

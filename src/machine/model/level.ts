@@ -566,3 +566,12 @@ export const failoverGuardLevel = 8;
 
 /** From this level on, there are test guests (`validation-record.ts`). */
 export const validationLevel = 8;
+
+/** From this level of the cluster on, schedules have keys, limits and tests, and each worker has its own turns. */
+export const largeBackupLevel = 6;
+
+/** From this level on, VMs have a stop timeout and a start order, and the log records killed guests. */
+export const stopTimeoutLevel = 7;
+
+/** From this level on, a notification target can have a format, and certificate authorities of its own. */
+export const targetOptionLevel = 7;

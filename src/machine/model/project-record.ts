@@ -1,6 +1,6 @@
 /** Projects: groups of VMs, services and tasks that share limits (row W11). */
 
-import { portRangesIn } from "../../base/port-ranges.ts";
+import { portRangesIn } from "./port-ranges.ts";
 import { usedMib } from "./volume-layout.ts";
 import { isCount, isListOf, isMessage, isName, isShape, orNull, shape, type Shape } from "./check-value.ts";
 import type { Name, VmRecord, VmSpec } from "./records.ts";
@@ -14,7 +14,7 @@ export type Resource = (typeof resources)[number];
 
 /** A resource that is absent has no limit. */
 export type ProjectRecord = { readonly [R in Resource]?: number } & {
-  /** The ports that users of the project may publish (`base/port-ranges.ts`). Absent: none. */
+  /** The ports that users of the project may publish (`machine/model/port-ranges.ts`). Absent: none. */
   readonly ports?: string;
   /** The limit of its snapshots. It is no resource, because only the workers know their size (`spare-space.ts`). */
   readonly snapshotMib?: number;

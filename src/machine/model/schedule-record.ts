@@ -1,6 +1,5 @@
 /** Schedules of backups, and the progress of their runs (row D10). */
 
-import { scheduleLimits } from "../../base/schedule-limits.ts";
 import {
   type Check,
   isBoolean,
@@ -18,6 +17,9 @@ import {
 } from "./check-value.ts";
 import type { Name, NodeId } from "./records.ts";
 import type { Text } from "../texts/phrase.ts";
+
+/** Limits of schedules of backups, which the state machine and the commands share. */
+export const scheduleLimits = { defaultParallel: 8, mostParallel: 1_000, mostBandwidthMib: 100 * 1024 } as const;
 
 /** Numbers of backups to keep: the latest ones, and the newest of so many periods. An empty rule keeps all. */
 export type KeepRule = { readonly [Period in "latest" | "days" | "weeks" | "months" | "years"]?: number };

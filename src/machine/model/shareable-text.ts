@@ -1,5 +1,5 @@
 import { withoutConsoleLine } from "../texts/former-texts.ts";
-import { hidden } from "../../base/hidden-secret.ts";
+import { hidden } from "./hidden-secret.ts";
 
 /** Removes from a message what a bug report must not contain: the output of guests, and all of a URL but its host. */
 export function shareableText(text: string): string {

@@ -2,6 +2,9 @@
 
 import type { Name, NodeId, VmRecord } from "./records.ts";
 
+/** For a VM without the setting. */
+export const defaultStopTimeoutMs = 10_000;
+
 /** For a new VM that boots from a disk or a CD. An operating system stops its services and unmounts its disks. */
 export const systemStopTimeoutMs = 180_000;
 

@@ -5,7 +5,7 @@
  */
 
 import { present } from "../../base/assert.ts";
-import { rightsInWords } from "../../base/rights-text.ts";
+import { rightsInWords } from "../texts/rights-text.ts";
 import { kindOf, shortName } from "../../base/workload-name.ts";
 import { hashRow } from "../tables/hash.ts";
 import type { Write } from "../model/decision.ts";

@@ -16,8 +16,7 @@
 
 import type { ErrorCode } from "../../base/errors.ts";
 import { assert, present } from "../../base/assert.ts";
-import { sessionWindow } from "../../base/session-window.ts";
-import type { BatchItem, Envelope, Refusal, Reply } from "../model/commands.ts";
+import { type BatchItem, type Envelope, type Refusal, type Reply, sessionWindow } from "../model/commands.ts";
 import { refuse, type Decision } from "../model/decision.ts";
 import {
   absorbNumber,

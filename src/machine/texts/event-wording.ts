@@ -2,7 +2,6 @@
 
 import { counted } from "../../base/counted.ts";
 import type { Wording } from "./phrase.ts";
-import { killText } from "../../base/stop-timeout.ts";
 
 /** Why a workload is asked to stop or to start, if no plain `vm stop` or `vm start` has caused it. */
 export const causeTexts = {
@@ -51,3 +50,9 @@ export const eventWordings = {
   "trace-violation": (seq: number, detail: string) => `line ${seq} of its trace: ${detail}`,
   "recovered-with": (member: string) => `with ${member} alone`,
 } as const satisfies Readonly<Record<string, Wording>>;
+
+/** Says that an orderly stop had to kill the guest of a VM. */
+export function killText(vm: string, afterMs: number): string {
+  const seconds = Number((afterMs / 1000).toFixed(1));
+  return `its guest did not shut down within ${seconds} s, and was killed; \`blixard vm set ${vm} --stop-timeout DURATION\` gives it more time`;
+}

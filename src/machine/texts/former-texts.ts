@@ -6,7 +6,7 @@
  * one that `former-texts.test.ts` has, add a pattern for the former one here.
  */
 
-import type { Rights } from "../../base/rights-text.ts";
+import type { Rights } from "./rights-text.ts";
 import { anotherVm, fullName, type WorkloadKind } from "../../base/workload-name.ts";
 import { type Cause, causeTexts } from "./event-wording.ts";
 import { otherWorkloads, phrase, textOf, valueCount, type WordingName } from "./wording.ts";

@@ -3,6 +3,7 @@
 import { resolve } from "node:path";
 import { UserError } from "../../base/errors.ts";
 import { isLoopback, isUnspecified } from "../../base/loopback-address.ts";
+import { defaultStopTimeoutMs } from "../../machine/model/stop-timeout.ts";
 import { defaultHistoryLimits } from "../../machine/state/history.ts";
 import type { HistoryLimits } from "../../machine/state/history.ts";
 import type { FailoverPolicy } from "../../worker/duties/lease-book.ts";
@@ -15,7 +16,6 @@ import type { RaftOptions } from "../../raft/state.ts";
 import { leaseTimes } from "./lease-times.ts";
 import { metricsAddress, parseAddress, parsePortRange, type PortRange } from "../../transport/address.ts";
 import type { LogFormat, LogLevel } from "./log.ts";
-import { defaultStopTimeoutMs } from "../../base/stop-timeout.ts";
 
 export interface DaemonOptions {
   readonly name: string;

@@ -1,7 +1,7 @@
 /** Decides with the replicated state and the keys of this node which other nodes are genuine. */
 
 import { X509Certificate } from "node:crypto";
-import { rightsInWords } from "../../base/rights-text.ts";
+import { rightsInWords } from "../../machine/texts/rights-text.ts";
 import { projectsField } from "../../machine/model/project-rights.ts";
 import { nodeSubject } from "../../machine/model/credential-record.ts";
 import { getUser, listAuthorities } from "../../machine/state/query.ts";

@@ -1,6 +1,6 @@
 /** The last lines that this process has logged, for bug reports. The daemon cannot read its stderr back. */
 
-import { hidden } from "../../base/hidden-secret.ts";
+import { hidden } from "../../machine/model/hidden-secret.ts";
 import { shareableText } from "../../machine/model/shareable-text.ts";
 
 const mostLines = 1_000;

@@ -7,7 +7,7 @@ import { randomUUID } from "node:crypto";
 import { stat } from "node:fs/promises";
 
 import { UserError, withAdvice } from "../../base/errors.ts";
-import { datedName } from "../../base/snapshot-name.ts";
+import { datedName } from "../../machine/model/snapshot-name.ts";
 import { briefMs, hangMs } from "../../base/time-limits.ts";
 import { type Damage, type DamageEffects, hasDamage } from "../../machine/model/damage-record.ts";
 import { damageLevel, levelOf } from "../../machine/model/level.ts";

@@ -3,7 +3,7 @@
  * of their own.
  */
 
-import { noDeadlineMs } from "../../base/no-deadline.ts";
+import { noDeadlineMs } from "../../base/time-limits.ts";
 import { mustContinue } from "../../machine/decisions/live-migration.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import type { VmExit, VmSpec } from "../../machine/model/records.ts";

@@ -1,9 +1,9 @@
 /** Planted bugs of VMs that are bound to their worker. Each alone lets two copies of a VM run. */
 
+import { noDeadlineMs } from "../../base/time-limits.ts";
 import { apply } from "../../machine/apply.ts";
 import { mayRunUnseen } from "../../machine/decisions/bond.ts";
 import { bondOf, isBound } from "../../machine/model/bond.ts";
-import { noDeadlineMs } from "../../base/no-deadline.ts";
 import { listVms } from "../../machine/state/query.ts";
 import type { Store } from "../../machine/state/state.ts";
 import { recording } from "./executors.ts";

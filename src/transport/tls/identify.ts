@@ -3,8 +3,7 @@
 import type { X509Certificate } from "node:crypto";
 import type { Role } from "../../machine/model/role.ts";
 import type { NodeId } from "../../raft/message.ts";
-import { credentialId } from "../../base/credential-id.ts";
-import { type Caller, stranger } from "../caller.ts";
+import { type Caller, credentialId, stranger } from "../caller.ts";
 import { type Subject, hashOfKey, isIssuedBy, subjectOf, uriIn, uriOf } from "./certificate.ts";
 
 /** What this node knows about keys. */

@@ -15,7 +15,7 @@ import { Repeater, reportBug } from "./repeater.ts";
 import { requestSource } from "./request-source.ts";
 import type { Exchange } from "./route.ts";
 import { Visitor } from "./visitor.ts";
-import { rightsInWords } from "../../base/rights-text.ts";
+import { rightsInWords } from "../../machine/texts/rights-text.ts";
 
 interface Visit {
   /** The role and the projects, in words. */

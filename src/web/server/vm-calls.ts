@@ -20,7 +20,7 @@ import type { Call, CallParts } from "./call.ts";
 import { catalogueOrProblem } from "./image-calls.ts";
 import { requireRole } from "./required-role.ts";
 import { changeOf, createRequest, requestLike } from "./vm-forms.ts";
-import { withFirstBootNote } from "../../base/first-boot-note.ts";
+import { withFirstBootNote } from "../../machine/texts/first-boot-note.ts";
 import { settingNames, vmSettings } from "../../machine/model/vm-settings.ts";
 import { copyNotes } from "../../backup/copy-notes.ts";
 import { received, says } from "../../machine/texts/phrase-match.ts";

@@ -7,6 +7,7 @@ import { choiceText } from "../../client/vms/vm-words.ts";
 import type { Placement, VmSpec } from "../../machine/model/records.ts";
 import { damageText } from "../../client/disks/damage-text.ts";
 import { rollbackNotes } from "../../client/snapshots/snapshot-notes.ts";
+import { killText } from "../../machine/texts/event-wording.ts";
 import type { DiskDamage, ClusterEvent, SnapshotView } from "../../transport/messages.generated.ts";
 import { type SettingName, settingNames, settingValue } from "../../machine/model/vm-settings.ts";
 import { disksOf } from "../../machine/model/volume-layout.ts";
@@ -16,7 +17,6 @@ import { eventRows } from "../timeline/event-rows.ts";
 import { type ClusterState, namesIn } from "./cluster-state.ts";
 import { formValues } from "./vm-form.ts";
 import { canStartWithoutDisk, hasLocalDisk, type Workload } from "./workloads.ts";
-import { killText } from "../../base/stop-timeout.ts";
 import { inOwnWords } from "../../machine/texts/phrase-match.ts";
 
 const latestSteps = 12;

@@ -1,6 +1,6 @@
 /** Finds, for the leader, the workers whose loss would leave VMs down. Each call does a limited part of the work. */
 
-import { blockedNames } from "../../base/blocked-failover-text.ts";
+import { blockedNames } from "../../machine/texts/blocked-failover-text.ts";
 import { acceptsVms } from "../../machine/decisions/affinity.ts";
 import { sliceCost, type Work } from "../../machine/decisions/failover-plan.ts";
 import { type BlockedFailover, surveyFailovers } from "../../machine/decisions/failover-survey.ts";

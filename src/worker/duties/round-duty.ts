@@ -3,7 +3,7 @@
  * cluster can spare the machine, and ends a round that makes no progress. The machine does the rest (`round-turn.ts`).
  */
 
-import { commitIndices, stopRefusal, type SurveyedNode } from "../../base/stop-refusal.ts";
+import { commitIndices, stopRefusal, type SurveyedNode } from "../../machine/model/stop-refusal.ts";
 import { drainObstacles } from "../../machine/decisions/drain.ts";
 import { awayFrom, isReturning } from "../../machine/decisions/origin.ts";
 import { isUp } from "../../machine/decisions/planned-move.ts";

@@ -1,8 +1,8 @@
 /** Starts processes and keeps track of them. */
 
+import { noDeadlineMs } from "../../base/time-limits.ts";
 import { type LiveMigratingVm, movesToCopy } from "../../machine/decisions/live-migration.ts";
 import { bondOf } from "../../machine/model/bond.ts";
-import { noDeadlineMs } from "../../base/no-deadline.ts";
 import { isHeldBack } from "../../machine/state/former-disks.ts";
 import { isSuperseded, latestOf } from "../../machine/state/vm-mismatch.ts";
 import type { VmRecord } from "../../machine/model/records.ts";

@@ -5,7 +5,7 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { expect, test } from "vitest";
 
-import { noDeadlineMs } from "../../../src/base/no-deadline.ts";
+import { noDeadlineMs } from "../../../src/base/time-limits.ts";
 import { sinceBootMs } from "../../../src/vm/boot-clock.ts";
 import type { VmHandle } from "../../../src/vm/driver.ts";
 import { markReported, readUnreported } from "../../../src/vm/last-sighting.ts";

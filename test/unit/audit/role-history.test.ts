@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { RoleHistory } from "../../../src/audit/role-history.ts";
-import { rightsInWords } from "../../../src/base/rights-text.ts";
+import { rightsInWords } from "../../../src/machine/texts/rights-text.ts";
 import type { Command } from "../../../src/machine/model/commands.ts";
 import { eventCauseLevel } from "../../../src/machine/model/level.ts";
 import type { Role } from "../../../src/machine/model/role.ts";

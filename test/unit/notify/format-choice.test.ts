@@ -1,9 +1,8 @@
 /** The format that a target gets. Nothing is sent to these addresses (row X7). */
 
 import { expect, test } from "vitest";
-import { targetOptionLevel } from "../../../src/base/webhook-format.ts";
 import { formatWarnings } from "../../../src/client/monitoring/notify-warnings.ts";
-import { notifyLevel } from "../../../src/machine/model/level.ts";
+import { notifyLevel, targetOptionLevel } from "../../../src/machine/model/level.ts";
 import { settingsOf, targetViews } from "../../../src/node/services/monitoring/notify-service.ts";
 import type { SetNotifyTargetRequest } from "../../../src/transport/messages.generated.ts";
 import { MachineLog, name } from "../machine/machine-log.ts";

@@ -3,7 +3,7 @@
 import { linkSync, mkdirSync, renameSync, truncateSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { datedName } from "../../../src/base/snapshot-name.ts";
+import { datedName } from "../../../src/machine/model/snapshot-name.ts";
 import { DiskChecks } from "../../../src/node/worker/disk-checks.ts";
 import { ensureVolume } from "../../../src/vm/volume-file.ts";
 import { inspectVolume } from "../../../src/vm/volume-integrity.ts";

@@ -4,7 +4,7 @@
  */
 
 import { UserError } from "../../../base/errors.ts";
-import { datedName } from "../../../base/snapshot-name.ts";
+import { datedName } from "../../../machine/model/snapshot-name.ts";
 import { settlesWithin } from "../../../base/time-limits.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import { withDisks } from "../../../machine/decisions/disk-addition.ts";

@@ -3,10 +3,15 @@
 import { nextRunMs } from "../../../schedule/due-runs.ts";
 import { TimeZone, zoneProblem } from "../../../schedule/time-zone.ts";
 import { UserError } from "../../../base/errors.ts";
-import { largeBackupLevel } from "../../../base/schedule-limits.ts";
 import { workerFor } from "../../../machine/decisions/backup-turns.ts";
 import { covers, isLeftOut } from "../../../machine/decisions/scheduled-vms.ts";
-import { backupLevel, levelOf, projectIdLevel, singleBackupLevel } from "../../../machine/model/level.ts";
+import {
+  backupLevel,
+  largeBackupLevel,
+  levelOf,
+  projectIdLevel,
+  singleBackupLevel,
+} from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import type {
   BackupCommand,

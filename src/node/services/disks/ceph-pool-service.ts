@@ -2,7 +2,7 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 
-import { cephSettingProblem, isCephKey, isCephName } from "../../../base/ceph-settings.ts";
+import { cephSettingProblem, isCephKey, isCephName } from "../../../machine/model/ceph-settings.ts";
 import { UserError } from "../../../base/errors.ts";
 import { isExpired } from "../../../machine/decisions/lease.ts";
 import type { Command } from "../../../machine/model/commands.ts";

@@ -1,7 +1,6 @@
 /** Handlers for the web process. It passes on what browsers send; only the daemon decides who they are. */
 
 import { randomUUID } from "node:crypto";
-import { credentialId } from "../../../base/credential-id.ts";
 import { UserError } from "../../../base/errors.ts";
 import { validateCommand } from "../../../machine/apply.ts";
 import { type Name, isName } from "../../../machine/model/names.ts";
@@ -12,6 +11,7 @@ import { getUser } from "../../../machine/state/query.ts";
 import type { Clock } from "../../../shell/ports.ts";
 import { ignore } from "../../../system/expected-errors.ts";
 import { Allowance } from "../../../transport/allowance.ts";
+import { credentialId } from "../../../transport/caller.ts";
 import type {
   LoginTicket,
   OidcLoginRequest,

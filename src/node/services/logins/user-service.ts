@@ -1,7 +1,6 @@
 /** Handlers for users: administrators manage them, and users register their keys. */
 
 import { randomUUID } from "node:crypto";
-import { credentialId } from "../../../base/credential-id.ts";
 import { UserError } from "../../../base/errors.ts";
 import { validateCommand } from "../../../machine/apply.ts";
 import { apiTokenInfo } from "../../../machine/model/api-token.ts";
@@ -14,6 +13,7 @@ import { type Role, roles } from "../../../machine/model/role.ts";
 import { getUser, listAuthorities, listUsers, signingPin } from "../../../machine/state/query.ts";
 import { members } from "../../../raft/configuration.ts";
 import { committedConfiguration } from "../../../raft/state.ts";
+import { credentialId } from "../../../transport/caller.ts";
 import type {
   ContactsResponse,
   LoginRequest,

@@ -1,11 +1,11 @@
 /** No call that comes through the web process can name a program for a worker, whatever the role of its user. */
 
-import { userOfApiToken } from "../../../base/api-token-form.ts";
-import { credentialId } from "../../../base/credential-id.ts";
 import { UserError } from "../../../base/errors.ts";
+import { userOfApiToken } from "../../../machine/model/api-token.ts";
 import { holderOfApiToken } from "../../../machine/state/api-tokens.ts";
 import { holderOf } from "../../../machine/state/logins.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
+import { credentialId } from "../../../transport/caller.ts";
 import type { VmCreateRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import { hashOfSecret } from "../../../transport/tls/login-token.ts";

@@ -2,11 +2,10 @@
 
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../../base/errors.ts";
-import { targetOptionLevel } from "../../../base/webhook-format.ts";
 import type { WorkerAnswered } from "../../../machine/model/commands.ts";
 import type { NotifyCommand, TargetRecord, TargetSettings } from "../../../machine/model/incident-record.ts";
 import { mostAuthorities } from "../../../machine/model/incident-record.ts";
-import { levelOf, notifyLevel } from "../../../machine/model/level.ts";
+import { levelOf, notifyLevel, targetOptionLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import { changesAfter } from "../../../machine/state/incidents.ts";
 import type { MachineState } from "../../../machine/state/state.ts";

@@ -1,7 +1,7 @@
 /** `snapshot restore`, on the worker of the VM. Disks that were deleted since the snapshot come back. */
 
 import { UserError } from "../../../base/errors.ts";
-import { datedName } from "../../../base/snapshot-name.ts";
+import { datedName } from "../../../machine/model/snapshot-name.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import type { Command } from "../../../machine/model/commands.ts";
 import { levelOf, patchLevel, revivalLevel } from "../../../machine/model/level.ts";

@@ -1,7 +1,7 @@
 /** Finds the snapshots of a VM on all workers that may store some. */
 
 import { UserError } from "../../../base/errors.ts";
-import { splitSnapshotName } from "../../../base/snapshot-name.ts";
+import { splitSnapshotName } from "../../../machine/model/snapshot-name.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import { snapshotWorkers } from "../../../machine/decisions/snapshot-drain.ts";
 import type { NodeId, VmRecord } from "../../../machine/model/records.ts";

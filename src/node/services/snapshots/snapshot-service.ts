@@ -26,7 +26,7 @@ import { chooseSnapshot, copiesOf, isStorageError, searchSnapshots, withLabels }
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
 import { jobClientOf } from "../vms/vm-jobs.ts";
 import { askOwner } from "../consoles/vm-streams.ts";
-import { splitSnapshotName } from "../../../base/snapshot-name.ts";
+import { splitSnapshotName } from "../../../machine/model/snapshot-name.ts";
 import { snapshotWorkers, storedSnapshots } from "../../../machine/decisions/snapshot-drain.ts";
 import { RemoteSnapshots } from "../../worker/remote-snapshots.ts";
 import { rollBack, rollbackEffects } from "./snapshot-rollback.ts";

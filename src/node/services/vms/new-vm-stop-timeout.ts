@@ -2,10 +2,9 @@
 
 import { bootOf } from "../../../machine/decisions/pc.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
-import { levelOf } from "../../../machine/model/level.ts";
+import { levelOf, stopTimeoutLevel } from "../../../machine/model/level.ts";
 import { systemStopTimeoutMs } from "../../../machine/model/stop-timeout.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
-import { stopTimeoutLevel } from "../../../base/stop-timeout.ts";
 
 type Create = Extract<VmCommand, { kind: "vm-create" }>;
 

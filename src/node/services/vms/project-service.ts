@@ -2,7 +2,7 @@
 
 import { UserError } from "../../../base/errors.ts";
 import type { WorkerAnswered } from "../../../machine/model/commands.ts";
-import { cookieWarning, parsePortRanges } from "../../../base/port-ranges.ts";
+import { cookieWarning, parsePortRanges } from "../../../machine/model/port-ranges.ts";
 import { levelOf, projectIdLevel, projectLevel, projectRightsLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import { type ProjectCommand, resources } from "../../../machine/model/project-record.ts";

@@ -1,7 +1,7 @@
 /** Converts requests to specifications of VMs, services and tasks. They are validated when the command is applied. */
 
 import { UserError } from "../../../base/errors.ts";
-import { isWholeSshKey } from "../../../base/ssh-key.ts";
+import { isWholeSshKey } from "./ssh-key.ts";
 import type { CloudInit } from "../../../machine/model/cloud-init.ts";
 import { levelOf, laterFields, lastLevel, overlayLevel } from "../../../machine/model/level.ts";
 import { parseName, parseWorkload } from "../../../machine/model/names.ts";

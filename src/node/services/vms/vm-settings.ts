@@ -2,7 +2,7 @@
 
 import { disksOf, rootDisk, usedMib } from "../../../machine/model/volume-layout.ts";
 import { UserError } from "../../../base/errors.ts";
-import { firstBootNote } from "../../../base/first-boot-note.ts";
+import { firstBootNote } from "../../../machine/texts/first-boot-note.ts";
 import type { VmAnswered, VmCommand, VmSettings } from "../../../machine/model/commands.ts";
 import { builtInImage } from "../../../machine/model/image-record.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";

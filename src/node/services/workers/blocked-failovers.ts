@@ -3,7 +3,7 @@
  * survey takes seconds. Then it must neither delay the answer nor keep the daemon busy while an overview is open.
  */
 
-import { mostBlockedNames } from "../../../base/blocked-failover-text.ts";
+import { mostBlockedNames } from "../../../machine/texts/blocked-failover-text.ts";
 import { surveyFailovers } from "../../../machine/decisions/failover-survey.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import type { BlockedFailovers } from "../../../transport/messages.generated.ts";

@@ -1,7 +1,7 @@
 /** Handlers for rounds of maintenance. */
 
 import { UserError } from "../../../base/errors.ts";
-import { stopRefusal } from "../../../base/stop-refusal.ts";
+import { stopRefusal } from "../../../machine/model/stop-refusal.ts";
 import { planDrain, type WorkloadPlan } from "../../../machine/decisions/drain-plan.ts";
 import { isUp } from "../../../machine/decisions/planned-move.ts";
 import { drainOf, isEmptied } from "../../../machine/model/drain-record.ts";

@@ -52,7 +52,7 @@ const exceptions: Readonly<Record<string, Readonly<Record<string, number>>>> = {
     "web/page/plan-dialogs.tsx": 1,
     "web/views/vm-form.ts": 1,
   },
-  "it avoids saying a title or a note twice": { "apply/planned-change.ts": 1, "base/first-boot-note.ts": 1 },
+  "it avoids saying a title or a note twice": { "apply/planned-change.ts": 1, "machine/texts/first-boot-note.ts": 1 },
 };
 
 test("no other module parses the texts of blixard", () => {

@@ -1,7 +1,7 @@
 /** The steps of a round of maintenance: those of the leader, and those of a machine (row W14). */
 
 import { beforeEach, expect, test } from "vitest";
-import type { SurveyedNode } from "../../../../src/base/stop-refusal.ts";
+import type { SurveyedNode } from "../../../../src/machine/model/stop-refusal.ts";
 import { isLeaving } from "../../../../src/machine/decisions/copy-drain.ts";
 import { pendingMigrations } from "../../../../src/machine/decisions/migration.ts";
 import { roundKey, type RoundSettings } from "../../../../src/machine/model/round-record.ts";

@@ -1,7 +1,7 @@
 /** What commands conclude from the reports about a shard, in states that real daemons reach rarely or slowly. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import { stopRefusal } from "../../../../../src/base/stop-refusal.ts";
+import { stopRefusal } from "../../../../../src/machine/model/stop-refusal.ts";
 import { writeChanges, writeEvents } from "../../../../../src/cli/views/follow-view.ts";
 import { shardHealth } from "../../../../../src/client/cluster/shard-health.ts";
 import { keyWarnings } from "../../../../../src/client/kv/size-warnings.ts";

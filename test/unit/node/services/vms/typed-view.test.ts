@@ -1,7 +1,7 @@
 /** The typed fields of a VM, as a client decodes them. `vm-settings.test.ts` has those of each setting. */
 
 import { expect, test } from "vitest";
-import { hidden, withoutSecrets } from "../../../../../src/base/hidden-secret.ts";
+import { hidden, withoutSecrets } from "../../../../../src/machine/model/hidden-secret.ts";
 import { vmJson } from "../../../../../src/cli/views/vm-view.ts";
 import { newestLevel } from "../../../../../src/machine/model/level.ts";
 import { getVm } from "../../../../../src/machine/state/query.ts";

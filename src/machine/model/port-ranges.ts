@@ -1,6 +1,6 @@
 /** The ports that a project may publish, as text: `8000-8099,9000`. */
 
-import { UserError } from "./errors.ts";
+import { UserError } from "../../base/errors.ts";
 
 interface PortRange {
   readonly first: number;

@@ -1,6 +1,6 @@
 /** What viewers read in place of a secret. */
 
-import { parseJson } from "./json.ts";
+import { parseJson } from "../../base/json.ts";
 
 export const hidden = "(hidden)";
 

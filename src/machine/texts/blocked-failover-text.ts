@@ -1,6 +1,6 @@
 /** Words for the VMs that could not fail over, for the health of the cluster and for incidents. */
 
-import { titleOf } from "./workload-name.ts";
+import { titleOf } from "../../base/workload-name.ts";
 
 /** So many VMs of a worker are named. */
 export const mostBlockedNames = 10;

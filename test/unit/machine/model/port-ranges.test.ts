@@ -1,6 +1,6 @@
 import { fc, test as property } from "@fast-check/vitest";
 import { expect, test } from "vitest";
-import { includesPort, parsePortRanges } from "../../../src/base/port-ranges.ts";
+import { includesPort, parsePortRanges } from "../../../../src/machine/model/port-ranges.ts";
 
 const port = fc.integer({ min: 1, max: 60 });
 const range = fc.tuple(port, port).map((ends) => ends.sort((one, other) => one - other));

@@ -5,8 +5,8 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { isWholeSshKey } from "../../../src/base/ssh-key.ts";
-import { skipWithout } from "../../optional-programs.ts";
+import { isWholeSshKey } from "../../../../../src/node/services/vms/ssh-key.ts";
+import { skipWithout } from "../../../../optional-programs.ts";
 
 function expectOnlyWhole(line: string): void {
   const [type = "", key = ""] = line.trim().split(" ");
