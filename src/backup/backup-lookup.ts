@@ -1,9 +1,9 @@
 /** Finds the one file that `vm restore`, `backup test` and `cluster restore` take. */
 
 import { randomInt } from "node:crypto";
-import { dirname } from "node:path";
+import { basename, dirname } from "node:path";
 import { UserError } from "../base/errors.ts";
-import type { BackupTime } from "../client/backups/schedule-values.ts";
+import { type BackupTime, timeIn } from "../client/backups/schedule-values.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
 import { fallBack } from "../system/expected-errors.ts";
@@ -34,7 +34,6 @@ import {
 import { type ClusterBackup, searchByCluster } from "./cluster-restore.ts";
 import { listBackups } from "../client/backups/backup-list.ts";
 import { headOf, tagOf } from "./schedule-folder.ts";
-import { chosenLine, doubtLines } from "./choice-notes.ts";
 
 export interface LookupFlags extends SearchFlags {
   readonly at?: BackupTime | undefined;
@@ -181,4 +180,19 @@ function noBackup(vm: string, hasOthers: boolean, { at, source }: LookupFlags): 
   return new UserError("NOT_FOUND", `there is no backup of ${subjectText(vm)}${whose}${when}`, {
     next: "See `blixard backup list` with --files or --from.",
   });
+}
+
+/** Says which backup a time has chosen. */
+function chosenLine({ file, zone, takenMs }: ListedBackup): string {
+  return `taking the backup of ${timeIn(zone, takenMs)} in ${zone}: ${file}`;
+}
+
+/** Warns of a file that is newer than the last good backup of its schedule, which has reported a problem since. */
+function doubtLines({ file, tag, takenMs, zone }: ListedBackup, backups: readonly BackupView[]): readonly string[] {
+  const backup = backups.find(({ schedule, uuid }) => schedule === basename(dirname(file)) && tagOf(uuid) === tag);
+  if (backup === undefined || backup.problem === "" || takenMs <= backup.takenMs) return [];
+  return [
+    `schedule ${backup.schedule} has not recorded this file as good: ${backup.why}`,
+    ...(backup.file === "" ? [] : [`to take the last good backup, give --at ${timeIn(zone, backup.takenMs)}`]),
+  ];
 }

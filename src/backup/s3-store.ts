@@ -1,13 +1,14 @@
 /** Files in a bucket of S3. Paths have the form `s3://BUCKET/KEY`. Only the given endpoint is ever asked. */
 
 import { createHash } from "node:crypto";
-import { S3mini, type UploadPart } from "s3mini";
+import { S3mini, S3ServiceError, type UploadPart } from "s3mini";
 import { nextBackoffMs } from "../base/backoff.ts";
 import { UserError } from "../base/errors.ts";
 import type { S3Access } from "../machine/model/schedule-record.ts";
 import { realClock } from "../client/session/clock.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
 import { fallBack, logUnexpected } from "../system/expected-errors.ts";
+import { OutboundClient, type OutboundRequest } from "../system/outbound-client.ts";
 import { notify } from "./program-output.ts";
 import {
   ArchivedFileError,
@@ -21,7 +22,6 @@ import {
   type StoreOptions,
 } from "./file-store.ts";
 import { s3FailureOf } from "./s3-failure.ts";
-import { createS3Fetch } from "./s3-requests.ts";
 
 const mib = 2 ** 20;
 /** Size of the smallest parts of an upload, and of a read that follows another one. */
@@ -221,4 +221,25 @@ export class S3Store implements FileStore {
 interface Upload {
   readonly Key: string;
   readonly UploadId: string;
+}
+
+/** Returns a `fetch` that follows no redirection, and reads each answer to its end. */
+function createS3Fetch(): typeof fetch {
+  const client = new OutboundClient();
+  return async (url, options) => {
+    // The S3 client gives only these options, and its headers as an object.
+    const request = options as OutboundRequest;
+    const { method, headers = {} } = request;
+    const answer = await client.fetch(new URL(String(url)), request);
+    const isXml = answer.status === 200 && method !== "HEAD" && !("range" in headers);
+    return isXml ? new Response(checkedXml(await answer.text(), method) || null, answer) : answer;
+  };
+}
+
+/** S3 sends the status of a long request before its outcome is known, so the body may be an error, or be missing. */
+function checkedXml(text: string, method: string): string {
+  if (/^\s*(?:<\?xml[^>]*>\s*)?<Error[\s>]/.test(text)) throw new S3ServiceError("an error", 200, undefined, text);
+  if (["GET", "POST"].includes(method) && !/(?:<\/\w+|\/)>\s*$/.test(text)) throw new Error("the answer is incomplete");
+  // rclone gives its answer to a new upload another name than the client expects.
+  return text.replaceAll(/(?<=<\/?InitiateMultipartUpload)\b/g, "Result");
 }

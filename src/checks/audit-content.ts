@@ -3,7 +3,8 @@
 import { basename, join } from "node:path";
 import type { ExportJob } from "../audit/export-job.ts";
 import type { ExportContent } from "../audit/export-writer.ts";
-import { type ClusterHead, clusterForm, type ExportGap, type ExportMember } from "../audit/records.ts";
+import { clusterForm, type ClusterHead, type ExportGap, type ExportMember, type ExportRole } from "../audit/records.ts";
+import { RoleHistory } from "../audit/role-history.ts";
 import { UserError } from "../base/errors.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { buildText, readBuildInfo } from "../system/build-info.ts";
@@ -16,8 +17,17 @@ import { verifyTraces } from "../verify/check.ts";
 import { specificationHash } from "../verify/continuation.ts";
 import { ownSpecDirectory } from "../verify/load-specification.ts";
 import { type FetchedEvents, fetchEvents } from "./audit-events.ts";
-import { type FetchedRoles, fetchRoles } from "./audit-roles.ts";
 import { type PeriodTraces, withPeriodTraces } from "./period-traces.ts";
+
+interface FetchedRoles {
+  readonly roles: readonly ExportRole[];
+  readonly hasAllRoles: boolean;
+  /** Null if the history does not reach back so far. */
+  readonly foundedMs: number | null;
+}
+
+/** A recovery has undone the changes that it lost, and without a leader only the very latest events may be missing. */
+const harmlessGaps = ["recovered", "unconfirmed"];
 
 export interface ContentPorts {
   readonly connect: () => DaemonSession;
@@ -135,4 +145,18 @@ function gapText(gap: ExportGap, members: readonly ExportMember[]): string {
       return `the export may lack events${limit("from", gap.fromMs)}${limit("until", gap.toMs)}: ${gap.reason}`;
     }
   }
+}
+
+/** Reads from the whole history what an export says about the time before its period. */
+async function fetchRoles(session: DaemonSession, job: ExportJob): Promise<FetchedRoles> {
+  const history = new RoleHistory(job);
+  let foundedMs: number | null = null;
+  const request = { kinds: ["user", "cluster"] };
+  for await (const { events, gap } of session.stream((daemon, call) => daemon.cluster.history(request, call))) {
+    if (gap !== null && !harmlessGaps.includes(gap.reason)) history.addGap(gap);
+    for (const event of events)
+      if (event.kind === "user") history.addEvent(event);
+      else if (event.what === "initialized") foundedMs = event.timeMs;
+  }
+  return { roles: history.finish(job.users), hasAllRoles: history.hasAllRoles, foundedMs };
 }

@@ -1,15 +1,16 @@
 /** Runs `trace check-export --html`: checks an export also against the specification, and writes the page. */
 
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { readExport } from "../audit/export-reader.ts";
 import { ExportUnpacking } from "../audit/export-unpacking.ts";
+import { withFileSync } from "../system/open-file.ts";
+import { writeWholeSync } from "../system/whole-file.ts";
 import { conclusionOf } from "./audit-page/conclusion.ts";
 import { ExportSummary } from "./audit-page/export-summary.ts";
 import type { Findings, SpecificationCheck } from "./audit-page/findings.ts";
-import { writePageFile } from "./audit-page/page-file.ts";
-import { refusalPage, reportPage, unfinishedPage } from "./audit-page/report-page.ts";
+import { pageBeginning, refusalPage, reportPage, unfinishedPage } from "./audit-page/report-page.ts";
 import { checkUnpacked } from "./audit-page/specification-check.ts";
 import { type CheckedExport, clusterForm } from "../audit/records.ts";
 import { parseFingerprint } from "../audit/signature.ts";
@@ -143,4 +144,25 @@ function stoppedReport(interruption: Interruption): ExportReport {
   const error = interruption.error("no verdict on the export");
   const answer = { json: { ok: false, error: detailOf(error) }, text: () => null, notes: [error.message] };
   return { answer, exit: interruption.exit };
+}
+
+/** Replaces a former page, but no other file: a typo must not destroy an export. */
+function writePageFile(path: string, page: string): void {
+  if (!isReplaceable(path))
+    throw new UserError("ALREADY_EXISTS", `${path} exists already, and is no HTML page`, {
+      next: "Name a new file with --html.",
+    });
+  writeWholeSync(path, page);
+}
+
+function isReplaceable(path: string): boolean {
+  const stats = statSync(path, { throwIfNoEntry: false });
+  if (stats === undefined) return true;
+  if (!stats.isFile()) return false;
+  const beginning = Buffer.alloc(pageBeginning.length);
+  return withFileSync(
+    path,
+    "r",
+    (descriptor) => readSync(descriptor, beginning) === 0 || beginning.toString().toLowerCase() === pageBeginning,
+  );
 }

@@ -1,18 +1,28 @@
 /** Delivers a message by HTTP or by SMTP. */
 
+import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import type { Readable } from "node:stream";
+import { checkServerIdentity, createSecureContext } from "node:tls";
 import { isLoopback } from "../base/loopback-address.ts";
 import type { MailSettings, TargetSettings, WebhookFormat } from "../machine/model/incident-record.ts";
 import { trustingContext } from "../system/authorities.ts";
 import type { ServerTrust } from "../system/outbound-dispatcher.ts";
 import { addressLiteral, ownDomainName } from "./greeting.ts";
 import { type Message, mailText } from "./message.ts";
-import { trustIn } from "./named-authorities.ts";
 import type { Outcome } from "./outcome.ts";
-import { refusalIn } from "./webhook-answer.ts";
 import { webhookRequests } from "./webhook-request.ts";
+
+/** Where each service puts the reason of a refusal. Other servers may repeat the secret address in their answer. */
+const reasonPatterns: Readonly<Record<WebhookFormat, RegExp | null>> = {
+  json: null,
+  slack: /^([a-z_]+)$/,
+  teams: /"code"\s*:\s*"(\w+)"/,
+  discord: /"message"\s*:\s*"([\w .,:']+)"/,
+  gotify: /"errorDescription"\s*:\s*"([\w .,:']+)"/,
+  ntfy: /"error"\s*:\s*"([\w .,:']+)"/,
+};
 
 export interface Delivery {
   readonly settings: TargetSettings;
@@ -152,4 +162,31 @@ function protectionOf(host: string, isSecure: boolean, hasPassword: boolean, tru
   if (host === "localhost" || isLoopback(host)) return { ignoreTLS: true };
   // This mail would also go to a server without TLS, so an unverified certificate loses nothing (RFC 7435).
   return hasPassword ? verified : { opportunisticTLS: true, tls: { rejectUnauthorized: false } };
+}
+
+/** TLS for a target whose admin has named its certificate authorities. No other authority is trusted then. */
+function trustIn(authorities: readonly string[]): ServerTrust {
+  const named = authorities.map((pem) => new X509Certificate(pem).fingerprint256);
+  return {
+    secureContext: createSecureContext({ ca: [...authorities], allowPartialTrustChain: true }),
+    // A server that has made its own certificate seldom has its address in it. That very certificate proves as much.
+    checkServerIdentity: (host, certificate) =>
+      named.includes(certificate.fingerprint256) ? undefined : checkServerIdentity(host, certificate),
+  };
+}
+
+/** Returns null if the message has arrived. `readBody` is called only if the status does not say enough. */
+async function refusalIn(
+  format: WebhookFormat,
+  status: number,
+  readBody: () => Promise<string>,
+): Promise<string | null> {
+  if (status >= 200 && status < 300) {
+    // The connectors of Teams, which came before its workflows, report a failure with the status 200.
+    const inner = format === "teams" ? /endpoint returned HTTP error (\d+)/.exec(await readBody())?.[1] : undefined;
+    return inner === undefined ? null : `Teams has dropped the message with HTTP status ${inner}`;
+  }
+  const reason = reasonPatterns[format]?.exec(await readBody())?.[1];
+  const hint = format === "json" && status === 400 ? "; a chat service needs its --format" : "";
+  return `the server answers with HTTP status ${status}${reason === undefined ? hint : ` (${reason})`}`;
 }

@@ -4,19 +4,24 @@ import { existsSync } from "node:fs";
 
 import { counted } from "../base/counted.ts";
 import { UserError } from "../base/errors.ts";
+import { noProgress } from "../client/session/progress.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
 import { sizeText } from "../forms/setting-forms.ts";
 import ImageImport from "../commands/image/import.ts";
+import { digestOf } from "../importers/checksums.ts";
+import { withRawDisk } from "../importers/disk-image.ts";
 import { imageSourceOf, type ImportFlags, importSource, type NamedSource } from "../importers/image-source.ts";
 import type { ImageManifest } from "../machine/model/image-record.ts";
 import type { ImageView } from "../transport/messages.generated.ts";
 import { type Attribute, attributesOf, computed, flagsIn, valuesOf } from "./attributes.ts";
-import { hashesOf, isMadeOf } from "./image-content.ts";
 import { consistent, type Operation } from "./operation.ts";
 import { existsAlready, nameAttribute, nullIfAbsent, type Obstacle, type Plan, type Resource } from "./resource.ts";
 import { isKnown, textIn, unknownValue, type Value, type Values } from "./values.ts";
 
 const { name: _, "new-version": __, ...flags } = ImageImport.flags;
+
+const sha256Of = (file: string): Promise<string> => digestOf(file, "sha256", noProgress, undefined, file);
+
 const fromFlags = attributesOf(flags);
 
 const files: readonly Attribute[] = [
@@ -172,4 +177,17 @@ async function importFrom(operation: Operation, planned: Values, isNewVersion: b
   const hashes = source.url === undefined ? await hashesOf(source.files) : null;
   const added = importSource(operation.daemon, name, source, (line) => operation.warn(line));
   return { digest: (await operation.unlessStopped(added, `the import of image ${name}`)).digest, file_sha256: hashes };
+}
+
+/** Returns the SHA-256 of each file, with commas between them. Null if a file is missing. */
+async function hashesOf(files: readonly string[]): Promise<string | null> {
+  return files.every((file) => existsSync(file)) ? (await Promise.all(files.map(sha256Of))).join(",") : null;
+}
+
+/** Returns whether the image was made of these files. It converts a disk image, so it is slower than `hashesOf`. */
+async function isMadeOf({ manifest }: ImageView, files: readonly string[]): Promise<boolean> {
+  const { kernel, initrd, disk, iso } = JSON.parse(manifest) as ImageManifest;
+  const stored = [kernel, initrd, disk, iso].flatMap((blob) => blob?.sha256 ?? []).join(",");
+  const [file = "", ...others] = files;
+  return stored === (others.length > 0 ? await hashesOf(files) : await withRawDisk(file, ({ path }) => sha256Of(path)));
 }

@@ -2,6 +2,8 @@
 
 import { present } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
+import { withOwnAdvice } from "../client/session/own-advice.ts";
+import { inputErrorOf } from "../forms/usage-error.ts";
 import { type Attribute, AttributeError, flagsIn, withAttributeNames } from "./attributes.ts";
 import { type ClusterLink, linkFor, providerAttributes } from "./cluster-link.ts";
 import { dataSources } from "./data-sources.ts";
@@ -10,7 +12,8 @@ import { type Described, planOf, type Resource, settled } from "./resource.ts";
 import { reviewRemoval, reviewReplacement } from "./removal-review.ts";
 import { resources } from "./resources.ts";
 import { isKnown, pack, type Packed, unpack, type Values } from "./values.ts";
-import { providerErrorOf } from "./provider-error.ts";
+
+const otherwise = "Change the configuration, and apply again.";
 
 /** The fields of all requests. Each has only some of them. */
 export interface Request {
@@ -187,4 +190,19 @@ function schemaOf({ description, attributes }: Described, isResource: boolean): 
     computed: use === "computed" || (isResource && use === "optional"),
   }));
   return { block: { description, attributes: described } };
+}
+
+/** Errors as the users of OpenTofu read them: they name attributes, not flags. */
+export function providerErrorOf(thrown: unknown, attributes: readonly Attribute[]): UserError {
+  const error = inputErrorOf(thrown, otherwise);
+  if (error === null) {
+    const message = `this is a bug of blixard: ${thrown instanceof Error ? thrown.message : String(thrown)}`;
+    return new UserError("FAILED", message, { next: "Report it with the stack on stderr." });
+  }
+  const nameOf = (name: string): string | undefined => {
+    if (name === "addr" || name === "context") return `\`${name}\` of the provider`;
+    const attribute = attributes.find(({ flag }) => flag?.name === name);
+    return attribute && `\`${attribute.name}\``;
+  };
+  return withOwnAdvice(error, { nameOf, advice: { TIMEOUT: "Apply again to continue." }, otherwise });
 }

@@ -16,6 +16,7 @@ import { journalBytes } from "./checkpoint.ts";
 import { Connection } from "./disk/connection.ts";
 import { keepReserve, lockDirectory, prepareDirectory, touchPrivate, type DirectoryLock } from "./disk/directory.ts";
 import { damaged, fromDisk } from "./disk/disk-error.ts";
+import { upgradeFormer } from "./former-format.ts";
 import { partOf } from "./log/group-log.ts";
 import { readStates } from "./rows/group-rows.ts";
 import { checkIdentityChange } from "./identity.ts";
@@ -23,13 +24,12 @@ import { Fate, Lane } from "./lane.ts";
 import { Latency } from "./latency.ts";
 import type { LogPart } from "./log/log-record.ts";
 import { Log } from "./log/log.ts";
-import { openDatabase } from "./open-database.ts";
 import type { StoredState } from "./rows/record.ts";
 import { RowFiles } from "./rows/row-files.ts";
 import { receivedPage } from "./rows/row-page.ts";
 import type { SnapshotLimit } from "./snapshot-reader.ts";
 import { RowStore, type RowsChange } from "./row-store.ts";
-import { firstFormat, makeDurable, writeFormat } from "./schema.ts";
+import { firstFormat, makeDurable, openDoor, prepareSchema, writeFormat } from "./schema.ts";
 import type {
   AppliedState,
   FencedStorage,
@@ -349,4 +349,21 @@ class OpenStorage implements SqliteStorage {
     await this.#log.close();
     await this.#lock.release();
   }
+}
+
+/** Initialises a new database, or checks and upgrades an existing one. Returns its format. */
+async function openDatabase(connection: Connection, directory: string, newestFormat: number): Promise<number> {
+  // Works only for a database without tables, so it must come first.
+  await connection.exec("PRAGMA auto_vacuum = INCREMENTAL");
+  await makeDurable(connection, journalBytes);
+  await upgradeFormer(connection, directory);
+  const format = await prepareSchema(connection, directory, newestFormat);
+  await openDoor(connection);
+  // Start the write-ahead log from its beginning, so that the remains of a torn transaction are never read as part of
+  // it. This may fail on a full disk; then the old log stays, which is harmless.
+  await connection.exec("PRAGMA main.wal_checkpoint(TRUNCATE)").catch((error: unknown) => {
+    const mapped = fromDisk(directory, "the checkpoint at the start", error);
+    if (!(mapped instanceof UserError && mapped.code === "DISK_FULL")) throw mapped;
+  });
+  return format;
 }

@@ -1,13 +1,15 @@
 /** gRPC server of a daemon. Peers, commands, programs, health checks and reflection use the same port. */
 
 import {
+  logVerbosity,
   Server,
   ServerCredentials,
+  ServerInterceptingCall,
+  type ServerInterceptor,
   type ServerWritableStream,
   type ServiceDefinition,
-  type UntypedServiceImplementation,
-  logVerbosity,
   setLogVerbosity,
+  type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { present } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
@@ -21,7 +23,6 @@ import { acceptVolumeStream } from "./volume-stream.ts";
 import type { OnFailure } from "./failed-call.ts";
 import { Health, healthMethods } from "./health.ts";
 import { type Limits, defaultLimits } from "./limits.ts";
-import { dropCancelledCalls } from "./http2/cancelled-calls.ts";
 import type { StreamService } from "./http2/connection.ts";
 import { Listener } from "./http2/listener.ts";
 import type { Refusal } from "./http2/message-stream.ts";
@@ -51,6 +52,16 @@ import type { IdentifySecret } from "./web-secrets.ts";
 import type { AnyMethod, Init, Method } from "./wire.ts";
 import { WireError } from "./wire-buffer.ts";
 import type { Security } from "./security.ts";
+
+/**
+ * Keeps grpc-js from starting the handler of a cancelled call. Node.js reports the reset of a stream also as the end of
+ * its request. So a handler would run for an incomplete or malformed request, and after a deadline it would never be
+ * told to end. The end of a request therefore waits one turn, and is dropped if the call is cancelled by then.
+ */
+const dropCancelledCalls: ServerInterceptor = (_method, call) =>
+  new ServerInterceptingCall(call, {
+    start: (begin) => begin({ onReceiveHalfClose: (next) => void setImmediate(next) }),
+  });
 
 export interface ServerOptions {
   /** Name of this node, for error messages. */

@@ -386,3 +386,15 @@ export function closeIn(dir: RunDir, socketName: string, server: Server): void {
 function ignoreAbsent(error: NodeJS.ErrnoException): void {
   if (error.code !== "ENOENT") throw error;
 }
+
+const file = "stop-timeout.json";
+
+/** Keeps the stop timeout of a VM in its run directory, for stops that cannot ask the replicated state. */
+export async function noteStopTimeout(dir: RunDir, stopTimeoutMs: number | undefined): Promise<void> {
+  if ((await notedStopTimeout(dir)) !== stopTimeoutMs) await writeJson(dir, file, { stopTimeoutMs });
+}
+
+export async function notedStopTimeout(dir: RunDir): Promise<number | undefined> {
+  const stopTimeoutMs = (await readJson(dir, file))?.["stopTimeoutMs"];
+  return typeof stopTimeoutMs === "number" ? stopTimeoutMs : undefined;
+}

@@ -1,13 +1,13 @@
 /** Base classes of commands: common flags (row O2), one connection to a daemon, output. */
 
 import { Command, Flags, type Interfaces } from "@oclif/core";
+import { mayNameNodes, type NodeNames, withNodeNames } from "../../client/session/node-names.ts";
 import { ignore } from "../../system/expected-errors.ts";
 import type { Answer } from "../terminal/answer.ts";
 import type { DaemonSession } from "../../client/session/daemon-session.ts";
 import { explainClock } from "../../client/logins/clock-difference.ts";
 import { type Context, readContext } from "../../client/logins/context.ts";
 import { nameNodesIn } from "./failure.ts";
-import { namedAnswer } from "./named-answer.ts";
 import type { Notify } from "../../client/session/wait-report.ts";
 import { completes } from "../../forms/completes.ts";
 import { durationFlag } from "../../forms/value-flags.ts";
@@ -275,4 +275,19 @@ export abstract class TraceCommand extends DaemonCommand {
       next: "Name their files or directories, or a running cluster with --addr or --context.",
     });
   }
+}
+
+/** Returns the answer with names in its notes, and in its text if it `namesNodes`. Calls `ask` only if necessary. */
+async function namedAnswer(answer: Answer, ask: () => Promise<NodeNames>): Promise<Answer> {
+  const { notes = [], namesNodes = false } = answer;
+  if (!namesNodes && !notes.some(mayNameNodes)) return answer;
+  const names = await ask();
+  return {
+    ...answer,
+    notes: notes.map((note) => withNodeNames(note, names)),
+    text: (paint) => {
+      const text = answer.text(paint);
+      return namesNodes && text !== null ? withNodeNames(text, names) : text;
+    },
+  };
 }

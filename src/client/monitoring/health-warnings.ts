@@ -1,5 +1,6 @@
 /** The warnings of `cluster health`. The overview of the web page shows the same ones. */
 
+import { blockedNames } from "../../machine/texts/blocked-failover-text.ts";
 import { backupProblems } from "../backups/backup-list.ts";
 import { backupWarnings } from "../backups/schedule-notes.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
@@ -13,7 +14,6 @@ import type { ClusterSurvey } from "../cluster/cluster-wait.ts";
 import { importedImages, imageWarnings } from "../disks/imported-images.ts";
 import { lastRound, maintenanceWarnings } from "../workers/maintenance-round.ts";
 import { redundancyWarnings } from "../cluster/redundancy-warnings.ts";
-import { failoverWarnings } from "../cluster/failover-warnings.ts";
 import { regionWarnings } from "../cluster/region-warnings.ts";
 import { presentShutdown, shutdownWarnings } from "../cluster/cluster-shutdown.ts";
 import { listedPools, poolWarnings } from "../disks/pool-warnings.ts";
@@ -83,4 +83,17 @@ async function clusterWarnings(
       ...maintenanceWarnings(await daemon.read(lastRound)),
     ],
   };
+}
+
+/** Warnings about workers whose loss would leave VMs down that are meant to fail over. */
+export function failoverWarnings({ blockedFailovers }: Pick<ClusterSurvey, "blockedFailovers">): readonly string[] {
+  const { first = [], hasMore = false, isPending = false } = blockedFailovers ?? {};
+  if (isPending) return ["the check whether all VMs could fail over is still running; ask again in a few seconds"];
+  const warnings = first.map(
+    ({ worker, vms, count }) =>
+      `if ${worker} fails, no other worker can take over ${blockedNames(vms, count)}; free capacity or add a worker. \`blixard cluster failover --what-if ${worker}\` says what is missing`,
+  );
+  const more =
+    "the failure of further workers would leave VMs down too; see `blixard cluster failover --what-if WORKER`";
+  return hasMore ? [...warnings, more] : warnings;
 }

@@ -2,8 +2,8 @@
 
 import { markInProject, marksOf } from "../model/labels.ts";
 import type { NodeId, VmRecord, VmSpec, WorkerRecord } from "../model/records.ts";
+import { webSettingsOf } from "../state/logins.ts";
 import type { MachineState } from "../state/state.ts";
-import { teamProjects } from "../state/team-projects.ts";
 import { noUsage } from "../state/views.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
@@ -90,4 +90,12 @@ export class Affinity {
     const key = project === undefined ? mark : markInProject(mark, project);
     return (this.#state.vmsByMark.get(node)?.get(key) ?? 0) - Number(isCounted);
   }
+}
+
+/** The projects to which a user, an API token or a group is limited (row Y8). There are none below level 7. */
+function teamProjects(state: MachineState): ReadonlySet<string> {
+  const users = [...state.credentials.keys()].flatMap((subject) => state.credentials.get(subject)?.user ?? []);
+  const tokens = users.flatMap(({ apiTokens = [] }) => apiTokens);
+  const groups = webSettingsOf(state).oidc?.projectRoles ?? [];
+  return new Set([...users, ...tokens, ...groups].flatMap(({ projects = [] }) => projects));
 }

@@ -5,6 +5,7 @@
  */
 
 import { present } from "../../base/assert.ts";
+import { addedPools, defaultPool, poolOn } from "../model/pool-record.ts";
 import { rightsInWords } from "../texts/rights-text.ts";
 import { kindOf, shortName } from "../../base/workload-name.ts";
 import { hashRow } from "../tables/hash.ts";
@@ -21,7 +22,6 @@ import type { RowCodec } from "../tables/table.ts";
 import { isSameText, type Phrase, type Text } from "../texts/phrase.ts";
 import { phrase, storedText, textOf } from "../texts/wording.ts";
 import type { Moment } from "../model/moment.ts";
-import { poolEvents } from "./pool-events.ts";
 import type { Cause } from "../texts/event-wording.ts";
 
 /**
@@ -414,4 +414,21 @@ function shortText(text: string): string {
   if (text.length <= textLimit) return text;
   const cut = text.slice(0, textLimit);
   return `${/[\ud800-\udbff]$/.test(cut) ? cut.slice(0, -1) : cut}…`;
+}
+
+/** The events that a change of the pools of a worker causes. */
+function poolEvents(before: WorkerRecord, after: WorkerRecord): readonly Pick<Happening, "what" | "text">[] {
+  const events: Pick<Happening, "what" | "text">[] = [];
+  for (const { name, kind, path, sizeMib, problem } of after.pools ?? []) {
+    if (name === defaultPool) continue;
+    const was = poolOn(before, name);
+    if (kind === "directory" && (was?.path !== path || was.sizeMib !== sizeMib))
+      events.push({ what: "pool-added", text: phrase("pool-added", name, path, sizeMib) });
+    if (problem === was?.problem) continue;
+    if (problem === undefined) events.push({ what: "pool-available", text: phrase("pool-named", name) });
+    else events.push({ what: "pool-unavailable", text: phrase("pool-problem", name, problem) });
+  }
+  for (const { name } of addedPools(before))
+    if (poolOn(after, name) === undefined) events.push({ what: "pool-removed", text: phrase("pool-named", name) });
+  return events;
 }

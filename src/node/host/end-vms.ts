@@ -7,7 +7,7 @@ import type { VmExit } from "../../machine/model/records.ts";
 import { lockDirectory } from "../../storage/disk/directory.ts";
 import type { RunDir, StopOptions, VmDriver } from "../../vm/driver.ts";
 import { endNetworks } from "../../vm/network/machine-networks.ts";
-import { notedStopTimeout } from "../../vm/noted-stop-timeout.ts";
+import { notedStopTimeout } from "../../vm/run-directory.ts";
 import { openDrivers } from "./drivers.ts";
 import { openRunDirectories } from "./run-directories.ts";
 

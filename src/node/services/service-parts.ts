@@ -7,7 +7,6 @@ import { levelOf } from "../../machine/model/level.ts";
 import { hashRequest } from "../../machine/tables/request-hash.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type { Freshness, Read, RequestId } from "../../transport/messages.generated.ts";
-import { messageText } from "./message-text.ts";
 import type { CallContext } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { Caller } from "../../transport/caller.ts";
@@ -109,4 +108,32 @@ export async function readAs(
   const consistent = needsLeader(parts.replica, read);
   if (consistent) await parts.requests.linearize(timeoutOf(context));
   return freshness(parts.replica, consistent);
+}
+
+/**
+ * Converts a message to text, to compare it with another one. Fields that are zero are omitted, as in protobuf, so
+ * versions with additional fields produce the same text.
+ */
+function messageText(message: object): string {
+  return JSON.stringify(message, (_name, value: unknown) => (isObject(value) ? setFields(value) : value));
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+function setFields(message: object): object {
+  const fields = Object.entries(message).filter(([, value]) => !isZero(value));
+  return Object.fromEntries(fields.sort(([one], [other]) => (one < other ? -1 : 1)));
+}
+
+function isZero(value: unknown): boolean {
+  return (
+    value === null ||
+    value === undefined ||
+    value === "" ||
+    value === 0 ||
+    value === false ||
+    (Array.isArray(value) && value.length === 0)
+  );
 }

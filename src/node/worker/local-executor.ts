@@ -6,20 +6,20 @@ import type { Guest } from "../../machine/decisions/planned-move.ts";
 import { disksOf } from "../../machine/model/volume-layout.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
-import { within } from "../../base/time-limits.ts";
+import { hangMs, within } from "../../base/time-limits.ts";
 import { Executor, type MachineRequest } from "../../shell/executor.ts";
 import type { LeasedVms } from "../../shell/lease-loop.ts";
 import { isUuid } from "../../vm/vm-name.ts";
 import { unlessStalled } from "../../vm/volume-directory.ts";
 import type { MemoryQuestion, Request, Result } from "../../worker/vms/event.ts";
 import type { WaitingDisks } from "../../vm/driver.ts";
+import type { LiveMigrationLimits } from "../../worker/vms/worker.ts";
 import { leaseClock } from "../host/clocks.ts";
 import { timers } from "../host/timers.ts";
 import type { VmHere } from "../peers.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { salvageVolume } from "./disk-salvage.ts";
 import type { JobsHere } from "./jobs-here.ts";
-import { moveLimits } from "./move-limits.ts";
 import type { TransferPacer } from "./transfer-pacer.ts";
 import { VolumeTransfers } from "./volume-transfers.ts";
 import { DeletedDisks } from "./deleted-disks.ts";
@@ -40,6 +40,12 @@ import { PoolDuty } from "./pool-duty.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import { patrolStamps } from "./stamp-patrol.ts";
 import { VolumeMover } from "./volume-mover.ts";
+
+/** Detects a failed target. It is short, because the guest is suspended meanwhile. */
+const handOverMs = 5_000;
+
+/** A handover waits for two syncs of the volume and for two commits, each of which may wait for two writes. */
+const writesPerHandOver = 6;
 
 /** How long a daemon that stops waits for launches. Meanwhile, the lease of the other VMs runs out. */
 const lastLaunchesMs = 5_000;
@@ -361,4 +367,14 @@ export class LocalExecutor {
     this.#mirroring.add(question.uuid);
     await this.memory.mirror(question, signal).finally(() => this.#mirroring.delete(question.uuid));
   }
+}
+
+/** `slowestWriteMs` returns the duration of the slowest recent write of this node. */
+export function moveLimits(slowestWriteMs: () => number): LiveMigrationLimits {
+  return {
+    advanceWithinMs: hangMs,
+    get handOverWithinMs(): number {
+      return handOverMs + writesPerHandOver * slowestWriteMs();
+    },
+  };
 }

@@ -13,17 +13,19 @@ import { draftsOf, isConfirmed, sharedVolumeOf, wantsSharedPool } from "../../ma
 import { clusterKey, type MachineState } from "../../machine/state/state.ts";
 import { phrase, phrasedError } from "../../machine/texts/wording.ts";
 import type { ImageSite } from "../../shell/ceph/ceph-port.ts";
+import { noteCopy, noteDone, noteWriters, readClaimed } from "../../shell/ceph/claims.ts";
+import { keepLayout } from "../../shell/ceph/image-layout.ts";
 import type { Turn, VolumeWriters } from "../../shell/volume-writers.ts";
 import type { CephRunner } from "../../vm/ceph/ceph-runner.ts";
-import type { ImageRecord } from "../../vm/ceph/image-record.ts";
+import type { ImageRecord, ImageSteps } from "../../vm/ceph/image-record.ts";
 import { removeFormerServers, type ServerPlace } from "../../vm/ceph/image-server.ts";
 import { RbdImage } from "../../vm/ceph/rbd-image.ts";
 import { RbdVolume } from "../../vm/ceph/rbd-volume.ts";
 import type { RunDir } from "../../vm/driver.ts";
 import type { VolumeStore } from "../../vm/volume-store.ts";
 import { monotonicClock, wallClock } from "../host/clocks.ts";
+import { promiseOf } from "../host/task-promise.ts";
 import type { Requests } from "../requests/requests.ts";
-import { imageSteps } from "./image-steps.ts";
 
 export interface SharedVolumeOptions {
   readonly self: NodeId;
@@ -170,4 +172,15 @@ function requireRight({ machine, self }: SharedVolumeOptions, row: SharedVolumeR
 /** The name of an image ends with the index of the entry that has created its row. */
 function indexOf({ image }: SharedVolumeRecord): number {
   return Number(image.slice(image.lastIndexOf("-") + 1));
+}
+
+/** Gives the work on an image the steps of `shell/ceph`. */
+export function imageSteps(site: ImageSite): ImageSteps {
+  return {
+    requireClaim: () => promiseOf(readClaimed(site)),
+    keepLayout: (layout) => promiseOf(keepLayout(site, layout)),
+    noteWriters: async (addresses) => void (await promiseOf(noteWriters(site, addresses))),
+    noteCopy: (before) => promiseOf(noteCopy(site, before)),
+    noteDone: (number) => promiseOf(noteDone(site, number)),
+  };
 }

@@ -5,7 +5,7 @@ import { briefMs, within } from "../../base/time-limits.ts";
 import { isMigratingLive } from "../../machine/decisions/live-migration.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { Executor } from "../../shell/executor.ts";
-import { noteStopTimeout } from "../../vm/noted-stop-timeout.ts";
+import { noteStopTimeout } from "../../vm/run-directory.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms, VmGrant, WatchedVm } from "./local-vms.ts";
 

@@ -1,5 +1,7 @@
 /** A simulated node. It runs the shells of the daemon on a virtual disk, network and clock. */
 
+import { apply } from "../../machine/apply.ts";
+import { newestLevel } from "../../machine/model/level.ts";
 import type { RaftEvent } from "../../raft/event.ts";
 import type { Member } from "../../raft/configuration.ts";
 import type { NodeId, RaftMessage } from "../../raft/message.ts";
@@ -11,7 +13,6 @@ import { Loop } from "../../shell/loop.ts";
 import type { StoredGroup } from "../../storage/storage.ts";
 import type { TraceEvent } from "../../trace/event.ts";
 import type { TraceWriter } from "../../trace/writer-contract.ts";
-import { appliesOf } from "./applies.ts";
 import { Forwarding } from "./forwarding.ts";
 import { Died, type CrashPoint } from "./crash-point.ts";
 import { disconnectPeers, isMachineReachable } from "./peer-disconnection.ts";
@@ -352,4 +353,11 @@ export class SimulatedNode extends SimulatedProcess {
     loop.install(groupName, fetched);
     if (replica.appliedIndex > before) this.world.stats.snapshotsInstalled += 1;
   }
+}
+
+/** Returns the function by which a simulated node applies entries, or undefined for the normal one. */
+function appliesOf(node: SimulatedNode): typeof apply | undefined {
+  const { planted, upgrade, level } = node.world;
+  const special = planted?.apply?.(node) ?? upgrade?.nodes.get(node.id)?.applies;
+  return special ?? (level > newestLevel ? (state, entry) => apply(state, entry, level) : undefined);
 }

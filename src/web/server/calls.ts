@@ -1,5 +1,6 @@
 /** The table of the calls that the page may make. The daemon checks the role of the user for each one. */
 
+import type { DaemonSession } from "../../client/session/daemon-session.ts";
 import { parseName, parseExistingSnapshot } from "../../client/values/name.ts";
 import { parseNewDisk } from "../../forms/new-disk.ts";
 import { changeSnapshot } from "../../client/snapshots/snapshot-change.ts";
@@ -11,15 +12,22 @@ import type { VmNameRequest, VmResponse } from "../../transport/messages.generat
 import type { Kind } from "../page-data.ts";
 import type { Call, CallParts } from "./call.ts";
 import type { Fields } from "./fields.ts";
-import { usageCalls } from "./usage-calls.ts";
 import { backupCalls } from "./backup-calls.ts";
 import { clusterCalls } from "./cluster-calls.ts";
 import { imageCalls } from "./image-calls.ts";
-import { jobCalls } from "./job-calls.ts";
 import { notifyCalls } from "./notify-calls.ts";
 import { vmCalls } from "./vm-calls.ts";
 
 export type { Call, CallParts };
+
+/** The calls with which the page reads the graphs of VMs and workers. */
+const usageCalls = { "Vm.Usage": usage("vm"), "Worker.Usage": usage("worker") };
+
+/** The calls with which the page follows long work. */
+const jobCalls: Readonly<Record<string, Call>> = {
+  "Job.List": { is: "read", run: async ({ jobs }) => jobs.all },
+  "Job.Dismiss": { is: "input", run: async ({ jobs, fields }) => (jobs.dismiss(fields.text("job")), {}) },
+};
 
 type Method = (daemon: Connection) => (request: VmNameRequest, options: CallOptions) => Promise<VmResponse>;
 
@@ -146,3 +154,11 @@ const table: Readonly<Record<string, Call>> = {
 };
 
 export const calls: ReadonlyMap<string, Call> = new Map(Object.entries(table));
+
+function usage(service: "vm" | "worker") {
+  const run = ({ fields, session }: { readonly fields: Fields; readonly session: DaemonSession }) => {
+    const request = { name: fields.text("name"), range: fields.text("range") };
+    return session.read((daemon, options) => daemon[service].usage(request, options));
+  };
+  return { is: "read", run } as const;
+}

@@ -20,10 +20,25 @@ import { getVmByUuid, listVms, workerName } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { textOf } from "../../machine/texts/wording.ts";
 import { FailoverWatch } from "./failover-watch.ts";
-import { LastingProblems } from "./lasting-problems.ts";
 import { cephProblems, cutOffWorkers } from "./ceph-problems.ts";
 import { poolProblems } from "./pool-problems.ts";
 import { belongsToValidation } from "../../machine/state/validation.ts";
+
+/** Holds back problems until they have lasted for some time. */
+class LastingProblems {
+  readonly #graceMs: number;
+  #sinceMs = new Map<string, number>();
+
+  constructor(graceMs: number) {
+    this.#graceMs = graceMs;
+  }
+
+  /** Must get all present problems at each call. Returns those that were present during the whole time of grace. */
+  among(problems: readonly Problem[], nowMs: number): readonly Problem[] {
+    this.#sinceMs = new Map(problems.map(incidentKey).map((key) => [key, this.#sinceMs.get(key) ?? nowMs]));
+    return problems.filter((problem) => nowMs - (this.#sinceMs.get(incidentKey(problem)) ?? nowMs) >= this.#graceMs);
+  }
+}
 
 /** A new or restarted VM is without its copy for a moment, and may fail its health check. */
 const graceMs = 60_000;

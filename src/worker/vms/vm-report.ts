@@ -2,11 +2,17 @@
 
 import type { AddressReport, Command, Reply } from "../../machine/model/commands.ts";
 import { levelOf } from "../../machine/model/level.ts";
-import { ownEnd } from "../../machine/model/own-end.ts";
 import type { VmExit, VmRecord } from "../../machine/model/records.ts";
 import { renewStamp } from "./stamps.ts";
 import { backOffIfRepeated, log, presentName, request, trace } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
+
+interface OwnEnd {
+  readonly observed: "stopped" | "failed";
+  readonly exit: VmExit;
+  /** For people; null after a success. */
+  readonly failure: string | null;
+}
 
 type VmReport = Extract<Command, { kind: "vm-report" }>;
 type HealthReport = Extract<Command, { kind: "health-report" }>;
@@ -102,4 +108,12 @@ export function* submitReport(worker: Worker, command: VmReport | HealthReport |
 function saidIn(report: VmReport | HealthReport | AddressReport): string {
   if (report.kind === "vm-report") return report.observed;
   return report.kind === "health-report" ? report.health : report.addresses.join();
+}
+
+/** A guest that powered itself off and a program that exited with 0 ended successfully. An unknown end is a failure. */
+export function ownEnd(exit: VmExit = { how: "unknown", code: null, signal: null }): OwnEnd {
+  const { how, code, signal } = exit;
+  if (how === "guest-shutdown" || (how === "exited" && code === 0)) return { observed: "stopped", exit, failure: null };
+  const program = signal === null ? `it exited with code ${code ?? "unknown"}` : `it was ended by ${signal}`;
+  return { observed: "failed", exit, failure: how === "exited" ? program : `it ended by itself (${how})` };
 }

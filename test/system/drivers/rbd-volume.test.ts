@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 
 import { unfencedWriters } from "../../../src/machine/model/shared-volume-record.ts";
 import { promiseOf } from "../../../src/node/host/task-promise.ts";
-import { imageSteps } from "../../../src/node/worker/image-steps.ts";
+import { imageSteps } from "../../../src/node/worker/shared-volumes.ts";
 import type { ImageSite } from "../../../src/shell/ceph/ceph-port.ts";
 import { releaseWriters } from "../../../src/shell/ceph/fence.ts";
 import type { ImageRecord, ImageTurn } from "../../../src/vm/ceph/image-record.ts";

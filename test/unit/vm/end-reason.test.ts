@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import { ownEnd } from "../../../src/machine/model/own-end.ts";
 import type { VmExit } from "../../../src/machine/model/records.ts";
 import { endReason } from "../../../src/vm/end-reason.ts";
+import { ownEnd } from "../../../src/worker/vms/vm-report.ts";
 
 const path = mkdtempSync(join(tmpdir(), "blixard-reason-"));
 afterEach(() => rmSync(path, { recursive: true, force: true }));

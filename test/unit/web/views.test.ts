@@ -3,7 +3,7 @@
 import { Readable } from "node:stream";
 import { gzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
-import { failoverWarnings } from "../../../src/client/cluster/failover-warnings.ts";
+import { failoverWarnings } from "../../../src/client/monitoring/health-warnings.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
 import type { TraceCheck, VmView } from "../../../src/transport/messages.generated.ts";
 import { bold, plainText, say } from "../../../src/web/sentence.ts";

@@ -1,12 +1,17 @@
 /** What a user of projects gets from the calls about the cluster, its workers and its images. */
 
 import { UserError } from "../../../base/errors.ts";
-import type { GroupStatus, ListBackupsResponse } from "../../../transport/messages.generated.ts";
+import { withRows } from "../../../machine/state/forecast.ts";
+import type { ClusterStatusResponse, GroupStatus, ListBackupsResponse } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";
+import { damagedDisks } from "../disks/damage-view.ts";
+import { missingCopies } from "../disks/second-copy-view.ts";
 import { readAs } from "../service-parts.ts";
-import { ownRisks } from "./own-risks.ts";
+import type { ProjectScope } from "./project-scope.ts";
 import { byHandler, firstVisiblePage, only, type Rules } from "./rule.ts";
 import { maySeeSchedule, missingSchedule, ownSchedule, unscheduledVms } from "./schedule-rights.ts";
+
+type Risks = Pick<Init<ClusterStatusResponse>, "missingCopies" | "damagedDisks" | "blockedFailovers">;
 
 /** Clients need these to find the leader, to repeat requests, and to choose a driver. */
 const ofNode = [
@@ -154,3 +159,20 @@ export const imageRules: Rules<"image"> = {
     };
   },
 };
+
+/** `blocked` is the result for the whole cluster, whose survey is too dear to repeat for each user. */
+export async function ownRisks(scope: ProjectScope, blocked: Risks["blockedFailovers"]): Promise<Risks> {
+  const { machine } = scope;
+  // The lists name only their first VMs, so they are made of the user's VMs alone.
+  const keys = () => machine.vms.keys().filter((name) => scope.hasName(name));
+  const own = { ...machine, vms: { ...withRows(machine.vms, new Map()), keys } };
+  const first = (blocked?.first ?? []).flatMap(({ worker, vms: all = [] }) => {
+    const vms = all.filter((name) => scope.hasName(name));
+    return vms.length === 0 ? [] : { worker, vms, count: vms.length };
+  });
+  return {
+    missingCopies: await missingCopies(own),
+    damagedDisks: await damagedDisks(own),
+    blockedFailovers: { first },
+  };
+}

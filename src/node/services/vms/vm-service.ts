@@ -2,30 +2,33 @@
 
 import { UserError } from "../../../base/errors.ts";
 import { randomUUID } from "node:crypto";
+import { findImage } from "../../../machine/decisions/image.ts";
 import type { VmAnswered, VmCommand } from "../../../machine/model/commands.ts";
 import { deletionLevel, levelOf, storageLevel, volumeLevel } from "../../../machine/model/level.ts";
 import { ranUnderFormerLease } from "../../../machine/decisions/lease.ts";
 import { type MigrationPlan, planMigration } from "../../../machine/decisions/migration-plan.ts";
 import { parseName, parseWorkload } from "../../../machine/model/names.ts";
+import { pcLevel } from "../../../machine/model/pc-settings.ts";
 import { getVm, listVms } from "../../../machine/state/query.ts";
 import type { Name, NodeId, VmRecord } from "../../../machine/model/records.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
 import { maxMessageBytes } from "../../../transport/channel.ts";
-import { vmViewBytes } from "../../../transport/message-size.ts";
-import type {
-  Read,
-  RequestId,
-  VmCreateRequest,
-  VmListRequest,
-  VmListResponse,
-  VmMigrateRequest,
-  VmNameRequest,
-  VmRenameRequest,
-  VmResponse,
-  VmStopRequest,
-  VmView,
+import {
+  type Read,
+  type RequestId,
+  type VmCreateRequest,
+  type VmListRequest,
+  type VmListResponse,
+  type VmMigrateRequest,
+  type VmNameRequest,
+  type VmRenameRequest,
+  type VmResponse,
+  type VmStopRequest,
+  type VmView,
+  writeVmView,
 } from "../../../transport/messages.generated.ts";
 import type { CallContext, InParts, ServiceHandlers } from "../../../transport/service.ts";
-import type { Init } from "../../../transport/wire.ts";
+import { encode, type Init } from "../../../transport/wire.ts";
 import { kindOf, shortName, type WorkloadKind } from "../../../base/workload-name.ts";
 import { monotonicClock } from "../../host/clocks.ts";
 import { ConsoleRecords } from "../logins/access-record.ts";
@@ -60,7 +63,6 @@ import { vmSpecOf } from "./requested-spec.ts";
 import { silences } from "../workers/worker-health.ts";
 import { freshness } from "../../requests/freshness.ts";
 import { knownNodes, refuseNodeClaims } from "./node-claims.ts";
-import { withKeptVariables } from "./new-vm-firmware.ts";
 import { withStopTimeout } from "./new-vm-stop-timeout.ts";
 import { clientEnvelope } from "../../requests/client-envelope.ts";
 import { localMoveOf } from "../disks/storage-move.ts";
@@ -69,6 +71,8 @@ import { ProjectScope } from "../projects/project-scope.ts";
 import { derivedUuid } from "../../../system/derived-uuid.ts";
 import { phraseField } from "../../../base/phrase.ts";
 import { textOf } from "../../../machine/texts/wording.ts";
+
+type Create = Extract<VmCommand, { kind: "vm-create" }>;
 
 /** Executes a command through the log, and returns the VM as this node has applied it. */
 export async function changeVm(
@@ -381,4 +385,18 @@ function respond(
       advicePhrase: phraseField(advice),
     },
   };
+}
+
+/** Lets a VM that boots by UEFI keep its variables. Existing and restored VMs keep the machine that they have. */
+export function withKeptVariables(state: MachineState, command: Create): Create {
+  const { spec } = command;
+  if (spec.firmware !== undefined || spec.driver !== "qemu" || levelOf(state) < pcLevel) return command;
+  const { boot, disk } = findImage(state, spec.image, spec.imageDigest)?.manifest ?? {};
+  const hasDisk = spec.diskMib > 0 || disk !== undefined;
+  return boot?.firmware === "uefi" && hasDisk ? { ...command, spec: { ...spec, firmware: "uefi" } } : command;
+}
+
+/** The size of an item of a list on the wire, for pages that must fit into a message. */
+function vmViewBytes(view: Init<VmView>): number {
+  return encode(writeVmView, view).length;
 }

@@ -7,7 +7,7 @@ import { failureText } from "../../../../src/backup/program-output.ts";
 import { UserError } from "../../../../src/base/errors.ts";
 import { failureOf } from "../../../../src/cli/session/failure.ts";
 import { namesOfFields, ownText, withOwnAdvice } from "../../../../src/client/session/own-advice.ts";
-import { providerErrorOf } from "../../../../src/provider/provider-error.ts";
+import { providerErrorOf } from "../../../../src/provider/provider.ts";
 import { connectClient } from "../../../../src/transport/client.ts";
 import { errorOf as errorOfPage } from "../../../../src/web/server/actions.ts";
 import { freeAddress } from "../../../system/free-port.ts";

@@ -5,7 +5,7 @@ import { withPreset } from "../../../../src/forms/os-presets.ts";
 import type { VmSpec } from "../../../../src/machine/model/records.ts";
 import { gapsOf, imageOffsetMib, relocationsOf, usedMib } from "../../../../src/machine/model/volume-layout.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
-import { withKeptVariables } from "../../../../src/node/services/vms/new-vm-firmware.ts";
+import { withKeptVariables } from "../../../../src/node/services/vms/vm-service.ts";
 import { MachineLog, name, worker } from "../machine-log.ts";
 
 const qemu = {

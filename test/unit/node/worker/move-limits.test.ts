@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { moveLimits } from "../../../../src/node/worker/move-limits.ts";
+import { moveLimits } from "../../../../src/node/worker/local-executor.ts";
 
 test("the handover of a live migration gets more time while the disk is slow", () => {
   let writeMs = 0;

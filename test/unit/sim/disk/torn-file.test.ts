@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import { tornFile } from "../../../../src/sim/disk/disk-files.ts";
 import { Chance } from "../../../../src/sim/world/chance.ts";
-import { tornFile } from "../../../../src/sim/disk/torn-file.ts";
 
 const filled = (bytes: number, value: number): Buffer => Buffer.alloc(bytes, value);
 

@@ -1,7 +1,7 @@
 /** What `cluster health` tells a user of projects about second copies and failovers (row Y8). */
 
 import { expect, test } from "vitest";
-import { ownRisks } from "../../../../../src/node/services/projects/own-risks.ts";
+import { ownRisks } from "../../../../../src/node/services/projects/cluster-rules.ts";
 import { ProjectScope } from "../../../../../src/node/services/projects/project-scope.ts";
 import { create, MachineLog, name, uuidFor, worker } from "../../../machine/machine-log.ts";
 

@@ -1,7 +1,7 @@
 /** The check of failovers for the health of the cluster (row W18) is limited, however long it takes. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import { failoverWarnings } from "../../../../../src/client/cluster/failover-warnings.ts";
+import { failoverWarnings } from "../../../../../src/client/monitoring/health-warnings.ts";
 import { BlockedFailoverSurveys } from "../../../../../src/node/services/workers/blocked-failovers.ts";
 import { FailoverCluster } from "../../../machine/decisions/failover-cluster.ts";
 
