@@ -12,9 +12,9 @@ import type { RaftEvent } from "../src/raft/event.ts";
 import { seededRandom } from "../src/raft/random.ts";
 import { defaultRaftOptions } from "../src/raft/state.ts";
 import { Replica, type Output } from "../src/replica/replica.ts";
-import { openTraceWriter } from "../src/trace/writer.ts";
-import type { TraceWriter } from "../src/trace/writer-contract.ts";
-import { EntryPacker, fromFrame, toFrame } from "../src/transport/codec.ts";
+import { openTraceWriter } from "../src/trace/writing/writer.ts";
+import type { TraceWriter } from "../src/trace/writing/writer-contract.ts";
+import { EntryPacker, fromFrame, toFrame } from "../src/transport/peers/codec.ts";
 import { readRaftFrame, writeRaftFrame } from "../src/transport/messages.generated.ts";
 import { decode, encode } from "../src/transport/wire.ts";
 

@@ -5,9 +5,9 @@
 
 import { parseArgs } from "node:util";
 
-import { planFailover } from "../src/machine/decisions/failover-plan.ts";
-import { surveyFailovers } from "../src/machine/decisions/failover-survey.ts";
-import { placeNew } from "../src/machine/decisions/placement.ts";
+import { planFailover } from "../src/machine/decisions/failover/failover-plan.ts";
+import { surveyFailovers } from "../src/machine/decisions/failover/failover-survey.ts";
+import { placeNew } from "../src/machine/decisions/placement/placement.ts";
 import { FailoverCluster, finish, replicated } from "../test/unit/machine/decisions/failover-cluster.ts";
 import { spec } from "../test/unit/machine/machine-log.ts";
 import { median } from "./medians.ts";

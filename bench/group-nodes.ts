@@ -19,8 +19,8 @@ import { defaultRaftOptions } from "../src/raft/state.ts";
 import { Replica } from "../src/replica/replica.ts";
 import { openSqliteStorage } from "../src/storage/sqlite.ts";
 import type { Storage } from "../src/storage/storage.ts";
-import { openTraceWriter } from "../src/trace/writer.ts";
-import type { TraceWriter } from "../src/trace/writer-contract.ts";
+import { openTraceWriter } from "../src/trace/writing/writer.ts";
+import type { TraceWriter } from "../src/trace/writing/writer-contract.ts";
 import type { GroupsSetting } from "./growth-axes.ts";
 
 const nodeCount = 3;

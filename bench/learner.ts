@@ -8,14 +8,14 @@ import type { RaftLog } from "../src/raft/log.ts";
 import { seededRandom } from "../src/raft/random.ts";
 import { type RaftState, defaultRaftOptions, emptyRestoredState, restoreRaft } from "../src/raft/state.ts";
 import { step } from "../src/raft/step.ts";
-import { local } from "../src/transport/caller.ts";
-import { type RunningPeerTransport, startPeerTransport } from "../src/transport/peer.ts";
-import type { PeerHandlers } from "../src/transport/transport.ts";
+import { local } from "../src/transport/access/caller.ts";
+import { type RunningPeerTransport, startPeerTransport } from "../src/transport/peers/peer.ts";
+import type { PeerHandlers } from "../src/transport/peers/transport.ts";
 import { createServer } from "../src/transport/server.ts";
 import type { ServiceHandlers } from "../src/transport/service.ts";
 import { subjectOf } from "../src/transport/tls/certificate.ts";
 import { NodeKeys } from "../src/transport/tls/node-keys.ts";
-import type { TlsSecurity } from "../src/transport/security.ts";
+import type { TlsSecurity } from "../src/transport/access/security.ts";
 
 export const clusterId = "bench";
 

@@ -17,7 +17,7 @@ import { seededRandom } from "../src/raft/random.ts";
 import { defaultRaftOptions, type RaftState } from "../src/raft/state.ts";
 import { Replica } from "../src/replica/replica.ts";
 import { openSqliteStorage } from "../src/storage/sqlite.ts";
-import { openTraceWriter } from "../src/trace/writer.ts";
+import { openTraceWriter } from "../src/trace/writing/writer.ts";
 import { clusterId, connectTo, endOf, type LogEnd, startTransport } from "./learner.ts";
 import { median } from "./medians.ts";
 

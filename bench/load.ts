@@ -6,12 +6,12 @@
 
 import { randomBytes, randomUUID } from "node:crypto";
 import { readContext } from "../src/client/logins/context.ts";
-import { insecure, openSocket } from "../src/transport/credentials.ts";
+import { insecure, openSocket } from "../src/transport/access/credentials.ts";
 import { openSession } from "../src/transport/session.ts";
 import { Http2Connection, type Open, openTls } from "./http2-connection.ts";
 import { reads, loadContext, type Done, type LoadOrder, type LoadReport } from "./load-order.ts";
 import { blixardPut, blixardPutPath, etcdPut, etcdPutPath, etcdRange, etcdRangePath } from "./messages.ts";
-import type { Security } from "../src/transport/security.ts";
+import type { Security } from "../src/transport/access/security.ts";
 
 /** Sends requests to one kind of target. `done` receives whether the operation succeeded. */
 interface Way {

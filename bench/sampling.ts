@@ -13,7 +13,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
 
-import { guestNics } from "../src/machine/model/guest-identity.ts";
+import { guestNics } from "../src/machine/model/vms/guest-identity.ts";
 import type { Name } from "../src/machine/model/records.ts";
 import type { MachineState } from "../src/machine/state/state.ts";
 import { usageEveryMs } from "../src/node/worker/usage-keeper.ts";

@@ -5,8 +5,8 @@
  */
 
 import type { TraceEvent } from "../src/trace/event.ts";
-import type { TraceWriter } from "../src/trace/writer-contract.ts";
-import { openTraceWriter as open, type TraceWriterOptions } from "../src/trace/writer.ts";
+import type { TraceWriter } from "../src/trace/writing/writer-contract.ts";
+import { openTraceWriter as open, type TraceWriterOptions } from "../src/trace/writing/writer.ts";
 
 class RestingTraceWriter implements TraceWriter {
   readonly #writer: TraceWriter;

@@ -54,7 +54,7 @@ function programThatRests(directory: string): string {
   const rests = readFileSync(fileURLToPath(new URL("trace-writer-that-rests.ts", import.meta.url)), "utf8");
   writeFileSync(
     writer,
-    rests.replaceAll("../src/trace/writer.ts", "./own-writer.ts").replaceAll("../src/trace/", "./"),
+    rests.replaceAll("../src/trace/writing/writer.ts", "./own-writer.ts").replaceAll("../src/trace/", "./"),
   );
   execFileSync(process.execPath, [join(root, "bin", "build.js")], { stdio: ["ignore", "ignore", "inherit"] });
   return root;

@@ -66,7 +66,7 @@ export async function bundle(root, dist, includedModules) {
  * loading the modules and packages one by one would triple the processor time that it needs for a small file.
  */
 function bundleThread(build, root, dist, schema) {
-  const thread = "trace/upkeep-thread";
+  const thread = "trace/writing/upkeep-thread";
   return build({
     bundle: true,
     platform: "node",

@@ -48,7 +48,7 @@ const rules: readonly Rule[] = [
     pattern: /\bwriteFile(?:Sync)?\(([^,]+),[^]{0,400}?\brename(?:Sync)?\(\1,/,
     samples: ["await writeFile(`${path}.new`, text);\nawait rename(`${path}.new`, path);"],
     // The copy of a trace arrives in pieces, over several calls.
-    except: [...standalone, "system/whole-file.ts", "trace/trace-copy.ts"],
+    except: [...standalone, "system/whole-file.ts", "trace/transfer/trace-copy.ts"],
   },
   {
     rule: "a pause grows by base/backoff.ts",

@@ -117,6 +117,12 @@ const layers: Readonly<Record<string, readonly string[]>> = {
   web: ["", "timeline", "views", "api", "server", "page"],
 };
 
+/** Folders that only sort the layer "" by topic. */
+const topics: Readonly<Record<string, readonly string[]>> = {
+  verify: ["checkpoints", "explanations", "gaps", "tlc"],
+  vm: ["confinement", "guests", "replicas", "snapshots", "volumes"],
+};
+
 /**
  * Folders whose files may import each other in a cycle. Expressions contain expressions, so the first two recurse. In
  * the others, parts name the type of what owns them; the linter refuses cycles of values there.
@@ -178,6 +184,12 @@ describe("folders", () => {
     expect(Object.keys(folderRules).filter(reachesItself)).toEqual([]);
   });
 
+  test("no folder has more than 50 modules side by side", () => {
+    const folders = sources.map(({ path }) => dirname(path));
+    const isCrowded = (folder: string): boolean => folders.filter((other) => other === folder).length > 50;
+    expect([...new Set(folders)].filter(isCrowded)).toEqual([]);
+  });
+
   test("no file is directly in src", () => {
     expect(sources.map(({ path }) => path).filter((path) => folderOf(path) === "")).toEqual([]);
   });
@@ -198,7 +210,10 @@ describe("folders", () => {
   });
 
   test("inside a folder, code imports only its own layer and lower ones", () => {
-    const layerOf = (path: string): string => path.split("/").slice(1, -1)[0] ?? "";
+    const layerOf = (path: string): string => {
+      const inner = path.split("/").slice(1, -1)[0] ?? "";
+      return topics[folderOf(path)]?.includes(inner) ? "" : inner;
+    };
     const wrong = imports.filter(({ from, to, typeOnly }) => {
       const order = layers[folderOf(from)];
       if (order === undefined || folderOf(from) !== folderOf(to)) return false;

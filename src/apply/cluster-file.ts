@@ -8,7 +8,7 @@ import { isMap, isSeq, type Node } from "yaml";
 
 import { UserError } from "../base/errors.ts";
 import { type Entry, SettingsFile } from "../forms/settings-file.ts";
-import { settingNames, vmSettings } from "../machine/model/vm-settings.ts";
+import { settingNames, vmSettings } from "../machine/model/vms/vm-settings.ts";
 import { parseName } from "../client/values/name.ts";
 import { comesFromFile } from "../forms/setting-forms.ts";
 import { readBoundedFile } from "../system/bounded-file.ts";

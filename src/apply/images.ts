@@ -8,7 +8,7 @@ import { isPublicUrl, parseUrl, shownUrl } from "../client/values/url.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import type { WantedItem } from "./cluster-file.ts";
 import { importUrl } from "../importers/disk-import.ts";
-import type { ImageManifest } from "../machine/model/image-record.ts";
+import type { ImageManifest } from "../machine/model/vms/image-record.ts";
 import type { ImageView } from "../transport/messages.generated.ts";
 import { byNames, changeOf, refusal, type ResourceChange, type ResourceKind } from "./resource.ts";
 

@@ -4,7 +4,7 @@ import { noLimits, projectFlags, projectSettingsOf, projectWords } from "../form
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import type { ProjectView } from "../transport/messages.generated.ts";
 import { byNames, changeOf, type ResourceKind } from "./resource.ts";
-import { cookieWarning } from "../machine/model/port-ranges.ts";
+import { cookieWarning } from "../machine/model/networks/port-ranges.ts";
 import { changeProject } from "../client/vms/project-change.ts";
 
 async function listed(daemon: DaemonSession, consistent: boolean): Promise<readonly ProjectView[]> {

@@ -7,7 +7,7 @@ import { Flags } from "@oclif/core";
 import { requireScheduleLevel } from "../backup/schedule-level.ts";
 import { recoveryKeyNotes } from "../client/backups/schedule-notes.ts";
 import { UserError } from "../base/errors.ts";
-import { hidden } from "../machine/model/hidden-secret.ts";
+import { hidden } from "../machine/model/access/hidden-secret.ts";
 import { parseTarget } from "../forms/backup-flags.ts";
 import { type ScheduleFlags, scheduleFlags, scheduleRequestOf, scheduleWords } from "../forms/schedule-flags.ts";
 import type { Words } from "../forms/setting-forms.ts";

@@ -4,13 +4,13 @@ import { type ErrorCode, UserError } from "../base/errors.ts";
 import type { PlannedChange, PlannedCreate } from "../node/services/vms/vm-plan.ts";
 import type { VmCreateRequest, VmSetRequest } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";
-import { isSettingName, type SettingName } from "../machine/model/vm-settings.ts";
-import { rootDisk } from "../machine/model/volume-layout.ts";
+import { isSettingName, type SettingName } from "../machine/model/vms/vm-settings.ts";
+import { rootDisk } from "../machine/model/disks/volume-layout.ts";
 import { titleIn } from "../base/workload-name.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { nothingChanged, type ShownChange, type ShownDifference, titled } from "./planned-change.ts";
 import { ownFieldsOf, sendSettings, tooOld, waitingIn } from "../client/vms/vm-set.ts";
-import { hidden, secretsIn } from "../machine/model/hidden-secret.ts";
+import { hidden, secretsIn } from "../machine/model/access/hidden-secret.ts";
 import { newVmDefaults } from "../client/vms/new-vm-defaults.ts";
 
 export interface Wanted {

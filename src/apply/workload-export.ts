@@ -4,7 +4,7 @@ import { Document, isScalar, type YAMLMap } from "yaml";
 
 import type { VmSpec } from "../machine/model/records.ts";
 import type { VmView } from "../transport/messages.generated.ts";
-import { type SettingName, settingNames, settingValue } from "../machine/model/vm-settings.ts";
+import { type SettingName, settingNames, settingValue } from "../machine/model/vms/vm-settings.ts";
 import { comesFromFile, type Words, wordsOf } from "../forms/setting-forms.ts";
 import { settingsIn } from "../client/vms/viewed-settings.ts";
 import { exceedsLimits, unlimited, unlimitedLine } from "./file-limits.ts";

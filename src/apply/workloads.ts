@@ -8,7 +8,7 @@ import type { Wanted } from "./workload-changes.ts";
 import type { WantedItem } from "./cluster-file.ts";
 import { documentOf, wordOf } from "./secret-reference.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
-import { type SettingName, isSettingName, settingValue, vmSettings } from "../machine/model/vm-settings.ts";
+import { type SettingName, isSettingName, settingValue, vmSettings } from "../machine/model/vms/vm-settings.ts";
 import { readTextFileSync } from "../system/text-file.ts";
 import type { VmCreateRequest, VmView } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";

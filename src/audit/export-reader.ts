@@ -2,11 +2,11 @@
 
 import { UserError } from "../base/errors.ts";
 import type { TraceLine } from "../trace/event.ts";
-import { readEvidenceLines, type TracesHead, tracesForm } from "../trace/evidence.ts";
-import { LineFile } from "../trace/line-file.ts";
-import { NodeOrder } from "../trace/node-order.ts";
-import { ChainReader } from "../trace/record-chain.ts";
-import type { TraceGap } from "../trace/trace-period.ts";
+import { readEvidenceLines, type TracesHead, tracesForm } from "../trace/exports/evidence.ts";
+import { LineFile } from "../trace/reading/line-file.ts";
+import { NodeOrder } from "../trace/reading/node-order.ts";
+import { ChainReader } from "../trace/exports/record-chain.ts";
+import type { TraceGap } from "../trace/transfer/trace-period.ts";
 import { bodyProblem } from "./record-schema.ts";
 import {
   type CheckedExport,

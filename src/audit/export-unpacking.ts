@@ -1,7 +1,7 @@
 /** Writes the lines of an export, with their checkpoint and gaps, to a directory that `verify` can check. */
 
-import { type TraceGap, writeTracePeriod } from "../trace/trace-period.ts";
-import { Unpacking } from "../trace/unpack.ts";
+import { type TraceGap, writeTracePeriod } from "../trace/transfer/trace-period.ts";
+import { Unpacking } from "../trace/exports/unpack.ts";
 import { type ClusterHead, clusterForm, type ExportRecord } from "./records.ts";
 
 export class ExportUnpacking {

@@ -3,7 +3,7 @@
 import { assert } from "../base/assert.ts";
 import type { TraceLine } from "../trace/event.ts";
 import { isSelected } from "../trace/group-names.ts";
-import { ChainWriter } from "../trace/record-chain.ts";
+import { ChainWriter } from "../trace/exports/record-chain.ts";
 import { RecordRedaction } from "./record-redaction.ts";
 import type {
   ClusterHead,

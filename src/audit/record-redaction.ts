@@ -2,7 +2,7 @@
 
 import { fullName, shortName } from "../base/workload-name.ts";
 import type { TraceLine } from "../trace/event.ts";
-import { LineRedactor, Pseudonyms } from "../trace/redaction.ts";
+import { LineRedactor, Pseudonyms } from "../trace/exports/redaction.ts";
 import type { ClusterHead, ExportAcknowledgement, ExportEvent, ExportRole } from "./records.ts";
 import { refusalText } from "../machine/texts/credential-wording.ts";
 import { causeIn, matchText, refusalsIn, subjectValue } from "../machine/texts/former-texts.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { TraceLine } from "../trace/event.ts";
-import type { TracesHead } from "../trace/evidence.ts";
+import type { TracesHead } from "../trace/exports/evidence.ts";
 
 export const clusterForm = "blixard-evidence-2";
 

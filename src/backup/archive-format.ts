@@ -14,7 +14,7 @@
  */
 
 import { createHash } from "node:crypto";
-import type { ImageManifest } from "../machine/model/image-record.ts";
+import type { ImageManifest } from "../machine/model/vms/image-record.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 
 export const pieceBytes = 1024 * 1024;

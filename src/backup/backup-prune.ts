@@ -7,7 +7,7 @@ import { basename } from "node:path";
 import { UserError } from "../base/errors.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
-import type { KeepRule } from "../machine/model/schedule-record.ts";
+import type { KeepRule } from "../machine/model/disks/schedule-record.ts";
 import { expiredBeforeNewest, unneededFiles } from "../schedule/retention.ts";
 import { TimeZone } from "../schedule/time-zone.ts";
 import type { BackupKey } from "../system/backup-key.ts";

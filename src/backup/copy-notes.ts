@@ -2,7 +2,7 @@
 
 import type { VmResponse } from "../transport/messages.generated.ts";
 import type { Copy } from "./copy-settings.ts";
-import { originOf } from "../machine/model/guest-identity.ts";
+import { originOf } from "../machine/model/vms/guest-identity.ts";
 import { networkNotes } from "../client/networks/network-text.ts";
 
 export interface CopiedVm extends Copy {

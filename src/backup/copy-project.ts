@@ -1,12 +1,12 @@
 /** Decides the project of a VM that is cloned, restored or imported, and leaves out what it cannot have there. */
 
-import { includesPort } from "../machine/model/port-ranges.ts";
+import { includesPort } from "../machine/model/networks/port-ranges.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { nullIfUnavailable } from "../client/session/user-error.ts";
 import { formatPublishedPort } from "../client/values/published-port.ts";
-import { isOnUserNetwork, isOverlay, nicsOf } from "../machine/model/nic.ts";
+import { isOnUserNetwork, isOverlay, nicsOf } from "../machine/model/networks/nic.ts";
 import type { Nic, VmSpec } from "../machine/model/records.ts";
-import { patched, type SettingName } from "../machine/model/vm-settings.ts";
+import { patched, type SettingName } from "../machine/model/vms/vm-settings.ts";
 import { isOfProject, type PresentProject } from "../schedule/backup-owner.ts";
 import type { ArchiveHead } from "./archive-format.ts";
 import type { Copy } from "./copy-settings.ts";

@@ -3,11 +3,11 @@
 import type { UserError } from "../base/errors.ts";
 import { formatPublishedPort } from "../client/values/published-port.ts";
 import { withoutAddresses } from "../client/disks/volume-sending.ts";
-import type { CloudInit } from "../machine/model/cloud-init.ts";
-import { metaDataOf, originFor, withOrigin, withoutIdentity } from "../machine/model/guest-identity.ts";
-import { isOnUserNetwork, nicsOf } from "../machine/model/nic.ts";
+import type { CloudInit } from "../machine/model/vms/cloud-init.ts";
+import { metaDataOf, originFor, withOrigin, withoutIdentity } from "../machine/model/vms/guest-identity.ts";
+import { isOnUserNetwork, nicsOf } from "../machine/model/networks/nic.ts";
 import type { VmSpec } from "../machine/model/records.ts";
-import { patched, type SameInCopies, type SettingName } from "../machine/model/vm-settings.ts";
+import { patched, type SameInCopies, type SettingName } from "../machine/model/vms/vm-settings.ts";
 
 /** What the user asks for. True: keep it, or fail. False: leave it out. Undefined: keep it if that is possible. */
 export interface Wishes {

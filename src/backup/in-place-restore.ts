@@ -5,7 +5,7 @@ import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { shareDone } from "../client/session/progress.ts";
 import { withSentVolume } from "../client/disks/volume-sending.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
-import { disksOf, nvramMib, type Volume } from "../machine/model/volume-layout.ts";
+import { disksOf, nvramMib, type Volume } from "../machine/model/disks/volume-layout.ts";
 import { type ArchiveHead, pieceBytes, sha256Of } from "./archive-format.ts";
 import type { VmArchive } from "./vm-archive.ts";
 

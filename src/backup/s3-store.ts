@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { S3mini, S3ServiceError, type UploadPart } from "s3mini";
 import { nextBackoffMs } from "../base/backoff.ts";
 import { UserError } from "../base/errors.ts";
-import type { S3Access } from "../machine/model/schedule-record.ts";
+import type { S3Access } from "../machine/model/disks/schedule-record.ts";
 import { realClock } from "../client/session/clock.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
 import { fallBack, logUnexpected } from "../system/expected-errors.ts";

@@ -8,7 +8,7 @@
  */
 
 import { randomUUID } from "node:crypto";
-import type { S3Access } from "../machine/model/schedule-record.ts";
+import type { S3Access } from "../machine/model/disks/schedule-record.ts";
 import type { ArchiveHead } from "./archive-format.ts";
 import { directoryStore, type FileStore, firstLine, isMissing, type StoreOptions } from "./file-store.ts";
 

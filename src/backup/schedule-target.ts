@@ -1,7 +1,7 @@
 /** Opens the target of a schedule, with its key. */
 
 import { UserError } from "../base/errors.ts";
-import type { ScheduleRecord } from "../machine/model/schedule-record.ts";
+import type { ScheduleRecord } from "../machine/model/disks/schedule-record.ts";
 import { BackupKey } from "../system/backup-key.ts";
 import { encryptedStore } from "./encrypted-store.ts";
 import type { FileStore, StoreOptions } from "./file-store.ts";

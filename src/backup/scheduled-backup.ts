@@ -15,7 +15,7 @@ import { expiredBeforeNewest, expiredFiles, type KnownFile } from "../schedule/r
 import { TimeZone } from "../schedule/time-zone.ts";
 import { continuesChain, isWeeklyDue, readsWholeChain } from "../schedule/weekly-work.ts";
 import { exitStatus, UserError } from "../base/errors.ts";
-import type { BackupFile } from "../machine/model/schedule-record.ts";
+import type { BackupFile } from "../machine/model/disks/schedule-record.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
 import { logUnexpected } from "../system/expected-errors.ts";

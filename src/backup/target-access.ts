@@ -1,7 +1,7 @@
 /** How a target in S3 is reached if no schedule describes it. */
 
 import { UserError } from "../base/errors.ts";
-import type { S3Access } from "../machine/model/schedule-record.ts";
+import type { S3Access } from "../machine/model/disks/schedule-record.ts";
 
 export interface TargetFlags {
   readonly endpoint?: string | undefined;

@@ -1,6 +1,6 @@
 /**
  * The program that lists the target of a schedule for a daemon, or restores one of its files
- * (`node/worker/target-process.ts`). Its argument is the address of the daemon.
+ * (`node/worker/backups/target-process.ts`). Its argument is the address of the daemon.
  */
 
 import { createInterface } from "node:readline";

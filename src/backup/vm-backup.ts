@@ -6,7 +6,7 @@ import { basename, join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
-import type { ImageManifest } from "../machine/model/image-record.ts";
+import type { ImageManifest } from "../machine/model/vms/image-record.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { BackupKey } from "../system/backup-key.ts";
 import { pieceOf, type Section, SectionClient, type SectionRequest, type VolumePiece } from "../system/disk-section.ts";

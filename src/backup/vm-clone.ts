@@ -7,7 +7,7 @@ import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { shareDone, type ProgressReport } from "../client/session/progress.ts";
 import { hashBytes, pieceBytes } from "./archive-format.ts";
 import { createVmWithVolume, placeRefusal, type SendPiece } from "../client/disks/volume-sending.ts";
-import { withoutOrigin } from "../machine/model/guest-identity.ts";
+import { withoutOrigin } from "../machine/model/vms/guest-identity.ts";
 import { poolOfCopy } from "./copy-pool.ts";
 import { copyInProject } from "./copy-project.ts";
 import { copyOf } from "./copy-settings.ts";

@@ -1,8 +1,8 @@
 /** `vm restore` and `vm import`: create a VM from its archive. If that fails, nothing of the VM remains. */
 
 import type { VmSpec } from "../machine/model/records.ts";
-import { needsSeed } from "../machine/model/guest-identity.ts";
-import type { ImageManifest } from "../machine/model/image-record.ts";
+import { needsSeed } from "../machine/model/vms/guest-identity.ts";
+import type { ImageManifest } from "../machine/model/vms/image-record.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { shareDone, type ProgressReport } from "../client/session/progress.ts";
 import { type ArchiveHead, pieceBytes, sha256Of } from "./archive-format.ts";

@@ -5,7 +5,7 @@ import type { CheckedExport, ClusterHead, ExportCounts, ExportSignature } from "
 import { fingerprintOf } from "../audit/signature.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { notify } from "../cli/terminal/output.ts";
-import { ExportFile } from "../trace/export-file.ts";
+import { ExportFile } from "../trace/exports/export-file.ts";
 import type { ExportAuditRequest } from "../transport/messages.generated.ts";
 
 /** More than the last two lines of an export have. */

@@ -2,8 +2,8 @@
 
 import type { ExportEvent, ExportGap } from "../audit/records.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { ExportFile } from "../trace/export-file.ts";
-import { LineFile } from "../trace/line-file.ts";
+import { ExportFile } from "../trace/exports/export-file.ts";
+import { LineFile } from "../trace/reading/line-file.ts";
 import type { ClusterEvent, HistoryGap } from "../transport/messages.generated.ts";
 
 export interface FetchedEvents {

@@ -7,7 +7,7 @@ import { copyFileSync, existsSync, linkSync, mkdirSync, readdirSync, renameSync,
 import { join } from "node:path";
 import { notify } from "../cli/terminal/output.ts";
 import { checkpointFiles } from "../trace/checkpoint-files.ts";
-import { isTraceName } from "../trace/trace-files.ts";
+import { isTraceName } from "../trace/reading/trace-files.ts";
 import { verdictText } from "../verify/report/report.ts";
 import type { RejectedVerdict } from "../verify/verdict.ts";
 

@@ -4,8 +4,8 @@ import { setTimeout } from "node:timers/promises";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
 import { notify } from "../cli/terminal/output.ts";
-import type { ViolatingLine } from "../machine/model/violation-record.ts";
-import type { Checkpoint } from "../verify/checkpoint.ts";
+import type { ViolatingLine } from "../machine/model/cluster/violation-record.ts";
+import type { Checkpoint } from "../verify/checkpoints/checkpoint.ts";
 import type { RejectedVerdict } from "../verify/verdict.ts";
 
 const requestMs = 5_000;

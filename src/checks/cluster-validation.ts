@@ -8,7 +8,7 @@ import { createFromArchive } from "../backup/vm-restore.ts";
 import { UserError, exitStatus } from "../base/errors.ts";
 import { hangMs } from "../base/time-limits.ts";
 import { notify, print } from "../cli/terminal/output.ts";
-import { validationAnswer, validationProgress } from "../cli/views/validation-view.ts";
+import { validationAnswer, validationProgress } from "../cli/views/cluster/validation-view.ts";
 import { DaemonSession } from "../client/session/daemon-session.ts";
 import { detailOf } from "../client/session/user-error.ts";
 import type { TemporaryBackup } from "../client/validation/restore-checks.ts";

@@ -3,7 +3,7 @@
 import { statfsSync, writeFileSync } from "node:fs";
 import { exitStatus } from "../base/errors.ts";
 import { ignore, tryOr } from "../system/expected-errors.ts";
-import type { Checkpoint } from "../verify/checkpoint.ts";
+import type { Checkpoint } from "../verify/checkpoints/checkpoint.ts";
 import type { ClusterCopies } from "./cluster-copies.ts";
 
 /** A round costs as much as the check of some hundred lines. A member that is slow is asked again soon. */

@@ -6,7 +6,7 @@ import { ExportUnpacking } from "../audit/export-unpacking.ts";
 import { parseFingerprint } from "../audit/signature.ts";
 import { UserError } from "../base/errors.ts";
 import type { Answer } from "../cli/terminal/answer.ts";
-import { compressedSuffix } from "../trace/trace-bytes.ts";
+import { compressedSuffix } from "../trace/reading/trace-bytes.ts";
 import { checkedAnswer } from "./export-answers.ts";
 
 export interface ExportCheckOptions {

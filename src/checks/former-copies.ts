@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { extentOf } from "../trace/archive/file-extent.ts";
 import type { Copies, HeldTrace } from "../trace/archive/held-file.ts";
 import type { HeldSurvey } from "../trace/archive/held-survey.ts";
-import type { TraceCopy } from "../trace/trace-copy.ts";
+import type { TraceCopy } from "../trace/transfer/trace-copy.ts";
 
 /**
  * `files` are those of one node, the oldest first. The copy ends at the first gap, because a former member may have no

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { headerOf } from "../trace/archive/held-listing.ts";
 import { extentOf } from "../trace/archive/file-extent.ts";
 import { TraceFault } from "../trace/fault.ts";
-import { traceFilesIn } from "../trace/trace-pieces.ts";
+import { traceFilesIn } from "../trace/transfer/trace-pieces.ts";
 import type { MemberCopy } from "../verify/follow/trace-source.ts";
 import type { ClusterCopies } from "./cluster-copies.ts";
 

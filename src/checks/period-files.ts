@@ -13,10 +13,10 @@ import { compareFiles, type Copies, type HeldTrace } from "../trace/archive/held
 import type { HeldSurvey } from "../trace/archive/held-survey.ts";
 import type { NodeExtent } from "../trace/archive/period-bounds.ts";
 import { TraceFault } from "../trace/fault.ts";
-import { configuredIn, namedIn } from "../trace/named-nodes.ts";
-import { parseLine } from "../trace/parse-line.ts";
-import { compressedSuffix } from "../trace/trace-bytes.ts";
-import { traceFilesIn } from "../trace/trace-pieces.ts";
+import { configuredIn, namedIn } from "../trace/reading/named-nodes.ts";
+import { parseLine } from "../trace/reading/parse-line.ts";
+import { compressedSuffix } from "../trace/reading/trace-bytes.ts";
+import { traceFilesIn } from "../trace/transfer/trace-pieces.ts";
 
 /** Each line that lists members has this key. */
 const membersKey = Buffer.from('"voters"');

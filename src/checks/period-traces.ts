@@ -13,7 +13,7 @@ import { type Copies, type HeldCheckpoint, traceCopies } from "../trace/archive/
 import type { HeldSurvey } from "../trace/archive/held-survey.ts";
 import { checkpointsBefore, clockAfter, gapsOf } from "../trace/archive/period-bounds.ts";
 import { checkpointOf, type CheckpointPlaces } from "../trace/checkpoint-files.ts";
-import { type TraceGap, writeTracePeriod } from "../trace/trace-period.ts";
+import { type TraceGap, writeTracePeriod } from "../trace/transfer/trace-period.ts";
 import type { MemberCopy } from "../verify/follow/trace-source.ts";
 import { ClusterCopies } from "./cluster-copies.ts";
 import { surveyThrough } from "./held-calls.ts";

@@ -2,10 +2,10 @@
 
 import { UserError } from "../base/errors.ts";
 import { notify, writeLine } from "../cli/terminal/output.ts";
-import { runsByCluster } from "../trace/cluster-runs.ts";
+import { runsByCluster } from "../trace/reading/cluster-runs.ts";
 import type { TraceLine } from "../trace/event.ts";
 import { isSelected } from "../trace/group-names.ts";
-import { openRun } from "../trace/merge.ts";
+import { openRun } from "../trace/reading/merge.ts";
 import { lineTitles, namesById, renderLine } from "../trace/render.ts";
 
 export interface TraceFilter {

@@ -3,8 +3,8 @@
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { UserError } from "../base/errors.ts";
-import { hidden } from "../machine/model/hidden-secret.ts";
-import { shareableText } from "../machine/model/shareable-text.ts";
+import { hidden } from "../machine/model/access/hidden-secret.ts";
+import { shareableText } from "../machine/model/access/shareable-text.ts";
 import { clusterHealth } from "../cli/work/cluster/cluster-health.ts";
 import { surveyCluster } from "../client/cluster/cluster-wait.ts";
 import { type ReachedNode, surveyNodes } from "../client/cluster/node-survey.ts";

@@ -7,7 +7,7 @@ import { defaultAddress, formatAddress, parseAddress } from "../transport/addres
 import { connectCommand, portSecurity } from "../transport/admin-socket.ts";
 import { type Connection, connectClient } from "../transport/client.ts";
 import { onlyLocalDaemon } from "../transport/local-daemons.ts";
-import type { Security } from "../transport/security.ts";
+import type { Security } from "../transport/access/security.ts";
 
 export interface DestinationOptions {
   /** The name of a context that `blixard login` has created. Default: `BLIXARD_CONTEXT`, unless `address` is given. */

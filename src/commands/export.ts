@@ -2,7 +2,7 @@ import { Flags } from "@oclif/core";
 import { exportWhole } from "../apply/whole-export.ts";
 import { consistentFlag } from "../cli/flags/arguments.ts";
 import { DaemonCommand } from "../cli/session/command.ts";
-import { hidden, secretsIn } from "../machine/model/hidden-secret.ts";
+import { hidden, secretsIn } from "../machine/model/access/hidden-secret.ts";
 import { clusterJson, clusterYaml, exportCluster, omissionsOf } from "../apply/workload-export.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
 

@@ -2,7 +2,7 @@ import { Flags } from "@oclif/core";
 import { setupFlags } from "../cli/flags/setup-flags.ts";
 import { LocalCommand } from "../cli/session/command.ts";
 import { notify } from "../cli/terminal/output.ts";
-import { machineSetUp } from "../cli/views/setup-view.ts";
+import { machineSetUp } from "../cli/views/cluster/setup-view.ts";
 import { initMachine } from "../cli/work/machine/machine-setup.ts";
 
 export default class Init extends LocalCommand {

@@ -4,7 +4,7 @@ import { keepDisksFlag } from "../cli/flags/keep-disks.ts";
 import { setupFlags } from "../cli/flags/setup-flags.ts";
 import { LocalCommand } from "../cli/session/command.ts";
 import { notify } from "../cli/terminal/output.ts";
-import { machineSetUp } from "../cli/views/setup-view.ts";
+import { machineSetUp } from "../cli/views/cluster/setup-view.ts";
 import { joinMachine } from "../cli/work/machine/machine-setup.ts";
 
 export default class Join extends LocalCommand {

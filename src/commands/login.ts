@@ -1,7 +1,7 @@
 import { Args, Flags } from "@oclif/core";
 import { LocalCommand, readAddress } from "../cli/session/command.ts";
 import { defaultRequestMs } from "../client/session/daemon-session.ts";
-import { loggedIn } from "../cli/views/user-view.ts";
+import { loggedIn } from "../cli/views/logins/user-view.ts";
 import { login } from "../client/logins/login.ts";
 import { UserError } from "../base/errors.ts";
 

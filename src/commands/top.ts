@@ -2,7 +2,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { Flags } from "@oclif/core";
 import { ListCommand } from "../cli/session/list-command.ts";
 import { isBusy } from "../client/cluster/shard-health.ts";
-import { type Sample, type TopOrder, top } from "../cli/views/top-view.ts";
+import { type Sample, type TopOrder, top } from "../cli/views/vms/top-view.ts";
 import { quickSurveyMs, surveyNodes } from "../client/cluster/node-survey.ts";
 
 const orders = ["cpu", "memory", "name"] as const satisfies readonly TopOrder[];

@@ -5,7 +5,7 @@ import { resolve } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { Args, Flags } from "@oclif/core";
 import { UserError } from "../base/errors.ts";
-import { type KeepRule, scheduleLimits } from "../machine/model/schedule-record.ts";
+import { type KeepRule, scheduleLimits } from "../machine/model/disks/schedule-record.ts";
 import { BackupKey } from "../system/backup-key.ts";
 import { completes } from "./completes.ts";
 import { parseName } from "../client/values/name.ts";

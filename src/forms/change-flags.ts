@@ -2,7 +2,7 @@
 
 import { Flags, type Interfaces } from "@oclif/core";
 
-import { type Need, settingNames, vmSettings } from "../machine/model/vm-settings.ts";
+import { type Need, settingNames, vmSettings } from "../machine/model/vms/vm-settings.ts";
 import { completes, kindCompleted } from "./completes.ts";
 import { settingFlags } from "./setting-flags.ts";
 import { flagsOf } from "./setting-forms.ts";

@@ -2,7 +2,7 @@
 
 import { Flags } from "@oclif/core";
 import { UserError } from "../base/errors.ts";
-import type { NewDisk } from "../machine/model/vm-disks.ts";
+import type { NewDisk } from "../machine/model/disks/vm-disks.ts";
 import { diskBounds, parseMebibytes } from "../client/values/size.ts";
 
 export const volumeFlag = Flags.string({

@@ -1,7 +1,7 @@
 /** Arguments and flags of the commands about projects. */
 
 import { Args, Flags } from "@oclif/core";
-import { parsePortRanges } from "../machine/model/port-ranges.ts";
+import { parsePortRanges } from "../machine/model/networks/port-ranges.ts";
 import type { ProjectRequest, ProjectResource } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";
 import { parseName, parseWholeNumber } from "../client/values/name.ts";

@@ -3,10 +3,10 @@
 import { Flags, type Interfaces } from "@oclif/core";
 
 import type { Nic, PublishedPort, VmSpec } from "../machine/model/records.ts";
-import type { NewDisk } from "../machine/model/vm-disks.ts";
+import type { NewDisk } from "../machine/model/disks/vm-disks.ts";
 import type { VmCreateRequest } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";
-import { type FieldOf, type PlainName, type PlainSetting, plainSettings } from "../machine/model/vm-settings.ts";
+import { type FieldOf, type PlainName, type PlainSetting, plainSettings } from "../machine/model/vms/vm-settings.ts";
 import { durationFlag } from "./value-flags.ts";
 import { cloudInitFlags, cloudInitOf, type TextSource } from "./cloud-init-flags.ts";
 import { completes } from "./completes.ts";

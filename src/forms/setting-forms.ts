@@ -9,11 +9,11 @@ import type {
   RestartPolicy,
   SharedFolder,
 } from "../machine/model/records.ts";
-import type { NewDisk } from "../machine/model/vm-disks.ts";
-import { type PlainName, plainSettings, type SettingName } from "../machine/model/vm-settings.ts";
+import type { NewDisk } from "../machine/model/disks/vm-disks.ts";
+import { type PlainName, plainSettings, type SettingName } from "../machine/model/vms/vm-settings.ts";
 import { probeText } from "./health-check.ts";
 import { formatPublishedPort } from "../client/values/published-port.ts";
-import { hidden } from "../machine/model/hidden-secret.ts";
+import { hidden } from "../machine/model/access/hidden-secret.ts";
 import { hostOf } from "../base/ip-address.ts";
 
 /** Values by the names of their flags, as a user would type them. */

@@ -5,7 +5,7 @@ import { Parser } from "@oclif/core";
 import { UserError } from "../base/errors.ts";
 import type { VmSetRequest } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";
-import { type SettingName, settingValue } from "../machine/model/vm-settings.ts";
+import { type SettingName, settingValue } from "../machine/model/vms/vm-settings.ts";
 import { changeableSettings } from "./change-flags.ts";
 import type { TextSource } from "./cloud-init-flags.ts";
 import { settingFlags, type SettingFlags, settingsOf } from "./setting-flags.ts";

@@ -4,7 +4,7 @@ import type { SettingFlags } from "../forms/setting-flags.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { type CatalogueRow, catalogueRow } from "./image-catalogue.ts";
 import { ownSshKeys } from "../forms/own-ssh-keys.ts";
-import type { ImageManifest } from "../machine/model/image-record.ts";
+import type { ImageManifest } from "../machine/model/vms/image-record.ts";
 import type { VmCreateRequest } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";
 import { importUrl } from "./disk-import.ts";

@@ -7,7 +7,7 @@ import { basename, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 
 import { UserError } from "../base/errors.ts";
-import type { DiskBoot } from "../machine/model/image-record.ts";
+import type { DiskBoot } from "../machine/model/vms/image-record.ts";
 import { ignore, reportedElsewhere } from "../system/expected-errors.ts";
 import { withFile } from "../system/open-file.ts";
 import {

@@ -3,8 +3,8 @@
 import { open } from "node:fs/promises";
 
 import { UserError } from "../base/errors.ts";
-import type { PcSettings } from "../machine/model/pc-settings.ts";
-import { nvramMib } from "../machine/model/volume-layout.ts";
+import type { PcSettings } from "../machine/model/vms/pc-settings.ts";
+import { nvramMib } from "../machine/model/disks/volume-layout.ts";
 import { encodeTpmRecord, nvramOffsets, smallVariables, variablesBytes, variablesSize } from "../base/nvram-format.ts";
 import type { FoundDisk } from "./disk-match.ts";
 import { examineFile, withRawData } from "./disk-image.ts";

@@ -1,10 +1,10 @@
 /** Makes the specification of a VM from the description of another program. All functions are pure. */
 
 import { UserError } from "../base/errors.ts";
-import type { DiskBoot } from "../machine/model/image-record.ts";
-import { needsNvram, pcLevel, type PcSettings } from "../machine/model/pc-settings.ts";
-import { plainSettings } from "../machine/model/vm-settings.ts";
-import { withNvramFirst } from "../machine/model/volume-layout.ts";
+import type { DiskBoot } from "../machine/model/vms/image-record.ts";
+import { needsNvram, pcLevel, type PcSettings } from "../machine/model/vms/pc-settings.ts";
+import { plainSettings } from "../machine/model/vms/vm-settings.ts";
+import { withNvramFirst } from "../machine/model/disks/volume-layout.ts";
 import type { Nic, VmDisk, VmSpec } from "../machine/model/records.ts";
 import { type ForeignDisk, type ForeignNic, type ForeignVm, nameFrom, type Omitted } from "./foreign-vm.ts";
 

@@ -3,7 +3,7 @@
  * (`libvirt-domain.ts`, `proxmox-conf.ts`) return it, together with a list of everything else in the description.
  */
 
-import type { PcSettings } from "../machine/model/pc-settings.ts";
+import type { PcSettings } from "../machine/model/vms/pc-settings.ts";
 
 export interface ForeignVm {
   /** As the other program has it; `nameFrom` makes a valid name of it. */

@@ -4,7 +4,7 @@
  */
 
 import { UserError } from "../base/errors.ts";
-import { diskBuses, nicModels, type PcSettings } from "../machine/model/pc-settings.ts";
+import { diskBuses, nicModels, type PcSettings } from "../machine/model/vms/pc-settings.ts";
 import {
   type Attachment,
   bootFirst,

@@ -4,7 +4,7 @@
  */
 
 import { UserError } from "../base/errors.ts";
-import { diskBuses, nicModels } from "../machine/model/pc-settings.ts";
+import { diskBuses, nicModels } from "../machine/model/vms/pc-settings.ts";
 import { fallBack, tryOr } from "../system/expected-errors.ts";
 import {
   bootFirst,

@@ -1,6 +1,6 @@
 /** What follows from the rows of batches over several shards: the next commands, and the reply to the client. */
 
-import { batchKey } from "./model/batch-record.ts";
+import { batchKey } from "./model/kv/batch-record.ts";
 import type { BatchRecord, Reply, SpanningCommand } from "./model/commands.ts";
 import { levelOf } from "./model/level.ts";
 import { refusalOf } from "./state/session.ts";

@@ -1,11 +1,11 @@
 /** Shapes of the commands of batches over several shards. */
 
-import { mostBatches } from "./model/batch-record.ts";
+import { mostBatches } from "./model/kv/batch-record.ts";
 import { isBoolean, isCount, isIdentifier, isListOf, isMessage, isOneOf, isShape, shape } from "./model/check-value.ts";
 import type { Check, Shape } from "./model/check-value.ts";
 import type { SpanningCommand } from "./model/commands.ts";
-import { mostShards } from "./model/shard-layout.ts";
-import { batchLimit } from "./decisions/tree.ts";
+import { mostShards } from "./model/kv/shard-layout.ts";
+import { batchLimit } from "./decisions/kv/tree.ts";
 import { isWording } from "./texts/wording.ts";
 
 const orEmpty =

@@ -5,7 +5,7 @@
  * unknown as well, so older and newer programs refuse them with the same message.
  */
 
-import { mostAcknowledgedLines } from "./model/violation-record.ts";
+import { mostAcknowledgedLines } from "./model/cluster/violation-record.ts";
 import { present } from "../base/assert.ts";
 import { kindOf } from "../base/workload-name.ts";
 import type { Command, Envelope } from "./model/commands.ts";
@@ -31,19 +31,19 @@ import {
   shapeWithout,
   type Shape,
 } from "./model/check-value.ts";
-import { webShapes } from "./model/web-record.ts";
-import { credentialShapes } from "./model/credential-record.ts";
-import { imageShapes, manifestProblem } from "./model/image-record.ts";
-import { isLabels, isRegion } from "./model/labels.ts";
+import { webShapes } from "./model/access/web-record.ts";
+import { credentialShapes } from "./model/access/credential-record.ts";
+import { imageShapes, manifestProblem } from "./model/vms/image-record.ts";
+import { isLabels, isRegion } from "./model/placement/labels.ts";
 import { isKnownAt, lastLevel, laterFields, overlayLevel, patchLevel } from "./model/level.ts";
-import { isSeenGuest, isWorkerQemu } from "./model/qemu-record.ts";
+import { isSeenGuest, isWorkerQemu } from "./model/vms/qemu-record.ts";
 import { exitReasons } from "./model/records.ts";
-import { isRequestOrigin } from "./model/request-origin.ts";
+import { isRequestOrigin } from "./model/access/request-origin.ts";
 import { requestHashes } from "./tables/request-hash.ts";
-import { isDeviceName, isFoundAddresses } from "./model/vm-network.ts";
-import { isDiskName, isNewDisks, isRevivedDisks } from "./model/vm-disks.ts";
-import { hasVolume } from "./model/volume-record.ts";
-import { batchLimit } from "./decisions/tree.ts";
+import { isDeviceName, isFoundAddresses } from "./model/networks/vm-network.ts";
+import { isDiskName, isNewDisks, isRevivedDisks } from "./model/disks/vm-disks.ts";
+import { hasVolume } from "./model/disks/volume-record.ts";
+import { batchLimit } from "./decisions/kv/tree.ts";
 import {
   cpuLimit,
   dayMs,
@@ -55,24 +55,24 @@ import {
   plainSpecShape,
   specProblem,
   specShape,
-} from "./decisions/vm-spec.ts";
-import { backupShapes } from "./model/schedule-record.ts";
-import { damageShapes } from "./model/damage-record.ts";
-import { isStampReport } from "./model/stamp-record.ts";
-import { formerShapes } from "./model/former-record.ts";
-import { notifyShapes } from "./model/incident-record.ts";
-import { projectShapes } from "./model/project-record.ts";
-import { isBridgeAddresses, isWorkerOverlay, networkShapes } from "./model/network-record.ts";
-import { roundShapes } from "./model/round-record.ts";
-import { shardShapes } from "./model/shard-record.ts";
+} from "./decisions/vms/vm-spec.ts";
+import { backupShapes } from "./model/disks/schedule-record.ts";
+import { damageShapes } from "./model/disks/damage-record.ts";
+import { isStampReport } from "./model/disks/stamp-record.ts";
+import { formerShapes } from "./model/disks/former-record.ts";
+import { notifyShapes } from "./model/cluster/incident-record.ts";
+import { projectShapes } from "./model/access/project-record.ts";
+import { isBridgeAddresses, isWorkerOverlay, networkShapes } from "./model/networks/network-record.ts";
+import { roundShapes } from "./model/cluster/round-record.ts";
+import { shardShapes } from "./model/kv/shard-record.ts";
 import { batchShapes } from "./check-batch.ts";
-import { isWorkerSnapshots } from "./model/snapshot-record.ts";
-import { shutdownShapes } from "./model/shutdown-record.ts";
-import { areStoredVolumes, areWorkerPools } from "./model/pool-record.ts";
-import { areProjects } from "./model/project-rights.ts";
-import { sharedPoolShapes } from "./model/shared-pool-record.ts";
-import { sharedVolumeShapes, writerShapes } from "./model/shared-volume-record.ts";
-import { validationShapes } from "./model/validation-record.ts";
+import { isWorkerSnapshots } from "./model/disks/snapshot-record.ts";
+import { shutdownShapes } from "./model/cluster/shutdown-record.ts";
+import { areStoredVolumes, areWorkerPools } from "./model/disks/pool-record.ts";
+import { areProjects } from "./model/access/project-rights.ts";
+import { sharedPoolShapes } from "./model/disks/shared-pool-record.ts";
+import { sharedVolumeShapes, writerShapes } from "./model/disks/shared-volume-record.ts";
+import { validationShapes } from "./model/cluster/validation-record.ts";
 
 const voterLimit = 99;
 const ttlLimitMs = 3_600_000;

@@ -4,8 +4,8 @@
  */
 
 import type { BatchCommand, Envelope, KvOperation, Reply, SpanningCommand } from "./model/commands.ts";
-import { requesterOf, withoutRequester } from "./model/requester.ts";
-import type { BatchBegun } from "./model/batch-record.ts";
+import { requesterOf, withoutRequester } from "./model/access/requester.ts";
+import type { BatchBegun } from "./model/kv/batch-record.ts";
 import { getBatch, replyOfOutcome } from "./batch-steps.ts";
 import { decodeEnvelope } from "./envelope.ts";
 import type { Passage } from "./tables/packed-bytes.ts";

@@ -1,11 +1,11 @@
 /** One state without shards from the states of all groups, for a restore or a recovery of the cluster (row O7). */
 
 import { getBatch, missedFinishes } from "./batch-steps.ts";
-import { treeLimitOf } from "./decisions/tree-limit.ts";
-import { writesWithoutConditions } from "./decisions/tree.ts";
+import { treeLimitOf } from "./decisions/kv/tree-limit.ts";
+import { writesWithoutConditions } from "./decisions/kv/tree.ts";
 import { MergedSessions } from "./merged-sessions.ts";
-import { shardOf, type Layout } from "./model/shard-layout.ts";
-import type { ShareRecord } from "./model/shard-record.ts";
+import { shardOf, type Layout } from "./model/kv/shard-layout.ts";
+import type { ShareRecord } from "./model/kv/shard-record.ts";
 import { isOver, layoutOf, openGroupOf, partsOf, pendingBatches, shareOf } from "./state/shards.ts";
 import { rowsOf, StateLoader, type MachineState, type Store } from "./state/state.ts";
 import { carryOut } from "./state/write.ts";

@@ -1,7 +1,7 @@
 /** The rows with which a shard is founded: from its parent, or from what is left of it. */
 
-import { parentOf, shardOf, type Layout } from "./model/shard-layout.ts";
-import { shareKey, type ShareRecord } from "./model/shard-record.ts";
+import { parentOf, shardOf, type Layout } from "./model/kv/shard-layout.ts";
+import { shareKey, type ShareRecord } from "./model/kv/shard-record.ts";
 import { sessionRows } from "./state/session.ts";
 import { layoutOf, listShards, shareOf } from "./state/shards.ts";
 import type { MachineState, Store } from "./state/state.ts";

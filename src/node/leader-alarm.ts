@@ -8,7 +8,7 @@ import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { GrowingPauses } from "../base/backoff.ts";
 import { SerialQueue } from "../base/serial-queue.ts";
-import type { TargetRecord } from "../machine/model/incident-record.ts";
+import type { TargetRecord } from "../machine/model/cluster/incident-record.ts";
 import { isShutDown } from "../machine/state/shutdown.ts";
 import type { Delivery } from "../notify/delivery.ts";
 import { type Message, noLeaderMessage } from "../notify/message.ts";

@@ -2,14 +2,14 @@
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { drainOf } from "../machine/model/drain-record.ts";
+import { drainOf } from "../machine/model/placement/drain-record.ts";
 import type { NodeId } from "../machine/model/records.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import { DepartureLoop } from "../shell/departure-loop.ts";
 import type { Clock } from "../shell/ports.ts";
 import { RoundLoop } from "../shell/round-loop.ts";
 import { drainTimeMs, ShutdownDrain, wholeShutdownMs } from "../shell/shutdown-drain.ts";
-import type { PeerTransport } from "../transport/transport.ts";
+import type { PeerTransport } from "../transport/peers/transport.ts";
 import { presentBoot } from "../vm/present-boot.ts";
 import type { Log } from "./host/log.ts";
 import { CommandDirectory } from "./host/machine-commands.ts";

@@ -1,12 +1,12 @@
 /** Everything with which a daemon is monitored: what it counts, its pages, and the port for them. */
 
-import { groupName } from "../machine/model/shard-layout.ts";
+import { groupName } from "../machine/model/kv/shard-layout.ts";
 import { type Histogram, type Registry } from "../metrics/registry.ts";
 import type { GroupId } from "../raft/message.ts";
 import { committedConfiguration } from "../raft/state.ts";
 import type { Replica } from "../replica/replica.ts";
-import type { CallObserver } from "../transport/call-observer.ts";
-import { type Page, type PageServer, servePages } from "../transport/pages.ts";
+import type { CallObserver } from "../transport/serving/call-observer.ts";
+import { type Page, type PageServer, servePages } from "../transport/serving/pages.ts";
 import type { Log } from "./host/log.ts";
 import type { InForce } from "./host/reload.ts";
 import type { Loop } from "../shell/loop.ts";

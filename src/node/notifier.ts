@@ -4,7 +4,7 @@
  */
 
 import { ownCommitMs } from "../base/time-limits.ts";
-import type { NotifyCommand, TargetRecord } from "../machine/model/incident-record.ts";
+import type { NotifyCommand, TargetRecord } from "../machine/model/cluster/incident-record.ts";
 import { parseName } from "../machine/model/names.ts";
 import { type IncidentChange, changesAfter } from "../machine/state/incidents.ts";
 import { messageOf } from "../notify/message.ts";

@@ -4,13 +4,13 @@ import { randomUUID } from "node:crypto";
 import { UserError } from "../base/errors.ts";
 import type { ErrorCode } from "../base/errors.ts";
 import type { Command } from "../machine/model/commands.ts";
-import type { GuestMachine } from "../machine/model/qemu-record.ts";
+import type { GuestMachine } from "../machine/model/vms/qemu-record.ts";
 import { StateLoader } from "../machine/state/state.ts";
 import type { GroupId, NodeId, RaftMessage } from "../raft/message.ts";
 import type { Storage } from "../storage/storage.ts";
 import { reportedElsewhere } from "../system/expected-errors.ts";
-import type { TraceWriter } from "../trace/writer-contract.ts";
-import type { PeerHandlers, PeerTransport, SnapshotPage } from "../transport/transport.ts";
+import type { TraceWriter } from "../trace/writing/writer-contract.ts";
+import type { PeerHandlers, PeerTransport, SnapshotPage } from "../transport/peers/transport.ts";
 import type { KeyQuestion } from "./membership/certificates.ts";
 import type { RollbackCheck, RollbackQuestion } from "./membership/rollback-check.ts";
 import type { LevelTask } from "../shell/level-raise.ts";
@@ -19,11 +19,11 @@ import type { Loop } from "../shell/loop.ts";
 import type { Attempt } from "../shell/attempts.ts";
 import type { Question } from "./requests/requests.ts";
 import { SnapshotSender } from "./host/snapshot-sender.ts";
-import { groupName } from "../machine/model/shard-layout.ts";
+import { groupName } from "../machine/model/kv/shard-layout.ts";
 import type { ShardQuestion, Shards } from "./shards/shards.ts";
-import type { ScrubProgress } from "../vm/scrub-progress.ts";
-import { sharedVolumeShapes, writerShapes } from "../machine/model/shared-volume-record.ts";
-import type { DiskFault } from "../machine/model/volume-record.ts";
+import type { ScrubProgress } from "../vm/replicas/scrub-progress.ts";
+import { sharedVolumeShapes, writerShapes } from "../machine/model/disks/shared-volume-record.ts";
+import type { DiskFault } from "../machine/model/disks/volume-record.ts";
 
 /** Data about a VM that only its worker has. */
 export interface VmHere {

@@ -6,7 +6,7 @@
 import { exitStatus, withAdvice } from "../base/errors.ts";
 import type { FencedStorage, Retirement } from "../storage/storage.ts";
 import { formatAddress, parseAddress } from "../transport/address.ts";
-import { refusingHandlers } from "../transport/refusing-handlers.ts";
+import { refusingHandlers } from "../transport/serving/refusing-handlers.ts";
 import type { ServiceHandlers } from "../transport/service.ts";
 import { build } from "./host/build.ts";
 import type { DaemonConfig } from "./host/config.ts";

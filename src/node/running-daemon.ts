@@ -12,7 +12,7 @@ import { endFreeVms } from "./host/end-vms.ts";
 import { stackOf } from "./host/stack.ts";
 import { memberName } from "./membership/past-parts.ts";
 import { fetchSnapshot } from "./peers.ts";
-import { groupName } from "../machine/model/shard-layout.ts";
+import { groupName } from "../machine/model/kv/shard-layout.ts";
 import { orderedParts, type RunningParts } from "./daemon-parts.ts";
 import { type Ending, LifeCycle } from "./life-cycle.ts";
 

@@ -3,7 +3,7 @@
  * state has only the least of their indexes. So a new leader may repeat a change once, and loses none.
  */
 
-import type { TargetRecord } from "../machine/model/incident-record.ts";
+import type { TargetRecord } from "../machine/model/cluster/incident-record.ts";
 import { longestDeferralMs, type Outcome, outcomeFor, recipientsOf } from "../notify/outcome.ts";
 import { MessagePace } from "../worker/duties/message-pace.ts";
 

@@ -6,7 +6,7 @@ import { connect, type Socket } from "node:net";
 import type { Readable } from "node:stream";
 import { checkServerIdentity, createSecureContext } from "node:tls";
 import { isLoopback } from "../base/loopback-address.ts";
-import type { MailSettings, TargetSettings, WebhookFormat } from "../machine/model/incident-record.ts";
+import type { MailSettings, TargetSettings, WebhookFormat } from "../machine/model/cluster/incident-record.ts";
 import { trustingContext } from "../system/authorities.ts";
 import type { ServerTrust } from "../system/outbound-dispatcher.ts";
 import { addressLiteral, ownDomainName } from "./greeting.ts";

@@ -1,6 +1,6 @@
 /** Chooses the format of a webhook for which none is given. */
 
-import type { TargetSettings, WebhookFormat } from "../machine/model/incident-record.ts";
+import type { TargetSettings, WebhookFormat } from "../machine/model/cluster/incident-record.ts";
 
 /** Each pattern is matched against host, path and query. */
 const addressPatterns: readonly (readonly [RegExp, WebhookFormat])[] = [

@@ -1,6 +1,6 @@
 /** The message for a target, as the JSON of a webhook and as the text of a mail. */
 
-import type { IncidentKind } from "../machine/model/incident-record.ts";
+import type { IncidentKind } from "../machine/model/cluster/incident-record.ts";
 import type { IncidentChange } from "../machine/state/incidents.ts";
 
 export interface Notice {

@@ -1,6 +1,6 @@
 /** How an attempt to deliver a message has ended. */
 
-import type { TargetSettings } from "../machine/model/incident-record.ts";
+import type { TargetSettings } from "../machine/model/cluster/incident-record.ts";
 
 export interface Refusal {
   readonly address: string;

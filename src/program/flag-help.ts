@@ -1,7 +1,7 @@
 /** The flags of a command as its help shows them: in order, in groups if they are many, and without empty defaults. */
 
 import type { Command } from "@oclif/core";
-import { type HelpGroup, plainSettings } from "../machine/model/vm-settings.ts";
+import { type HelpGroup, plainSettings } from "../machine/model/vms/vm-settings.ts";
 
 type Flags = Command.Class["flags"];
 

@@ -11,7 +11,7 @@ import ImageImport from "../commands/image/import.ts";
 import { digestOf } from "../importers/checksums.ts";
 import { withRawDisk } from "../importers/disk-image.ts";
 import { imageSourceOf, type ImportFlags, importSource, type NamedSource } from "../importers/image-source.ts";
-import type { ImageManifest } from "../machine/model/image-record.ts";
+import type { ImageManifest } from "../machine/model/vms/image-record.ts";
 import type { ImageView } from "../transport/messages.generated.ts";
 import { type Attribute, attributesOf, computed, flagsIn, valuesOf } from "./attributes.ts";
 import { consistent, type Operation } from "./operation.ts";

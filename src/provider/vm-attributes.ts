@@ -11,7 +11,7 @@ import {
   settingNames,
   settingValue,
   vmSettings,
-} from "../machine/model/vm-settings.ts";
+} from "../machine/model/vms/vm-settings.ts";
 import { decodeText } from "../system/text-file.ts";
 import type { VmCreateRequest, VmView } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";

@@ -3,7 +3,7 @@
 import { UserError } from "../base/errors.ts";
 import { tooOld } from "../client/vms/vm-set.ts";
 import { listWorkloads } from "../client/vms/workload-list.ts";
-import type { SettingName } from "../machine/model/vm-settings.ts";
+import type { SettingName } from "../machine/model/vms/vm-settings.ts";
 import type { PlannedChange, PlannedCreate } from "../node/services/vms/vm-plan.ts";
 import type { VmCreateRequest, VmView } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";

@@ -7,7 +7,7 @@ import { withFirstBootNote } from "../machine/texts/first-boot-note.ts";
 import { parseNewDisk } from "../forms/new-disk.ts";
 import { settingsIn } from "../client/vms/viewed-settings.ts";
 import { catalogueRowOf } from "../importers/catalogue-vm.ts";
-import type { ImageManifest } from "../machine/model/image-record.ts";
+import type { ImageManifest } from "../machine/model/vms/image-record.ts";
 import type { PlannedChange } from "../node/services/vms/vm-plan.ts";
 import type { VmView } from "../transport/messages.generated.ts";
 import { consistent, type Operation } from "./operation.ts";

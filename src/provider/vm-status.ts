@@ -6,7 +6,7 @@
 
 import { parseNic } from "../forms/network.ts";
 import { flagsOf } from "../forms/setting-forms.ts";
-import { settingNames, vmSettings } from "../machine/model/vm-settings.ts";
+import { settingNames, vmSettings } from "../machine/model/vms/vm-settings.ts";
 import { type Attribute, type Change, computed, textList } from "./attributes.ts";
 import { textIn, type Values } from "./values.ts";
 

@@ -10,8 +10,8 @@ import type {
   TracedRoomChange,
   TracedVmChange,
 } from "../trace/event.ts";
-import type { TracedImageChange, TracedPoolChange } from "../trace/traced-image.ts";
-import type { TracedQuotaChange } from "../trace/traced-quota.ts";
+import type { TracedImageChange, TracedPoolChange } from "../trace/lines/traced-image.ts";
+import type { TracedQuotaChange } from "../trace/lines/traced-quota.ts";
 import { CauseLines } from "./cause-lines.ts";
 import type { CephChanges } from "./image-lines.ts";
 import { tracesEvidence } from "./level-lines.ts";

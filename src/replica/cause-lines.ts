@@ -2,14 +2,14 @@
 
 import { type Entry, payloadOf } from "../base/entry.ts";
 import type { Applied } from "../machine/apply.ts";
-import { versionOf } from "../machine/decisions/lease-terms.ts";
+import { versionOf } from "../machine/decisions/failover/lease-terms.ts";
 import { decodeEnvelope } from "../machine/envelope.ts";
 import { causeTraceLevel, levelOf } from "../machine/model/level.ts";
 import type { LeaseRecord } from "../machine/model/records.ts";
 import { listLeases } from "../machine/state/query.ts";
 import { shareOf } from "../machine/state/shards.ts";
 import type { MachineState } from "../machine/state/state.ts";
-import type { TracedRefusal, TracedTerms } from "../trace/traced-cause.ts";
+import type { TracedRefusal, TracedTerms } from "../trace/lines/traced-cause.ts";
 
 /** The fields of the line `Apply`. */
 interface Causes {

@@ -6,10 +6,10 @@ import type { Applied } from "../machine/apply.ts";
 import { decodeEnvelope } from "../machine/envelope.ts";
 import type { Command } from "../machine/model/commands.ts";
 import type { Write } from "../machine/model/decision.ts";
-import { isSharedVolumeCommand, isWriterCommand } from "../machine/model/shared-volume-record.ts";
+import { isSharedVolumeCommand, isWriterCommand } from "../machine/model/disks/shared-volume-record.ts";
 import { isConfirmed, listSharedVolumes } from "../machine/state/shared-volumes.ts";
 import type { MachineState } from "../machine/state/state.ts";
-import type { TracedImageChange, TracedPoolChange } from "../trace/traced-image.ts";
+import type { TracedImageChange, TracedPoolChange } from "../trace/lines/traced-image.ts";
 
 export interface CephChanges {
   readonly images: readonly TracedImageChange[];

@@ -8,7 +8,7 @@ import type { NodeId } from "../raft/message.ts";
 import type { Random } from "../raft/random.ts";
 import type { RaftOptions } from "../raft/state.ts";
 import type { StoredGroup } from "../storage/storage.ts";
-import type { TraceWriter } from "../trace/writer-contract.ts";
+import type { TraceWriter } from "../trace/writing/writer-contract.ts";
 import type { RowDelayLimits } from "./pending-write.ts";
 
 export interface ReplicaOptions {

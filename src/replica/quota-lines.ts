@@ -4,13 +4,13 @@ import { ipv4Number } from "../base/ip-address.ts";
 import type { Applied, VmChange } from "../machine/apply.ts";
 import type { Write } from "../machine/model/decision.ts";
 import { levelOf, quotaTraceLevel } from "../machine/model/level.ts";
-import { vmAddresses } from "../machine/model/network-record.ts";
-import { resources, shareOf } from "../machine/model/project-record.ts";
+import { vmAddresses } from "../machine/model/networks/network-record.ts";
+import { resources, shareOf } from "../machine/model/access/project-record.ts";
 import type { VmRecord } from "../machine/model/records.ts";
 import { listVms } from "../machine/state/query.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import { noUsage } from "../machine/state/views.ts";
-import type { TracedAmounts, TracedQuotaChange, TracedRange } from "../trace/traced-quota.ts";
+import type { TracedAmounts, TracedQuotaChange, TracedRange } from "../trace/lines/traced-quota.ts";
 
 interface Member {
   readonly uuid: string;

@@ -23,7 +23,7 @@ import type { RaftState } from "../raft/state.ts";
 import { nextTickMs } from "../raft/next-tick.ts";
 import { step } from "../raft/step.ts";
 import type { AppliedState, StoredGroup } from "../storage/storage.ts";
-import type { TraceWriter } from "../trace/writer-contract.ts";
+import type { TraceWriter } from "../trace/writing/writer-contract.ts";
 import { AppliedLine } from "./applied-line.ts";
 import { tracedTerms } from "./cause-lines.ts";
 import { tracedLevel } from "./level-lines.ts";

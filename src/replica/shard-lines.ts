@@ -5,10 +5,10 @@ import type { Applied } from "../machine/apply.ts";
 import { getBatch } from "../machine/batch-steps.ts";
 import { decodeEnvelope } from "../machine/envelope.ts";
 import type { Command } from "../machine/model/commands.ts";
-import { mostShards, shardOf } from "../machine/model/shard-layout.ts";
+import { mostShards, shardOf } from "../machine/model/kv/shard-layout.ts";
 import { getShard, shareOf, wantedLayout } from "../machine/state/shards.ts";
 import type { MachineState } from "../machine/state/state.ts";
-import type { TracedShardStep, TracedShare } from "../trace/traced-shard.ts";
+import type { TracedShardStep, TracedShare } from "../trace/lines/traced-shard.ts";
 
 const tablesOfShards = new Set(["shard", "share", "batch", "lock"]);
 

@@ -6,12 +6,12 @@ import { decodeEnvelope } from "../machine/envelope.ts";
 import type { Applied, OfferChange, VmChange } from "../machine/apply.ts";
 import type { VmRecord, VmSpec } from "../machine/model/records.ts";
 import type { MachineState } from "../machine/state/state.ts";
-import { type Bond, bondOf } from "../machine/model/bond.ts";
+import { type Bond, bondOf } from "../machine/model/vms/bond.ts";
 import { leaseChange } from "../machine/state/write.ts";
-import { priorityOf } from "../machine/decisions/preemption.ts";
+import { priorityOf } from "../machine/decisions/placement/preemption.ts";
 import { listLeases, listVms, listWorkers } from "../machine/state/query.ts";
-import { neededSize } from "../machine/model/vm-size.ts";
-import { startWithinMs } from "../machine/model/reservation.ts";
+import { neededSize } from "../machine/model/vms/vm-size.ts";
+import { startWithinMs } from "../machine/model/placement/reservation.ts";
 import type { Command } from "../machine/model/commands.ts";
 import type { Configuration, Member, PlacedConfiguration } from "../raft/configuration.ts";
 import { configurationOf } from "../raft/configuration.ts";
@@ -29,7 +29,7 @@ import type {
   TracedVmChange,
   TracedVmCommand,
 } from "../trace/event.ts";
-import { type Claims, claimsOf } from "../machine/model/vm-claims.ts";
+import { type Claims, claimsOf } from "../machine/model/networks/vm-claims.ts";
 import { tracesEvidence } from "./level-lines.ts";
 
 const noCommand = { vm: "", uuid: "", node: "", start: false, generation: 0, observed: "" };

@@ -6,7 +6,7 @@ import type {
   BackupFile,
   ScheduleEncryption,
   ScheduleSettings,
-} from "../machine/model/schedule-record.ts";
+} from "../machine/model/disks/schedule-record.ts";
 
 /** The first line on stdin of the process. It is no argument, because it contains keys. */
 export interface BackupJob {

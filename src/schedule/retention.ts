@@ -1,6 +1,6 @@
 /** Decides which backups of one VM a schedule deletes. */
 
-import type { KeepRule } from "../machine/model/schedule-record.ts";
+import type { KeepRule } from "../machine/model/disks/schedule-record.ts";
 import type { TimeZone } from "./time-zone.ts";
 
 export interface KnownFile {

@@ -2,7 +2,7 @@
 
 import type { ErrorCode } from "../base/errors.ts";
 import type { VmSpec } from "../machine/model/records.ts";
-import type { ScheduleRecord } from "../machine/model/schedule-record.ts";
+import type { ScheduleRecord } from "../machine/model/disks/schedule-record.ts";
 import type { BackupOrigin } from "./backup-owner.ts";
 
 export interface TargetOfSchedule extends Pick<ScheduleRecord, "settings" | "encryption"> {

@@ -3,7 +3,7 @@
  * first turn after that time does the work. So the nights of a week have equal shares.
  */
 
-import type { BackupFile } from "../machine/model/schedule-record.ts";
+import type { BackupFile } from "../machine/model/disks/schedule-record.ts";
 import { dayMs } from "./time-zone.ts";
 
 const weekMs = 7 * dayMs;

@@ -4,11 +4,11 @@
  */
 
 import { GrowingPauses } from "../base/backoff.ts";
-import { advanceBackups } from "../machine/decisions/backup-turns.ts";
-import { drainOf } from "../machine/model/drain-record.ts";
+import { advanceBackups } from "../machine/decisions/backups/backup-turns.ts";
+import { drainOf } from "../machine/model/placement/drain-record.ts";
 import { levelOf } from "../machine/model/level.ts";
 import type { Name, NodeId } from "../machine/model/records.ts";
-import type { BackupCommand, BackupRecord, ScheduleRecord } from "../machine/model/schedule-record.ts";
+import type { BackupCommand, BackupRecord, ScheduleRecord } from "../machine/model/disks/schedule-record.ts";
 import { momentOf } from "../machine/state/clock.ts";
 import { getVmByUuid } from "../machine/state/query.ts";
 import type { Replica } from "../replica/replica.ts";

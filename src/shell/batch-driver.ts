@@ -6,7 +6,7 @@
 import { UserError } from "../base/errors.ts";
 import { GrowingPauses } from "../base/backoff.ts";
 import { batchesBefore, finishOf, getBatch } from "../machine/batch-steps.ts";
-import { batchKey } from "../machine/model/batch-record.ts";
+import { batchKey } from "../machine/model/kv/batch-record.ts";
 import type { BatchRecord, BatchVote, Reply, SpanningCommand } from "../machine/model/commands.ts";
 import { partsOf, pendingBatches, type BatchPart } from "../machine/state/shards.ts";
 import type { MachineState } from "../machine/state/state.ts";

@@ -1,15 +1,22 @@
 /** The stamp of a file whose VM belongs to another worker: a second copy, an older one, or the target of a move. */
 
 import { UserError } from "../base/errors.ts";
-import { type Damage, hasDamage } from "../machine/model/damage-record.ts";
+import { type Damage, hasDamage } from "../machine/model/disks/damage-record.ts";
 import type { NodeId } from "../machine/model/records.ts";
-import { isAheadOfLog, isDoubt, isMismatch, copyVerdict, stampIn, unsealed } from "../machine/model/stamp-note.ts";
-import { hasLostRecord, mayBeOnlyCopied, provesLostEntries } from "../machine/model/stamp-note.ts";
-import type { StampedFile, StampNote, StampVerdict } from "../machine/model/stamp-note.ts";
-import { isBefore, latestRun, recordedStamp, type Stamp } from "../machine/model/stamp-record.ts";
+import {
+  isAheadOfLog,
+  isDoubt,
+  isMismatch,
+  copyVerdict,
+  stampIn,
+  unsealed,
+} from "../machine/model/disks/stamp-note.ts";
+import { hasLostRecord, mayBeOnlyCopied, provesLostEntries } from "../machine/model/disks/stamp-note.ts";
+import type { StampedFile, StampNote, StampVerdict } from "../machine/model/disks/stamp-note.ts";
+import { isBefore, latestRun, recordedStamp, type Stamp } from "../machine/model/disks/stamp-record.ts";
 import { copyInSync, getVmByUuid, isAlive, secondCopyOf } from "../machine/state/query.ts";
 import { aheadCopyDamage, mismatchDamage, unverifiedDamage } from "../machine/texts/stamp-wording.ts";
-import type { TracedResync } from "../trace/traced-disk.ts";
+import type { TracedResync } from "../trace/lines/traced-disk.ts";
 import type { GivenStamp, StampAnswer, StampPorts } from "./stamp-ports.ts";
 import { type Task, tried, wait } from "./task.ts";
 import type { Turns } from "./turns.ts";

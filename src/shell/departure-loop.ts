@@ -1,6 +1,6 @@
 /** Carries out the decisions of `Departures`: submits the moves that this worker begins for its own VMs. */
 
-import type { Guest } from "../machine/decisions/planned-move.ts";
+import type { Guest } from "../machine/decisions/migrations/planned-move.ts";
 import type { Command } from "../machine/model/commands.ts";
 import type { NodeId, VmRecord } from "../machine/model/records.ts";
 import type { MachineState } from "../machine/state/state.ts";

@@ -5,7 +5,7 @@
 
 import { assert } from "../base/assert.ts";
 import { UserError, withAdvice } from "../base/errors.ts";
-import type { MoveObstacle } from "../machine/decisions/planned-move.ts";
+import type { MoveObstacle } from "../machine/decisions/migrations/planned-move.ts";
 import type { VmRecord } from "../machine/model/records.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import type { TracedClusterStep } from "../trace/event.ts";

@@ -1,9 +1,9 @@
 /** What the leader of a shard does next, so that it has the members and settings that `meta` wants. */
 
-import { treeLimitOf } from "../machine/decisions/tree-limit.ts";
+import { treeLimitOf } from "../machine/decisions/kv/tree-limit.ts";
 import type { Command } from "../machine/model/commands.ts";
 import { levelOf } from "../machine/model/level.ts";
-import type { ShardRecord } from "../machine/model/shard-record.ts";
+import type { ShardRecord } from "../machine/model/kv/shard-record.ts";
 import { layoutOf, shareOf } from "../machine/state/shards.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import { isVoter, members } from "../raft/configuration.ts";

@@ -6,7 +6,7 @@
 import { unreachable } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
 import type { Reply } from "../machine/model/commands.ts";
-import type { LeaseTerms } from "../machine/decisions/lease-terms.ts";
+import type { LeaseTerms } from "../machine/decisions/failover/lease-terms.ts";
 import { restartLeaseMs } from "../worker/lease/lease-terms.ts";
 import { levelOf, termsLevel } from "../machine/model/level.ts";
 import type { NodeId } from "../machine/model/records.ts";

@@ -4,8 +4,8 @@
  * The leader notices such a loss only within its term (`raft/forgotten.ts`).
  */
 
-import { isComplete, type StampedFile } from "../machine/model/stamp-note.ts";
-import { recordedStamp } from "../machine/model/stamp-record.ts";
+import { isComplete, type StampedFile } from "../machine/model/disks/stamp-note.ts";
+import { recordedStamp } from "../machine/model/disks/stamp-record.ts";
 import { getVmByUuid } from "../machine/state/query.ts";
 import { rolledBackLogDamage } from "../machine/texts/stamp-wording.ts";
 import type { StampPorts } from "./stamp-ports.ts";

@@ -12,7 +12,7 @@ import type { GroupId, RaftMessage } from "../raft/message.ts";
 import type { FetchedSnapshot, Output, Replica } from "../replica/replica.ts";
 import type { StartedWrite } from "../replica/pending-write.ts";
 import type { GroupWrite } from "../storage/storage.ts";
-import type { TraceWriter } from "../trace/writer-contract.ts";
+import type { TraceWriter } from "../trace/writing/writer-contract.ts";
 import { DiskWatch, type StallBound } from "./disk-watch.ts";
 import type { Cancel, Clock, Pending, Timers } from "./ports.ts";
 

@@ -1,7 +1,7 @@
 /** The next change of a shard's configuration towards the members that `meta` wants. */
 
 import type { NodeId } from "../machine/model/records.ts";
-import type { ShardMembers } from "../machine/model/shard-record.ts";
+import type { ShardMembers } from "../machine/model/kv/shard-record.ts";
 import { isMember, isVoter, members, type Configuration, type Member } from "../raft/configuration.ts";
 import type { ConfigurationChange } from "../raft/event.ts";
 

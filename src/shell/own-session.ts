@@ -5,7 +5,7 @@
 
 import { UserError } from "../base/errors.ts";
 import type { Command, Reply } from "../machine/model/commands.ts";
-import { clientOfNode } from "../machine/model/requester.ts";
+import { clientOfNode } from "../machine/model/access/requester.ts";
 import type { LogRequests } from "./log-requests.ts";
 import { wait, type Task } from "./task.ts";
 

@@ -1,19 +1,26 @@
 /**
- * The stamp of the file that a VM uses on this worker (`machine/model/stamp-record.ts`). Each advance has this order:
+ * The stamp of the file that a VM uses on this worker (`machine/model/disks/stamp-record.ts`). Each advance has this order:
  *
  *     check the file ─► write its note ─► the second copy takes the stamp ─► the log records both ─► the guest writes
  */
 
 import { UserError } from "../base/errors.ts";
-import type { Damage } from "../machine/model/damage-record.ts";
+import type { Damage } from "../machine/model/disks/damage-record.ts";
 import { levelOf, stampLevel } from "../machine/model/level.ts";
 import type { VmRecord } from "../machine/model/records.ts";
-import { isAheadOfLog, isDoubt, isMismatch, stampVerdict, nextStamp, stampIn } from "../machine/model/stamp-note.ts";
-import { type Doubt, type Mismatch, type StampedFile, type StampNote } from "../machine/model/stamp-note.ts";
-import { mayBeOnlyCopied, provesLostEntries, type StampVerdict, unsealed } from "../machine/model/stamp-note.ts";
-import { isBefore, isSameStamp, latestRun, recordedStamp } from "../machine/model/stamp-record.ts";
-import type { PlacedStamp, Stamp, StampReport } from "../machine/model/stamp-record.ts";
-import { type CopyRecord, hasVolume, holdsData } from "../machine/model/volume-record.ts";
+import {
+  isAheadOfLog,
+  isDoubt,
+  isMismatch,
+  stampVerdict,
+  nextStamp,
+  stampIn,
+} from "../machine/model/disks/stamp-note.ts";
+import { type Doubt, type Mismatch, type StampedFile, type StampNote } from "../machine/model/disks/stamp-note.ts";
+import { mayBeOnlyCopied, provesLostEntries, type StampVerdict, unsealed } from "../machine/model/disks/stamp-note.ts";
+import { isBefore, isSameStamp, latestRun, recordedStamp } from "../machine/model/disks/stamp-record.ts";
+import type { PlacedStamp, Stamp, StampReport } from "../machine/model/disks/stamp-record.ts";
+import { type CopyRecord, hasVolume, holdsData } from "../machine/model/disks/volume-record.ts";
 import { copyInSync, getVmByUuid, isAlive, listCopies, secondCopyOf } from "../machine/state/query.ts";
 import {
   aheadDamage,

@@ -1,9 +1,9 @@
 /** Carries out the steps of a round of maintenance: those of the leader, and those of this machine in its turn. */
 
-import type { SurveyedNode } from "../machine/model/stop-refusal.ts";
+import type { SurveyedNode } from "../machine/model/cluster/stop-refusal.ts";
 import type { Command } from "../machine/model/commands.ts";
 import type { NodeId } from "../machine/model/records.ts";
-import { type RoundRecord, runningRound, type Turn } from "../machine/model/round-record.ts";
+import { type RoundRecord, runningRound, type Turn } from "../machine/model/cluster/round-record.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import { needsSurvey, RoundDuty } from "../worker/duties/round-duty.ts";
 import { type CommandState, turnEffect } from "../worker/round-turn.ts";

@@ -1,9 +1,9 @@
 /** What the leader of `meta` does next for its shards: founds them, and chooses their members and leaders (row G4). */
 
-import { preferredRegionOf, regionOf } from "../machine/decisions/region.ts";
+import { preferredRegionOf, regionOf } from "../machine/decisions/cluster/region.ts";
 import type { NodeId } from "../machine/model/records.ts";
-import { parentOf } from "../machine/model/shard-layout.ts";
-import type { ShardCommand, ShardMembers, ShardRecord } from "../machine/model/shard-record.ts";
+import { parentOf } from "../machine/model/kv/shard-layout.ts";
+import type { ShardCommand, ShardMembers, ShardRecord } from "../machine/model/kv/shard-record.ts";
 import { wantedVoters } from "../machine/state/query.ts";
 import { getShard, listShards, wantedLayout } from "../machine/state/shards.ts";
 import type { MachineState } from "../machine/state/state.ts";

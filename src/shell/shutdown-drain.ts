@@ -1,8 +1,8 @@
 /** Drains a worker whose machine shuts down, and ends that drain after the boot (row W15). */
 
-import { arrivalsAt, isMigratingLive } from "../machine/decisions/live-migration.ts";
+import { arrivalsAt, isMigratingLive } from "../machine/decisions/migrations/live-migration.ts";
 import type { Command } from "../machine/model/commands.ts";
-import { drainOf } from "../machine/model/drain-record.ts";
+import { drainOf } from "../machine/model/placement/drain-record.ts";
 import { levelOf, maintenanceLevel } from "../machine/model/level.ts";
 import type { NodeId, VmRecord } from "../machine/model/records.ts";
 import type { MachineState } from "../machine/state/state.ts";
@@ -12,8 +12,8 @@ import { OwnSession } from "./own-session.ts";
 import type { Clock, Pending } from "./ports.ts";
 import { spawn, type Task, tried, wait } from "./task.ts";
 import { briefMs } from "../base/time-limits.ts";
-import { stopReportOf } from "../machine/decisions/stop-report.ts";
-import { liveGuests } from "../machine/decisions/start-order.ts";
+import { stopReportOf } from "../machine/decisions/vms/stop-report.ts";
+import { liveGuests } from "../machine/decisions/cluster/start-order.ts";
 import { isShutDown } from "../machine/state/shutdown.ts";
 
 export interface ShutdownDrainOptions {

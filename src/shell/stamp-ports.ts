@@ -1,10 +1,10 @@
 /** What `own-stamps.ts` and `copy-stamps.ts` need from a worker's machine, and what they say to each other. */
 
-import type { Damage, DamageEffects } from "../machine/model/damage-record.ts";
+import type { Damage, DamageEffects } from "../machine/model/disks/damage-record.ts";
 import type { NodeId } from "../machine/model/records.ts";
-import type { StampedFile, StampNote, StampVerdict } from "../machine/model/stamp-note.ts";
-import type { Stamp, StampReport } from "../machine/model/stamp-record.ts";
-import type { CopyRecord } from "../machine/model/volume-record.ts";
+import type { StampedFile, StampNote, StampVerdict } from "../machine/model/disks/stamp-note.ts";
+import type { Stamp, StampReport } from "../machine/model/disks/stamp-record.ts";
+import type { CopyRecord } from "../machine/model/disks/volume-record.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import type { Pending } from "./ports.ts";
 

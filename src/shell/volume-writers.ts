@@ -15,7 +15,7 @@
 
 import { present } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
-import type { SharedVolumeRecord, TurnStep } from "../machine/model/shared-volume-record.ts";
+import type { SharedVolumeRecord, TurnStep } from "../machine/model/disks/shared-volume-record.ts";
 import type { VmEvent, WriterAnswer, WriterAsk } from "../worker/vms/event.ts";
 import type { Pending, Timers } from "./ports.ts";
 

@@ -4,8 +4,8 @@
  * each merged by (clock, node), give an order of all lines in which causes come before effects.
  */
 
-import { NodeOrder } from "../trace/node-order.ts";
-import type { PlacedLine } from "../trace/reader.ts";
+import { NodeOrder } from "../trace/reading/node-order.ts";
+import type { PlacedLine } from "../trace/reading/reader.ts";
 import { lineProblem } from "../trace/schema.ts";
 import { TraceFault } from "../trace/fault.ts";
 import type { TraceLine } from "../trace/event.ts";

@@ -3,7 +3,7 @@
  * Consensus, state and all of `shell/shards` are the daemon's. The same seed gives the same run.
  */
 
-import { mostShards } from "../machine/model/shard-layout.ts";
+import { mostShards } from "../machine/model/kv/shard-layout.ts";
 import { listShards } from "../machine/state/shards.ts";
 import { digest } from "../machine/state/state.ts";
 import { traceHash } from "./node/memory-trace.ts";

@@ -1,5 +1,5 @@
 /**
- * The files of checkpoints in a directory (`verify/checkpoint.ts` knows their content). Members pass them to each
+ * The files of checkpoints in a directory (`verify/checkpoints/checkpoint.ts` knows their content). Members pass them to each
  * other, so that one can continue the check of another.
  */
 

@@ -3,16 +3,16 @@
  * action in the specification. `trace.schema.json` describes the same format for other tools; a test compares the two.
  */
 
-import type { EndReason, KillReason, TracedRefusal, TracedTerms } from "./traced-cause.ts";
-import type { TracedRoomChange, TracedSize, TracedVmCommand } from "./traced-command.ts";
-import type { TracedDiskChange, TracedDiskStep } from "./traced-disk.ts";
-import type { TracedImageChange, TracedImageStep, TracedPoolChange } from "./traced-image.ts";
-import type { TracedQuotaChange, TracedRange } from "./traced-quota.ts";
-import type { TracedShardStep, TracedShare } from "./traced-shard.ts";
+import type { EndReason, KillReason, TracedRefusal, TracedTerms } from "./lines/traced-cause.ts";
+import type { TracedRoomChange, TracedSize, TracedVmCommand } from "./lines/traced-command.ts";
+import type { TracedDiskChange, TracedDiskStep } from "./lines/traced-disk.ts";
+import type { TracedImageChange, TracedImageStep, TracedPoolChange } from "./lines/traced-image.ts";
+import type { TracedQuotaChange, TracedRange } from "./lines/traced-quota.ts";
+import type { TracedShardStep, TracedShare } from "./lines/traced-shard.ts";
 import type { Role } from "../raft/message.ts";
 
-export type { TracedRoomChange, TracedSize, TracedVmCommand } from "./traced-command.ts";
-export type { TracedDiskChange, TracedDiskStep } from "./traced-disk.ts";
+export type { TracedRoomChange, TracedSize, TracedVmCommand } from "./lines/traced-command.ts";
+export type { TracedDiskChange, TracedDiskStep } from "./lines/traced-disk.ts";
 
 /** Fields of all lines. The lines of a node have consecutive `seq` and increasing `clock`, also across restarts. */
 export interface TraceStamp {

@@ -13,9 +13,9 @@ import { makeOwnDirectory } from "../system/own-directory.ts";
 import { findHomeDirectory, homeDirectory } from "../system/user-account.ts";
 import { formatAddress, parseAddress } from "./address.ts";
 import { type ClientOptions, type Connection, connectClient } from "./client.ts";
-import { insecure } from "./credentials.ts";
-import { checkServerOwner } from "./server-owner.ts";
-import type { Security } from "./security.ts";
+import { insecure } from "./access/credentials.ts";
+import { checkServerOwner } from "./access/server-owner.ts";
+import type { Security } from "./access/security.ts";
 
 const rootsDirectory = "/run/blixard";
 /** Members of this group may administer the daemons of root. */

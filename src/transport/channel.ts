@@ -8,8 +8,8 @@ import { type ChannelOptions, Client } from "@grpc/grpc-js";
 import { hungDaemonMs } from "../base/time-limits.ts";
 import type { NodeId } from "../raft/message.ts";
 import { dialTarget, parseAddress } from "./address.ts";
-import { createChannelCredentials } from "./credentials.ts";
-import type { Security } from "./security.ts";
+import { createChannelCredentials } from "./access/credentials.ts";
+import type { Security } from "./access/security.ts";
 
 /** Maximum size of one message in both directions. It is checked before memory is allocated. */
 export const maxMessageBytes = 4 * 1024 * 1024;

@@ -15,10 +15,10 @@ import {
 import { UserError } from "../base/errors.ts";
 import { hungDaemonMs, machineSilenceMs, nextAddressAfterMs } from "../base/time-limits.ts";
 import type { NodeId } from "../raft/message.ts";
-import { type Caller, clientField, secretField, sourceField, writeCaller } from "./caller.ts";
+import { type Caller, clientField, secretField, sourceField, writeCaller } from "./access/caller.ts";
 import { openChannel } from "./channel.ts";
 import { type Attempt, ChannelRace, type OpenChannel, type Target } from "./channel-race.ts";
-import { insecure } from "./credentials.ts";
+import { insecure } from "./access/credentials.ts";
 import { requestSection } from "./volume-sections.ts";
 import { openVolumeStream } from "./volume-stream.ts";
 import {
@@ -33,7 +33,7 @@ import {
 } from "./messages.generated.ts";
 import { fromStatus } from "./status.ts";
 import type { AnyMethod, Init, Method } from "./wire.ts";
-import type { Security } from "./security.ts";
+import type { Security } from "./access/security.ts";
 import { phrase, textOf } from "../machine/texts/wording.ts";
 
 export interface ClientOptions {

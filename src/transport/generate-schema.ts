@@ -7,7 +7,7 @@
 import { readFileSync } from "node:fs";
 import { loadSync } from "@grpc/proto-loader";
 import { assert, present } from "../base/assert.ts";
-import { type ProjectAccess, type Requirement, parseRequirements } from "./permissions.ts";
+import { type ProjectAccess, type Requirement, parseRequirements } from "./access/permissions.ts";
 import { Reader } from "./wire-buffer.ts";
 import { protoPath } from "./wire.ts";
 

@@ -7,7 +7,7 @@ import type { Worker } from "node:worker_threads";
 import { UserError } from "../base/errors.ts";
 import { startThreadBeside } from "../system/start-thread.ts";
 import type { MessageStream, Refusal } from "./http2/message-stream.ts";
-import type { Requirement } from "./permissions.ts";
+import type { Requirement } from "./access/permissions.ts";
 
 /** Both versions have the same messages. */
 export const reflectionMethods = ["v1", "v1alpha"].map((version) => ({

@@ -15,14 +15,14 @@ import { present } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
 import { formatAddress, parseAddress } from "./address.ts";
 import { findGroup, prepareSocketPath } from "./admin-socket.ts";
-import { type CallObserver, countNames, measured, methodName } from "./call-observer.ts";
-import { type Caller, callerField, readCaller, stranger } from "./caller.ts";
+import { type CallObserver, countNames, measured, methodName } from "./serving/call-observer.ts";
+import { type Caller, callerField, readCaller, stranger } from "./access/caller.ts";
 import { peerGoneS, serverOptions } from "./channel.ts";
 import { type SectionParts, serveSection } from "./volume-sections.ts";
 import { acceptVolumeStream } from "./volume-stream.ts";
-import type { OnFailure } from "./failed-call.ts";
-import { Health, healthMethods } from "./health.ts";
-import { type Limits, defaultLimits } from "./limits.ts";
+import type { OnFailure } from "./serving/failed-call.ts";
+import { Health, healthMethods } from "./serving/health.ts";
+import { type Limits, defaultLimits } from "./serving/limits.ts";
 import type { StreamService } from "./http2/connection.ts";
 import { Listener } from "./http2/listener.ts";
 import type { Refusal } from "./http2/message-stream.ts";
@@ -39,19 +39,19 @@ import {
   workerMethods,
 } from "./messages.generated.ts";
 import { methodsByService } from "./methods-by-service.ts";
-import { OpenCalls } from "./open-calls.ts";
-import type { PeerService } from "./peer.ts";
-import type { Page } from "./pages.ts";
-import { Permissions } from "./permissions.ts";
+import { OpenCalls } from "./serving/open-calls.ts";
+import type { PeerService } from "./peers/peer.ts";
+import type { Page } from "./serving/pages.ts";
+import { Permissions } from "./access/permissions.ts";
 import { Reflection, reflectionMethods } from "./reflection.ts";
-import { serveStream } from "./served-stream.ts";
-import { type SessionLimits, serveSession } from "./served-session.ts";
+import { serveStream } from "./serving/served-stream.ts";
+import { type SessionLimits, serveSession } from "./serving/served-session.ts";
 import { type CallContext, type InParts, type ServiceHandlers, isInParts } from "./service.ts";
 import { toStatus } from "./status.ts";
-import type { IdentifySecret } from "./web-secrets.ts";
+import type { IdentifySecret } from "./access/web-secrets.ts";
 import type { AnyMethod, Init, Method } from "./wire.ts";
 import { WireError } from "./wire-buffer.ts";
-import type { Security } from "./security.ts";
+import type { Security } from "./access/security.ts";
 
 /**
  * Keeps grpc-js from starting the handler of a cancelled call. Node.js reports the reset of a stream also as the end of

@@ -14,7 +14,7 @@ import type {
   workerMethods,
 } from "./messages.generated.ts";
 import type { UserError } from "../base/errors.ts";
-import type { Caller } from "./caller.ts";
+import type { Caller } from "./access/caller.ts";
 import type { VolumeConnection } from "./volume-stream.ts";
 import type { Init, Method } from "./wire.ts";
 

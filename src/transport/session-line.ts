@@ -16,11 +16,11 @@ import {
   readSessionResponse,
   writeSessionRequest,
 } from "./messages.generated.ts";
-import { Outbox } from "./outbox.ts";
+import { Outbox } from "./peers/outbox.ts";
 import { fromDetail, fromStatus } from "./status.ts";
 import { type Init, decode, encode } from "./wire.ts";
 import { WireError } from "./wire-buffer.ts";
-import type { Security } from "./security.ts";
+import type { Security } from "./access/security.ts";
 
 export interface SessionLineEvents {
   /** A stream is open to a node with this applied index. Requests sent on the previous stream may be lost. */

@@ -9,7 +9,7 @@ import { UserError } from "../base/errors.ts";
 import { sessionWindow } from "../machine/model/commands.ts";
 import { parseAddress } from "./address.ts";
 import { largestBodyBytes } from "./channel.ts";
-import { insecure } from "./credentials.ts";
+import { insecure } from "./access/credentials.ts";
 import type {
   KvGetResponse,
   KvWriteResponse,
@@ -20,7 +20,7 @@ import type {
 import { SessionLine } from "./session-line.ts";
 import { fromDetail } from "./status.ts";
 import type { Init } from "./wire.ts";
-import type { Security } from "./security.ts";
+import type { Security } from "./access/security.ts";
 
 export interface SessionOptions {
   /** Time limit for a request, including all attempts. */

@@ -7,16 +7,16 @@ import { returnMemory } from "../base/chunk-memory.ts";
 import { UserError } from "../base/errors.ts";
 import type { NodeId } from "../raft/message.ts";
 import { parseAddress } from "./address.ts";
-import { AnswerReader, AnswerSender } from "./answers.ts";
+import { AnswerReader, AnswerSender } from "./serving/answers.ts";
 import { daemonSilenceMs } from "./channel.ts";
-import { insecure } from "./credentials.ts";
+import { insecure } from "./access/credentials.ts";
 import { DialledStream } from "./http2/dialled-stream.ts";
 import type { MessageStream, Refusal } from "./http2/message-stream.ts";
 import { type VmDiskPiece, vmMethods } from "./messages.generated.ts";
 import type { CallContext } from "./service.ts";
 import { fromStatus } from "./status.ts";
 import { encode, type Init, type Method } from "./wire.ts";
-import type { Security } from "./security.ts";
+import type { Security } from "./access/security.ts";
 
 type SectionMethod<Request> = Method<Request, VmDiskPiece, false, true>;
 

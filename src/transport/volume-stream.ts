@@ -8,9 +8,9 @@ import { Duplex } from "node:stream";
 import { UserError } from "../base/errors.ts";
 import type { NodeId } from "../raft/message.ts";
 import { parseAddress } from "./address.ts";
-import type { Caller } from "./caller.ts";
+import type { Caller } from "./access/caller.ts";
 import { daemonSilenceMs } from "./channel.ts";
-import { insecure } from "./credentials.ts";
+import { insecure } from "./access/credentials.ts";
 import { DialledStream } from "./http2/dialled-stream.ts";
 import type { MessageStream, Refusal, StreamEvents } from "./http2/message-stream.ts";
 import {
@@ -22,7 +22,7 @@ import {
 } from "./messages.generated.ts";
 import { toStatus } from "./status.ts";
 import { decode, encode, type Init } from "./wire.ts";
-import type { Security } from "./security.ts";
+import type { Security } from "./access/security.ts";
 
 interface Dialled {
   readonly security?: Security;

@@ -5,7 +5,7 @@
  */
 
 import { fileURLToPath } from "node:url";
-import type { ProjectAccess, Requirement } from "./permissions.ts";
+import type { ProjectAccess, Requirement } from "./access/permissions.ts";
 import { Reader, Writer } from "./wire-buffer.ts";
 
 /** A message as input for encoding: omitted fields are zero. */

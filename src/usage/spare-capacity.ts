@@ -1,6 +1,6 @@
 /**
  * The capacity for a failover as a sum, for the metric and the overview. Whether each VM finds a place is decided by
- * `machine/decisions/failover-survey.ts`, which is too slow for every scrape.
+ * `machine/decisions/failover/failover-survey.ts`, which is too slow for every scrape.
  */
 
 /**

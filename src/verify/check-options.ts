@@ -1,6 +1,6 @@
 /** The options of a check of traces. */
 
-import type { Continuation } from "./continuation.ts";
+import type { Continuation } from "./checkpoints/continuation.ts";
 
 export interface RunCheckOptions {
   /** Directory of the `.tla` files. */

@@ -1,15 +1,15 @@
 /** Entry point of the checker: verifies traces against the specification and returns a verdict. */
 
 import { UserError } from "../base/errors.ts";
-import { runsByCluster } from "../trace/cluster-runs.ts";
+import { runsByCluster } from "../trace/reading/cluster-runs.ts";
 import type { TraceLine } from "../trace/event.ts";
 import { TraceFault } from "../trace/fault.ts";
-import { MemoryLines } from "../trace/memory-lines.ts";
-import { mergeLines, openRun } from "../trace/merge.ts";
-import { periodOf, type TraceRun } from "../trace/trace-files.ts";
-import { type Checkpoint, parseCheckpoint } from "./checkpoint.ts";
-import { Continuation } from "./continuation.ts";
-import { Examination } from "./examination.ts";
+import { MemoryLines } from "../trace/reading/memory-lines.ts";
+import { mergeLines, openRun } from "../trace/reading/merge.ts";
+import { periodOf, type TraceRun } from "../trace/reading/trace-files.ts";
+import { type Checkpoint, parseCheckpoint } from "./checkpoints/checkpoint.ts";
+import { Continuation } from "./checkpoints/continuation.ts";
+import { Examination } from "./explanations/examination.ts";
 import { checkInThreads, isDivisible } from "./threads.ts";
 import { faultVerdict, checkRun } from "./run-check.ts";
 import { type RunVerdict, summed } from "./sum.ts";

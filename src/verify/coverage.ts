@@ -2,7 +2,7 @@
 
 import type { State } from "../tla/search/state.ts";
 import type { TraceLine } from "../trace/event.ts";
-import { Facts } from "./state-facts.ts";
+import { Facts } from "./explanations/state-facts.ts";
 import type { TraceSpecification } from "./trace-specification.ts";
 import type { Exercised } from "./verdict.ts";
 import { type LawEntry, lawTable } from "./law-table.ts";

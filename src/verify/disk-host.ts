@@ -4,9 +4,9 @@ import { uninterrupted } from "../system/start-thread.ts";
 import { Fault } from "../tla/values/fault.ts";
 import type { Host } from "../tla/values/host.ts";
 import { fromJson, record, sequenceOf, type Value } from "../tla/values/values.ts";
-import { isGzip } from "../trace/gunzip.ts";
+import { isGzip } from "../trace/reading/gunzip.ts";
 import { decodeText } from "../system/text-file.ts";
-import { inEitherForm } from "../trace/trace-bytes.ts";
+import { inEitherForm } from "../trace/reading/trace-bytes.ts";
 
 /**
  * Returns the access to files and environment for a specification. It can read JSON and CSV files, compressed or not,

@@ -4,7 +4,7 @@
  */
 
 import { epochOf, isShard } from "../trace/group-names.ts";
-import type { PlacedLine } from "../trace/reader.ts";
+import type { PlacedLine } from "../trace/reading/reader.ts";
 
 /** A step that needs a quorum. It has happened after `afterMs`, by the clock of its node. */
 interface QuorumStep {

@@ -9,7 +9,7 @@ import type { TraceLine } from "../trace/event.ts";
 import { epochOf, isShard } from "../trace/group-names.ts";
 import type { Coverage } from "./coverage.ts";
 import type { GroupChecker, Objection } from "./group-checker.ts";
-import { Facts, items } from "./state-facts.ts";
+import { Facts, items } from "./explanations/state-facts.ts";
 
 export const recoveryLaw = "RecoveryKeepsCommitted";
 

@@ -4,7 +4,7 @@
  */
 
 import type { TraceLine } from "../trace/event.ts";
-import { shardEvents } from "../trace/traced-shard.ts";
+import { shardEvents } from "../trace/lines/traced-shard.ts";
 import {
   appliesRemoval,
   changes,

@@ -11,20 +11,20 @@ import { readValues, ValueWriter } from "../tla/values/value-records.ts";
 import { fromJson } from "../tla/values/values.ts";
 import type { TraceLine } from "../trace/event.ts";
 import { epochOf, withoutEpoch } from "../trace/group-names.ts";
-import type { PlacedLine } from "../trace/reader.ts";
-import { shardEvents } from "../trace/traced-shard.ts";
+import type { PlacedLine } from "../trace/reading/reader.ts";
+import { shardEvents } from "../trace/lines/traced-shard.ts";
 import type { RunCheckOptions } from "./check-options.ts";
 import type { StepCounter } from "./coverage.ts";
-import { contextLine, type Examination } from "./examination.ts";
-import { verdictOf } from "./finding.ts";
+import { contextLine, type Examination } from "./explanations/examination.ts";
+import { verdictOf } from "./explanations/finding.ts";
 import { GroupChecker } from "./group-checker.ts";
 import { Laws } from "./laws.ts";
 import { loadTraceSpecification } from "./load-specification.ts";
-import { type KnownMembers, mayHaveLostCause, membersAfter } from "./lost-witnesses.ts";
+import { type KnownMembers, mayHaveLostCause, membersAfter } from "./gaps/lost-witnesses.ts";
 import type { TraceSpecification } from "./trace-specification.ts";
 import type { RejectedVerdict, UndecidedVerdict } from "./verdict.ts";
 import { FirstLines } from "./first-lines.ts";
-import type { ShardsCheckpoint } from "./shards-checkpoint.ts";
+import type { ShardsCheckpoint } from "./checkpoints/shards-checkpoint.ts";
 
 export const shardsModule = "ShardsTrace";
 

@@ -3,7 +3,7 @@
 import type { State } from "../tla/search/state.ts";
 import { equal, FunctionValue, fromJson, type Value } from "../tla/values/values.ts";
 import type { TraceLine } from "../trace/event.ts";
-import { elements, Facts, field, items } from "./state-facts.ts";
+import { elements, Facts, field, items } from "./explanations/state-facts.ts";
 
 export interface AcceptedStep {
   readonly line: TraceLine;

@@ -3,7 +3,7 @@
 import type { Worker } from "node:worker_threads";
 import { type ErrorCode, type ErrorPlace, UserError } from "../base/errors.ts";
 import { reportedElsewhere } from "../system/expected-errors.ts";
-import { groupsAhead, hasPeriod, type TraceRun } from "../trace/trace-files.ts";
+import { groupsAhead, hasPeriod, type TraceRun } from "../trace/reading/trace-files.ts";
 import { startThread } from "./start-thread.ts";
 import { firstOf, type RunVerdict } from "./sum.ts";
 import type { Verdict } from "./verdict.ts";

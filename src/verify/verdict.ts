@@ -2,7 +2,7 @@
 
 import type { ErrorCode } from "../base/errors.ts";
 import type { TraceLine } from "../trace/event.ts";
-import type { TraceGap } from "../trace/trace-period.ts";
+import type { TraceGap } from "../trace/transfer/trace-period.ts";
 
 export type Verdict = AcceptedVerdict | RejectedVerdict | UndecidedVerdict;
 

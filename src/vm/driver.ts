@@ -6,14 +6,14 @@
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 
-import type { GuestMachine } from "../machine/model/qemu-record.ts";
+import type { GuestMachine } from "../machine/model/vms/qemu-record.ts";
 import type { DriverName, VmExit, VmSpec } from "../machine/model/records.ts";
-import type { Volume } from "../machine/model/volume-layout.ts";
+import type { Volume } from "../machine/model/disks/volume-layout.ts";
 import type { DeviceCount, Reading } from "../usage/meter.ts";
-import type { FillPace } from "./fill-pace.ts";
-import type { Freeze } from "./freeze-result.ts";
-import type { HeldVolume, BackupMarks, WriteTracking } from "./held-volume.ts";
-import type { DiskFault } from "../machine/model/volume-record.ts";
+import type { FillPace } from "./replicas/fill-pace.ts";
+import type { Freeze } from "./guests/freeze-result.ts";
+import type { HeldVolume, BackupMarks, WriteTracking } from "./snapshots/held-volume.ts";
+import type { DiskFault } from "../machine/model/disks/volume-record.ts";
 
 /** The run directory of one VM, inside the node's data directory, with mode 0700. Its name is the uuid of the VM. */
 export interface RunDir {

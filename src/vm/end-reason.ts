@@ -1,7 +1,7 @@
 /** Finds out why a VM ended, from the output of its program or its kernel. */
 
 import type { VmExit } from "../machine/model/records.ts";
-import { lastConsoleLine, panicLine, plainLine } from "./console-log.ts";
+import { lastConsoleLine, panicLine, plainLine } from "./guests/console-log.ts";
 import type { RunDir } from "./driver.ts";
 import { isUp } from "./run-directory.ts";
 import { readTail } from "./log-tail.ts";

@@ -1,7 +1,7 @@
 /** Collects what this machine knows about the process of a VM, for debugging. */
 
 import type { VmExit } from "../machine/model/records.ts";
-import { consolePath } from "./console-log.ts";
+import { consolePath } from "./guests/console-log.ts";
 import type { RunDir } from "./driver.ts";
 import { processIdentity, readExit, readIdentity, readJson } from "./run-directory.ts";
 import { commandLine, processState, recognize } from "./vm-process.ts";

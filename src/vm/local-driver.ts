@@ -15,7 +15,7 @@ import {
   removeArrivingVolume,
   requireVolume,
   requireWholeCopy,
-} from "./volume-file.ts";
+} from "./volumes/volume-file.ts";
 import type { Adoption, Probe, RunDir, VmDriver, VmHandle, VmIdentity, Waits } from "./driver.ts";
 import { establishExit } from "./establish-exit.ts";
 import { guardSupport, startGuarded, type StartedVm, vmEnvironment } from "./guard.ts";
@@ -41,11 +41,11 @@ import { moveGuardIntoScope } from "./vm-scope.ts";
 import { Watchdog } from "./watchdog.ts";
 import { findVmProcess, isRunning, processState, recognize, signalVm } from "./vm-process.ts";
 import { kindOf, titleOf } from "../base/workload-name.ts";
-import { makeVolumeDirectory, unlessStalled } from "./volume-directory.ts";
-import { volumeOf } from "./volume-choice.ts";
-import type { VolumeStore } from "./volume-store.ts";
+import { makeVolumeDirectory, unlessStalled } from "./volumes/volume-directory.ts";
+import { volumeOf } from "./volumes/volume-choice.ts";
+import type { VolumeStore } from "./volumes/volume-store.ts";
 import { withOrdinaryOomScore } from "../system/oom-score.ts";
-import { grant } from "./confined-directory.ts";
+import { grant } from "./confinement/confined-directory.ts";
 
 /**
  * Creates a driver that runs each VM as a process in its own session. `mechanism` contains the differences between

@@ -4,7 +4,7 @@ import { stat } from "node:fs/promises";
 import { join } from "node:path";
 
 import { isError, logUnexpected } from "../system/expected-errors.ts";
-import { readRange } from "./console-log.ts";
+import { readRange } from "./guests/console-log.ts";
 import type { RunDir } from "./driver.ts";
 
 export const tailBytes = 4 * 1024 * 1024;

@@ -2,7 +2,7 @@
 
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import type { GuestMachine } from "../machine/model/qemu-record.ts";
+import type { GuestMachine } from "../machine/model/vms/qemu-record.ts";
 import type { DriverName, VmSpec } from "../machine/model/records.ts";
 import type { DeviceCount } from "../usage/meter.ts";
 import type {
@@ -17,10 +17,10 @@ import type {
   WaitingDisks,
   Waits,
 } from "./driver.ts";
-import type { Agent } from "./guest-agent.ts";
-import type { HeldVolume, BackupMarks, WriteTracking } from "./held-volume.ts";
+import type { Agent } from "./guests/guest-agent.ts";
+import type { HeldVolume, BackupMarks, WriteTracking } from "./snapshots/held-volume.ts";
 import type { Evidence, ExitRecord } from "./vm-exit.ts";
-import type { DiskFault } from "../machine/model/volume-record.ts";
+import type { DiskFault } from "../machine/model/disks/volume-record.ts";
 
 /** A program and its arguments, which are never passed to a shell. It runs in the run directory. */
 export interface VmCommand {

@@ -15,7 +15,7 @@ import type { RunDir, VmDriver, VmIdentity } from "./driver.ts";
 import { guardSupport } from "./guard.ts";
 import { localDriver } from "./local-driver.ts";
 import type { Mechanism, VmCommand, VmControl } from "./mechanism.ts";
-import { type ProgramUser, makeWorkDirectory, removeWorkDirectory } from "./program-user.ts";
+import { type ProgramUser, makeWorkDirectory, removeWorkDirectory } from "./confinement/program-user.ts";
 import { readJson, uuidOf, writeJson } from "./run-directory.ts";
 import { terminateOnce } from "./termination.ts";
 import type { ExitRecord } from "./vm-exit.ts";

@@ -47,7 +47,7 @@ import { fallBack, isError, logUnexpected } from "../system/expected-errors.ts";
 import type { VmExit } from "../machine/model/records.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 import { writeWhole } from "../system/whole-file.ts";
-import { confinedUser, connectOwn, grant, releaseDirectory } from "./confined-directory.ts";
+import { confinedUser, connectOwn, grant, releaseDirectory } from "./confinement/confined-directory.ts";
 import type { RunDir, VmIdentity } from "./driver.ts";
 import { isUuid } from "./vm-name.ts";
 import {
@@ -58,7 +58,7 @@ import {
   volumeDirectory,
   volumeFile,
   volumeName,
-} from "./volume-directory.ts";
+} from "./volumes/volume-directory.ts";
 
 /** The identity on disk. `pid` is null until the process exists. */
 export interface StoredIdentity {

@@ -11,8 +11,8 @@ import { fallBack, ignore } from "../system/expected-errors.ts";
 import { UserError } from "../base/errors.ts";
 import type { VmExit } from "../machine/model/records.ts";
 import { sinceBootMs } from "./boot-clock.ts";
-import { ConsoleInput } from "./console-input.ts";
-import { lastConsoleLine, readyLine, readyWatch, trimConsole } from "./console-log.ts";
+import { ConsoleInput } from "./guests/console-input.ts";
+import { lastConsoleLine, readyLine, readyWatch, trimConsole } from "./guests/console-log.ts";
 import type {
   GuestInput,
   GuestOutput,
@@ -26,23 +26,23 @@ import type {
   VmStatus,
 } from "./driver.ts";
 import { driverError } from "./end-reason.ts";
-import { type Agent, GuestAgent } from "./guest-agent.ts";
+import { type Agent, GuestAgent } from "./guests/guest-agent.ts";
 import { establishExit } from "./establish-exit.ts";
-import type { Freeze } from "./freeze-result.ts";
-import { guestAddresses } from "./guest-addresses.ts";
-import { whileFrozen } from "./guest-freeze.ts";
+import type { Freeze } from "./guests/freeze-result.ts";
+import { guestAddresses } from "./guests/guest-addresses.ts";
+import { whileFrozen } from "./guests/guest-freeze.ts";
 import { readAliveMs } from "./last-sighting.ts";
 import type { Mechanism, VmControl } from "./mechanism.ts";
 import { writeJson } from "./run-directory.ts";
 import { terminateOnce } from "./termination.ts";
-import { VmCounters } from "./vm-counters.ts";
-import { removeArrivingVolume } from "./volume-file.ts";
-import { hasSizeRecord, noteSize, requireIntactVolume } from "./volume-integrity.ts";
+import { VmCounters } from "./guests/vm-counters.ts";
+import { removeArrivingVolume } from "./volumes/volume-file.ts";
+import { hasSizeRecord, noteSize, requireIntactVolume } from "./volumes/volume-integrity.ts";
 import type { Evidence } from "./vm-exit.ts";
 import { isActive, isRunning, signalKnown } from "./vm-process.ts";
 import { readDeadline, readFenced, type Watchdog } from "./watchdog.ts";
 import { kindOf, shortName, titleOf } from "../base/workload-name.ts";
-import { unlessStalled } from "./volume-directory.ts";
+import { unlessStalled } from "./volumes/volume-directory.ts";
 
 /** Time limits of a forced stop: `quit`, SIGTERM unless it was sent, and SIGKILL. A kill budget must allow for all. */
 export const forcedEnd = { quitMs: 500, terminateMs: 500, killMs: 10_000 } as const;

@@ -8,8 +8,8 @@ import { resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { isError, logUnexpected } from "../system/expected-errors.ts";
-import { confinedUser } from "./confined-directory.ts";
-import { runsAs } from "./confined-user.ts";
+import { confinedUser } from "./confinement/confined-directory.ts";
+import { runsAs } from "./confinement/confined-user.ts";
 import type { RunDir, VmIdentity } from "./driver.ts";
 
 export interface ProcessState {

@@ -6,15 +6,15 @@
 
 import { backoffMs } from "../base/backoff.ts";
 import { titleOf } from "../base/workload-name.ts";
-import { drainMigrationsAtOnce } from "../machine/decisions/migration.ts";
-import { isReturning } from "../machine/decisions/origin.ts";
-import { planDeparture, planReturn } from "../machine/decisions/planned-move.ts";
-import type { Guest, MoveCommand, PlannedMove } from "../machine/decisions/planned-move.ts";
-import { type Drain, drainOf, type ReturnRefusal } from "../machine/model/drain-record.ts";
+import { drainMigrationsAtOnce } from "../machine/decisions/migrations/migration.ts";
+import { isReturning } from "../machine/decisions/migrations/origin.ts";
+import { planDeparture, planReturn } from "../machine/decisions/migrations/planned-move.ts";
+import type { Guest, MoveCommand, PlannedMove } from "../machine/decisions/migrations/planned-move.ts";
+import { type Drain, drainOf, type ReturnRefusal } from "../machine/model/placement/drain-record.ts";
 import { levelOf } from "../machine/model/level.ts";
 import type { NodeId, VmRecord } from "../machine/model/records.ts";
-import { runningRound } from "../machine/model/round-record.ts";
-import { isOver } from "../machine/model/task-state.ts";
+import { runningRound } from "../machine/model/cluster/round-record.ts";
+import { isOver } from "../machine/model/vms/task-state.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import { textOf } from "../machine/texts/wording.ts";
 import { isShutDown } from "../machine/state/shutdown.ts";

@@ -6,13 +6,13 @@
  */
 
 import { titleOf } from "../base/workload-name.ts";
-import { isUp } from "../machine/decisions/planned-move.ts";
-import { hasNoProcess } from "../machine/decisions/vm-patch.ts";
-import { isBound } from "../machine/model/bond.ts";
+import { isUp } from "../machine/decisions/migrations/planned-move.ts";
+import { hasNoProcess } from "../machine/decisions/vms/vm-patch.ts";
+import { isBound } from "../machine/model/vms/bond.ts";
 import type { NodeId, VmRecord } from "../machine/model/records.ts";
 import { copyInSync, getVmByUuid, workerName } from "../machine/state/query.ts";
 import type { MachineState } from "../machine/state/state.ts";
-import { isTask } from "../machine/model/task-state.ts";
+import { isTask } from "../machine/model/vms/task-state.ts";
 import { isShutDown } from "../machine/state/shutdown.ts";
 
 export interface MemberAnswer {

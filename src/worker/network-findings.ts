@@ -1,7 +1,7 @@
 /** Names the likely cause when the probes between two workers of a network fail. */
 
-import type { NetworkMember, PeerProbe } from "../machine/model/network-plan.ts";
-import { overlayMtu } from "../machine/model/nic.ts";
+import type { NetworkMember, PeerProbe } from "../machine/model/networks/network-plan.ts";
+import { overlayMtu } from "../machine/model/networks/nic.ts";
 
 export interface NetworkFinding {
   readonly kind:

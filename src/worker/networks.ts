@@ -4,11 +4,22 @@
  */
 
 import { ipv4Text, parseIp, rangeOf } from "../base/ip-address.ts";
-import type { ClosedPort, LocalGuest, NetworkMember, NetworkPlan, NetworkPort } from "../machine/model/network-plan.ts";
-import { hasNoProcess } from "../machine/decisions/vm-patch.ts";
-import { type NetworkRecord, overlayProblem, serviceAddress, workerAddress } from "../machine/model/network-record.ts";
+import type {
+  ClosedPort,
+  LocalGuest,
+  NetworkMember,
+  NetworkPlan,
+  NetworkPort,
+} from "../machine/model/networks/network-plan.ts";
+import { hasNoProcess } from "../machine/decisions/vms/vm-patch.ts";
+import {
+  type NetworkRecord,
+  overlayProblem,
+  serviceAddress,
+  workerAddress,
+} from "../machine/model/networks/network-record.ts";
 import type { Nic, NodeId, VmRecord, VmSpec } from "../machine/model/records.ts";
-import { reservedSpecs } from "../machine/model/vm-size.ts";
+import { reservedSpecs } from "../machine/model/vms/vm-size.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import { holders } from "../machine/state/views.ts";
 import {
@@ -21,7 +32,7 @@ import {
   plainPort,
   portNic,
   tapOf,
-} from "../machine/model/nic.ts";
+} from "../machine/model/networks/nic.ts";
 
 /** Hypervisors drop packets on the usual ports of VXLAN. Policies of ESP select by port, so encryption has its own. */
 export function tunnelPort({ encrypted }: NetworkRecord): number {

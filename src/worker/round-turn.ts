@@ -1,6 +1,6 @@
 /** What a machine does in its own turn of a round of maintenance (row W14, `round-record.ts`). */
 
-import { machineName, type RoundCommand, type RoundRecord, type Turn } from "../machine/model/round-record.ts";
+import { machineName, type RoundCommand, type RoundRecord, type Turn } from "../machine/model/cluster/round-record.ts";
 import type { DrainProgress } from "./departures.ts";
 
 /** What has become of a command that this machine has started. `lost`: it has no process and no exit status. */

@@ -5,7 +5,7 @@
  */
 
 import type { Command } from "../../src/machine/model/commands.ts";
-import type { Claims } from "../../src/machine/model/vm-claims.ts";
+import type { Claims } from "../../src/machine/model/networks/vm-claims.ts";
 import { simulate } from "../../src/sim/simulate.ts";
 import type { SimulationParts } from "../../src/sim/simulation-parts.ts";
 import { create, name } from "../unit/machine/machine-log.ts";

@@ -8,7 +8,7 @@
 import { readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { simulate } from "../../src/sim/simulate.ts";
-import { removeOldFiles } from "../../src/trace/removal.ts";
+import { removeOldFiles } from "../../src/trace/writing/removal.ts";
 import { parseTraceFileName } from "../../src/trace/trace-file-name.ts";
 import { type Damage, damage, writeVerdict, keep, write } from "./make-samples.ts";
 import { type Files, type Line, find, load } from "./sample-files.ts";

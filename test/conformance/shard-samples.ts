@@ -8,7 +8,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { shardOf } from "../../src/machine/model/shard-layout.ts";
+import { shardOf } from "../../src/machine/model/kv/shard-layout.ts";
 import { Cluster, steadyLeader } from "../system/cluster.ts";
 import { eventually } from "../system/eventually.ts";
 import { newId } from "../system/every-call.ts";

@@ -2,7 +2,7 @@
 
 import { writeFileSync } from "node:fs";
 import { TraceFault } from "../../src/trace/fault.ts";
-import { LineFile } from "../../src/trace/line-file.ts";
+import { LineFile } from "../../src/trace/reading/line-file.ts";
 import type { HistoryOperation } from "../../src/verify/history/history-operation.ts";
 import { operationProblem } from "./history-schema.ts";
 

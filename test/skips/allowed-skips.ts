@@ -13,7 +13,7 @@ const directIo = "The kernel or the file system of the temporary directory may h
 
 export const allowedSkips: readonly AllowedSkip[] = [
   {
-    file: "test/unit/vm/qemu/guest-image.test.ts",
+    file: "test/unit/vm/qemu/guests/guest-image.test.ts",
     title: "says how to make a kernel readable",
     reason: onlyWithoutRoot,
   },

@@ -8,7 +8,7 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { vmJson } from "../../src/cli/views/vm-view.ts";
+import { vmJson } from "../../src/cli/views/vms/vm-view.ts";
 import { continues, type Journal, journalDisk, journalOn } from "../system/boot-disk.ts";
 import { type Cluster, steadyVms } from "../system/cluster.ts";
 import { eventually } from "../system/eventually.ts";

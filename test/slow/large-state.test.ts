@@ -8,7 +8,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { methodName } from "../../src/transport/call-observer.ts";
+import { methodName } from "../../src/transport/serving/call-observer.ts";
 import { type Connection, connectClient } from "../../src/transport/client.ts";
 import * as generated from "../../src/transport/messages.generated.ts";
 import type { AnyMethod } from "../../src/transport/wire.ts";

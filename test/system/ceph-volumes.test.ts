@@ -13,7 +13,7 @@ import { noProgress } from "../../src/client/session/progress.ts";
 import { keyringText } from "../../src/vm/ceph/ceph-files.ts";
 import { poolCaps } from "../../src/vm/ceph/ceph-rights.ts";
 import { lackingPackages } from "../../src/vm/qemu/qemu-description.ts";
-import { firmwareFiles } from "../../src/vm/uefi-variables.ts";
+import { firmwareFiles } from "../../src/vm/volumes/uefi-variables.ts";
 import { CephDisks, draw, until } from "./ceph-disks.ts";
 import { missingForCeph } from "./ceph.ts";
 import { expectRefusal, succeeded } from "./program.ts";

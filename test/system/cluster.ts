@@ -3,7 +3,7 @@
 import { strict as assert } from "node:assert";
 import { existsSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { vmJson } from "../../src/cli/views/vm-view.ts";
+import { vmJson } from "../../src/cli/views/vms/vm-view.ts";
 import type { GroupStatus } from "../../src/transport/messages.generated.ts";
 import { assertEqualDigests } from "./equal-digests.ts";
 import { atThisPace, eventually } from "./eventually.ts";

@@ -7,7 +7,7 @@ import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } 
 import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
-import { removeOldFiles, storedBytes } from "../../src/trace/removal.ts";
+import { removeOldFiles, storedBytes } from "../../src/trace/writing/removal.ts";
 import { parseTraceFileName } from "../../src/trace/trace-file-name.ts";
 import { type Cluster, steadyLeader } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
@@ -64,7 +64,7 @@ test("files are closed by size, compressed while the cluster writes, and after k
 });
 
 test("the thread that compresses loads only modules of Node.js, because each daemon starts it", () => {
-  const built = readFileSync(join(programUnderTest, "dist/trace/upkeep-thread.js"), "utf8");
+  const built = readFileSync(join(programUnderTest, "dist/trace/writing/upkeep-thread.js"), "utf8");
   const loaded = [...built.matchAll(/^import .*"(.+)";$/gm)].map(([, name = ""]) => name);
   expect(loaded).toContain("node:worker_threads");
   expect(loaded.filter((name) => !name.startsWith("node:"))).toEqual([]);

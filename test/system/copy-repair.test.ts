@@ -19,20 +19,20 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { describe, expect, onTestFinished, test, type TestContext, vi } from "vitest";
-import { CopyServer } from "../../src/vm/qemu/copy-server.ts";
+import { CopyServer } from "../../src/vm/qemu/replicas/copy-server.ts";
 import { GuestPause } from "../../src/vm/qemu/guest-pause.ts";
 import { volumeBlockdev } from "../../src/vm/qemu/qemu-arguments.ts";
-import { QemuLink } from "../../src/vm/qemu/qemu-link.ts";
+import { QemuLink } from "../../src/vm/qemu/replicas/qemu-link.ts";
 import { type AskQemu, Qmp } from "../../src/vm/qemu/qmp-commands.ts";
 import { QmpClient } from "../../src/vm/qemu/qmp-client.ts";
 import { missingProgram } from "../optional-programs.ts";
 import { eventually } from "./eventually.ts";
 import { missingRoot, otherQemu } from "./other-qemu.ts";
-import { readSection, type SectionRequest } from "../../src/vm/volume-transfer.ts";
-import type { FillPace } from "../../src/vm/fill-pace.ts";
-import { takeEqualMark } from "../../src/vm/equal-mark.ts";
+import { readSection, type SectionRequest } from "../../src/vm/volumes/volume-transfer.ts";
+import type { FillPace } from "../../src/vm/replicas/fill-pace.ts";
+import { takeEqualMark } from "../../src/vm/replicas/equal-mark.ts";
 import { presentBoot } from "../../src/vm/present-boot.ts";
-import { endLink } from "../../src/vm/qemu/link-end.ts";
+import { endLink } from "../../src/vm/qemu/replicas/link-end.ts";
 import { processState } from "../../src/vm/vm-process.ts";
 import { writeJson } from "../../src/vm/run-directory.ts";
 

@@ -2,8 +2,8 @@
 
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { LineFile } from "../../src/trace/line-file.ts";
-import { groupByNode, findRuns } from "../../src/trace/trace-files.ts";
+import { LineFile } from "../../src/trace/reading/line-file.ts";
+import { groupByNode, findRuns } from "../../src/trace/reading/trace-files.ts";
 import { type OwnProcess, processesIn } from "./own-processes.ts";
 
 /** A trace line as it was written. Its format is checked elsewhere. */

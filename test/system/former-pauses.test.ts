@@ -10,13 +10,13 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSy
 import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import type { PauseReason } from "../../src/machine/model/pause-reasons.ts";
+import type { PauseReason } from "../../src/machine/model/vms/pause-reasons.ts";
 import type { VmSpec } from "../../src/machine/model/records.ts";
-import { CopyServer } from "../../src/vm/qemu/copy-server.ts";
-import { awaitAdmission } from "../../src/vm/qemu/qemu-admission.ts";
+import { CopyServer } from "../../src/vm/qemu/replicas/copy-server.ts";
+import { awaitAdmission } from "../../src/vm/qemu/disks/qemu-admission.ts";
 import { qemuArguments } from "../../src/vm/qemu/qemu-arguments.ts";
 import { QemuControl } from "../../src/vm/qemu/qemu-control.ts";
-import { awaitingLink } from "../../src/vm/qemu/qemu-link.ts";
+import { awaitingLink } from "../../src/vm/qemu/replicas/qemu-link.ts";
 import { QmpClient } from "../../src/vm/qemu/qmp-client.ts";
 import { isRunning, processState } from "../../src/vm/vm-process.ts";
 import { missingProgram } from "../optional-programs.ts";

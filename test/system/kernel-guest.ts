@@ -6,9 +6,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { emulationArguments } from "../../src/vm/qemu/accelerator.ts";
-import { cpioArchive, type CpioEntry } from "../../src/vm/qemu/cpio-archive.ts";
-import { findKernel } from "../../src/vm/qemu/guest-image.ts";
-import { findModule, moduleName, readModule, withDependencies } from "../../src/vm/qemu/kernel-modules.ts";
+import { cpioArchive, type CpioEntry } from "../../src/vm/qemu/guests/cpio-archive.ts";
+import { findKernel } from "../../src/vm/qemu/guests/guest-image.ts";
+import { findModule, moduleName, readModule, withDependencies } from "../../src/vm/qemu/guests/kernel-modules.ts";
 
 /** Each line of the console is a script in base64. The answer is a line with its status and its two outputs. */
 const init = `#!/bin/busybox sh

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { basename } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import { findGuestParts } from "../../src/vm/qemu/guest-image.ts";
+import { findGuestParts } from "../../src/vm/qemu/guests/guest-image.ts";
 import { type Cluster, patientLeases } from "./cluster.ts";
 import { eventually, within } from "./eventually.ts";
 import { guestsIn } from "./evidence.ts";

@@ -20,7 +20,7 @@ import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
 import { story } from "./story.ts";
 import type { TestNode } from "./test-node.ts";
-import { ownPath } from "../../src/vm/confined-directory.ts";
+import { ownPath } from "../../src/vm/confinement/confined-directory.ts";
 
 const run = useRun();
 const waitMs = 600_000;

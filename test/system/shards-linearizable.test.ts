@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { UserError } from "../../src/base/errors.ts";
-import { shardOf } from "../../src/machine/model/shard-layout.ts";
+import { shardOf } from "../../src/machine/model/kv/shard-layout.ts";
 import { openSession, type Session } from "../../src/transport/session.ts";
 import type { HistoryOperation, Operation, OperationResult } from "../../src/verify/history/history-operation.ts";
 import { checkLinearizability } from "../../src/verify/history/linearizability.ts";

@@ -1,6 +1,6 @@
 /** Random entries of all kinds. They refer to objects in the state, so that most of them have an effect. */
 
-import type { FormerCommand } from "../../src/machine/model/former-record.ts";
+import type { FormerCommand } from "../../src/machine/model/disks/former-record.ts";
 import type {
   AccessCommand,
   RefusedAccess,
@@ -9,7 +9,7 @@ import type {
   Envelope,
   VolumeCommand,
 } from "../../src/machine/model/commands.ts";
-import type { CredentialCommand, UserCommand } from "../../src/machine/model/credential-record.ts";
+import type { CredentialCommand, UserCommand } from "../../src/machine/model/access/credential-record.ts";
 import type { PlacedMember } from "../../src/machine/state/group-events.ts";
 import type {
   DriverName,
@@ -19,8 +19,8 @@ import type {
   VmRecord,
   VmSpec,
 } from "../../src/machine/model/records.ts";
-import type { MaintenanceCommand } from "../../src/machine/model/round-record.ts";
-import type { ViolationCommand } from "../../src/machine/model/violation-record.ts";
+import type { MaintenanceCommand } from "../../src/machine/model/cluster/round-record.ts";
+import type { ViolationCommand } from "../../src/machine/model/cluster/violation-record.ts";
 import type { MachineState } from "../../src/machine/state/state.ts";
 import type { Chance } from "../../src/sim/world/chance.ts";
 import type { At, Step } from "./golden-log.ts";

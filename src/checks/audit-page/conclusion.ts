@@ -1,9 +1,9 @@
 /** Decides what the page may claim. The first sentence never says more than was checked. */
 
 import { asSentence, counted } from "../../web/sentence.ts";
-import type { TraceGap } from "../../trace/trace-period.ts";
+import type { TraceGap } from "../../trace/transfer/trace-period.ts";
 import { lawTable } from "../../verify/law-table.ts";
-import { lawWords } from "../../verify/law-words.ts";
+import { lawWords } from "../../verify/explanations/law-words.ts";
 import { overdueTexts } from "../../verify/overdue-guests.ts";
 import type { Verdict } from "../../verify/verdict.ts";
 import { exportWarnings } from "../../audit/export-warnings.ts";

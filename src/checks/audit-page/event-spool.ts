@@ -1,5 +1,5 @@
 import { appendFileSync, writeFileSync } from "node:fs";
-import { LineFile } from "../../trace/line-file.ts";
+import { LineFile } from "../../trace/reading/line-file.ts";
 import type { ExportEvent } from "../../audit/records.ts";
 
 const eventsAtOnce = 1000;

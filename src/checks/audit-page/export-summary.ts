@@ -2,7 +2,7 @@
 
 import type { TraceLine } from "../../trace/event.ts";
 import { epochOf, isShard } from "../../trace/group-names.ts";
-import type { CheckpointContent } from "../../verify/checkpoint.ts";
+import type { CheckpointContent } from "../../verify/checkpoints/checkpoint.ts";
 import type { ExportAcknowledgement, ExportEvent, ExportGap, ExportRecord, ExportRole } from "../../audit/records.ts";
 import { EventSpool } from "./event-spool.ts";
 import { Failovers } from "./failovers.ts";

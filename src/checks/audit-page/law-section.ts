@@ -1,7 +1,7 @@
 /** The section with each law, and how often the checked steps could have broken it. */
 
 import { lawTable } from "../../verify/law-table.ts";
-import { lawWords, stepWords } from "../../verify/law-words.ts";
+import { lawWords, stepWords } from "../../verify/explanations/law-words.ts";
 import { overdueTexts, unconfirmedLaws } from "../../verify/overdue-guests.ts";
 import type { Exercised, Verdict } from "../../verify/verdict.ts";
 import { asSentence, counted, digits } from "../../web/sentence.ts";

@@ -3,7 +3,7 @@
 import { sep } from "node:path";
 import { verifyTraces } from "../../verify/check.ts";
 import type { VerifyOptions } from "../../verify/check-options.ts";
-import { specificationHash } from "../../verify/continuation.ts";
+import { specificationHash } from "../../verify/checkpoints/continuation.ts";
 import type { Verdict } from "../../verify/verdict.ts";
 import type { SpecificationCheck } from "./findings.ts";
 

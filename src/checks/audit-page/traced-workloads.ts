@@ -6,8 +6,8 @@
 import { readValues } from "../../tla/values/value-records.ts";
 import type { TracedLease, TracedVmChange, TraceLine } from "../../trace/event.ts";
 import { epochOf, isShard } from "../../trace/group-names.ts";
-import type { CheckpointContent } from "../../verify/checkpoint.ts";
-import { field } from "../../verify/state-facts.ts";
+import type { CheckpointContent } from "../../verify/checkpoints/checkpoint.ts";
+import { field } from "../../verify/explanations/state-facts.ts";
 import { FunctionValue, type Value } from "../../tla/values/value-kinds.ts";
 
 export interface TracedWorkload {

@@ -1,7 +1,7 @@
 /** The section with the violation that this check has found, and with those that the cluster has reported. */
 
 import { lawTable } from "../../verify/law-table.ts";
-import { lawWords } from "../../verify/law-words.ts";
+import { lawWords } from "../../verify/explanations/law-words.ts";
 import { findingSummary } from "../../verify/report/report.ts";
 import type { RejectedVerdict } from "../../verify/verdict.ts";
 import { counted } from "../../web/sentence.ts";

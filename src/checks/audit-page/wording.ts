@@ -1,7 +1,7 @@
 /** Formats the times, nodes and events of one export. */
 
 import { namesById, shortName } from "../../trace/render.ts";
-import { type Names, withNames } from "../../verify/node-names.ts";
+import { type Names, withNames } from "../../verify/explanations/node-names.ts";
 import { authorText, commandText } from "../../web/sentence.ts";
 import { eventSentence } from "../../web/timeline/event-rows.ts";
 import { redactedText } from "../../audit/record-redaction.ts";

@@ -1,6 +1,11 @@
 /** Reads what `pool add` needs from a `ceph.conf` and a keyring. */
 
-import { cephSettingProblem, isCephKey, isCephName, listedCephSettings } from "../../machine/model/ceph-settings.ts";
+import {
+  cephSettingProblem,
+  isCephKey,
+  isCephName,
+  listedCephSettings,
+} from "../../machine/model/disks/ceph-settings.ts";
 import { UserError } from "../../base/errors.ts";
 import { type IniEntry, parseCephIni } from "./ceph-ini.ts";
 

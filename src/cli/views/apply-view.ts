@@ -1,10 +1,10 @@
 /** The answer of `apply`: what differs from the file, and what waits for the next start. */
 
-import { isSettingName } from "../../machine/model/vm-settings.ts";
+import { isSettingName } from "../../machine/model/vms/vm-settings.ts";
 import { settingText } from "../../forms/setting-forms.ts";
 import type { Answer } from "../terminal/answer.ts";
 import { printable } from "../../client/values/printable.ts";
-import { nextStartNotes } from "./vm-settings-view.ts";
+import { nextStartNotes } from "./vms/vm-settings-view.ts";
 import { type ShownChange, type ShownDifference, titleOfItem, wordText } from "../../apply/planned-change.ts";
 
 const signs = { create: "+", change: "~", none: "=" } as const;

@@ -2,7 +2,7 @@
 
 import { dayMs, minuteMs, TimeZone } from "../../schedule/time-zone.ts";
 import { UserError } from "../../base/errors.ts";
-import type { KeepRule } from "../../machine/model/schedule-record.ts";
+import type { KeepRule } from "../../machine/model/disks/schedule-record.ts";
 
 export function refuse(text: string, what: string, next: string): UserError {
   return new UserError("INVALID_ARGUMENT", `${JSON.stringify(text.slice(0, 80))} is not ${what}`, { next });

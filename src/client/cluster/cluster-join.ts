@@ -11,7 +11,7 @@ import { userErrorOf } from "../session/user-error.ts";
 import { listVolumes } from "../vms/workload-list.ts";
 import { isLoopback } from "../../base/loopback-address.ts";
 import { parseAddress } from "../../transport/address.ts";
-import { invitationIn } from "../../transport/invitation.ts";
+import { invitationIn } from "../../transport/access/invitation.ts";
 
 export async function joinCluster(
   daemon: DaemonSession,

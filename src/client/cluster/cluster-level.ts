@@ -2,7 +2,7 @@
 
 import { UserError } from "../../base/errors.ts";
 import { stopTimeoutLevel } from "../../machine/model/level.ts";
-import { pcFields, pcLevel } from "../../machine/model/pc-settings.ts";
+import { pcFields, pcLevel } from "../../machine/model/vms/pc-settings.ts";
 import type { VmCreateRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";

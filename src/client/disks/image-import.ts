@@ -6,7 +6,7 @@
 import { createHash } from "node:crypto";
 import type { FileHandle } from "node:fs/promises";
 import { UserError } from "../../base/errors.ts";
-import type { DiskBoot, ImageBlob, ImageManifest, ImageOrigin } from "../../machine/model/image-record.ts";
+import type { DiskBoot, ImageBlob, ImageManifest, ImageOrigin } from "../../machine/model/vms/image-record.ts";
 import { withFile } from "../../system/open-file.ts";
 import type { ImageResponse } from "../../transport/messages.generated.ts";
 import { type DaemonSession, defaultRequestMs } from "../session/daemon-session.ts";

@@ -6,7 +6,7 @@ import { connectClient } from "../../transport/client.ts";
 import { invalidByClock } from "../../transport/tls/identify.ts";
 import { formatDuration } from "../values/duration.ts";
 import { userErrorOf } from "../session/user-error.ts";
-import type { TlsSecurity } from "../../transport/security.ts";
+import type { TlsSecurity } from "../../transport/access/security.ts";
 
 /** Certificates tolerate an hour, and a slow connection makes the difference appear larger. */
 const toleratedMs = 300_000;

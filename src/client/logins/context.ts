@@ -14,7 +14,7 @@ import type { ContactsResponse } from "../../transport/messages.generated.ts";
 import { KeyFiles } from "../../transport/tls/key-files.ts";
 import { renewUserKeys, securityOfUser } from "../../transport/tls/user-security.ts";
 import { homeDirectory } from "../../system/user-account.ts";
-import type { TlsKeys, TlsSecurity } from "../../transport/security.ts";
+import type { TlsKeys, TlsSecurity } from "../../transport/access/security.ts";
 
 /** Content of `context.json`. */
 export interface ContextDescription {

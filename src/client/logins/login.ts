@@ -9,7 +9,7 @@ import { createUserKeys } from "../../transport/tls/user-security.ts";
 import { clockNotes } from "./clock-difference.ts";
 import { contextsDirectory, writeContext } from "./context.ts";
 import { userErrorOf } from "../session/user-error.ts";
-import type { TlsKeys } from "../../transport/security.ts";
+import type { TlsKeys } from "../../transport/access/security.ts";
 
 /** Result of a login. */
 export interface LoggedIn {

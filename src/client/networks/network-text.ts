@@ -4,7 +4,7 @@ import type { VmResponse, NetworkView, NetworkFinding } from "../../transport/me
 import { formatPublishedPort } from "../values/published-port.ts";
 import { settingsIn } from "../vms/viewed-settings.ts";
 import { hostOf } from "../../base/ip-address.ts";
-import { portNic } from "../../machine/model/nic.ts";
+import { portNic } from "../../machine/model/networks/nic.ts";
 
 /** Says what a new VM has got in networks, and from where its ports can be reached. */
 export function networkNotes({ vm }: VmResponse, publishName = "the published port"): readonly string[] {

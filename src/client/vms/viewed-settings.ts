@@ -3,7 +3,7 @@
 import type { HealthCheck, VmSpec } from "../../machine/model/records.ts";
 import type { SettingDetails } from "../../node/services/vms/setting-details.ts";
 import type { VmView } from "../../transport/messages.generated.ts";
-import { patched, type SettingName } from "../../machine/model/vm-settings.ts";
+import { patched, type SettingName } from "../../machine/model/vms/vm-settings.ts";
 
 export interface ViewedSettings {
   /** What the process of the VM has. */

@@ -3,7 +3,7 @@
 import { UserError } from "../../base/errors.ts";
 import type { VmCreateRequest, VmSetRequest, VmSetResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import type { SettingName } from "../../machine/model/vm-settings.ts";
+import type { SettingName } from "../../machine/model/vms/vm-settings.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 
 export type Requests = Pick<DaemonSession, "read" | "write">;

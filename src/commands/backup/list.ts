@@ -2,7 +2,7 @@ import { Flags } from "@oclif/core";
 import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { fromFlags, scheduleFlag } from "../../forms/backup-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { backupList, fileList } from "../../cli/views/schedule-view.ts";
+import { backupList, fileList } from "../../cli/views/disks/schedule-view.ts";
 import { findBackups, noSchedule } from "../../backup/backup-search.ts";
 import { searchByCluster, usesCluster } from "../../backup/cluster-restore.ts";
 import { listBackups } from "../../client/backups/backup-list.ts";

@@ -1,6 +1,6 @@
 import { Flags } from "@oclif/core";
 import { planPrune } from "../../backup/backup-prune.ts";
-import { pruned } from "../../cli/views/schedule-view.ts";
+import { pruned } from "../../cli/views/disks/schedule-view.ts";
 import { decryptFlags, keepFlag, scheduleArgument } from "../../forms/backup-flags.ts";
 import { parseName } from "../../client/values/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";

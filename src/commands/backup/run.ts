@@ -3,7 +3,7 @@ import { scheduleArgument } from "../../forms/backup-flags.ts";
 import { completes } from "../../forms/completes.ts";
 import { parseName } from "../../client/values/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { runEnded } from "../../cli/views/schedule-view.ts";
+import { runEnded } from "../../cli/views/disks/schedule-view.ts";
 import { waitForRun } from "../../backup/backup-wait.ts";
 import { runJobOfDaemon } from "../../backup/scheduled-backup.ts";
 import { exitStatus } from "../../base/errors.ts";

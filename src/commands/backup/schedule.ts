@@ -1,5 +1,5 @@
 import { requireScheduleLevel } from "../../backup/schedule-level.ts";
-import { scheduled } from "../../cli/views/schedule-view.ts";
+import { scheduled } from "../../cli/views/disks/schedule-view.ts";
 import { scheduleArgument } from "../../forms/backup-flags.ts";
 import { scheduleFlags, scheduleRequestOf } from "../../forms/schedule-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";

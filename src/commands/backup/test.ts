@@ -3,7 +3,7 @@ import { atFlag, decryptFlags, fromFlags, scheduleFlag, sourceFlag } from "../..
 import { completes } from "../../forms/completes.ts";
 import { parseName } from "../../client/values/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { backupTested } from "../../cli/views/schedule-view.ts";
+import { backupTested } from "../../cli/views/disks/schedule-view.ts";
 import { restoreByCluster, usesCluster } from "../../backup/cluster-restore.ts";
 import { lookUpByCluster, lookUpVm } from "../../backup/backup-lookup.ts";
 import { testBackup } from "../../backup/backup-test.ts";

@@ -2,7 +2,7 @@ import { Args, Flags } from "@oclif/core";
 import { writeBackup } from "../../backup/backup-file.ts";
 import { encryptFlags } from "../../forms/backup-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { backedUp } from "../../cli/views/archive-view.ts";
+import { backedUp } from "../../cli/views/disks/archive-view.ts";
 
 export default class ClusterBackup extends DaemonCommand {
   static override summary = "Write the replicated state to a file.";

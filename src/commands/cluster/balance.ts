@@ -1,7 +1,7 @@
 import { Flags } from "@oclif/core";
 import { parseWholeNumber } from "../../client/values/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { balanceAnswer } from "../../cli/views/move-plan-view.ts";
+import { balanceAnswer } from "../../cli/views/vms/move-plan-view.ts";
 import { awaitMoved } from "../../client/vms/vm-wait.ts";
 import { planMs } from "../../client/workers/worker-drain.ts";
 import { failedMigrationAdvice } from "../../cli/session/advice.ts";

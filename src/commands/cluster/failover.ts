@@ -2,7 +2,7 @@ import { Flags } from "@oclif/core";
 import { UserError } from "../../base/errors.ts";
 import { durationFlag } from "../../forms/value-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { failoverAnswer, failoverPlanAnswer } from "../../cli/views/failover-view.ts";
+import { failoverAnswer, failoverPlanAnswer } from "../../cli/views/cluster/failover-view.ts";
 
 /** Longer than the lease of a daemon that has just restarted. */
 const waitMs = 360_000;

@@ -1,5 +1,5 @@
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { initialized } from "../../cli/views/membership-view.ts";
+import { initialized } from "../../cli/views/cluster/membership-view.ts";
 
 export default class ClusterInit extends DaemonCommand {
   static override summary = "Create a cluster with this daemon as its first member.";

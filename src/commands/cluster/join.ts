@@ -1,7 +1,7 @@
 import { Args, Flags } from "@oclif/core";
 import { DaemonCommand, readAddress } from "../../cli/session/command.ts";
 import { keepDisksFlag } from "../../cli/flags/keep-disks.ts";
-import { joined } from "../../cli/views/membership-view.ts";
+import { joined } from "../../cli/views/cluster/membership-view.ts";
 import { broughtNotes, joinCluster } from "../../client/cluster/cluster-join.ts";
 import { regionWarnings } from "../../client/cluster/region-warnings.ts";
 import { fallBack } from "../../system/expected-errors.ts";

@@ -5,7 +5,7 @@ import { nodeFlag } from "../../cli/flags/arguments.ts";
 import { durationFlag } from "../../forms/value-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
-import { planAnswer, renderPlan, statusAnswer } from "../../cli/views/maintenance-view.ts";
+import { planAnswer, renderPlan, statusAnswer } from "../../cli/views/cluster/maintenance-view.ts";
 import { followRound, roundGoesOn } from "../../cli/work/workers/round-following.ts";
 import { planMs } from "../../client/workers/worker-drain.ts";
 import { killsSince } from "../../client/vms/stop-time.ts";

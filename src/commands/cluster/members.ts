@@ -1,6 +1,6 @@
 import { Flags } from "@oclif/core";
 import { consistentFlag } from "../../cli/flags/arguments.ts";
-import { clusterMembers, memberListing } from "../../cli/views/cluster-view.ts";
+import { clusterMembers, memberListing } from "../../cli/views/cluster/cluster-view.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
 import { ListCommand } from "../../cli/session/list-command.ts";
 import { surveyCluster } from "../../client/cluster/cluster-wait.ts";

@@ -1,7 +1,7 @@
 import { Flags } from "@oclif/core";
 import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { preferred, preferredNode, requireRegions } from "../../cli/views/membership-view.ts";
+import { preferred, preferredNode, requireRegions } from "../../cli/views/cluster/membership-view.ts";
 import { groupFlag, preferInShard } from "../../cli/work/cluster/shard-leaders.ts";
 
 export default class ClusterPrefer extends DaemonCommand {

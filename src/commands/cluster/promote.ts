@@ -1,7 +1,7 @@
 import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { defaultWaitMs } from "../../client/session/daemon-session.ts";
-import { promoted } from "../../cli/views/membership-view.ts";
+import { promoted } from "../../cli/views/cluster/membership-view.ts";
 
 export default class ClusterPromote extends DaemonCommand {
   static override summary = "Make a learner a voter, once it has caught up.";

@@ -5,8 +5,8 @@ import { defaultWaitMs } from "../../client/session/daemon-session.ts";
 import { confirmByTyping, inCluster } from "../../cli/terminal/confirm.ts";
 import { writeLine } from "../../cli/terminal/output.ts";
 import { paintFor } from "../../cli/terminal/paint.ts";
-import { compared, evidenceText, founded, requireLostQuorum } from "../../cli/views/recovery-view.ts";
-import { shardRecovered, survivorsText } from "../../cli/views/shard-recovery-view.ts";
+import { compared, evidenceText, founded, requireLostQuorum } from "../../cli/views/cluster/recovery-view.ts";
+import { shardRecovered, survivorsText } from "../../cli/views/kv/shard-recovery-view.ts";
 import { beginShardRecovery, planShardRecovery, waitForShard } from "../../client/cluster/shard-recovery.ts";
 import { UserError } from "../../base/errors.ts";
 

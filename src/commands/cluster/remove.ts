@@ -3,7 +3,7 @@ import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { prepareExit } from "../../client/cluster/shard-exit.ts";
-import { removed } from "../../cli/views/membership-view.ts";
+import { removed } from "../../cli/views/cluster/membership-view.ts";
 import { lossByRemoval, withLosses } from "../../client/snapshots/snapshot-loss.ts";
 
 export default class ClusterRemove extends DaemonCommand {

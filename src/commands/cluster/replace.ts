@@ -1,7 +1,7 @@
 import { Args, Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { prepareExit } from "../../client/cluster/shard-exit.ts";
-import { replaced } from "../../cli/views/membership-view.ts";
+import { replaced } from "../../cli/views/cluster/membership-view.ts";
 import { parseNames } from "../../client/values/name.ts";
 import { lossByRemoval } from "../../client/snapshots/snapshot-loss.ts";
 

@@ -6,7 +6,7 @@ import { readBackup } from "../../backup/backup-file.ts";
 import { keyedDirectory } from "../../backup/encrypted-store.ts";
 import { LocalCommand, readAddress } from "../../cli/session/command.ts";
 import { parseName } from "../../client/values/name.ts";
-import { founded } from "../../cli/views/recovery-view.ts";
+import { founded } from "../../cli/views/cluster/recovery-view.ts";
 import { lookUpState } from "../../backup/backup-lookup.ts";
 import { UserError } from "../../base/errors.ts";
 

@@ -1,6 +1,6 @@
 import { Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { authorityChanged } from "../../cli/views/membership-view.ts";
+import { authorityChanged } from "../../cli/views/cluster/membership-view.ts";
 
 export default class ClusterRotateCa extends DaemonCommand {
   static override summary = "Replace the certificate authority of the cluster.";

@@ -1,5 +1,5 @@
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { secured } from "../../cli/views/membership-view.ts";
+import { secured } from "../../cli/views/cluster/membership-view.ts";
 
 export default class ClusterSecure extends DaemonCommand {
   static override summary = "Encrypt the connections between the nodes of an older cluster.";

@@ -3,7 +3,7 @@ import { parseWholeNumber } from "../../client/values/name.ts";
 import { requireShown } from "../../cli/views/hidden-fields.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
-import { shardsShown } from "../../cli/views/shard-view.ts";
+import { shardsShown } from "../../cli/views/kv/shard-view.ts";
 import { surveyShards, waitForShards } from "../../client/cluster/shard-survey.ts";
 import { UserError } from "../../base/errors.ts";
 

@@ -3,7 +3,7 @@ import { DaemonCommand } from "../../cli/session/command.ts";
 import { defaultWaitMs } from "../../client/session/daemon-session.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
 import { followShutdown, shutdownWaitMs } from "../../client/cluster/cluster-shutdown.ts";
-import { shutdownAnswer } from "../../cli/views/shutdown-view.ts";
+import { shutdownAnswer } from "../../cli/views/cluster/shutdown-view.ts";
 
 export default class ClusterShutdown extends DaemonCommand {
   static override summary = "Shut all guests down in order, so that the machines can be switched off.";

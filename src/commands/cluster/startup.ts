@@ -3,7 +3,7 @@ import { counted } from "../../base/counted.ts";
 import { exitStatus } from "../../base/errors.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { followShutdown, shutdownWaitMs } from "../../client/cluster/cluster-shutdown.ts";
-import { shutdownAnswer } from "../../cli/views/shutdown-view.ts";
+import { shutdownAnswer } from "../../cli/views/cluster/shutdown-view.ts";
 import { failedStarts, markedGuests } from "../../client/cluster/startup-result.ts";
 
 export default class ClusterStartup extends DaemonCommand {

@@ -1,5 +1,5 @@
 import { consistentFlag } from "../../cli/flags/arguments.ts";
-import { clusterStatus } from "../../cli/views/cluster-view.ts";
+import { clusterStatus } from "../../cli/views/cluster/cluster-view.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { surveyShards } from "../../client/cluster/shard-survey.ts";
 

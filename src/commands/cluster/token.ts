@@ -1,6 +1,6 @@
 import { Args, Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { tokenCreated } from "../../cli/views/membership-view.ts";
+import { tokenCreated } from "../../cli/views/cluster/membership-view.ts";
 import { parseName } from "../../client/values/name.ts";
 import { parseDuration } from "../../client/values/duration.ts";
 

@@ -1,6 +1,6 @@
 import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { transferred } from "../../cli/views/membership-view.ts";
+import { transferred } from "../../cli/views/cluster/membership-view.ts";
 import { groupFlag, transferShard } from "../../cli/work/cluster/shard-leaders.ts";
 
 export default class ClusterTransfer extends DaemonCommand {

@@ -1,7 +1,7 @@
 import { Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { surveyNodes } from "../../client/cluster/node-survey.ts";
-import { levelHeld, levelRaised, upgradeStatus, withCheckNote } from "../../cli/views/upgrade-view.ts";
+import { levelHeld, levelRaised, upgradeStatus, withCheckNote } from "../../cli/views/cluster/upgrade-view.ts";
 import type { Answer } from "../../cli/terminal/answer.ts";
 import { stopTimeoutAdvice } from "../../cli/work/vms/stop-grace.ts";
 import { fallBack } from "../../system/expected-errors.ts";

@@ -1,6 +1,6 @@
 import { Args, Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { votersSet, votersShown } from "../../cli/views/membership-view.ts";
+import { votersSet, votersShown } from "../../cli/views/cluster/membership-view.ts";
 
 export default class ClusterVoters extends DaemonCommand {
   static override summary = "Show or set how many members vote.";

@@ -2,7 +2,7 @@ import { Flags } from "@oclif/core";
 import { waitForCluster } from "../../client/cluster/cluster-wait.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { parseWholeNumber } from "../../client/values/name.ts";
-import { formedAnswer } from "../../cli/views/cluster-view.ts";
+import { formedAnswer } from "../../cli/views/cluster/cluster-view.ts";
 
 export default class ClusterWait extends DaemonCommand {
   static override summary = "Wait until the cluster has reached a state.";

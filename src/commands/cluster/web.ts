@@ -3,7 +3,7 @@ import { UserError, exitStatus } from "../../base/errors.ts";
 import { durationFlag } from "../../forms/value-flags.ts";
 import { parseWholeNumber } from "../../client/values/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { webAnswer } from "../../cli/views/web-view.ts";
+import { webAnswer } from "../../cli/views/logins/web-view.ts";
 import { changeWeb } from "../../client/logins/web-change.ts";
 import { readTextFileSync } from "../../system/text-file.ts";
 import type { SetWebRequest } from "../../transport/messages.generated.ts";

@@ -1,6 +1,6 @@
 import { LocalCommand } from "../../cli/session/command.ts";
 import { summarizeContexts } from "../../client/logins/context.ts";
-import { contextList } from "../../cli/views/user-view.ts";
+import { contextList } from "../../cli/views/logins/user-view.ts";
 
 export default class ContextList extends LocalCommand {
   static override summary = "List the clusters to which you have logged in.";

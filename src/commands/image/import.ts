@@ -2,7 +2,7 @@ import { Args, Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { imageSourceOf, importSource } from "../../importers/image-source.ts";
 import { fileNameIn, parseUrl } from "../../client/values/url.ts";
-import { imageChanged } from "../../cli/views/image-view.ts";
+import { imageChanged } from "../../cli/views/disks/image-view.ts";
 import { parseDigest } from "../../forms/digest.ts";
 import { parseName } from "../../client/values/name.ts";
 import { memoryBounds, parseMebibytes } from "../../client/values/size.ts";

@@ -1,6 +1,6 @@
 import { consistentFlag, imageArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { imageInspected } from "../../cli/views/image-view.ts";
+import { imageInspected } from "../../cli/views/disks/image-view.ts";
 
 export default class ImageInspect extends DaemonCommand {
   static override summary = "Show an image: its files, the nodes that have it, the VMs that use it.";

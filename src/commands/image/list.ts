@@ -1,9 +1,9 @@
 import { Flags } from "@oclif/core";
 import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { ListCommand } from "../../cli/session/list-command.ts";
-import { catalogueList } from "../../cli/views/catalogue-view.ts";
+import { catalogueList } from "../../cli/views/disks/catalogue-view.ts";
 import { readCatalogue } from "../../importers/image-catalogue.ts";
-import { imageList, imageListing } from "../../cli/views/image-view.ts";
+import { imageList, imageListing } from "../../cli/views/disks/image-view.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
 
 export default class ImageList extends ListCommand {

@@ -1,7 +1,7 @@
 import { imageArgument, nodeFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { pullImage } from "../../client/disks/image-pull.ts";
-import { imagePulled } from "../../cli/views/image-view.ts";
+import { imagePulled } from "../../cli/views/disks/image-view.ts";
 
 export default class ImagePull extends DaemonCommand {
   static override summary = "Fetch the content of an image to a node before a VM needs it.";

@@ -2,7 +2,7 @@ import { Flags } from "@oclif/core";
 import { imageArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
-import { imageChanged } from "../../cli/views/image-view.ts";
+import { imageChanged } from "../../cli/views/disks/image-view.ts";
 
 export default class ImageRemove extends DaemonCommand {
   static override summary = "Remove an image and its content on every node.";

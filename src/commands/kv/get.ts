@@ -1,6 +1,6 @@
 import { consistentFlag, keyArgument, maxLagFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { kvItem } from "../../cli/views/kv-view.ts";
+import { kvItem } from "../../cli/views/kv/kv-view.ts";
 import { requireAge } from "../../cli/views/freshness.ts";
 
 export default class KvGet extends DaemonCommand {

@@ -2,7 +2,7 @@ import { Args } from "@oclif/core";
 import { parseMebibytes } from "../../client/values/size.ts";
 import { requireShown } from "../../cli/views/hidden-fields.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { treeSizes } from "../../cli/views/tree-size-view.ts";
+import { treeSizes } from "../../cli/views/kv/tree-size-view.ts";
 import { surveyShards } from "../../client/cluster/shard-survey.ts";
 
 export default class KvLimit extends DaemonCommand {

@@ -2,7 +2,7 @@ import { Args, Flags } from "@oclif/core";
 import { consistentFlag, maxLagFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { listKeys } from "../../cli/work/kv/kv-list.ts";
-import { kvList } from "../../cli/views/kv-view.ts";
+import { kvList } from "../../cli/views/kv/kv-view.ts";
 import { parseWholeNumber } from "../../client/values/name.ts";
 
 export default class KvLs extends DaemonCommand {

@@ -1,7 +1,7 @@
 import { Args } from "@oclif/core";
 import { keyArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { kvWritten } from "../../cli/views/kv-view.ts";
+import { kvWritten } from "../../cli/views/kv/kv-view.ts";
 
 export default class KvPutIfAbsent extends DaemonCommand {
   static override summary = "Write a value if the key is absent. Of several concurrent writes, one succeeds.";

@@ -1,6 +1,6 @@
 import { Args, Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { settingsAnswer } from "../../cli/views/settings-view.ts";
+import { settingsAnswer } from "../../cli/views/cluster/settings-view.ts";
 import { addressIn, usualNodeFile } from "../../cli/work/machine/node-file.ts";
 import NodeStart from "./start.ts";
 

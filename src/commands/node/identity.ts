@@ -1,5 +1,5 @@
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { nodeIdentity } from "../../cli/views/node-view.ts";
+import { nodeIdentity } from "../../cli/views/cluster/node-view.ts";
 
 export default class NodeIdentity extends DaemonCommand {
   static override summary = "Show the identity of a daemon: id, name, address and cluster.";

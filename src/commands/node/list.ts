@@ -1,7 +1,7 @@
 import { ListCommand } from "../../cli/session/list-command.ts";
 import { surveyNodes } from "../../client/cluster/node-survey.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
-import { nodeList, nodeListing } from "../../cli/views/node-view.ts";
+import { nodeList, nodeListing } from "../../cli/views/cluster/node-view.ts";
 
 export default class NodeList extends ListCommand {
   static override summary = "List the nodes of the cluster and whether each of them answers.";

@@ -1,5 +1,5 @@
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { reloadAnswer } from "../../cli/views/settings-view.ts";
+import { reloadAnswer } from "../../cli/views/cluster/settings-view.ts";
 import { addressIn, usualNodeFile } from "../../cli/work/machine/node-file.ts";
 
 export default class NodeReload extends DaemonCommand {

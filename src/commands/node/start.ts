@@ -4,7 +4,7 @@ import { LocalCommand, defaultAddress, readAddress } from "../../cli/session/com
 import { defaultWaitMs } from "../../client/session/daemon-session.ts";
 import { runForeground } from "../../cli/terminal/foreground.ts";
 import { isJournal } from "../../system/journal.ts";
-import { parseDrift } from "../../cli/views/drift.ts";
+import { parseDrift } from "../../cli/views/cluster/drift.ts";
 import { parseTransferBandwidth } from "../../cli/flags/bandwidth.ts";
 import { parseDuration } from "../../client/values/duration.ts";
 import { parseName, parseWholeNumber } from "../../client/values/name.ts";

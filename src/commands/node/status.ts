@@ -1,5 +1,5 @@
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { nodeStatus } from "../../cli/views/node-view.ts";
+import { nodeStatus } from "../../cli/views/cluster/node-view.ts";
 
 export default class NodeStatus extends DaemonCommand {
   static override summary = "Show a daemon: groups, disk, VM drivers.";

@@ -2,7 +2,7 @@ import { Args, Flags } from "@oclif/core";
 import { cephFlags, cephSourceOf } from "../../cli/flags/ceph-flags.ts";
 import { poolArgument, poolNodeFlag } from "../../cli/flags/pool-arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { poolAdded } from "../../cli/views/pool-view.ts";
+import { poolAdded } from "../../cli/views/disks/pool-view.ts";
 import { defaultWaitMs } from "../../client/session/daemon-session.ts";
 import { diskBounds, parseMebibytes } from "../../client/values/size.ts";
 

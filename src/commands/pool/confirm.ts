@@ -1,6 +1,6 @@
 import { poolArgument } from "../../cli/flags/pool-arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { poolConfirmed } from "../../cli/views/pool-view.ts";
+import { poolConfirmed } from "../../cli/views/disks/pool-view.ts";
 import { defaultWaitMs } from "../../client/session/daemon-session.ts";
 
 export default class PoolConfirm extends DaemonCommand {

@@ -1,7 +1,7 @@
 import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { ListCommand } from "../../cli/session/list-command.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
-import { poolList, poolListing } from "../../cli/views/pool-view.ts";
+import { poolList, poolListing } from "../../cli/views/disks/pool-view.ts";
 
 export default class PoolList extends ListCommand {
   static override summary = "List the pools of all workers with their state and their room.";

@@ -1,7 +1,7 @@
 import { Flags } from "@oclif/core";
 import { poolArgument, poolNodeFlag } from "../../cli/flags/pool-arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { poolRemoved } from "../../cli/views/pool-view.ts";
+import { poolRemoved } from "../../cli/views/disks/pool-view.ts";
 import { defaultWaitMs } from "../../client/session/daemon-session.ts";
 
 export default class PoolRemove extends DaemonCommand {

@@ -1,6 +1,6 @@
 import { projectArgument } from "../../forms/project-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { projectChanged } from "../../cli/views/project-view.ts";
+import { projectChanged } from "../../cli/views/logins/project-view.ts";
 
 export default class ProjectDelete extends DaemonCommand {
   static override summary = "Delete a project that has no workloads.";

@@ -1,7 +1,7 @@
 import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { ListCommand } from "../../cli/session/list-command.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
-import { projectList, projectListing } from "../../cli/views/project-view.ts";
+import { projectList, projectListing } from "../../cli/views/logins/project-view.ts";
 
 export default class ProjectList extends ListCommand {
   static override summary = "List the projects with their use and their limits.";

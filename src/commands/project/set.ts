@@ -1,6 +1,6 @@
 import { projectArgument, projectFlags, projectSettingsOf } from "../../forms/project-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { projectChanged } from "../../cli/views/project-view.ts";
+import { projectChanged } from "../../cli/views/logins/project-view.ts";
 import { UserError } from "../../base/errors.ts";
 import { changeProject } from "../../client/vms/project-change.ts";
 

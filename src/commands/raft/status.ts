@@ -1,5 +1,5 @@
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { raftStatus } from "../../cli/views/cluster-view.ts";
+import { raftStatus } from "../../cli/views/cluster/cluster-view.ts";
 
 export default class RaftStatus extends DaemonCommand {
   static override summary = "Show every Raft group of a daemon: role, term, log and members.";

@@ -1,7 +1,7 @@
 import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { ListCommand } from "../../cli/session/list-command.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
-import { reservationList, reservationListing } from "../../cli/views/reservation-view.ts";
+import { reservationList, reservationListing } from "../../cli/views/vms/reservation-view.ts";
 
 export default class ReservationList extends ListCommand {
   static override summary = "List the reservations of VMs on workers.";

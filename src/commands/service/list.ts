@@ -1,7 +1,7 @@
 import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { ListCommand } from "../../cli/session/list-command.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
-import { serviceList, serviceListing } from "../../cli/views/service-view.ts";
+import { serviceList, serviceListing } from "../../cli/views/vms/service-view.ts";
 import { listWorkloads } from "../../client/vms/workload-list.ts";
 
 export default class ServiceList extends ListCommand {

@@ -1,6 +1,6 @@
 import { logsFlags, serviceArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { writeLogs } from "../../cli/views/vm-logs.ts";
+import { writeLogs } from "../../cli/views/vms/vm-logs.ts";
 
 export default class ServiceLogs extends DaemonCommand {
   static override summary = "Print the output of a service since its last start.";

@@ -2,7 +2,7 @@ import { serviceArgument, waitFlag, wordsBehind } from "../../cli/flags/argument
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { yesFlag } from "../../cli/terminal/confirm.ts";
 import { confirmRemoval, namesToRemove, removeWorkloads } from "../../cli/work/vms/removal.ts";
-import { serviceChanged } from "../../cli/views/service-view.ts";
+import { serviceChanged } from "../../cli/views/vms/service-view.ts";
 
 export default class ServiceRemove extends DaemonCommand {
   static override summary = "Stop services and remove them, with their logs.";

@@ -3,7 +3,7 @@ import { nodeFlag, programFlags, serviceArgument, waitFlag, wordsBehind } from "
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { lifeFlags, lifeOf, restartFlag } from "../../forms/life-flags.ts";
 import { placementFlags, placementOf } from "../../forms/placement-flags.ts";
-import { serviceChanged } from "../../cli/views/service-view.ts";
+import { serviceChanged } from "../../cli/views/vms/service-view.ts";
 import type { VmCreateRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import { changeVm } from "../../client/vms/vm-wait.ts";

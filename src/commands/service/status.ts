@@ -1,6 +1,6 @@
 import { consistentFlag, serviceArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { serviceStatus } from "../../cli/views/service-view.ts";
+import { serviceStatus } from "../../cli/views/vms/service-view.ts";
 
 export default class ServiceStatus extends DaemonCommand {
   static override summary = "Show a service: state, wanted state, worker, program.";

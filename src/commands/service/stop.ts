@@ -1,6 +1,6 @@
 import { serviceArgument, stopFlags, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { serviceChanged } from "../../cli/views/service-view.ts";
+import { serviceChanged } from "../../cli/views/vms/service-view.ts";
 import { changeVm } from "../../client/vms/vm-wait.ts";
 
 export default class ServiceStop extends DaemonCommand {

@@ -1,7 +1,7 @@
 import { vmArgument } from "../../cli/flags/arguments.ts";
 import { ListCommand } from "../../cli/session/list-command.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
-import { snapshotList, snapshotListing } from "../../cli/views/snapshot-view.ts";
+import { snapshotList, snapshotListing } from "../../cli/views/disks/snapshot-view.ts";
 
 export default class SnapshotList extends ListCommand {
   static override summary = "List the snapshots of a VM.";

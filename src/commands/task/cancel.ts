@@ -1,7 +1,7 @@
 import { stopFlags, taskArgument } from "../../cli/flags/arguments.ts";
 import { Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { taskChanged } from "../../cli/views/task-view.ts";
+import { taskChanged } from "../../cli/views/vms/task-view.ts";
 import { awaitTask } from "../../client/vms/task-wait.ts";
 
 export default class TaskCancel extends DaemonCommand {

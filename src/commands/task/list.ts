@@ -2,7 +2,7 @@ import { Flags } from "@oclif/core";
 import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { ListCommand } from "../../cli/session/list-command.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
-import { taskList, taskListing } from "../../cli/views/task-view.ts";
+import { taskList, taskListing } from "../../cli/views/vms/task-view.ts";
 import { listWorkloads } from "../../client/vms/workload-list.ts";
 
 const states = [

@@ -3,7 +3,7 @@ import { taskArgument, wordsBehind } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { yesFlag } from "../../cli/terminal/confirm.ts";
 import { confirmRemoval, namesToRemove, removeWorkloads } from "../../cli/work/vms/removal.ts";
-import { taskChanged } from "../../cli/views/task-view.ts";
+import { taskChanged } from "../../cli/views/vms/task-view.ts";
 
 export default class TaskRemove extends DaemonCommand {
   static override summary = "Remove tasks with their results and logs. Running tasks are ended.";

@@ -1,6 +1,6 @@
 import { consistentFlag, taskArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { taskStatus } from "../../cli/views/task-view.ts";
+import { taskStatus } from "../../cli/views/vms/task-view.ts";
 
 export default class TaskStatus extends DaemonCommand {
   static override summary = "Show a task: state, attempts, result, end of its output.";

@@ -5,7 +5,7 @@ import { durationFlag } from "../../forms/value-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { parseName, parseUuid, parseWholeNumber } from "../../client/values/name.ts";
 import { placementFlags, placementOf } from "../../forms/placement-flags.ts";
-import { expectCompleted, taskChanged } from "../../cli/views/task-view.ts";
+import { expectCompleted, taskChanged } from "../../cli/views/vms/task-view.ts";
 import { awaitTask } from "../../client/vms/task-wait.ts";
 import { UserError } from "../../base/errors.ts";
 import { projectFlag } from "../../forms/project-flags.ts";

@@ -1,6 +1,6 @@
 import { taskArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { expectCompleted, taskChanged } from "../../cli/views/task-view.ts";
+import { expectCompleted, taskChanged } from "../../cli/views/vms/task-view.ts";
 import { awaitTask } from "../../client/vms/task-wait.ts";
 
 export default class TaskWait extends DaemonCommand {

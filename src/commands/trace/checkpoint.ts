@@ -1,7 +1,7 @@
 import { Args } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { UserError } from "../../base/errors.ts";
-import { latestCheckpoint } from "../../verify/checkpoint.ts";
+import { latestCheckpoint } from "../../verify/checkpoints/checkpoint.ts";
 
 export default class TraceCheckpoint extends DaemonCommand {
   static override summary = "Record the latest checkpoint of `verify --checkpoint` in the cluster.";

@@ -3,7 +3,7 @@ import { ttlSecondsOf } from "../../client/logins/token-lifetime.ts";
 import { Flags } from "@oclif/core";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { defaultRequestMs } from "../../client/session/daemon-session.ts";
-import { scrapeDirectory, userToken } from "../../cli/views/user-view.ts";
+import { scrapeDirectory, userToken } from "../../cli/views/logins/user-view.ts";
 import { prepareScrapeDirectory, writeScrapeDirectory } from "../../client/monitoring/scrape-directory.ts";
 import { requireProjectLevel } from "../../client/logins/project-level.ts";
 

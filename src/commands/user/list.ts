@@ -1,7 +1,7 @@
 import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { ListCommand } from "../../cli/session/list-command.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
-import { userList, userListing } from "../../cli/views/user-view.ts";
+import { userList, userListing } from "../../cli/views/logins/user-view.ts";
 
 export default class UserList extends ListCommand {
   static override summary = "List the users of the cluster.";

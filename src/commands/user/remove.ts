@@ -1,7 +1,7 @@
 import { userArgument } from "../../cli/flags/user-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
-import { userRemoved } from "../../cli/views/user-view.ts";
+import { userRemoved } from "../../cli/views/logins/user-view.ts";
 
 export default class UserRemove extends DaemonCommand {
   static override summary = "Remove a user and revoke all of the user's TLS keys.";

@@ -2,7 +2,7 @@ import { Args } from "@oclif/core";
 import { parseName } from "../../client/values/name.ts";
 import { userArgument } from "../../cli/flags/user-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { apiTokenRevoked } from "../../cli/views/api-token-view.ts";
+import { apiTokenRevoked } from "../../cli/views/logins/api-token-view.ts";
 
 export default class UserRevoke extends DaemonCommand {
   static override summary = "Revoke a token for the HTTP API.";

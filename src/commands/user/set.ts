@@ -1,7 +1,7 @@
 import { Flags } from "@oclif/core";
 import { projectsFlag, roleFlag, userArgument } from "../../cli/flags/user-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { roleSet } from "../../cli/views/user-view.ts";
+import { roleSet } from "../../cli/views/logins/user-view.ts";
 import { requireProjectLevel } from "../../client/logins/project-level.ts";
 
 export default class UserSet extends DaemonCommand {

@@ -1,7 +1,7 @@
 import { tokenFlags, tokenSecondsOf, userArgument } from "../../cli/flags/user-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { apiTokenCreated } from "../../cli/views/api-token-view.ts";
-import { userToken } from "../../cli/views/user-view.ts";
+import { apiTokenCreated } from "../../cli/views/logins/api-token-view.ts";
+import { userToken } from "../../cli/views/logins/user-view.ts";
 import { requireProjectLevel } from "../../client/logins/project-level.ts";
 
 export default class UserToken extends DaemonCommand {

@@ -1,6 +1,6 @@
 import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { apiTokenList } from "../../cli/views/api-token-view.ts";
+import { apiTokenList } from "../../cli/views/logins/api-token-view.ts";
 
 export default class UserTokens extends DaemonCommand {
   static override summary = "List the tokens for the HTTP API, without their secrets.";

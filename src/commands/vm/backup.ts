@@ -3,7 +3,7 @@ import { DaemonCommand } from "../../cli/session/command.ts";
 import { encryptFlags } from "../../forms/backup-flags.ts";
 import { completes } from "../../forms/completes.ts";
 import { parseName } from "../../client/values/name.ts";
-import { allBackedUp, vmBackedUp } from "../../cli/views/archive-view.ts";
+import { allBackedUp, vmBackedUp } from "../../cli/views/disks/archive-view.ts";
 import { backUpAll } from "../../backup/vm-backup-all.ts";
 import { backUpVm } from "../../backup/vm-backup.ts";
 import { exitStatus, UserError } from "../../base/errors.ts";

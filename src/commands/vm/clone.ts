@@ -3,7 +3,7 @@ import { nodeFlag, vmArgument } from "../../cli/flags/arguments.ts";
 import { parseName, parseExistingSnapshot } from "../../client/values/name.ts";
 import { restoreFlags } from "../../cli/flags/restore-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { copyAnswer } from "../../cli/views/copy-view.ts";
+import { copyAnswer } from "../../cli/views/disks/copy-view.ts";
 import { cloneVm } from "../../backup/vm-clone.ts";
 import { startWaitMs, waitForVm } from "../../client/vms/vm-wait.ts";
 

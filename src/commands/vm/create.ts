@@ -1,7 +1,7 @@
 import { Flags, type Interfaces } from "@oclif/core";
 import { nodeFlag, vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { vmChanged } from "../../cli/views/vm-view.ts";
+import { vmChanged } from "../../cli/views/vms/vm-view.ts";
 import { networkNotes } from "../../client/networks/network-text.ts";
 import { installerWarnings } from "../../client/vms/installer-disks.ts";
 import { startWaitMs, waitForNewVm } from "../../client/vms/vm-wait.ts";

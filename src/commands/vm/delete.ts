@@ -2,7 +2,7 @@ import { vmArgument, waitFlag, wordsBehind } from "../../cli/flags/arguments.ts"
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { yesFlag } from "../../cli/terminal/confirm.ts";
 import { confirmRemoval, namesToRemove, removeWorkloads } from "../../cli/work/vms/removal.ts";
-import { vmChanged } from "../../cli/views/vm-view.ts";
+import { vmChanged } from "../../cli/views/vms/vm-view.ts";
 
 export default class VmDelete extends DaemonCommand {
   static override summary = "Delete VMs and their disks.";

@@ -1,7 +1,7 @@
 import { Args, Flags } from "@oclif/core";
 import { vmArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { vmBackedUp } from "../../cli/views/archive-view.ts";
+import { vmBackedUp } from "../../cli/views/disks/archive-view.ts";
 import { backUpVm } from "../../backup/vm-backup.ts";
 
 export default class VmExport extends DaemonCommand {

@@ -1,6 +1,6 @@
 import { vmArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { vmInspected } from "../../cli/views/vm-view.ts";
+import { vmInspected } from "../../cli/views/vms/vm-view.ts";
 
 export default class VmInspect extends DaemonCommand {
   static override summary = "Show all details of a VM: wanted and observed state, placement, process, files, history.";

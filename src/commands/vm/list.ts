@@ -1,7 +1,7 @@
 import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { ListCommand } from "../../cli/session/list-command.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
-import { vmList, vmListing } from "../../cli/views/vm-list.ts";
+import { vmList, vmListing } from "../../cli/views/vms/vm-list.ts";
 import { listWorkloads } from "../../client/vms/workload-list.ts";
 
 export default class VmList extends ListCommand {

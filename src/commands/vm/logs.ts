@@ -1,6 +1,6 @@
 import { logsFlags, vmArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { writeLogs } from "../../cli/views/vm-logs.ts";
+import { writeLogs } from "../../cli/views/vms/vm-logs.ts";
 
 export default class VmLogs extends DaemonCommand {
   static override summary = "Print the console of a VM.";

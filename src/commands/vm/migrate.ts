@@ -1,7 +1,7 @@
 import { Flags } from "@oclif/core";
 import { nodeFlag, vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { vmChanged } from "../../cli/views/vm-view.ts";
+import { vmChanged } from "../../cli/views/vms/vm-view.ts";
 import { awaitColdMove, awaitMoved, isMoving, startWaitMs } from "../../client/vms/vm-wait.ts";
 import { killWarnings } from "../../client/vms/stop-time.ts";
 import { failedMigrationAdvice } from "../../cli/session/advice.ts";

@@ -1,7 +1,7 @@
 import { exitStatus } from "../../base/errors.ts";
 import { vmArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { vmPlanned } from "../../cli/views/vm-plan.ts";
+import { vmPlanned } from "../../cli/views/vms/vm-plan.ts";
 import { installerWarnings } from "../../client/vms/installer-disks.ts";
 import { catalogueRowOf, plannedVm } from "../../importers/catalogue-vm.ts";
 import VmCreate, { specOf } from "./create.ts";

@@ -2,7 +2,7 @@ import { Args } from "@oclif/core";
 import { vmArgument } from "../../cli/flags/arguments.ts";
 import { parseName } from "../../client/values/name.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { vmChanged } from "../../cli/views/vm-view.ts";
+import { vmChanged } from "../../cli/views/vms/vm-view.ts";
 
 export default class VmRename extends DaemonCommand {
   static override summary = "Rename a stopped VM.";

@@ -3,11 +3,11 @@ import { atFlag, decryptFlags, fromFlags, scheduleFlag, sourceFlag } from "../..
 import { parseName } from "../../client/values/name.ts";
 import { restoreFlags } from "../../cli/flags/restore-flags.ts";
 import { type CommonFlags, DaemonCommand } from "../../cli/session/command.ts";
-import { vmChanged } from "../../cli/views/vm-view.ts";
+import { vmChanged } from "../../cli/views/vms/vm-view.ts";
 import { restoreByCluster, usesCluster } from "../../backup/cluster-restore.ts";
 import { lookUpByCluster, lookUpVm } from "../../backup/backup-lookup.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
-import { copyAnswer } from "../../cli/views/copy-view.ts";
+import { copyAnswer } from "../../cli/views/disks/copy-view.ts";
 import { keyedDirectory } from "../../backup/encrypted-store.ts";
 import { presentName, restoreInPlace } from "../../backup/in-place-restore.ts";
 import { VmArchive } from "../../backup/vm-archive.ts";

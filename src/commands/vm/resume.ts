@@ -1,6 +1,6 @@
 import { vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { vmChanged } from "../../cli/views/vm-view.ts";
+import { vmChanged } from "../../cli/views/vms/vm-view.ts";
 import { changeVm } from "../../client/vms/vm-wait.ts";
 
 export default class VmResume extends DaemonCommand {

@@ -5,7 +5,7 @@ import { parseDiskSize, parseNewDisk } from "../../forms/new-disk.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { setVm } from "../../forms/vm-change.ts";
 import { UserError } from "../../base/errors.ts";
-import { vmSet } from "../../cli/views/vm-settings-view.ts";
+import { vmSet } from "../../cli/views/vms/vm-settings-view.ts";
 
 export default class VmSet extends DaemonCommand {
   static override summary = "Change settings of a VM.";

@@ -4,7 +4,7 @@ import { vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import type { DaemonSession } from "../../client/session/daemon-session.ts";
 import { damageWarning } from "../../client/disks/damage-text.ts";
-import { vmChanged } from "../../cli/views/vm-view.ts";
+import { vmChanged } from "../../cli/views/vms/vm-view.ts";
 import { detailsIn } from "../../client/vms/vm-details.ts";
 import { startWaitMs, waitForVm } from "../../client/vms/vm-wait.ts";
 import type { DiskDamage } from "../../transport/messages.generated.ts";

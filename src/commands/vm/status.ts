@@ -1,6 +1,6 @@
 import { consistentFlag, vmArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { vmStatus } from "../../cli/views/vm-view.ts";
+import { vmStatus } from "../../cli/views/vms/vm-view.ts";
 
 export default class VmStatus extends DaemonCommand {
   static override summary = "Show a VM: wanted and observed state, worker, reason for the placement.";

@@ -1,6 +1,6 @@
 import { stopFlags, vmArgument, waitFlag } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { vmChanged } from "../../cli/views/vm-view.ts";
+import { vmChanged } from "../../cli/views/vms/vm-view.ts";
 import { waitForVm } from "../../client/vms/vm-wait.ts";
 import { graceFor, graceNotes, stopWarnings } from "../../cli/work/vms/stop-grace.ts";
 

@@ -1,7 +1,7 @@
 import { Flags } from "@oclif/core";
 import { vmArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { vmChanged } from "../../cli/views/vm-view.ts";
+import { vmChanged } from "../../cli/views/vms/vm-view.ts";
 import { awaitVm, startWaitMs, vmGoals } from "../../client/vms/vm-wait.ts";
 
 export default class VmWait extends DaemonCommand {

@@ -1,6 +1,6 @@
 import { diskArgument, vmArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { diskChanged } from "../../cli/views/volume-view.ts";
+import { diskChanged } from "../../cli/views/disks/volume-view.ts";
 
 export default class VolumeAttach extends DaemonCommand {
   static override summary = "Attach a detached disk to its VM again.";

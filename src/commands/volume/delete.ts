@@ -1,7 +1,7 @@
 import { diskArgument, vmArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { confirmAtTerminal, yesFlag } from "../../cli/terminal/confirm.ts";
-import { diskChanged } from "../../cli/views/volume-view.ts";
+import { diskChanged } from "../../cli/views/disks/volume-view.ts";
 
 export default class VolumeDelete extends DaemonCommand {
   static override summary = "Delete a detached disk of a VM.";

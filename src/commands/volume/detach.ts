@@ -1,6 +1,6 @@
 import { diskArgument, vmArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { diskChanged } from "../../cli/views/volume-view.ts";
+import { diskChanged } from "../../cli/views/disks/volume-view.ts";
 
 export default class VolumeDetach extends DaemonCommand {
   static override summary = "Detach a disk from a VM, and keep its content.";

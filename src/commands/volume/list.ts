@@ -1,7 +1,7 @@
 import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { ListCommand } from "../../cli/session/list-command.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
-import { volumeList, volumeListing } from "../../cli/views/volume-view.ts";
+import { volumeList, volumeListing } from "../../cli/views/disks/volume-view.ts";
 import { listVolumes } from "../../client/vms/workload-list.ts";
 
 export default class VolumeList extends ListCommand {

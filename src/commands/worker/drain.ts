@@ -4,8 +4,8 @@ import { DaemonCommand } from "../../cli/session/command.ts";
 import { assertedBy, monitorDrain, planMs, restartNotes } from "../../client/workers/worker-drain.ts";
 import { confirmOff } from "../../cli/work/workers/off-confirmation.ts";
 import { parseAssertion } from "../../forms/assertion.ts";
-import { drainPlan } from "../../cli/views/move-plan-view.ts";
-import { workerChanged } from "../../cli/views/worker-view.ts";
+import { drainPlan } from "../../cli/views/vms/move-plan-view.ts";
+import { workerChanged } from "../../cli/views/cluster/worker-view.ts";
 
 export default class WorkerDrain extends DaemonCommand {
   static override summary = "Move all VMs of a worker to other workers, and allow no new ones.";

@@ -1,7 +1,7 @@
 import { consistentFlag } from "../../cli/flags/arguments.ts";
 import { ListCommand } from "../../cli/session/list-command.ts";
 import { listingFlags } from "../../cli/views/listing.ts";
-import { workerList, workerListing } from "../../cli/views/worker-view.ts";
+import { workerList, workerListing } from "../../cli/views/cluster/worker-view.ts";
 
 export default class WorkerList extends ListCommand {
   static override summary = "List the workers with their total and free capacity.";

@@ -5,7 +5,7 @@ import { DaemonCommand } from "../../cli/session/command.ts";
 import { defaultWaitMs } from "../../client/session/daemon-session.ts";
 import { parseWholeNumber } from "../../client/values/name.ts";
 import { diskBounds, memoryBounds, parseMebibytes } from "../../client/values/size.ts";
-import { workerRegistered } from "../../cli/views/worker-view.ts";
+import { workerRegistered } from "../../cli/views/cluster/worker-view.ts";
 
 export default class WorkerRegister extends DaemonCommand {
   static override summary = "Register a node as a worker, which can run VMs.";

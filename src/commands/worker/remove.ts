@@ -1,6 +1,6 @@
 import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { workerChanged } from "../../cli/views/worker-view.ts";
+import { workerChanged } from "../../cli/views/cluster/worker-view.ts";
 import { lossByRemoval } from "../../client/snapshots/snapshot-loss.ts";
 
 export default class WorkerRemove extends DaemonCommand {

@@ -1,6 +1,6 @@
 import { consistentFlag, nodeArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { workerStatus } from "../../cli/views/worker-view.ts";
+import { workerStatus } from "../../cli/views/cluster/worker-view.ts";
 
 export default class WorkerStatus extends DaemonCommand {
   static override summary = "Show a worker and the reservations on it.";

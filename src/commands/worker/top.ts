@@ -1,7 +1,7 @@
 import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { usageDescription, usageFlags } from "../../cli/flags/usage-flags.ts";
 import { ListCommand } from "../../cli/session/list-command.ts";
-import { usageView } from "../../cli/views/usage-view.ts";
+import { usageView } from "../../cli/views/vms/usage-view.ts";
 
 export default class WorkerTop extends ListCommand {
   static override summary = "Show a worker's use of processor, memory, disk and network over time.";

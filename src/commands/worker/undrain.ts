@@ -1,7 +1,7 @@
 import { Flags } from "@oclif/core";
 import { nodeArgument } from "../../cli/flags/arguments.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { returnNotes, workerChanged } from "../../cli/views/worker-view.ts";
+import { returnNotes, workerChanged } from "../../cli/views/cluster/worker-view.ts";
 import { startWaitMs } from "../../client/vms/vm-wait.ts";
 import { awaitReturned } from "../../client/workers/worker-drain.ts";
 

@@ -3,20 +3,20 @@
  * retried request is applied only once (rows P6, R6; Ongaro's dissertation, 6.3).
  */
 
-import type { RequestOrigin } from "./request-origin.ts";
-import type { GuestMachine, WorkerQemu } from "./qemu-record.ts";
-import type { NewDisk, RevivedDisk } from "./vm-disks.ts";
+import type { RequestOrigin } from "./access/request-origin.ts";
+import type { GuestMachine, WorkerQemu } from "./vms/qemu-record.ts";
+import type { NewDisk, RevivedDisk } from "./disks/vm-disks.ts";
 import type { ErrorCode } from "../../base/errors.ts";
-import type { WebCommand } from "./web-record.ts";
-import type { CredentialCommand, UserCommand } from "./credential-record.ts";
-import type { DamageCommand, ReplaceCommand } from "./damage-record.ts";
-import type { FormerCommand } from "./former-record.ts";
-import type { AdminCommand } from "./drain-record.ts";
-import type { MaintenanceCommand } from "./round-record.ts";
-import type { CheckedTrace } from "./checkpoint-record.ts";
-import type { ViolationCommand } from "./violation-record.ts";
-import type { NotifyCommand } from "./incident-record.ts";
-import type { ImageCommand } from "./image-record.ts";
+import type { WebCommand } from "./access/web-record.ts";
+import type { CredentialCommand, UserCommand } from "./access/credential-record.ts";
+import type { DamageCommand, ReplaceCommand } from "./disks/damage-record.ts";
+import type { FormerCommand } from "./disks/former-record.ts";
+import type { AdminCommand } from "./placement/drain-record.ts";
+import type { MaintenanceCommand } from "./cluster/round-record.ts";
+import type { CheckedTrace } from "./cluster/checkpoint-record.ts";
+import type { ViolationCommand } from "./cluster/violation-record.ts";
+import type { NotifyCommand } from "./cluster/incident-record.ts";
+import type { ImageCommand } from "./vms/image-record.ts";
 import type {
   BridgeAddress,
   DriverName,
@@ -29,21 +29,21 @@ import type {
   VmSpec,
   WorkerOverlay,
 } from "./records.ts";
-import type { BackupCommand } from "./schedule-record.ts";
-import type { ProjectCommand } from "./project-record.ts";
-import type { NetworkCommand } from "./network-record.ts";
-import type { SettingCommand } from "./cluster-settings.ts";
-import type { BatchRow, BatchStep, Vote } from "./batch-record.ts";
-import type { ShardCommand } from "./shard-record.ts";
+import type { BackupCommand } from "./disks/schedule-record.ts";
+import type { ProjectCommand } from "./access/project-record.ts";
+import type { NetworkCommand } from "./networks/network-record.ts";
+import type { SettingCommand } from "./cluster/cluster-settings.ts";
+import type { BatchRow, BatchStep, Vote } from "./kv/batch-record.ts";
+import type { ShardCommand } from "./kv/shard-record.ts";
 import type { Phrase } from "../texts/phrase.ts";
-import type { StampCommand, StampReport } from "./stamp-record.ts";
-import type { Rescue } from "./volume-record.ts";
-import type { WorkerSnapshots } from "./snapshot-record.ts";
-import type { StopCommand, StopReport } from "./stop-timeout.ts";
-import type { StoredVolume, WorkerPool } from "./pool-record.ts";
-import type { SharedPoolCommand } from "./shared-pool-record.ts";
-import type { SharedVolumeCommand, WriterCommand } from "./shared-volume-record.ts";
-import type { ValidationCommand } from "./validation-record.ts";
+import type { StampCommand, StampReport } from "./disks/stamp-record.ts";
+import type { Rescue } from "./disks/volume-record.ts";
+import type { WorkerSnapshots } from "./disks/snapshot-record.ts";
+import type { StopCommand, StopReport } from "./vms/stop-timeout.ts";
+import type { StoredVolume, WorkerPool } from "./disks/pool-record.ts";
+import type { SharedPoolCommand } from "./disks/shared-pool-record.ts";
+import type { SharedVolumeCommand, WriterCommand } from "./disks/shared-volume-record.ts";
+import type { ValidationCommand } from "./cluster/validation-record.ts";
 
 /** One operation on the tree (row S1). `ifVersion` 0 means that the key must be absent. */
 export type KvOperation =
@@ -447,7 +447,7 @@ export interface Envelope {
   readonly request?: number;
   /** From level 7 on, for the events of the request. Operations on the tree have no events, and so no origin. */
   readonly origin?: RequestOrigin;
-  /** From level 7 on: the sender may change only the VMs of these projects (`decisions/project-rights.ts`). */
+  /** From level 7 on: the sender may change only the VMs of these projects (`decisions/access/project-rights.ts`). */
   readonly projects?: readonly string[];
   /** From level 8 on: a refusal gets no event, because the daemon counts it (`log-refusals.ts`). */
   readonly isCounted?: boolean;

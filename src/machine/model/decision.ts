@@ -5,14 +5,14 @@
 
 import type { ErrorCode } from "../../base/errors.ts";
 import type { BatchItem, BatchRecord } from "./commands.ts";
-import type { AuthorityRecord, CredentialRecord } from "./credential-record.ts";
-import type { FormerDiskRecord, FormerWorkerRecord } from "./former-record.ts";
-import type { LoginRecord, WebRecord } from "./web-record.ts";
-import type { ImageRecord } from "./image-record.ts";
+import type { AuthorityRecord, CredentialRecord } from "./access/credential-record.ts";
+import type { FormerDiskRecord, FormerWorkerRecord } from "./disks/former-record.ts";
+import type { LoginRecord, WebRecord } from "./access/web-record.ts";
+import type { ImageRecord } from "./vms/image-record.ts";
 import type { Phrase, Value } from "../texts/phrase.ts";
-import type { ReservationRecord } from "./reservation.ts";
-import type { CopyRecord } from "./volume-record.ts";
-import type { BackupRecord, ScheduleRecord } from "./schedule-record.ts";
+import type { ReservationRecord } from "./placement/reservation.ts";
+import type { CopyRecord } from "./disks/volume-record.ts";
+import type { BackupRecord, ScheduleRecord } from "./disks/schedule-record.ts";
 import type {
   ClusterRecord,
   Happening,
@@ -23,16 +23,16 @@ import type {
   VmRecord,
   WorkerRecord,
 } from "./records.ts";
-import type { CheckpointRecord } from "./checkpoint-record.ts";
+import type { CheckpointRecord } from "./cluster/checkpoint-record.ts";
 import type { ValuesOf, WordingName } from "../texts/wording.ts";
-import type { ProjectRecord } from "./project-record.ts";
-import type { NetworkRecord } from "./network-record.ts";
-import type { AcknowledgementRecord } from "./violation-record.ts";
-import type { IncidentRecord, TargetRecord } from "./incident-record.ts";
-import type { RoundRecord } from "./round-record.ts";
-import type { LayoutRecord, ShardRecord, ShareRecord } from "./shard-record.ts";
-import type { SharedPoolRecord } from "./shared-pool-record.ts";
-import type { SharedVolumeRecord } from "./shared-volume-record.ts";
+import type { ProjectRecord } from "./access/project-record.ts";
+import type { NetworkRecord } from "./networks/network-record.ts";
+import type { AcknowledgementRecord } from "./cluster/violation-record.ts";
+import type { IncidentRecord, TargetRecord } from "./cluster/incident-record.ts";
+import type { RoundRecord } from "./cluster/round-record.ts";
+import type { LayoutRecord, ShardRecord, ShareRecord } from "./kv/shard-record.ts";
+import type { SharedPoolRecord } from "./disks/shared-pool-record.ts";
+import type { SharedVolumeRecord } from "./disks/shared-volume-record.ts";
 
 /** One row to write; null deletes it. A decision contains each row at most once. */
 export type Write =

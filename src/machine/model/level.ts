@@ -9,7 +9,7 @@
 
 import type { EntryKind } from "../../base/entry.ts";
 import type { Command } from "./commands.ts";
-import { plainSettings } from "./vm-settings.ts";
+import { plainSettings } from "./vms/vm-settings.ts";
 
 /** What a level adds to the previous one. */
 export interface Level {
@@ -507,7 +507,7 @@ export const damageLevel = 7;
 /** From this level on, the changes since a backup outlive QEMU (`backup-marks.ts`), and archives leave out holes. */
 export const lastingMarksLevel = 7;
 
-/** From this level on, a resync changes a second copy in its place (`vm/volume-patch.ts`). */
+/** From this level on, a resync changes a second copy in its place (`vm/replicas/volume-patch.ts`). */
 export const resyncLevel = 7;
 
 /** From this level on, a disk that a rollback creates again keeps its identity (`snapshot-layout.ts`). */
@@ -543,7 +543,7 @@ export const refusalLevel = 8;
 /** From this level on, events name the former role of a user, and why a workload is to stop or to start. */
 export const eventCauseLevel = 8;
 
-/** From this level on, every daemon lets a QEMU reach Ceph on its own machine (`vm/qemu/ceph-connections.ts`). */
+/** From this level on, every daemon lets a QEMU reach Ceph on its own machine (`vm/qemu/network/ceph-connections.ts`). */
 export const localCephLevel = 8;
 
 /** From this level on, an image in Ceph keeps the name and the size of its deleted VM until it is gone. */

@@ -1,21 +1,21 @@
 /** Records of the replicated state. Data only; the rules are in the other files. */
 
 import type { Text } from "../texts/phrase.ts";
-import type { CloudInit } from "./cloud-init.ts";
-import type { DamageRecord } from "./damage-record.ts";
-import type { Drain, Origin } from "./drain-record.ts";
-import type { DiskBoot } from "./image-record.ts";
-import type { Migration, Placement, PlacementPolicy } from "./placement-record.ts";
-import type { StoredIn, WorkerPool } from "./pool-record.ts";
-import type { WorkerQemu } from "./qemu-record.ts";
+import type { CloudInit } from "./vms/cloud-init.ts";
+import type { DamageRecord } from "./disks/damage-record.ts";
+import type { Drain, Origin } from "./placement/drain-record.ts";
+import type { DiskBoot } from "./vms/image-record.ts";
+import type { Migration, Placement, PlacementPolicy } from "./placement/placement-record.ts";
+import type { StoredIn, WorkerPool } from "./disks/pool-record.ts";
+import type { WorkerQemu } from "./vms/qemu-record.ts";
 import type { Name, NodeId } from "./names.ts";
-import type { WorkerSnapshots } from "./snapshot-record.ts";
-import type { StampRecord } from "./stamp-record.ts";
-import type { PcSettings } from "./pc-settings.ts";
-import type { TestGuestMark, Trial, ValidationRecord } from "./validation-record.ts";
-import type { ShutdownRecord } from "./shutdown-record.ts";
+import type { WorkerSnapshots } from "./disks/snapshot-record.ts";
+import type { StampRecord } from "./disks/stamp-record.ts";
+import type { PcSettings } from "./vms/pc-settings.ts";
+import type { TestGuestMark, Trial, ValidationRecord } from "./cluster/validation-record.ts";
+import type { ShutdownRecord } from "./cluster/shutdown-record.ts";
 
-export type { Migration, Placement, PlacementPolicy, Rejection, Victim } from "./placement-record.ts";
+export type { Migration, Placement, PlacementPolicy, Rejection, Victim } from "./placement/placement-record.ts";
 export type { Name, NodeId } from "./names.ts";
 
 export type DriverName = "qemu" | "process" | "runner";

@@ -1,6 +1,6 @@
 /** Which violations in the traces are acknowledged. */
 
-import type { AcknowledgementRecord, ViolatingLine } from "../model/violation-record.ts";
+import type { AcknowledgementRecord, ViolatingLine } from "../model/cluster/violation-record.ts";
 import type { MachineState } from "./state.ts";
 
 /** Returns the kept acknowledgements, the oldest first. */

@@ -1,7 +1,7 @@
-/** Verifies tokens for the HTTP API (`model/api-token.ts`). */
+/** Verifies tokens for the HTTP API (`model/access/api-token.ts`). */
 
-import { lowerRole } from "../model/api-token.ts";
-import { commonProjects, projectsField } from "../model/project-rights.ts";
+import { lowerRole } from "../model/access/api-token.ts";
+import { commonProjects, projectsField } from "../model/access/project-rights.ts";
 import type { Holder } from "./logins.ts";
 import { getUser } from "./query.ts";
 import type { MachineState } from "./state.ts";

@@ -1,12 +1,12 @@
 /** Names who made a request, for the events of its entry. */
 
-import { type UserRecord, userSubject } from "../model/credential-record.ts";
+import { type UserRecord, userSubject } from "../model/access/credential-record.ts";
 import { auditLevel, levelOf, projectIdLevel } from "../model/level.ts";
 import type { Command, Envelope } from "../model/commands.ts";
 import type { Decision } from "../model/decision.ts";
 import type { Happening } from "../model/records.ts";
-import type { RequestOrigin } from "../model/request-origin.ts";
-import { requesterOf, withoutRequester } from "../model/requester.ts";
+import type { RequestOrigin } from "../model/access/request-origin.ts";
+import { requesterOf, withoutRequester } from "../model/access/requester.ts";
 import type { Text } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
 import { withVmUuid } from "./event-subject.ts";

@@ -5,14 +5,14 @@
  */
 
 import { present } from "../../base/assert.ts";
-import { addedPools, defaultPool, poolOn } from "../model/pool-record.ts";
+import { addedPools, defaultPool, poolOn } from "../model/disks/pool-record.ts";
 import { rightsInWords } from "../texts/rights-text.ts";
 import { kindOf, shortName } from "../../base/workload-name.ts";
 import { hashRow } from "../tables/hash.ts";
 import type { Write } from "../model/decision.ts";
 import { eventCauseLevel, historyLevel, levelOf } from "../model/level.ts";
-import { type CredentialRecord, userSubject } from "../model/credential-record.ts";
-import type { ImageRecord } from "../model/image-record.ts";
+import { type CredentialRecord, userSubject } from "../model/access/credential-record.ts";
+import type { ImageRecord } from "../model/vms/image-record.ts";
 import type { EventRecord, Happening, TokenRecord, VmRecord, WorkerRecord } from "../model/records.ts";
 import type { RowChange } from "../tables/row-change.ts";
 import type { Author } from "./author.ts";

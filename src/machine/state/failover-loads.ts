@@ -1,13 +1,13 @@
 /**
  * A view of what the other workers must take over if one worker is lost. It has sums, so that placement need not look
- * at any VM (`decisions/failover-risk.ts`).
+ * at any VM (`decisions/failover/failover-risk.ts`).
  */
 
 import type { NodeId, VmRecord } from "../model/records.ts";
-import { isTask } from "../model/task-state.ts";
-import { neededSize, type VmSize } from "../model/vm-size.ts";
-import { hasVolume, wantsSecondCopy } from "../model/volume-record.ts";
-import { isTestGuest } from "../model/validation-record.ts";
+import { isTask } from "../model/vms/task-state.ts";
+import { neededSize, type VmSize } from "../model/vms/vm-size.ts";
+import { hasVolume, wantsSecondCopy } from "../model/disks/volume-record.ts";
+import { isTestGuest } from "../model/cluster/validation-record.ts";
 
 /** A number of VMs, and the sum of their sizes. */
 export interface Load extends VmSize {

@@ -5,14 +5,14 @@
 
 import type { Write } from "../model/decision.ts";
 import type { LeaseRecord, NodeId, VmRecord, WorkerRecord } from "../model/records.ts";
-import { reservationOf } from "../model/reservation.ts";
-import { usedMib } from "../model/volume-layout.ts";
-import { copyKey, type CopyRecord } from "../model/volume-record.ts";
+import { reservationOf } from "../model/placement/reservation.ts";
+import { usedMib } from "../model/disks/volume-layout.ts";
+import { copyKey, type CopyRecord } from "../model/disks/volume-record.ts";
 import type { ReadableTable } from "../tables/table.ts";
 import { secondCopyOf } from "./query.ts";
 import { emptyState, type MachineState, type Store } from "./state.ts";
 import { viewCopy, viewReservation, viewVm } from "./views.ts";
-import { presentPoolOf } from "../model/pool-record.ts";
+import { presentPoolOf } from "../model/disks/pool-record.ts";
 
 /** Returns a table in which `rows` replace those of `table`. Its keys stay those of `table`. */
 export function withRows<R>(table: ReadableTable<R>, rows: ReadonlyMap<string, R | undefined>): ReadableTable<R> {

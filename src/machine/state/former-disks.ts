@@ -1,7 +1,7 @@
-/** Reads and begins the records of former workers and their disks (`model/former-record.ts`). */
+/** Reads and begins the records of former workers and their disks (`model/disks/former-record.ts`). */
 
 import type { Write } from "../model/decision.ts";
-import type { DiskView, FormerDiskRecord, FormerWorkerRecord } from "../model/former-record.ts";
+import type { DiskView, FormerDiskRecord, FormerWorkerRecord } from "../model/disks/former-record.ts";
 import { levelOf, ownDiskLevel } from "../model/level.ts";
 import type { NodeId, VmRecord } from "../model/records.ts";
 import { copyInSync, listVms, listWorkers } from "./query.ts";

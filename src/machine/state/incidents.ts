@@ -1,6 +1,6 @@
 /** Reads incidents, and what a target has not been told about them. */
 
-import type { IncidentRecord, Stamp } from "../model/incident-record.ts";
+import type { IncidentRecord, Stamp } from "../model/cluster/incident-record.ts";
 import type { MachineState } from "./state.ts";
 
 /** Returns the incidents with their keys, in the order in which they began. */

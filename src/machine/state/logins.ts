@@ -1,10 +1,10 @@
 /** Questions about the web console and its logins (`web-record.ts`). */
 
-import type { Role } from "../model/role.ts";
-import { type LoginRecord, type WebSettings, defaultWebSettings, webKey } from "../model/web-record.ts";
+import type { Role } from "../model/access/role.ts";
+import { type LoginRecord, type WebSettings, defaultWebSettings, webKey } from "../model/access/web-record.ts";
 import { type User, getUser, listUsers } from "./query.ts";
 import type { MachineState } from "./state.ts";
-import { type Projects, projectsField } from "../model/project-rights.ts";
+import { type Projects, projectsField } from "../model/access/project-rights.ts";
 
 export interface Holder {
   readonly name: string;

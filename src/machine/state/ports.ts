@@ -9,7 +9,7 @@ import type { NodeId, PublishedPort, VmRecord, VmSpec } from "../model/records.t
 import type { MachineState } from "./state.ts";
 import type { Phrase } from "../texts/phrase.ts";
 import { phrase } from "../texts/wording.ts";
-import { reservedSpecs } from "../model/vm-size.ts";
+import { reservedSpecs } from "../model/vms/vm-size.ts";
 
 /** Stands for a node in `portKey`. No id of a node has a space. */
 export const everyNode = "every node";

@@ -4,9 +4,9 @@
 
 import { checkLevel, levelOf } from "../model/level.ts";
 import { present } from "../../base/assert.ts";
-import { type AuthorityRecord, type UserRecord, userSubject } from "../model/credential-record.ts";
-import type { CheckpointRecord } from "../model/checkpoint-record.ts";
-import type { ImageRecord } from "../model/image-record.ts";
+import { type AuthorityRecord, type UserRecord, userSubject } from "../model/access/credential-record.ts";
+import type { CheckpointRecord } from "../model/cluster/checkpoint-record.ts";
+import type { ImageRecord } from "../model/vms/image-record.ts";
 import type {
   ClusterRecord,
   KvRecord,
@@ -16,12 +16,12 @@ import type {
   VmRecord,
   WorkerRecord,
 } from "../model/records.ts";
-import type { ReservationRecord } from "../model/reservation.ts";
-import { copyKey, type CopyRecord } from "../model/volume-record.ts";
+import type { ReservationRecord } from "../model/placement/reservation.ts";
+import { copyKey, type CopyRecord } from "../model/disks/volume-record.ts";
 import { clusterKey, type MachineState } from "./state.ts";
 import { noUsage, type Usage } from "./views.ts";
 import type { ReadableTable } from "../tables/table.ts";
-import type { NetworkRecord } from "../model/network-record.ts";
+import type { NetworkRecord } from "../model/networks/network-record.ts";
 
 /** A worker and the resources that its VMs use. */
 export interface WorkerView {

@@ -30,7 +30,7 @@ import {
   type Lanes,
 } from "../tables/hash.ts";
 import { levelOf, sharedRequestLevel } from "../model/level.ts";
-import { localClientOf, requesterOf } from "../model/requester.ts";
+import { localClientOf, requesterOf } from "../model/access/requester.ts";
 import type { Text } from "../texts/phrase.ts";
 import { requestHashes } from "../tables/request-hash.ts";
 import { StoredRow, type RowChange, type RowText } from "../tables/row-change.ts";

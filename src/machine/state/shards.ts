@@ -2,8 +2,14 @@
 
 import type { KvOperation } from "../model/commands.ts";
 import type { NodeId } from "../model/records.ts";
-import { shardName, shardOf, type Layout } from "../model/shard-layout.ts";
-import { layoutKey, shareKey, type LayoutRecord, type ShardRecord, type ShareRecord } from "../model/shard-record.ts";
+import { shardName, shardOf, type Layout } from "../model/kv/shard-layout.ts";
+import {
+  layoutKey,
+  shareKey,
+  type LayoutRecord,
+  type ShardRecord,
+  type ShareRecord,
+} from "../model/kv/shard-record.ts";
 import type { MachineState } from "./state.ts";
 
 const noLayout: LayoutRecord = { count: 0, depth: 1, voters: 0, retiring: [] };

@@ -5,8 +5,8 @@
 
 import type { Write } from "../model/decision.ts";
 import type { Happening } from "../model/records.ts";
-import type { SharedVolumeRecord } from "../model/shared-volume-record.ts";
-import { copyKey } from "../model/volume-record.ts";
+import type { SharedVolumeRecord } from "../model/disks/shared-volume-record.ts";
+import { copyKey } from "../model/disks/volume-record.ts";
 import { phrase } from "../texts/wording.ts";
 import { getVmByUuid, listCopies } from "./query.ts";
 import { listSharedPools, listSharedVolumes } from "./shared-volumes.ts";

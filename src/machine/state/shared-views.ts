@@ -1,9 +1,9 @@
 /** Views of volumes in Ceph. With them, neither placement nor a worker looks at the rows of stopped VMs. */
 
-import { defaultPool, presentPoolOf, storageOf } from "../model/pool-record.ts";
+import { defaultPool, presentPoolOf, storageOf } from "../model/disks/pool-record.ts";
 import type { NodeId, VmRecord } from "../model/records.ts";
-import type { SharedVolumeRecord } from "../model/shared-volume-record.ts";
-import { usedMib } from "../model/volume-layout.ts";
+import type { SharedVolumeRecord } from "../model/disks/shared-volume-record.ts";
+import { usedMib } from "../model/disks/volume-layout.ts";
 
 export interface SharedViews {
   readonly unsettledImages: Set<string>;

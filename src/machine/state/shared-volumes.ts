@@ -1,10 +1,10 @@
-/** Queries about pools and volumes in Ceph (`model/shared-volume-record.ts`). */
+/** Queries about pools and volumes in Ceph (`model/disks/shared-volume-record.ts`). */
 
-import { poolOn, storageOf } from "../model/pool-record.ts";
+import { poolOn, storageOf } from "../model/disks/pool-record.ts";
 import type { NodeId, VmRecord, VmSpec } from "../model/records.ts";
-import type { SharedPoolRecord } from "../model/shared-pool-record.ts";
-import type { SharedVolumeRecord } from "../model/shared-volume-record.ts";
-import { hasVolume } from "../model/volume-record.ts";
+import type { SharedPoolRecord } from "../model/disks/shared-pool-record.ts";
+import type { SharedVolumeRecord } from "../model/disks/shared-volume-record.ts";
+import { hasVolume } from "../model/disks/volume-record.ts";
 import type { MachineState } from "./state.ts";
 
 export function listSharedPools({ sharedPools }: MachineState): readonly SharedPoolRecord[] {

@@ -1,6 +1,6 @@
 /** Queries about the shutdown of the whole cluster (`shutdown-record.ts`). */
 
-import type { ShutdownRecord } from "../model/shutdown-record.ts";
+import type { ShutdownRecord } from "../model/cluster/shutdown-record.ts";
 import { clusterKey, type MachineState } from "./state.ts";
 
 export function shutdownOf(state: MachineState): ShutdownRecord | undefined {

@@ -10,8 +10,8 @@ import { oldDirectoryAdvice, UserError } from "../../base/errors.ts";
 import { eventCodec, settleEvents } from "./events.ts";
 import { hashRow, hexLanes, type Lanes } from "../tables/hash.ts";
 import { kvCodec, LeafRow } from "../tables/kv-row.ts";
-import type { FormerDiskRecord, FormerWorkerRecord } from "../model/former-record.ts";
-import type { ImageRecord } from "../model/image-record.ts";
+import type { FormerDiskRecord, FormerWorkerRecord } from "../model/disks/former-record.ts";
+import type { ImageRecord } from "../model/vms/image-record.ts";
 import { lastLevel, levelOf } from "../model/level.ts";
 import { rowsOfTable, type PackedRows } from "../tables/packed-texts.ts";
 import type {
@@ -26,27 +26,27 @@ import type {
   LeaseRecord,
 } from "../model/records.ts";
 import type { RowText } from "../tables/row-change.ts";
-import type { ReservationRecord } from "../model/reservation.ts";
-import type { AuthorityRecord, CredentialRecord } from "../model/credential-record.ts";
-import type { LoginRecord, WebRecord } from "../model/web-record.ts";
-import type { AcknowledgementRecord } from "../model/violation-record.ts";
-import type { IncidentRecord, TargetRecord } from "../model/incident-record.ts";
-import type { CheckpointRecord } from "../model/checkpoint-record.ts";
-import type { CopyRecord } from "../model/volume-record.ts";
-import type { BackupRecord, ScheduleRecord } from "../model/schedule-record.ts";
+import type { ReservationRecord } from "../model/placement/reservation.ts";
+import type { AuthorityRecord, CredentialRecord } from "../model/access/credential-record.ts";
+import type { LoginRecord, WebRecord } from "../model/access/web-record.ts";
+import type { AcknowledgementRecord } from "../model/cluster/violation-record.ts";
+import type { IncidentRecord, TargetRecord } from "../model/cluster/incident-record.ts";
+import type { CheckpointRecord } from "../model/cluster/checkpoint-record.ts";
+import type { CopyRecord } from "../model/disks/volume-record.ts";
+import type { BackupRecord, ScheduleRecord } from "../model/disks/schedule-record.ts";
 import { loadChunk, settleSessions, sessionRows, type Session } from "./session.ts";
 import { SortedKeys } from "../tables/sorted-keys.ts";
 import { SplitMap } from "../tables/split-map.ts";
 import { Table, type ReadableTable, type RowCodec } from "../tables/table.ts";
 import type { Demand, FailoverLoad } from "./failover-loads.ts";
 import { viewCopy, viewReservation, viewVm, type Usage } from "./views.ts";
-import type { ProjectRecord } from "../model/project-record.ts";
-import type { NetworkRecord } from "../model/network-record.ts";
-import type { RoundRecord } from "../model/round-record.ts";
+import type { ProjectRecord } from "../model/access/project-record.ts";
+import type { NetworkRecord } from "../model/networks/network-record.ts";
+import type { RoundRecord } from "../model/cluster/round-record.ts";
 import type { BatchRecord } from "../model/commands.ts";
-import type { LayoutRecord, ShardRecord, ShareRecord } from "../model/shard-record.ts";
-import type { SharedPoolRecord } from "../model/shared-pool-record.ts";
-import type { SharedVolumeRecord } from "../model/shared-volume-record.ts";
+import type { LayoutRecord, ShardRecord, ShareRecord } from "../model/kv/shard-record.ts";
+import type { SharedPoolRecord } from "../model/disks/shared-pool-record.ts";
+import type { SharedVolumeRecord } from "../model/disks/shared-volume-record.ts";
 import { viewSharedVolume } from "./shared-views.ts";
 
 export type Mark =

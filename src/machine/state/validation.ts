@@ -1,8 +1,8 @@
 /** Queries about the run of `cluster validate` (`validation-record.ts`). */
 
-import type { Problem } from "../model/incident-record.ts";
+import type { Problem } from "../model/cluster/incident-record.ts";
 import type { NodeId, VmRecord } from "../model/records.ts";
-import { isTestGuest, type ValidationRecord } from "../model/validation-record.ts";
+import { isTestGuest, type ValidationRecord } from "../model/cluster/validation-record.ts";
 import { getVmByUuid, listVms } from "./query.ts";
 import { clusterKey, type MachineState } from "./state.ts";
 

@@ -3,19 +3,19 @@
  * uuids in use (row S7).
  */
 
-import { usedMib } from "../model/volume-layout.ts";
-import { markInProject, marksOf } from "../model/labels.ts";
-import { storageOf, usageKey } from "../model/pool-record.ts";
+import { usedMib } from "../model/disks/volume-layout.ts";
+import { markInProject, marksOf } from "../model/placement/labels.ts";
+import { storageOf, usageKey } from "../model/disks/pool-record.ts";
 import type { Name, NodeId, VmRecord } from "../model/records.ts";
-import { connectionsFor } from "../model/vm-network.ts";
+import { connectionsFor } from "../model/networks/vm-network.ts";
 import { requiredAction } from "./required-actions.ts";
 import { everyNode, portKey } from "./ports.ts";
-import type { ReservationRecord } from "../model/reservation.ts";
-import { type CopyRecord, hasVolume } from "../model/volume-record.ts";
-import { holdsPlace, isOver } from "../model/task-state.ts";
-import { reservedSpecs } from "../model/vm-size.ts";
-import { shareOf } from "../model/project-record.ts";
-import { portNic } from "../model/nic.ts";
+import type { ReservationRecord } from "../model/placement/reservation.ts";
+import { type CopyRecord, hasVolume } from "../model/disks/volume-record.ts";
+import { holdsPlace, isOver } from "../model/vms/task-state.ts";
+import { reservedSpecs } from "../model/vms/vm-size.ts";
+import { shareOf } from "../model/access/project-record.ts";
+import { portNic } from "../model/networks/nic.ts";
 import { type FailoverViews, viewFailover, viewFailoverCopy } from "./failover-loads.ts";
 import { viewPoolUsage } from "./shared-views.ts";
 

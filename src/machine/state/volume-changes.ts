@@ -4,7 +4,7 @@ import type { Command } from "../model/commands.ts";
 import type { Write } from "../model/decision.ts";
 import { levelOf, volumeTraceLevel } from "../model/level.ts";
 import type { NodeId, VolumeState } from "../model/records.ts";
-import { type CopyRecord, hasVolume, type CopyState } from "../model/volume-record.ts";
+import { type CopyRecord, hasVolume, type CopyState } from "../model/disks/volume-record.ts";
 import { getVmByUuid, listCopies } from "./query.ts";
 import type { MachineState } from "./state.ts";
 

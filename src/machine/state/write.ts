@@ -1,15 +1,15 @@
 /** Carries out the writes of decisions. Only this file writes to the tables (row P1). */
 
-import { type Bond, bondOf } from "../model/bond.ts";
+import { type Bond, bondOf } from "../model/vms/bond.ts";
 import type { Write } from "../model/decision.ts";
 import type { LeaseRecord, NodeId, VmDesired, VmObserved, VmRecord, WorkerRecord } from "../model/records.ts";
 import type { RowChange } from "../tables/row-change.ts";
 import type { Table } from "../tables/table.ts";
 import type { Store } from "./state.ts";
-import { type ReservationRecord, startWithinMs } from "../model/reservation.ts";
-import { neededSize, type VmSize } from "../model/vm-size.ts";
+import { type ReservationRecord, startWithinMs } from "../model/placement/reservation.ts";
+import { neededSize, type VmSize } from "../model/vms/vm-size.ts";
 import { viewCopy, viewReservation, viewVm } from "./views.ts";
-import { type Claims, claimsOf } from "../model/vm-claims.ts";
+import { type Claims, claimsOf } from "../model/networks/vm-claims.ts";
 import { viewSharedVolume } from "./shared-views.ts";
 
 /** The requested and the observed state of a VM. */

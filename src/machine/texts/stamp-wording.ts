@@ -1,7 +1,7 @@
 /** Describes files that do not match their stamps. A text has no numbers, so each finding is recorded once. */
 
-import type { Damage } from "../model/damage-record.ts";
-import type { Doubt, Mismatch } from "../model/stamp-note.ts";
+import type { Damage } from "../model/disks/damage-record.ts";
+import type { Doubt, Mismatch } from "../model/disks/stamp-note.ts";
 
 export function mismatchDamage(verdict: Mismatch | Doubt, path: string): Damage {
   const disk = `the disk ${path}`;

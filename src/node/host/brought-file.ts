@@ -3,8 +3,8 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { UserError } from "../../base/errors.ts";
-import type { DiskView, FormerWorker } from "../../machine/model/former-record.ts";
-import type { ImageRecord } from "../../machine/model/image-record.ts";
+import type { DiskView, FormerWorker } from "../../machine/model/disks/former-record.ts";
+import type { ImageRecord } from "../../machine/model/vms/image-record.ts";
 import type { VmSpec, WorkerRecord } from "../../machine/model/records.ts";
 import { writeWhole } from "../../system/whole-file.ts";
 

@@ -3,11 +3,11 @@
 import { resolve } from "node:path";
 import { UserError } from "../../base/errors.ts";
 import { isLoopback, isUnspecified } from "../../base/loopback-address.ts";
-import { defaultStopTimeoutMs } from "../../machine/model/stop-timeout.ts";
+import { defaultStopTimeoutMs } from "../../machine/model/vms/stop-timeout.ts";
 import { defaultHistoryLimits } from "../../machine/state/history.ts";
 import type { HistoryLimits } from "../../machine/state/history.ts";
 import type { FailoverPolicy } from "../../worker/duties/lease-book.ts";
-import type { LeaseTerms } from "../../machine/decisions/lease-terms.ts";
+import type { LeaseTerms } from "../../machine/decisions/failover/lease-terms.ts";
 import { newestLevel } from "../../machine/model/level.ts";
 import { parseName } from "../../machine/model/names.ts";
 import type { Name } from "../../machine/model/records.ts";

@@ -3,13 +3,13 @@
 import { join } from "node:path";
 import { machineSilenceMs } from "../../base/time-limits.ts";
 import type { NodeId } from "../../machine/model/records.ts";
-import type { Caller } from "../../transport/caller.ts";
+import type { Caller } from "../../transport/access/caller.ts";
 import { daemonSilenceMs } from "../../transport/channel.ts";
 import { connectClient, type Connection } from "../../transport/client.ts";
-import { identifyOwner } from "../../transport/local-caller.ts";
-import { filterSecrets } from "../../transport/secret-filter.ts";
-import type { Security } from "../../transport/security.ts";
-import { checkServerOwner } from "../../transport/server-owner.ts";
+import { identifyOwner } from "../../transport/access/local-caller.ts";
+import { filterSecrets } from "../../transport/access/secret-filter.ts";
+import type { Security } from "../../transport/access/security.ts";
+import { checkServerOwner } from "../../transport/access/server-owner.ts";
 import { createServer, type RunningServer, type ServerOptions } from "../../transport/server.ts";
 import { NodeKeys } from "../../transport/tls/node-keys.ts";
 import type { DaemonConfig } from "./config.ts";

@@ -2,7 +2,7 @@
 
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
-import type { ImageManifest } from "../../machine/model/image-record.ts";
+import type { ImageManifest } from "../../machine/model/vms/image-record.ts";
 import type { DriverName } from "../../machine/model/records.ts";
 import { buildText } from "../../system/build-info.ts";
 import { fallBack } from "../../system/expected-errors.ts";
@@ -10,10 +10,10 @@ import type { VmDriver } from "../../vm/driver.ts";
 import { hashOf, ImageStore } from "../../vm/images/image-store.ts";
 import { MachineNetworks } from "../../vm/network/machine-networks.ts";
 import { processDriver } from "../../vm/process-driver.ts";
-import { findProgramUser } from "../../vm/program-user.ts";
-import { defaultGuestImage } from "../../vm/qemu/guest-image.ts";
+import { findProgramUser } from "../../vm/confinement/program-user.ts";
+import { defaultGuestImage } from "../../vm/qemu/guests/guest-image.ts";
 import { qemuDriver, type QemuDriverOptions } from "../../vm/qemu/qemu-driver.ts";
-import { resolversHere } from "../../vm/qemu/user-network.ts";
+import { resolversHere } from "../../vm/qemu/network/user-network.ts";
 import { runnerDriver } from "../../vm/runner-driver.ts";
 import { build } from "./build.ts";
 import type { DaemonConfig } from "./config.ts";

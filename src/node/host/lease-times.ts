@@ -3,7 +3,7 @@
 import { UserError } from "../../base/errors.ts";
 import { leastFailoverMs } from "../../worker/duties/lease-book.ts";
 import type { FailoverPolicy } from "../../worker/duties/lease-book.ts";
-import type { LeaseTerms } from "../../machine/decisions/lease-terms.ts";
+import type { LeaseTerms } from "../../machine/decisions/failover/lease-terms.ts";
 import type { DaemonOptions } from "./config.ts";
 
 /** Clock drift that is assumed if no limit is configured. Real clocks drift far less. */

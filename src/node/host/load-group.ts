@@ -8,7 +8,7 @@ import { seededRandom } from "../../raft/random.ts";
 import { Replica } from "../../replica/replica.ts";
 import type { LoadedGroup } from "../../shell/shards/local-groups.ts";
 import type { Storage } from "../../storage/storage.ts";
-import type { TraceWriter } from "../../trace/writer-contract.ts";
+import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 import { monotonicClock } from "./clocks.ts";
 import type { DaemonConfig } from "./config.ts";
 

@@ -7,7 +7,7 @@
 import { present } from "../../base/assert.ts";
 import { payloadOf } from "../../base/entry.ts";
 import { decodeEnvelope } from "../../machine/envelope.ts";
-import { nodeSubject } from "../../machine/model/credential-record.ts";
+import { nodeSubject } from "../../machine/model/access/credential-record.ts";
 import { isMember } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { configurationInForce } from "../../raft/state.ts";

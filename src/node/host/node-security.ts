@@ -2,8 +2,8 @@
 
 import { X509Certificate } from "node:crypto";
 import { rightsInWords } from "../../machine/texts/rights-text.ts";
-import { projectsField } from "../../machine/model/project-rights.ts";
-import { nodeSubject } from "../../machine/model/credential-record.ts";
+import { projectsField } from "../../machine/model/access/project-rights.ts";
+import { nodeSubject } from "../../machine/model/access/credential-record.ts";
 import { getUser, listAuthorities } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { isMember, members } from "../../raft/configuration.ts";
@@ -11,11 +11,11 @@ import type { NodeId } from "../../raft/message.ts";
 import { configurationInForce } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";
 import { parseAddress } from "../../transport/address.ts";
-import { type Caller, local } from "../../transport/caller.ts";
+import { type Caller, local } from "../../transport/access/caller.ts";
 import { identify as identifyCertificate, type KnownKeys, type KnownUser } from "../../transport/tls/identify.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { LoggedKeys } from "./logged-keys.ts";
-import type { TlsSecurity } from "../../transport/security.ts";
+import type { TlsSecurity } from "../../transport/access/security.ts";
 
 /** The keys of voters that joined while this node was off, as a member whose key it knows has named them. */
 export type IntroducedKeys = Map<NodeId, readonly string[]>;

@@ -3,8 +3,8 @@
 import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
 import { hasLaterBatch, openShardsIn, type GroupState, type GroupStates } from "../../machine/merged-shards.ts";
-import { groupName, shardName } from "../../machine/model/shard-layout.ts";
-import type { ShardRecord } from "../../machine/model/shard-record.ts";
+import { groupName, shardName } from "../../machine/model/kv/shard-layout.ts";
+import type { ShardRecord } from "../../machine/model/kv/shard-record.ts";
 import { getShard, holdersOf, layoutOf, listShards, shareOf } from "../../machine/state/shards.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { GroupId, NodeId } from "../../raft/message.ts";

@@ -5,10 +5,10 @@ import { hungDaemonMs, machineSilenceMs } from "../../base/time-limits.ts";
 import type { PlacedMember } from "../../machine/state/group-events.ts";
 import { parseAddress } from "../../transport/address.ts";
 import { NoAnswer } from "../../transport/client.ts";
-import { insecure } from "../../transport/credentials.ts";
+import { insecure } from "../../transport/access/credentials.ts";
 import { knock } from "../../transport/knock.ts";
 import type { IdentifyResponse } from "../../transport/messages.generated.ts";
-import type { Security } from "../../transport/security.ts";
+import type { Security } from "../../transport/access/security.ts";
 import { dial } from "./connections.ts";
 
 export interface OtherMember {

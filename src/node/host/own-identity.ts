@@ -2,7 +2,7 @@
 
 import { SerialQueue } from "../../base/serial-queue.ts";
 import type { FencedStorage, StoredIdentity } from "../../storage/storage.ts";
-import type { EpochTrace } from "../../trace/epoch-trace.ts";
+import type { EpochTrace } from "../../trace/writing/epoch-trace.ts";
 
 export class OwnIdentity {
   readonly #storage: FencedStorage;

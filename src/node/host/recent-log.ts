@@ -1,7 +1,7 @@
 /** The last lines that this process has logged, for bug reports. The daemon cannot read its stderr back. */
 
-import { hidden } from "../../machine/model/hidden-secret.ts";
-import { shareableText } from "../../machine/model/shareable-text.ts";
+import { hidden } from "../../machine/model/access/hidden-secret.ts";
+import { shareableText } from "../../machine/model/access/shareable-text.ts";
 
 const mostLines = 1_000;
 const longestText = 1_000;

@@ -1,9 +1,9 @@
 /** Reads the configuration file and the certificates of a running daemon again (`node reload`, SIGHUP). */
 
 import { SerialQueue } from "../../base/serial-queue.ts";
-import { nodeSubject } from "../../machine/model/credential-record.ts";
+import { nodeSubject } from "../../machine/model/access/credential-record.ts";
 import type { Replica } from "../../replica/replica.ts";
-import type { EpochTrace } from "../../trace/epoch-trace.ts";
+import type { EpochTrace } from "../../trace/writing/epoch-trace.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { type DaemonConfig, type DaemonOptions, parseConfig } from "./config.ts";
 import type { Log } from "./log.ts";

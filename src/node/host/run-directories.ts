@@ -3,15 +3,15 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
-import { defaultPool } from "../../machine/model/pool-record.ts";
+import { defaultPool } from "../../machine/model/disks/pool-record.ts";
 import type { Name, VmSpec } from "../../machine/model/records.ts";
 import { fallBack } from "../../system/expected-errors.ts";
 import type { RunDir } from "../../vm/driver.ts";
-import { markEqual, takeEqualMark } from "../../vm/equal-mark.ts";
-import { removeIncomingVolumes } from "../../vm/incoming-volume.ts";
+import { markEqual, takeEqualMark } from "../../vm/replicas/equal-mark.ts";
+import { removeIncomingVolumes } from "../../vm/volumes/incoming-volume.ts";
 import { MountOrder } from "../../vm/mount-order.ts";
 import { MachinePools } from "../../vm/pools/machine-pools.ts";
-import { CopyServer } from "../../vm/qemu/copy-server.ts";
+import { CopyServer } from "../../vm/qemu/replicas/copy-server.ts";
 import {
   clearRunDirectory,
   isUp,
@@ -23,8 +23,8 @@ import {
   uuidOf,
   volumePath,
 } from "../../vm/run-directory.ts";
-import type { VolumeHome } from "../../vm/volume-choice.ts";
-import { linkedPools } from "../../vm/volume-directory.ts";
+import type { VolumeHome } from "../../vm/volumes/volume-choice.ts";
+import { linkedPools } from "../../vm/volumes/volume-directory.ts";
 import {
   findData,
   hadVolume,
@@ -32,9 +32,9 @@ import {
   removeArrivingVolume,
   requireVolume,
   syncArrivingVolume,
-} from "../../vm/volume-file.ts";
-import { undoReplacements } from "../../vm/volume-snapshots.ts";
-import type { VolumeStore } from "../../vm/volume-store.ts";
+} from "../../vm/volumes/volume-file.ts";
+import { undoReplacements } from "../../vm/snapshots/volume-snapshots.ts";
+import type { VolumeStore } from "../../vm/volumes/volume-store.ts";
 import { hasNoDeadline } from "../../vm/watchdog.ts";
 import type { DaemonConfig } from "./config.ts";
 import type { Log } from "./log.ts";

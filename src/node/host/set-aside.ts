@@ -13,7 +13,7 @@ import { getVmByUuid, listImages, listVms, listWorkers } from "../../machine/sta
 import { lockDirectory } from "../../storage/disk/directory.ts";
 import { makeOwnDirectory, syncDirectory } from "../../system/own-directory.ts";
 import { writeWhole } from "../../system/whole-file.ts";
-import { poolOf } from "../../vm/volume-directory.ts";
+import { poolOf } from "../../vm/volumes/volume-directory.ts";
 import { type Brought, broughtName, readBrought, writeBrought } from "./brought-file.ts";
 import { type EndedVm, endLocalVms } from "./end-vms.ts";
 import { type OwnDirectory, readRecoveryState, withStorage } from "./offline.ts";

@@ -9,7 +9,7 @@ import { UserError } from "../../base/errors.ts";
 import type { GroupId } from "../../raft/message.ts";
 import type { PackedRows, SnapshotMark, SnapshotReader } from "../../storage/storage.ts";
 import { openRows, type RowsOnDisk } from "./rows-on-disk.ts";
-import type { SnapshotPage, SnapshotResume } from "../../transport/transport.ts";
+import type { SnapshotPage, SnapshotResume } from "../../transport/peers/transport.ts";
 
 /** Approximate size of a page. */
 const pageBytes = 1024 * 1024;

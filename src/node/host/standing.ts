@@ -3,10 +3,10 @@
 import { UserError } from "../../base/errors.ts";
 import { formerDiskLevel } from "../../machine/model/level.ts";
 import { fallBack } from "../../system/expected-errors.ts";
-import { insecure } from "../../transport/credentials.ts";
-import { pinOf } from "../../transport/invitation.ts";
+import { insecure } from "../../transport/access/credentials.ts";
+import { pinOf } from "../../transport/access/invitation.ts";
 import type { IdentifyResponse } from "../../transport/messages.generated.ts";
-import type { Security } from "../../transport/security.ts";
+import type { Security } from "../../transport/access/security.ts";
 import { temporaryKeys } from "../../transport/tls/node-keys.ts";
 import { foreignError, securityByPin } from "../../transport/tls/pin.ts";
 import { dial } from "./connections.ts";

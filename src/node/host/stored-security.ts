@@ -1,8 +1,8 @@
 /** Security of a node whose replica does not run. It knows the keys that its data directory has. */
 
 import type { MachineState } from "../../machine/state/state.ts";
-import { local } from "../../transport/caller.ts";
-import type { TlsSecurity } from "../../transport/security.ts";
+import { local } from "../../transport/access/caller.ts";
+import type { TlsSecurity } from "../../transport/access/security.ts";
 import { identify as identifyCertificate } from "../../transport/tls/identify.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { keysIn } from "./node-security.ts";

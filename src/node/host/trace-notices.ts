@@ -2,8 +2,8 @@
 
 import { unreachable } from "../../base/assert.ts";
 import type { ArchiveLimits } from "../../trace/archive/archive-plan.ts";
-import type { RemovalRules } from "../../trace/removal.ts";
-import type { UpkeepReport } from "../../trace/upkeep.ts";
+import type { RemovalRules } from "../../trace/writing/removal.ts";
+import type { UpkeepReport } from "../../trace/writing/upkeep.ts";
 import type { TraceBudget } from "../../transport/messages.generated.ts";
 import type { TraceFull } from "./config.ts";
 import type { Log } from "./log.ts";

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type { TracedClusterStep } from "../../trace/event.ts";
-import type { TraceWriter } from "../../trace/writer-contract.ts";
+import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 import { leaseClock, monotonicClock } from "../host/clocks.ts";
 import type { DaemonConfig } from "../host/config.ts";
 import { DutyLoop } from "../../shell/duty-loop.ts";

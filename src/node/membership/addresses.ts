@@ -13,7 +13,7 @@ import { nextConfiguration } from "../../raft/next-configuration.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";
 import { formatAddress, isSameAddress, parseAddress } from "../../transport/address.ts";
-import { insecure } from "../../transport/credentials.ts";
+import { insecure } from "../../transport/access/credentials.ts";
 import { knock } from "../../transport/knock.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { securityByPin } from "../../transport/tls/pin.ts";

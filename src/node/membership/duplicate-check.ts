@@ -1,16 +1,16 @@
 /**
  * Finds a second daemon that runs with a copy of a data directory. The daemon that answers at the recorded address is
- * the node. Members refuse the other one (`transport/duplicate-guard.ts`), and it retires when it has asked there.
+ * the node. Members refuse the other one (`transport/peers/duplicate-guard.ts`), and it retires when it has asked there.
  */
 
 import { randomUUID } from "node:crypto";
 import { isOwnAddress } from "../../base/loopback-address.ts";
 import { ownCommitMs } from "../../base/time-limits.ts";
-import { duplicateShownMs } from "../../machine/model/incident-record.ts";
+import { duplicateShownMs } from "../../machine/model/cluster/incident-record.ts";
 import { formerDiskLevel, levelOf } from "../../machine/model/level.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { parseAddress } from "../../transport/address.ts";
-import type { Caller } from "../../transport/caller.ts";
+import type { Caller } from "../../transport/access/caller.ts";
 import type { IdentifyRequest } from "../../transport/messages.generated.ts";
 import { tryCall } from "../host/member-call.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";

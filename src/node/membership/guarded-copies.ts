@@ -1,7 +1,7 @@
 /** Asks the guard of copies (`copy-guard.ts`) before the first step of a command, at every level. */
 
 import { UserError } from "../../base/errors.ts";
-import { type CopyObjection, copyObjection, type Sacrifice } from "../../machine/decisions/copy-guard.ts";
+import { type CopyObjection, copyObjection, type Sacrifice } from "../../machine/decisions/disks/copy-guard.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { textOf } from "../../machine/texts/wording.ts";

@@ -1,14 +1,14 @@
 /**
  * Join tokens: an id, a secret and a pin, separated by dots. The log contains only a hash of the secret. The pin is the
  * SHA-256 of the authority's public key: with it, the joining node verifies the cluster before it sends the secret.
- * From level 6 on, an invitation follows (`transport/invitation.ts`).
+ * From level 6 on, an invitation follows (`transport/access/invitation.ts`).
  */
 
 import { createHash, randomBytes } from "node:crypto";
 import type { Command } from "../../machine/model/commands.ts";
 import { parseName } from "../../machine/model/names.ts";
 import type { Member } from "../../raft/configuration.ts";
-import { formatInvitation, partsOf } from "../../transport/invitation.ts";
+import { formatInvitation, partsOf } from "../../transport/access/invitation.ts";
 
 /**
  * Creates a token for a node called `name`, and the command that registers it. `pin` is null if the cluster has no

@@ -7,10 +7,10 @@ import { UserError } from "../../base/errors.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
-import { held } from "../../machine/decisions/worker.ts";
+import { held } from "../../machine/decisions/cluster/worker.ts";
 import { textOf } from "../../machine/texts/wording.ts";
-import { isExpired } from "../../machine/decisions/lease.ts";
-import { snapshotObstacle, storedSnapshots } from "../../machine/decisions/snapshot-drain.ts";
+import { isExpired } from "../../machine/decisions/failover/lease.ts";
+import { snapshotObstacle, storedSnapshots } from "../../machine/decisions/migrations/snapshot-drain.ts";
 
 /** Throws `WRONG_STATE` if the worker still has VMs, services or tasks, or snapshots that could be saved. */
 export function refuseOccupied(

@@ -3,7 +3,7 @@
 import { UserError } from "../../base/errors.ts";
 import type { Member } from "../../raft/configuration.ts";
 import { formatAddress, isSameAddress, parseAddress } from "../../transport/address.ts";
-import type { Security } from "../../transport/security.ts";
+import type { Security } from "../../transport/access/security.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import type { DaemonConfig } from "../host/config.ts";
 import { dial } from "../host/connections.ts";

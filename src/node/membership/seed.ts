@@ -2,14 +2,14 @@
 
 import { UserError } from "../../base/errors.ts";
 import { type Connection, NoAnswer } from "../../transport/client.ts";
-import { insecure } from "../../transport/credentials.ts";
+import { insecure } from "../../transport/access/credentials.ts";
 import type { AddMemberRequest, AddMemberResponse } from "../../transport/messages.generated.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { foreignCluster, foreignError, securityByPin } from "../../transport/tls/pin.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { Clock } from "../../shell/ports.ts";
-import { pinOf } from "../../transport/invitation.ts";
-import type { Security } from "../../transport/security.ts";
+import { pinOf } from "../../transport/access/invitation.ts";
+import type { Security } from "../../transport/access/security.ts";
 import { dial } from "../host/connections.ts";
 import { tryCall } from "../host/member-call.ts";
 import { phrase, phrasedError } from "../../machine/texts/wording.ts";

@@ -1,7 +1,7 @@
 /** Takes members out of their shards before they leave the cluster (row G4). */
 
 import { UserError } from "../../base/errors.ts";
-import { shardName } from "../../machine/model/shard-layout.ts";
+import { shardName } from "../../machine/model/kv/shard-layout.ts";
 import { holdersOf, listShards } from "../../machine/state/shards.ts";
 import type { Member } from "../../raft/configuration.ts";
 import type { Replica } from "../../replica/replica.ts";

@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { settlesWithin } from "../../base/time-limits.ts";
 import { evidenceTraceLevel, levelOf } from "../../machine/model/level.ts";
 import type { Replica } from "../../replica/replica.ts";
-import type { TraceWriter } from "../../trace/writer-contract.ts";
+import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 
 export interface TraceClosingOptions {
   readonly replica: Replica;

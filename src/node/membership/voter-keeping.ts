@@ -1,7 +1,7 @@
 /** On the leader: keeps the number of voters, replaces those that fail, and prefers one in the wanted region. */
 
 import { ownCommitMs } from "../../base/time-limits.ts";
-import { preferredRegionOf, regionOf } from "../../machine/decisions/region.ts";
+import { preferredRegionOf, regionOf } from "../../machine/decisions/cluster/region.ts";
 import { levelOf, voterLevel } from "../../machine/model/level.ts";
 import { type VoterSetting, voterSettingOf, wantedVoters } from "../../machine/state/query.ts";
 import type { HasAnswered } from "../../raft/change-guard.ts";

@@ -1,7 +1,7 @@
 /** Counts the calls of each method by their result, and measures how long they take. */
 
 import type { Registry } from "../../metrics/registry.ts";
-import type { CallObserver } from "../../transport/call-observer.ts";
+import type { CallObserver } from "../../transport/serving/call-observer.ts";
 import { methodLabel } from "./method-label.ts";
 
 type Result = "ok" | "refused" | "unavailable" | "failed";

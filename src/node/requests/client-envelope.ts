@@ -3,12 +3,12 @@
 import { randomUUID } from "node:crypto";
 import type { Command, Envelope } from "../../machine/model/commands.ts";
 import { historyLevel, levelOf } from "../../machine/model/level.ts";
-import { requestOrigin } from "../../machine/model/request-origin.ts";
+import { requestOrigin } from "../../machine/model/access/request-origin.ts";
 import type { MachineState } from "../../machine/state/state.ts";
-import type { Caller } from "../../transport/caller.ts";
+import type { Caller } from "../../transport/access/caller.ts";
 import { clientIdOf } from "./client-id.ts";
 import { oneTimeEnvelope } from "./one-time-envelope.ts";
-import { type Projects, projectsField } from "../../machine/model/project-rights.ts";
+import { type Projects, projectsField } from "../../machine/model/access/project-rights.ts";
 
 interface Sender {
   readonly credential?: string | undefined;

@@ -1,7 +1,7 @@
-/** Client ids of requests in the log; see `machine/model/requester.ts`. */
+/** Client ids of requests in the log; see `machine/model/access/requester.ts`. */
 
-import { clientOfLocal, clientOfNode, clientOfUser } from "../../machine/model/requester.ts";
-import type { Caller } from "../../transport/caller.ts";
+import { clientOfLocal, clientOfNode, clientOfUser } from "../../machine/model/access/requester.ts";
+import type { Caller } from "../../transport/access/caller.ts";
 
 /** Returns the client id in the log for a request that `caller` has sent with the client id `id`. */
 export function clientIdOf(caller: Caller, id: string): string {

@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import type { Command, Envelope } from "../../machine/model/commands.ts";
-import { clientOfNode } from "../../machine/model/requester.ts";
+import { clientOfNode } from "../../machine/model/access/requester.ts";
 
 /** Returns an envelope with a session of its own for the command. `client`: for a command that a client has caused. */
 export function oneTimeEnvelope(command: Command, client = clientOfNode(randomUUID())): Envelope {

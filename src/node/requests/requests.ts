@@ -5,7 +5,7 @@
 
 import { UserError } from "../../base/errors.ts";
 import type { ErrorCode } from "../../base/errors.ts";
-import { diskChangeRefusal } from "../../machine/decisions/image-disks.ts";
+import { diskChangeRefusal } from "../../machine/decisions/ceph/image-disks.ts";
 import { encodeEnvelope } from "../../machine/envelope.ts";
 import type { Envelope, Refusal, Reply } from "../../machine/model/commands.ts";
 import { levelOf } from "../../machine/model/level.ts";
@@ -20,7 +20,7 @@ import type { LevelQuestion, LevelRaise } from "../../shell/level-raise.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import type { Clock } from "../../shell/ports.ts";
 import { type Task, wait } from "../../shell/task.ts";
-import { groupName } from "../../machine/model/shard-layout.ts";
+import { groupName } from "../../machine/model/kv/shard-layout.ts";
 import { capacityAdvice } from "./capacity-advice.ts";
 import type { Phrase } from "../../base/phrase.ts";
 import { received } from "../../machine/texts/phrase-match.ts";

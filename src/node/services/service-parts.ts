@@ -9,7 +9,7 @@ import type { Replica } from "../../replica/replica.ts";
 import type { Freshness, Read, RequestId } from "../../transport/messages.generated.ts";
 import type { CallContext } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
-import type { Caller } from "../../transport/caller.ts";
+import type { Caller } from "../../transport/access/caller.ts";
 import { withOrigin } from "../requests/client-envelope.ts";
 import { clientIdOf } from "../requests/client-id.ts";
 import type { Attempts } from "../../shell/attempts.ts";

@@ -1,7 +1,7 @@
 /** The Raft groups of a daemon, with its disk, its metrics and its requests to other daemons. */
 
 import type { NodeId } from "../../machine/model/records.ts";
-import { groupName } from "../../machine/model/shard-layout.ts";
+import { groupName } from "../../machine/model/kv/shard-layout.ts";
 import type { Registry } from "../../metrics/registry.ts";
 import type { Replica } from "../../replica/replica.ts";
 import { Attempts } from "../../shell/attempts.ts";
@@ -9,7 +9,7 @@ import type { Loop } from "../../shell/loop.ts";
 import type { Clock } from "../../shell/ports.ts";
 import { LocalGroups, type Group as ShellGroup } from "../../shell/shards/local-groups.ts";
 import type { Storage } from "../../storage/storage.ts";
-import type { TraceWriter } from "../../trace/writer-contract.ts";
+import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 import type { DaemonConfig } from "../host/config.ts";
 import { loadGroup, openReplica } from "../host/load-group.ts";
 import type { Log } from "../host/log.ts";

@@ -4,7 +4,7 @@
  */
 
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { shardName } from "../../machine/model/shard-layout.ts";
+import { shardName } from "../../machine/model/kv/shard-layout.ts";
 import type { ShownEvent } from "../../machine/state/events.ts";
 import { positionText } from "../../shell/shards/position.ts";
 

@@ -4,7 +4,7 @@
  */
 
 import { UserError } from "../../base/errors.ts";
-import { isInOneDirectory, parentOf, shardsUnder } from "../../machine/model/shard-layout.ts";
+import { isInOneDirectory, parentOf, shardsUnder } from "../../machine/model/kv/shard-layout.ts";
 import type { KeyChange } from "../../machine/state/history.ts";
 import { getShard, layoutOf, listShards, wantedLayout } from "../../machine/state/shards.ts";
 import type { MachineState } from "../../machine/state/state.ts";

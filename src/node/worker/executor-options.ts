@@ -2,16 +2,16 @@
 
 import type { DriverName, NodeId } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
-import type { TraceWriter } from "../../trace/writer-contract.ts";
+import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 import type { VmDriver } from "../../vm/driver.ts";
 import type { MachinePools } from "../../vm/pools/machine-pools.ts";
 import type { DialNode } from "../host/connections.ts";
 import type { RunDirectories } from "../host/run-directories.ts";
-import type { CephPools } from "./ceph-pools.ts";
+import type { CephPools } from "./ceph/ceph-pools.ts";
 import type { LocalImages } from "./local-images.ts";
-import type { LocalNetworks } from "./local-networks.ts";
-import type { SharedVolumes } from "./shared-volumes.ts";
-import type { TransferPacer } from "./transfer-pacer.ts";
+import type { LocalNetworks } from "./networks/local-networks.ts";
+import type { SharedVolumes } from "./ceph/shared-volumes.ts";
+import type { TransferPacer } from "./transfers/transfer-pacer.ts";
 import type { Log } from "../host/log.ts";
 import type { VmCount } from "../metrics/vm-count.ts";
 import type { Requests } from "../requests/requests.ts";

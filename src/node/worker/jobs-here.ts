@@ -1,6 +1,6 @@
 /** What the worker of a VM says about its jobs. Workers of earlier releases say nothing. */
 
-import type { MoveObstacle } from "../../machine/decisions/planned-move.ts";
+import type { MoveObstacle } from "../../machine/decisions/migrations/planned-move.ts";
 import type { JobStatus } from "../../shell/executor.ts";
 
 export interface JobsHere {

@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../base/errors.ts";
 import { briefMs } from "../../base/time-limits.ts";
-import { commonModel, getsHostModel } from "../../machine/decisions/processor.ts";
+import { commonModel, getsHostModel } from "../../machine/decisions/vms/processor.ts";
 import { levelOf, processorLevel } from "../../machine/model/level.ts";
 import {
   hostModel,
@@ -11,7 +11,7 @@ import {
   type MachineExtra,
   machineExtras,
   type WorkerQemu,
-} from "../../machine/model/qemu-record.ts";
+} from "../../machine/model/vms/qemu-record.ts";
 import { GrowingPauses } from "../../base/backoff.ts";
 import type { NodeId, VmSpec } from "../../machine/model/records.ts";
 import { getVm } from "../../machine/state/query.ts";
@@ -21,7 +21,7 @@ import type { Clock } from "../../shell/ports.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import { OwnSession } from "../../shell/own-session.ts";
 import type { Requests } from "../requests/requests.ts";
-import { pcLevel } from "../../machine/model/pc-settings.ts";
+import { pcLevel } from "../../machine/model/vms/pc-settings.ts";
 
 export interface LocalQemuOptions {
   readonly self: NodeId;

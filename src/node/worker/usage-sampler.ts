@@ -2,8 +2,8 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { kindOf } from "../../base/workload-name.ts";
-import { guestNics } from "../../machine/model/guest-identity.ts";
-import { isOnUserNetwork } from "../../machine/model/nic.ts";
+import { guestNics } from "../../machine/model/vms/guest-identity.ts";
+import { isOnUserNetwork } from "../../machine/model/networks/nic.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";

@@ -1,8 +1,8 @@
 /** Fetches the image of a VM to this node before the VM starts. `vm status` shows the progress. */
 
-import type { ImageRecord } from "../../machine/model/image-record.ts";
+import type { ImageRecord } from "../../machine/model/vms/image-record.ts";
 import type { VmRecord, VmSpec } from "../../machine/model/records.ts";
-import { isVolumeMade } from "../../machine/model/volume-record.ts";
+import { isVolumeMade } from "../../machine/model/disks/volume-record.ts";
 import { ignore } from "../../system/expected-errors.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { ImageProgress } from "./local-images.ts";

@@ -2,7 +2,7 @@
 
 import { SerialQueue } from "../../base/serial-queue.ts";
 import { briefMs, within } from "../../base/time-limits.ts";
-import { isMigratingLive } from "../../machine/decisions/live-migration.ts";
+import { isMigratingLive } from "../../machine/decisions/migrations/live-migration.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { Executor } from "../../shell/executor.ts";
 import { noteStopTimeout } from "../../vm/run-directory.ts";

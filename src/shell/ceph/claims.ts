@@ -9,7 +9,7 @@
  */
 
 import { UserError } from "../../base/errors.ts";
-import { unfencedWriters } from "../../machine/model/shared-volume-record.ts";
+import { unfencedWriters } from "../../machine/model/disks/shared-volume-record.ts";
 import { type Task, wait } from "../task.ts";
 import type { ImageSite, Notes, PoolPort } from "./ceph-port.ts";
 import { claimIn, isWriterOfEpoch, nextCopyNumber, writerKey, writersIn } from "./image-notes.ts";

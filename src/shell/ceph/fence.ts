@@ -9,7 +9,7 @@
  */
 
 import { UserError } from "../../base/errors.ts";
-import { type SharedVolumeRecord, unfencedWriters } from "../../machine/model/shared-volume-record.ts";
+import { type SharedVolumeRecord, unfencedWriters } from "../../machine/model/disks/shared-volume-record.ts";
 import { workerName } from "../../machine/state/query.ts";
 import { type Task, tried, wait } from "../task.ts";
 import type { Blocklist, ImageSite, Notes } from "./ceph-port.ts";

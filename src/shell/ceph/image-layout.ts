@@ -4,9 +4,9 @@
  */
 
 import { UserError } from "../../base/errors.ts";
-import { continuesLayout, fitsSize, lacksDisk } from "../../machine/model/layout-history.ts";
-import { layoutOf } from "../../machine/model/snapshot-layout.ts";
-import type { Volume } from "../../machine/model/volume-layout.ts";
+import { continuesLayout, fitsSize, lacksDisk } from "../../machine/model/disks/layout-history.ts";
+import { layoutOf } from "../../machine/model/disks/snapshot-layout.ts";
+import type { Volume } from "../../machine/model/disks/volume-layout.ts";
 import { type Task, wait } from "../task.ts";
 import type { ImageSite, Notes } from "./ceph-port.ts";
 import { readUndisturbed } from "./claims.ts";

@@ -11,9 +11,9 @@
  */
 
 import { parseJson } from "../../base/json.ts";
-import { isVolumeLayout } from "../../machine/model/shared-volume-record.ts";
-import { layoutOf } from "../../machine/model/snapshot-layout.ts";
-import { disksOf, type Volume } from "../../machine/model/volume-layout.ts";
+import { isVolumeLayout } from "../../machine/model/disks/shared-volume-record.ts";
+import { layoutOf } from "../../machine/model/disks/snapshot-layout.ts";
+import { disksOf, type Volume } from "../../machine/model/disks/volume-layout.ts";
 import type { Notes } from "./ceph-port.ts";
 import { type Claim, latestClaim } from "./pool-notes.ts";
 

@@ -1,6 +1,6 @@
 /** Compares the row of an image with what Ceph knows, before each turn. It changes nothing. */
 
-import type { ImageSurvey } from "../../machine/model/shared-volume-record.ts";
+import type { ImageSurvey } from "../../machine/model/disks/shared-volume-record.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import { type Task, wait } from "../task.ts";
 import type { ImageSite, Notes } from "./ceph-port.ts";

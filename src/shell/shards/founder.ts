@@ -2,8 +2,8 @@
 
 import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
-import { parentOf, shardName } from "../../machine/model/shard-layout.ts";
-import type { ShardFound, ShardRecord, ShareRecord } from "../../machine/model/shard-record.ts";
+import { parentOf, shardName } from "../../machine/model/kv/shard-layout.ts";
+import type { ShardFound, ShardRecord, ShareRecord } from "../../machine/model/kv/shard-record.ts";
 import { foundingRows, shareOfChild, shareOfRecovered } from "../../machine/shard-rows.ts";
 import { getShard, hasGiven, listShards, openGroupOf, shareOf, wantedLayout } from "../../machine/state/shards.ts";
 import { StateLoader, type MachineState } from "../../machine/state/state.ts";
@@ -12,7 +12,7 @@ import type { GroupId } from "../../raft/message.ts";
 import { committedConfiguration } from "../../raft/state.ts";
 import { foundGroup, recoveryGap, recoveryStateOf } from "../../replica/recovery-state.ts";
 import type { GroupWrite, Row } from "../../storage/storage.ts";
-import type { TraceWriter } from "../../trace/writer-contract.ts";
+import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 import type { Loop } from "../loop.ts";
 import { OwnSession } from "../own-session.ts";
 import type { Pending, ShellLog } from "../ports.ts";

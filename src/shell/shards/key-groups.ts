@@ -5,9 +5,9 @@
 
 import { UserError } from "../../base/errors.ts";
 import { getBatch, isUnvoted, replyOfOutcome } from "../../machine/batch-steps.ts";
-import type { BatchBegun } from "../../machine/model/batch-record.ts";
+import type { BatchBegun } from "../../machine/model/kv/batch-record.ts";
 import type { BatchCommand, Envelope, KvOperation, Reply } from "../../machine/model/commands.ts";
-import { shardName, shardOf, shardsUnder, type Layout } from "../../machine/model/shard-layout.ts";
+import { shardName, shardOf, shardsUnder, type Layout } from "../../machine/model/kv/shard-layout.ts";
 import { layoutOf, partsOf } from "../../machine/state/shards.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { Clock } from "../ports.ts";

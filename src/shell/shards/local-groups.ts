@@ -6,7 +6,7 @@
  */
 
 import type { NodeId } from "../../machine/model/records.ts";
-import { groupName } from "../../machine/model/shard-layout.ts";
+import { groupName } from "../../machine/model/kv/shard-layout.ts";
 import { holdersOf, listShards } from "../../machine/state/shards.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { ConfigurationChange } from "../../raft/event.ts";

@@ -1,7 +1,7 @@
 /** The position of a watch over several shards: for each shard an index of its log, as in `1:420,2:97`. */
 
 import { UserError } from "../../base/errors.ts";
-import { mostShards } from "../../machine/model/shard-layout.ts";
+import { mostShards } from "../../machine/model/kv/shard-layout.ts";
 
 export function positionText(indexes: ReadonlyMap<number, number | null>): string {
   const pairs = [...indexes].sort(([one], [other]) => one - other);

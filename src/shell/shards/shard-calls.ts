@@ -1,11 +1,11 @@
 /** Brings a question to a group: to its replica on this node, or to one of its members. */
 
 import { UserError, type ErrorCode } from "../../base/errors.ts";
-import { regionOf } from "../../machine/decisions/region.ts";
+import { regionOf } from "../../machine/decisions/cluster/region.ts";
 import type { Reply } from "../../machine/model/commands.ts";
 import type { NodeId } from "../../machine/model/records.ts";
-import { groupName, shardName } from "../../machine/model/shard-layout.ts";
-import type { ShardRecord } from "../../machine/model/shard-record.ts";
+import { groupName, shardName } from "../../machine/model/kv/shard-layout.ts";
+import type { ShardRecord } from "../../machine/model/kv/shard-record.ts";
 import { getShard, holdersOf, shareOf } from "../../machine/state/shards.ts";
 import { isMember } from "../../raft/configuration.ts";
 import type { GroupId } from "../../raft/message.ts";

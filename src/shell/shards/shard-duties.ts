@@ -3,8 +3,8 @@
 import { UserError } from "../../base/errors.ts";
 import type { Envelope, Reply } from "../../machine/model/commands.ts";
 import type { NodeId } from "../../machine/model/records.ts";
-import { groupName, type Layout } from "../../machine/model/shard-layout.ts";
-import type { ShardRecord } from "../../machine/model/shard-record.ts";
+import { groupName, type Layout } from "../../machine/model/kv/shard-layout.ts";
+import type { ShardRecord } from "../../machine/model/kv/shard-record.ts";
 import { listShards } from "../../machine/state/shards.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { members } from "../../raft/configuration.ts";

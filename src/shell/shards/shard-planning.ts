@@ -2,8 +2,8 @@
 
 import { GrowingPauses } from "../../base/backoff.ts";
 import type { NodeId } from "../../machine/model/records.ts";
-import { shardName } from "../../machine/model/shard-layout.ts";
-import type { ShardCommand } from "../../machine/model/shard-record.ts";
+import { shardName } from "../../machine/model/kv/shard-layout.ts";
+import type { ShardCommand } from "../../machine/model/kv/shard-record.ts";
 import { holdersOf, listShards, wantedLayout } from "../../machine/state/shards.ts";
 import { isMember } from "../../raft/configuration.ts";
 import { committedConfiguration } from "../../raft/state.ts";

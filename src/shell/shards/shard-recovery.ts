@@ -2,8 +2,8 @@
 
 import { UserError } from "../../base/errors.ts";
 import type { NodeId } from "../../machine/model/records.ts";
-import { shardName } from "../../machine/model/shard-layout.ts";
-import type { ShardCommand, ShardRecord } from "../../machine/model/shard-record.ts";
+import { shardName } from "../../machine/model/kv/shard-layout.ts";
+import type { ShardCommand, ShardRecord } from "../../machine/model/kv/shard-record.ts";
 import { shareOf } from "../../machine/state/shards.ts";
 import { hasQuorum, type Configuration, type Member } from "../../raft/configuration.ts";
 import type { GroupId } from "../../raft/message.ts";

@@ -1,12 +1,12 @@
 /** What a member of a group answers about its keys, to its own daemon and to those that do not have the group. */
 
 import { UserError } from "../../base/errors.ts";
-import { heldBack } from "../../machine/decisions/batch.ts";
-import { readHeldBack } from "../../machine/decisions/share.ts";
+import { heldBack } from "../../machine/decisions/kv/batch.ts";
+import { readHeldBack } from "../../machine/decisions/kv/share.ts";
 import type { Envelope, Reply } from "../../machine/model/commands.ts";
 import type { KvRecord, NodeId } from "../../machine/model/records.ts";
-import { groupName, isInOneDirectory, shardOf, type Layout } from "../../machine/model/shard-layout.ts";
-import type { ShareRecord } from "../../machine/model/shard-record.ts";
+import { groupName, isInOneDirectory, shardOf, type Layout } from "../../machine/model/kv/shard-layout.ts";
+import type { ShareRecord } from "../../machine/model/kv/shard-record.ts";
 import type { HistoryPage } from "../../machine/state/history.ts";
 import { kvGet, kvList, type KvPage } from "../../machine/state/query.ts";
 import { findReply } from "../../machine/state/session.ts";

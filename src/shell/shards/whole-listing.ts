@@ -19,9 +19,9 @@
 import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
 import { changedKeysOf, getBatch } from "../../machine/batch-steps.ts";
-import { mayHaveDroppedOutcomes } from "../../machine/decisions/batch.ts";
+import { mayHaveDroppedOutcomes } from "../../machine/decisions/kv/batch.ts";
 import type { BatchRecord } from "../../machine/model/commands.ts";
-import { shardName, shardOf } from "../../machine/model/shard-layout.ts";
+import { shardName, shardOf } from "../../machine/model/kv/shard-layout.ts";
 import { isOver, layoutOf, listShards, openGroupOf, pendingBatches } from "../../machine/state/shards.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { Replica } from "../../replica/replica.ts";

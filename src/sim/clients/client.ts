@@ -5,7 +5,7 @@
 import { present } from "../../base/assert.ts";
 import type { Command, KvWritten, Reply } from "../../machine/model/commands.ts";
 import { volumeLevel } from "../../machine/model/level.ts";
-import type { CopyRecord } from "../../machine/model/volume-record.ts";
+import type { CopyRecord } from "../../machine/model/disks/volume-record.ts";
 import { kvGet, listCopies, listVms } from "../../machine/state/query.ts";
 import type { Name, VmSpec } from "../../machine/model/records.ts";
 import type { Chance } from "../world/chance.ts";

@@ -1,9 +1,9 @@
 /** Checks at the end of a run that the plans of the workers let every two guests of a network meet. */
 
-import type { NetworkPlan } from "../../machine/model/network-plan.ts";
+import type { NetworkPlan } from "../../machine/model/networks/network-plan.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { listVms } from "../../machine/state/query.ts";
-import { isOverlay, macOf, overlayAddress } from "../../machine/model/nic.ts";
+import { isOverlay, macOf, overlayAddress } from "../../machine/model/networks/nic.ts";
 import { networkPlans } from "../../worker/networks.ts";
 import type { SimulatedNode } from "../node/node.ts";
 

@@ -5,13 +5,13 @@
 
 import { digest, type MachineState } from "../../machine/state/state.ts";
 import { getVm, kvGet, listReservations, listVms } from "../../machine/state/query.ts";
-import { isGivingWay, staysAtWorker } from "../../machine/decisions/local-volume.ts";
-import { isFree, pendingMigrations } from "../../machine/decisions/migration.ts";
-import { startProblem } from "../../machine/decisions/placement.ts";
+import { isGivingWay, staysAtWorker } from "../../machine/decisions/disks/local-volume.ts";
+import { isFree, pendingMigrations } from "../../machine/decisions/migrations/migration.ts";
+import { startProblem } from "../../machine/decisions/placement/placement.ts";
 import { requiredAction } from "../../machine/state/required-actions.ts";
-import { runsAsDesired } from "../../machine/model/health.ts";
+import { runsAsDesired } from "../../machine/model/vms/health.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
-import { isOver, isTask } from "../../machine/model/task-state.ts";
+import { isOver, isTask } from "../../machine/model/vms/task-state.ts";
 import { isMember } from "../../raft/configuration.ts";
 import { electionTimeMs } from "../../raft/election-time.ts";
 import { goodDisk, isOverloaded } from "../faults/faults.ts";

@@ -1,7 +1,7 @@
 /** Carries out the requests of the worker about volumes in Ceph. */
 
 import { UserError } from "../../base/errors.ts";
-import type { SharedVolumeRecord } from "../../machine/model/shared-volume-record.ts";
+import type { SharedVolumeRecord } from "../../machine/model/disks/shared-volume-record.ts";
 import { noteGuest, performOnImage } from "../../shell/ceph/image-requests.ts";
 import { type Task, wait } from "../../shell/task.ts";
 import type { Request, Result, SharedRequest } from "../../worker/vms/event.ts";

@@ -5,7 +5,7 @@
 
 import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
-import type { SharedVolumeRecord } from "../../machine/model/shared-volume-record.ts";
+import type { SharedVolumeRecord } from "../../machine/model/disks/shared-volume-record.ts";
 import type { ImageSite } from "../../shell/ceph/ceph-port.ts";
 import { noteCopy, noteDone, noteWriters } from "../../shell/ceph/claims.ts";
 import { type Task, tried, wait } from "../../shell/task.ts";

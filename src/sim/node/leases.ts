@@ -9,7 +9,7 @@ import { LeaseLoop, type LeasedVms } from "../../shell/lease-loop.ts";
 import type { TracedClusterStep } from "../../trace/event.ts";
 import type { FailoverPolicy } from "../../worker/duties/lease-book.ts";
 import type { LeaseTimes } from "../../worker/lease/worker-lease.ts";
-import type { LeaseTerms } from "../../machine/decisions/lease-terms.ts";
+import type { LeaseTerms } from "../../machine/decisions/failover/lease-terms.ts";
 import type { SimulatedNode } from "./node.ts";
 import { shellPorts } from "./shell-ports.ts";
 

@@ -4,9 +4,9 @@
  */
 
 import { createHash } from "node:crypto";
-import { groupInEpoch } from "../../trace/epoch-trace.ts";
+import { groupInEpoch } from "../../trace/writing/epoch-trace.ts";
 import type { TraceEvent, TraceLine } from "../../trace/event.ts";
-import type { TraceWriter } from "../../trace/writer-contract.ts";
+import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 
 /** Fields for the header of each incarnation. */
 export interface TraceOwner {

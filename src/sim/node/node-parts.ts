@@ -4,7 +4,7 @@ import type { Replica } from "../../replica/replica.ts";
 import type { Attempts } from "../../shell/attempts.ts";
 import type { Executor } from "../../shell/executor.ts";
 import type { Loop } from "../../shell/loop.ts";
-import type { TraceWriter } from "../../trace/writer-contract.ts";
+import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 import type { Forwarding } from "./forwarding.ts";
 import type { Leases } from "./leases.ts";
 import type { SnapshotPull } from "./snapshot-pull.ts";

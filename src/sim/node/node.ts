@@ -12,7 +12,7 @@ import { Attempts, type Attempt } from "../../shell/attempts.ts";
 import { Loop } from "../../shell/loop.ts";
 import type { StoredGroup } from "../../storage/storage.ts";
 import type { TraceEvent } from "../../trace/event.ts";
-import type { TraceWriter } from "../../trace/writer-contract.ts";
+import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 import { Forwarding } from "./forwarding.ts";
 import { Died, type CrashPoint } from "./crash-point.ts";
 import { disconnectPeers, isMachineReachable } from "./peer-disconnection.ts";

@@ -1,6 +1,6 @@
 /** Stops and resumes a simulated guest by the rules of the QEMU driver. It outlives daemons, as their markers do. */
 
-import { type PauseReason, PauseReasons, type PauseStep } from "../../machine/model/pause-reasons.ts";
+import { type PauseReason, PauseReasons, type PauseStep } from "../../machine/model/vms/pause-reasons.ts";
 
 export class SimulatedPause extends PauseReasons {
   /** A guest that is not stopped writes its disk, whether or not that is safe. */

@@ -1,11 +1,11 @@
 /** Connects the stamps of volumes (`shell/stamps.ts`) to the simulated disks of a host, and to the other hosts. */
 
 import { UserError } from "../../base/errors.ts";
-import { passedOverAt } from "../../machine/decisions/data-loss.ts";
+import { passedOverAt } from "../../machine/decisions/disks/data-loss.ts";
 import type { Command } from "../../machine/model/commands.ts";
-import { type Damage, hasDamage } from "../../machine/model/damage-record.ts";
+import { type Damage, hasDamage } from "../../machine/model/disks/damage-record.ts";
 import type { NodeId } from "../../machine/model/records.ts";
-import type { Stamp } from "../../machine/model/stamp-record.ts";
+import type { Stamp } from "../../machine/model/disks/stamp-record.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import { lastingIndex } from "../../raft/forgotten.ts";
 import type { Replica } from "../../replica/replica.ts";

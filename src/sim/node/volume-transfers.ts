@@ -1,6 +1,6 @@
 /** Copies disks of VMs between two simulated hosts. The target repeats requests that the network loses. */
 
-import { isFree } from "../../machine/decisions/migration.ts";
+import { isFree } from "../../machine/decisions/migrations/migration.ts";
 import { getVm } from "../../machine/state/query.ts";
 import type { Stamps } from "../../shell/stamps.ts";
 import { run, type Task } from "../../shell/task.ts";

@@ -2,8 +2,8 @@
 
 import { noDeadlineMs } from "../../base/time-limits.ts";
 import { apply } from "../../machine/apply.ts";
-import { mayRunUnseen } from "../../machine/decisions/bond.ts";
-import { bondOf, isBound } from "../../machine/model/bond.ts";
+import { mayRunUnseen } from "../../machine/decisions/failover/bond.ts";
+import { bondOf, isBound } from "../../machine/model/vms/bond.ts";
 import { listVms } from "../../machine/state/query.ts";
 import type { Store } from "../../machine/state/state.ts";
 import { recording } from "./executors.ts";

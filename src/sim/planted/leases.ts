@@ -3,7 +3,7 @@
 import { apply } from "../../machine/apply.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { decodeEnvelope } from "../../machine/envelope.ts";
-import { isExpired } from "../../machine/decisions/lease.ts";
+import { isExpired } from "../../machine/decisions/failover/lease.ts";
 import { listVms } from "../../machine/state/query.ts";
 import type { Store } from "../../machine/state/state.ts";
 import type { SimulatedNode } from "../node/node.ts";

@@ -8,7 +8,7 @@ import type { Applied, AppliedEntry, ReservationChange } from "../../machine/app
 import type { Command } from "../../machine/model/commands.ts";
 import { decodeEnvelope, encodeEnvelope } from "../../machine/envelope.ts";
 import type { RowChange } from "../../machine/tables/row-change.ts";
-import type { ReservationRecord } from "../../machine/model/reservation.ts";
+import type { ReservationRecord } from "../../machine/model/placement/reservation.ts";
 import type { MachineState, Store } from "../../machine/state/state.ts";
 import { viewReservation } from "../../machine/state/views.ts";
 import { afterStart } from "./leases.ts";

@@ -2,7 +2,7 @@
 
 import type { Output } from "../../replica/replica.ts";
 import type { TraceEvent } from "../../trace/event.ts";
-import type { TraceWriter } from "../../trace/writer-contract.ts";
+import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 

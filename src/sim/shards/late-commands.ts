@@ -1,7 +1,7 @@
 /** With the faults `late` and `duplicate`, the commands of a node itself also come seconds later. */
 
 import type { Command, Envelope } from "../../machine/model/commands.ts";
-import { clientOfNode } from "../../machine/model/requester.ts";
+import { clientOfNode } from "../../machine/model/access/requester.ts";
 import type { GroupId } from "../../raft/message.ts";
 import { spawn, tried, wait, type Task } from "../../shell/task.ts";
 import type { ShardNode } from "./shard-node.ts";

@@ -1,6 +1,6 @@
 /** Compares a page of a consistent listing with the one tree of keys. */
 
-import { groupName, shardName } from "../../machine/model/shard-layout.ts";
+import { groupName, shardName } from "../../machine/model/kv/shard-layout.ts";
 import type { Listed } from "../../shell/shards/merged-listing.ts";
 import { parsePosition } from "../../shell/shards/position.ts";
 import type { Listing } from "../../shell/shards/tree-questions.ts";

@@ -2,7 +2,7 @@
 
 import { newestLevel } from "../../machine/model/level.ts";
 import type { Command } from "../../machine/model/commands.ts";
-import { clientOfNode } from "../../machine/model/requester.ts";
+import { clientOfNode } from "../../machine/model/access/requester.ts";
 import { getShard, layoutOf, listShards, ownsKey, wantedLayout } from "../../machine/state/shards.ts";
 import { digest } from "../../machine/state/state.ts";
 import { isMember, isVoter } from "../../raft/configuration.ts";

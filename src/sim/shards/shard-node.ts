@@ -13,7 +13,7 @@ import type { Pending } from "../../shell/ports.ts";
 import { LocalGroups, type LoadedGroup } from "../../shell/shards/local-groups.ts";
 import { ShardDuties } from "../../shell/shards/shard-duties.ts";
 import { run, wait, type Task } from "../../shell/task.ts";
-import type { TraceWriter } from "../../trace/writer-contract.ts";
+import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 import { MemoryTrace } from "../node/memory-trace.ts";
 import { NodeClock } from "../node/node-clock.ts";
 import { SimulatedProcess } from "../node/simulated-process.ts";

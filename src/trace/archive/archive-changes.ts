@@ -18,7 +18,7 @@ import { writeWholeSync } from "../../system/whole-file.ts";
 import { checkpointOf } from "../checkpoint-files.ts";
 import { TraceFault } from "../fault.ts";
 import { unfinishedSuffix } from "../trace-file-name.ts";
-import { copiesMark } from "../trace-files.ts";
+import { copiesMark } from "../reading/trace-files.ts";
 import { archivedTraces, checkCopies, checkpointPath, tracePath } from "./archive-paths.ts";
 import { completeLines } from "./complete-lines.ts";
 import { extentOf } from "./file-extent.ts";

@@ -1,8 +1,8 @@
 /** Reads a copy of a trace file that may end inside a line, or inside a compressed piece. Blocks the thread. */
 
 import { TraceFault } from "../fault.ts";
-import { missingEnd } from "../gunzip.ts";
-import { TraceBytes } from "../trace-bytes.ts";
+import { missingEnd } from "../reading/gunzip.ts";
+import { TraceBytes } from "../reading/trace-bytes.ts";
 
 const pieceBytes = 256 * 1024;
 const newline = 0x0a;

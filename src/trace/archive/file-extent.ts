@@ -2,7 +2,7 @@
 
 import type { TraceLine } from "../event.ts";
 import { TraceFault } from "../fault.ts";
-import { parseLine } from "../parse-line.ts";
+import { parseLine } from "../reading/parse-line.ts";
 import { completeLines } from "./complete-lines.ts";
 
 const newline = 0x0a;

@@ -7,13 +7,13 @@ import { withFileSync } from "../../system/open-file.ts";
 import { checkpointBeginning, checkpointFiles } from "../checkpoint-files.ts";
 import type { TraceHeader } from "../event.ts";
 import { TraceFault } from "../fault.ts";
-import { lineBefore, lineBreakBefore } from "../last-line.ts";
-import { LineFile } from "../line-file.ts";
-import { parseLine } from "../parse-line.ts";
-import { lastRemoved } from "../removed-files.ts";
-import { compressedSuffix, inEitherForm } from "../trace-bytes.ts";
-import { compressionRatio } from "../trace-files.ts";
-import { traceFilesIn } from "../trace-pieces.ts";
+import { lineBefore, lineBreakBefore } from "../reading/last-line.ts";
+import { LineFile } from "../reading/line-file.ts";
+import { parseLine } from "../reading/parse-line.ts";
+import { lastRemoved } from "../writing/removed-files.ts";
+import { compressedSuffix, inEitherForm } from "../reading/trace-bytes.ts";
+import { compressionRatio } from "../reading/trace-files.ts";
+import { traceFilesIn } from "../transfer/trace-pieces.ts";
 import {
   archivedCheckpoints,
   archivedTraces,

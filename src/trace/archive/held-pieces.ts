@@ -1,8 +1,8 @@
 /** Cuts a file that a member holds into compressed pieces, for a reader on another machine. Blocks the thread. */
 
 import { basename, join } from "node:path";
-import { compressedSuffix } from "../trace-bytes.ts";
-import { compressed, type Content, contentOf, storedContent, type TracePiece } from "../trace-pieces.ts";
+import { compressedSuffix } from "../reading/trace-bytes.ts";
+import { compressed, type Content, contentOf, storedContent, type TracePiece } from "../transfer/trace-pieces.ts";
 import { checkCopies, parseArchivedTrace } from "./archive-paths.ts";
 import { completeLines } from "./complete-lines.ts";
 

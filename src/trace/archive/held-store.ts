@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { UserError } from "../../base/errors.ts";
 import { startThreadBeside } from "../../system/start-thread.ts";
 import { ThreadSteps } from "../thread-steps.ts";
-import type { TracePiece } from "../trace-pieces.ts";
+import type { TracePiece } from "../transfer/trace-pieces.ts";
 import { isOffered } from "./archive-paths.ts";
 import { archiveDirectory, type HeldCheckpoint, type HeldFiles, type HeldTrace } from "./held-file.ts";
 

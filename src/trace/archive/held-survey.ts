@@ -3,7 +3,7 @@
 import { setMaxListeners } from "node:events";
 import { inParallel } from "../../base/serial-queue.ts";
 import { withSilenceLimit } from "../../system/silence-limit.ts";
-import type { TracePiece } from "../trace-pieces.ts";
+import type { TracePiece } from "../transfer/trace-pieces.ts";
 import {
   type HeldCheckpoint,
   type HeldFiles,

@@ -1,6 +1,6 @@
 /** Decides where the traces of a period begin and end, and which of their lines are missing. Lines have no time. */
 
-import type { TraceGap } from "../trace-period.ts";
+import type { TraceGap } from "../transfer/trace-period.ts";
 import { checkpointCopies, type Copies, type HeldCheckpoint, type Offers, traceCopies } from "./held-file.ts";
 
 /** Returns the checkpoints that cover no line from `fromMs` on, the latest first. */

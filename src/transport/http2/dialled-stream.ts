@@ -4,9 +4,9 @@ import type { Socket } from "node:net";
 import { Metadata, status } from "@grpc/grpc-js";
 import { hungDaemonMs } from "../../base/time-limits.ts";
 import { type Address, formatAddress } from "../address.ts";
-import { type Caller, stranger } from "../caller.ts";
+import { type Caller, stranger } from "../access/caller.ts";
 import type { NodeId } from "../../raft/message.ts";
-import { openSocket } from "../credentials.ts";
+import { openSocket } from "../access/credentials.ts";
 import { FrameWriter } from "./frame-writer.ts";
 import {
   Http2Error,
@@ -30,7 +30,7 @@ import { IncomingFrames, type IncomingEvents, type PeerSettings, dataOf } from "
 import { MessageInlet } from "./message-inlet.ts";
 import { MessageSender } from "./message-sender.ts";
 import type { MessageStream, Outgoing, Refusal, StreamEvents } from "./message-stream.ts";
-import type { Security } from "../security.ts";
+import type { Security } from "../access/security.ts";
 
 export interface Dial {
   readonly address: Address;

@@ -6,13 +6,13 @@ import { chmodSync, chownSync, rmSync } from "node:fs";
 import { type AddressInfo, type Server as SocketServer, type Socket, createServer } from "node:net";
 import { isLoopback } from "../../base/loopback-address.ts";
 import type { Address } from "../address.ts";
-import { type Caller, administrator, withSource } from "../caller.ts";
-import { createListener, isRevoked } from "../credentials.ts";
-import { Strangers, endsOf } from "../strangers.ts";
-import { isStranger, mostConnections } from "../limits.ts";
+import { type Caller, administrator, withSource } from "../access/caller.ts";
+import { createListener, isRevoked } from "../access/credentials.ts";
+import { Strangers, endsOf } from "../serving/strangers.ts";
+import { isStranger, mostConnections } from "../serving/limits.ts";
 import type { HandshakeCounts } from "../tls/gate.ts";
 import { Connection, type ConnectionParts } from "./connection.ts";
-import type { Security } from "../security.ts";
+import type { Security } from "../access/security.ts";
 
 const tickMs = 1000;
 

@@ -3,7 +3,7 @@
  */
 
 import type { Metadata, status } from "@grpc/grpc-js";
-import type { Caller } from "../caller.ts";
+import type { Caller } from "../access/caller.ts";
 
 /** Reason why a call or stream ends with an error. */
 export interface Refusal {

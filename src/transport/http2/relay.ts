@@ -7,7 +7,7 @@
  */
 
 import { Duplex } from "node:stream";
-import { type Caller, callerField, writeCaller } from "../caller.ts";
+import { type Caller, callerField, writeCaller } from "../access/caller.ts";
 import type { FrameWriter } from "./frame-writer.ts";
 import {
   FrameReader,

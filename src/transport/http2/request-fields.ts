@@ -1,6 +1,6 @@
 /** Properties of a call that are read from its header fields. */
 
-import { clientField, secretField, sourceField } from "../caller.ts";
+import { clientField, secretField, sourceField } from "../access/caller.ts";
 import type { Field } from "./header-block.ts";
 
 export interface RequestFields {

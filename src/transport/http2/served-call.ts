@@ -1,6 +1,6 @@
 /** Interfaces between a connection and the calls that it serves, and the frames that all responses share. */
 
-import type { Caller } from "../caller.ts";
+import type { Caller } from "../access/caller.ts";
 import type { FrameWriter } from "./frame-writer.ts";
 import { flag, frameOf, frameType, headBytes } from "./frames.ts";
 import { type Field, headerBlock } from "./header-block.ts";

@@ -1,7 +1,7 @@
 /** Limits for the calls on one connection of a stranger (see `limits.ts`). Throws `Http2Error`, which ends it. */
 
-import { Allowance } from "../allowance.ts";
-import type { Limits } from "../limits.ts";
+import { Allowance } from "../serving/allowance.ts";
+import type { Limits } from "../serving/limits.ts";
 import { Http2Error, errorCode } from "./frames.ts";
 
 export class StrangerRules {

@@ -1,7 +1,7 @@
 /** Server side of a stream of messages. */
 
 import { status } from "@grpc/grpc-js";
-import type { Caller } from "../caller.ts";
+import type { Caller } from "../access/caller.ts";
 import type { Unpack } from "./compression.ts";
 import { aheadBytes, errorCode, firstWindow, flag, frameType, headerFrames, numberFrame } from "./frames.ts";
 import { MessageInlet } from "./message-inlet.ts";

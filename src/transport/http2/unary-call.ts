@@ -1,7 +1,7 @@
 /** Server side of a unary call: assembles the request from frames, and sends the response or an error. */
 
 import { type Metadata, status } from "@grpc/grpc-js";
-import type { Caller } from "../caller.ts";
+import type { Caller } from "../access/caller.ts";
 import { maxMessageBytes } from "../channel.ts";
 import {
   checkStreamWindow,

@@ -7,7 +7,7 @@ import type { Socket } from "node:net";
 import { CallCredentials, ChannelCredentials } from "@grpc/grpc-js";
 import type { NodeId } from "../../raft/message.ts";
 import { connectTls } from "./connect.ts";
-import type { TlsKeys, TlsSecurity } from "../security.ts";
+import type { TlsKeys, TlsSecurity } from "../access/security.ts";
 
 /** Takes a socket that has just connected. Resolves to the socket for HTTP/2 when the server is verified. */
 type Connect = (socket: Socket) => Promise<Socket>;

@@ -1,7 +1,7 @@
 /** Security of a side that only connects to others, and always by TLS. */
 
-import { stranger } from "../caller.ts";
-import type { TlsKeys, TlsSecurity } from "../security.ts";
+import { stranger } from "../access/caller.ts";
+import type { TlsKeys, TlsSecurity } from "../access/security.ts";
 
 export function clientSecurity(keys: TlsKeys, identifyCertificate: TlsSecurity["identifyCertificate"]): TlsSecurity {
   return {

@@ -3,9 +3,9 @@
 import type { OnReadOpts, Socket } from "node:net";
 import { type SecureContext, type TLSSocket, connect, createSecureContext } from "node:tls";
 import type { NodeId } from "../../raft/message.ts";
-import type { Caller } from "../caller.ts";
+import type { Caller } from "../access/caller.ts";
 import { protocol } from "./protocol.ts";
-import type { TlsKeys, TlsSecurity } from "../security.ts";
+import type { TlsKeys, TlsSecurity } from "../access/security.ts";
 
 /** An address, or a socket that is connected. */
 type Target =

@@ -6,13 +6,13 @@
 import type { X509Certificate } from "node:crypto";
 import { type Server, type Socket, createServer } from "node:net";
 import { type Server as TlsServer, type TLSSocket, createServer as createTlsServer } from "node:tls";
-import type { Caller } from "../caller.ts";
-import { endsOf } from "../strangers.ts";
-import type { Limits } from "../limits.ts";
+import type { Caller } from "../access/caller.ts";
+import { endsOf } from "../serving/strangers.ts";
+import type { Limits } from "../serving/limits.ts";
 import { subjectOf } from "./certificate.ts";
 import { HandshakeQueue } from "./handshake-queue.ts";
 import { protocol } from "./protocol.ts";
-import type { TlsKeys, TlsSecurity } from "../security.ts";
+import type { TlsKeys, TlsSecurity } from "../access/security.ts";
 
 /** First byte of a TLS connection: the type of the record with the greeting of the client. */
 const handshakeRecord = 0x16;

@@ -1,8 +1,8 @@
 /** Decides which connections may begin their TLS handshake. */
 
 import type { Socket } from "node:net";
-import { Allowance } from "../allowance.ts";
-import type { Limits } from "../limits.ts";
+import { Allowance } from "../serving/allowance.ts";
+import type { Limits } from "../serving/limits.ts";
 
 /** A handshake ends if it takes longer than this while others wait. A genuine client needs only milliseconds. */
 const hurriedMs = 500;

@@ -7,7 +7,7 @@ import type { NodeId } from "../../raft/message.ts";
 import { type KeyPair, certifyOwnKey, createKeyPair, hashOfKey, isIssuedBy, uriOf } from "./certificate.ts";
 import { KeyFiles } from "./key-files.ts";
 import { createSealKey } from "./sealed-key.ts";
-import type { TlsKeys } from "../security.ts";
+import type { TlsKeys } from "../access/security.ts";
 
 /** Key and certificate of this node. */
 export interface OwnKey {

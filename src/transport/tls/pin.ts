@@ -2,10 +2,10 @@
 
 import type { X509Certificate } from "node:crypto";
 import { UserError } from "../../base/errors.ts";
-import { type Caller, stranger } from "../caller.ts";
+import { type Caller, stranger } from "../access/caller.ts";
 import { clientSecurity } from "./client-security.ts";
 import { hashOfKey, isIssuedBy, subjectOf } from "./certificate.ts";
-import type { TlsKeys, TlsSecurity } from "../security.ts";
+import type { TlsKeys, TlsSecurity } from "../access/security.ts";
 
 /** Error if the server is not in the cluster that made the token. */
 export const foreignCluster = "this is not the cluster that made the token";

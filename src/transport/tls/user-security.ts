@@ -5,7 +5,7 @@ import type { NodeId } from "../../raft/message.ts";
 import { type KeyPair, certifyOwnKey, createKeyPair, isIssuedBy, uriOf } from "./certificate.ts";
 import { clientSecurity } from "./client-security.ts";
 import { identify } from "./identify.ts";
-import type { TlsKeys, TlsSecurity } from "../security.ts";
+import type { TlsKeys, TlsSecurity } from "../access/security.ts";
 
 /** The cluster as a user knows it. */
 export interface KnownCluster {

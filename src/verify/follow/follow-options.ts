@@ -1,7 +1,7 @@
 /** What a check of a running cluster is given, and what it reports. */
 
 import type { RunCheckOptions } from "../check-options.ts";
-import type { Continuation } from "../continuation.ts";
+import type { Continuation } from "../checkpoints/continuation.ts";
 import type { NodeCount, OverdueGuest, RejectedVerdict, Verdict } from "../verdict.ts";
 import type { SkippedRange } from "./skipped-lines.ts";
 import type { TraceSource } from "./trace-source.ts";

@@ -3,7 +3,7 @@
  * waits, and is checked again when they arrive.
  */
 
-import type { PlacedLine } from "../../trace/reader.ts";
+import type { PlacedLine } from "../../trace/reading/reader.ts";
 
 export class HeldLine {
   readonly placed: PlacedLine;

@@ -10,7 +10,7 @@
  * answer. The lines of the others go on then, and `possibleCauses` says for which nodes a line may have come too early.
  */
 
-import type { PlacedLine } from "../../trace/reader.ts";
+import type { PlacedLine } from "../../trace/reading/reader.ts";
 
 interface WaitingLine {
   readonly placed: PlacedLine;

@@ -5,7 +5,7 @@
  */
 
 import type { TraceLine } from "../../trace/event.ts";
-import type { CheckpointContent } from "../checkpoint.ts";
+import type { CheckpointContent } from "../checkpoints/checkpoint.ts";
 
 /** The lines of one node in one group. Both numbers are 0 while there are none. */
 export interface SkippedRange {

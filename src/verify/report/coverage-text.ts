@@ -2,7 +2,7 @@
 
 import { counted } from "../../base/counted.ts";
 import { lawTable } from "../law-table.ts";
-import { lawWords, stepWords } from "../law-words.ts";
+import { lawWords, stepWords } from "../explanations/law-words.ts";
 import { unconfirmedLaws } from "../overdue-guests.ts";
 import { unexercisedBy } from "../unexercised.ts";
 import type { AcceptedVerdict } from "../verdict.ts";

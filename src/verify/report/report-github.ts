@@ -4,7 +4,7 @@ import { relative } from "node:path";
 import { namesById, shortName } from "../../trace/render.ts";
 import type { VerifyResult } from "../check.ts";
 import { unmetError, unmetLaws } from "../unexercised.ts";
-import { withNames } from "../node-names.ts";
+import { withNames } from "../explanations/node-names.ts";
 import { summaryText, warningsOf } from "./report.ts";
 import type { Verdict } from "../verdict.ts";
 

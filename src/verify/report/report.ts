@@ -3,7 +3,7 @@
 import { counted } from "../../base/counted.ts";
 import { namesById, renderLine, shortName } from "../../trace/render.ts";
 import { unexercisedBy } from "../unexercised.ts";
-import { type Names, withNames } from "../node-names.ts";
+import { type Names, withNames } from "../explanations/node-names.ts";
 import { overdueTexts, unconfirmedLaws } from "../overdue-guests.ts";
 import { allLawsText, mainLawsText, wrapped } from "./coverage-text.ts";
 import { spaceTimeText } from "./space-time.ts";

@@ -4,7 +4,7 @@
  */
 
 import { shortName } from "../../trace/render.ts";
-import { MessageMatcher } from "../../trace/messages.ts";
+import { MessageMatcher } from "../../trace/reading/messages.ts";
 import type { ContextLine, Finding } from "../verdict.ts";
 
 /** Maximum width of a column, which contains the vertical line of the node and its events. */

@@ -3,7 +3,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { Holes } from "../../system/holes.ts";
-import { chunkBytes } from "../chunk-reader.ts";
+import { chunkBytes } from "../volumes/chunk-reader.ts";
 
 /** The list of a full disk is long, so other work gets a turn after this many extents. */
 const extentsPerTurn = 4_096;

@@ -4,8 +4,8 @@
  * range that it has now.
  */
 
-import { rangeIn, transfersOf } from "../../machine/model/snapshot-layout.ts";
-import { disksOf, nvramMib, type Range, type Volume } from "../../machine/model/volume-layout.ts";
+import { rangeIn, transfersOf } from "../../machine/model/disks/snapshot-layout.ts";
+import { disksOf, nvramMib, type Range, type Volume } from "../../machine/model/disks/volume-layout.ts";
 
 /** A range of the image. It gets the content that the source has at `fromMib`, or zeros. */
 export interface Segment extends Range {

@@ -6,9 +6,9 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { backoffMs } from "../../base/backoff.ts";
 import { fallBack } from "../../system/expected-errors.ts";
-import { grant, ownPath, readOwn } from "../confined-directory.ts";
+import { grant, ownPath, readOwn } from "../confinement/confined-directory.ts";
 import type { RunDir } from "../driver.ts";
-import { markSettings } from "../qemu/ceph-connections.ts";
+import { markSettings } from "../qemu/network/ceph-connections.ts";
 import { CephError } from "./ceph-error.ts";
 import { configText, keyringText } from "./ceph-files.ts";
 import { isClientAddress } from "./ceph-operations.ts";

@@ -1,14 +1,14 @@
 /** Prepares an image for a guest. Most starts need no change, and then no writer is admitted. */
 
 import { UserError } from "../../base/errors.ts";
-import type { PcSettings } from "../../machine/model/pc-settings.ts";
-import { rangeIn } from "../../machine/model/snapshot-layout.ts";
-import { disksOf, gapsOf, type Range, relocationsOf, type Volume } from "../../machine/model/volume-layout.ts";
-import type { BlockDevice } from "../block-device.ts";
-import { chunkBytes } from "../chunk-reader.ts";
-import { findUnusedVariables, prepareVariables } from "../uefi-variables.ts";
-import { fitVolume } from "../volume-fitting.ts";
-import { isZero } from "../volume-transfer.ts";
+import type { PcSettings } from "../../machine/model/vms/pc-settings.ts";
+import { rangeIn } from "../../machine/model/disks/snapshot-layout.ts";
+import { disksOf, gapsOf, type Range, relocationsOf, type Volume } from "../../machine/model/disks/volume-layout.ts";
+import type { BlockDevice } from "../volumes/block-device.ts";
+import { chunkBytes } from "../volumes/chunk-reader.ts";
+import { findUnusedVariables, prepareVariables } from "../volumes/uefi-variables.ts";
+import { fitVolume } from "../volumes/volume-fitting.ts";
+import { isZero } from "../volumes/volume-transfer.ts";
 import type { ChunkSet } from "./chunk-set.ts";
 import { clearSegments } from "./content-copy.ts";
 import { ImageReader } from "./image-reader.ts";

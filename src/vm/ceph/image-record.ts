@@ -1,7 +1,7 @@
 /** What the cluster knows and notes about an image, as the work on the image needs it. */
 
-import type { SharedVolumeRecord, TurnStep } from "../../machine/model/shared-volume-record.ts";
-import type { Volume } from "../../machine/model/volume-layout.ts";
+import type { SharedVolumeRecord, TurnStep } from "../../machine/model/disks/shared-volume-record.ts";
+import type { Volume } from "../../machine/model/disks/volume-layout.ts";
 
 /** A result that comes later, and can be awaited. */
 interface Pending<Value> {

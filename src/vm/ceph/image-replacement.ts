@@ -7,13 +7,13 @@
  * metadata repeats both entries, for a cluster that is recovered with an older row.
  */
 
-import { layoutOf } from "../../machine/model/snapshot-layout.ts";
+import { layoutOf } from "../../machine/model/disks/snapshot-layout.ts";
 import { ignore } from "../../system/expected-errors.ts";
-import type { Volume } from "../../machine/model/volume-layout.ts";
-import { chunkBytes } from "../chunk-reader.ts";
-import { fitVolume } from "../volume-fitting.ts";
-import { type CopyOptions, existingSnapshot } from "../volume-snapshots.ts";
-import type { Replacement } from "../volume-store.ts";
+import type { Volume } from "../../machine/model/disks/volume-layout.ts";
+import { chunkBytes } from "../volumes/chunk-reader.ts";
+import { fitVolume } from "../volumes/volume-fitting.ts";
+import { type CopyOptions, existingSnapshot } from "../snapshots/volume-snapshots.ts";
+import type { Replacement } from "../volumes/volume-store.ts";
 import { type ContentSource, copySegments } from "./content-copy.ts";
 import { plainSegments, type Segment } from "./content-plan.ts";
 import { requireRelocated } from "./image-fitting.ts";

@@ -5,18 +5,25 @@ import { stat } from "node:fs/promises";
 import { assert } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
 import { SerialQueues } from "../../base/serial-queue.ts";
-import type { Damage } from "../../machine/model/damage-record.ts";
-import type { PcSettings } from "../../machine/model/pc-settings.ts";
-import { imageOffsetMib, type Volume } from "../../machine/model/volume-layout.ts";
-import { trackRestingVolume } from "../backup-marks.ts";
-import { chunkBytes } from "../chunk-reader.ts";
+import type { Damage } from "../../machine/model/disks/damage-record.ts";
+import type { PcSettings } from "../../machine/model/vms/pc-settings.ts";
+import { imageOffsetMib, type Volume } from "../../machine/model/disks/volume-layout.ts";
+import { trackRestingVolume } from "../snapshots/backup-marks.ts";
+import { chunkBytes } from "../volumes/chunk-reader.ts";
 import type { RunDir } from "../driver.ts";
-import { type AtPoint, type HeldVolume, startedMeanwhile, type WriteTracking } from "../held-volume.ts";
-import type { NewVolume } from "../incoming-volume.ts";
+import { type AtPoint, type HeldVolume, startedMeanwhile, type WriteTracking } from "../snapshots/held-volume.ts";
+import type { NewVolume } from "../volumes/incoming-volume.ts";
 import { makeRunDirectory } from "../run-directory.ts";
-import { type CopyOptions, formerPrefix, type VolumeSnapshot } from "../volume-snapshots.ts";
-import type { ArrivedVolume, ImageDisk, Replacement, Rollback, VolumeDraft, VolumeStore } from "../volume-store.ts";
-import { forEachVersion } from "../volume-versions.ts";
+import { type CopyOptions, formerPrefix, type VolumeSnapshot } from "../snapshots/volume-snapshots.ts";
+import type {
+  ArrivedVolume,
+  ImageDisk,
+  Replacement,
+  Rollback,
+  VolumeDraft,
+  VolumeStore,
+} from "../volumes/volume-store.ts";
+import { forEachVersion } from "../snapshots/volume-versions.ts";
 import { copyImageDisk, copySegments } from "./content-copy.ts";
 import { plainSegments, segmentsOf } from "./content-plan.ts";
 import { rbdNode, writeClientFiles } from "./image-client.ts";

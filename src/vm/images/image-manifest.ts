@@ -1,7 +1,7 @@
 /** Computes the digest of an image: the hash of its manifest, which contains the hash of each file. */
 
 import { createHash } from "node:crypto";
-import type { ImageManifest } from "../../machine/model/image-record.ts";
+import type { ImageManifest } from "../../machine/model/vms/image-record.ts";
 
 /**
  * Returns the digest as 64 hexadecimal digits. It is computed from JSON without spaces, with the fields in the order of

@@ -14,7 +14,7 @@ import { join } from "node:path";
 import { UserError } from "../../base/errors.ts";
 import { fallBack } from "../../system/expected-errors.ts";
 import { SerialQueues } from "../../base/serial-queue.ts";
-import type { ImageBlob } from "../../machine/model/image-record.ts";
+import type { ImageBlob } from "../../machine/model/vms/image-record.ts";
 import { writeAll } from "../../system/write-all.ts";
 
 /** Size of the pieces in which files are read and sent. It limits the memory that a transfer needs. */

@@ -1,6 +1,6 @@
 /** Answers the DHCP messages of guests (RFC 2131, RFC 2132). An address belongs to its VM, so leases never end. */
 
-import { overlayMtu } from "../../machine/model/nic.ts";
+import { overlayMtu } from "../../machine/model/networks/nic.ts";
 
 export interface Lease {
   readonly address: string;

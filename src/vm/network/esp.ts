@@ -6,7 +6,7 @@
 import { randomBytes, randomInt } from "node:crypto";
 
 import { parseIp } from "../../base/ip-address.ts";
-import { encryptedPort } from "../../machine/model/nic.ts";
+import { encryptedPort } from "../../machine/model/networks/nic.ts";
 import { runTool } from "./tools.ts";
 
 /** One direction between two machines. The kernel calls it a state. */

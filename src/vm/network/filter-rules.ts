@@ -2,8 +2,8 @@
 
 import { createHash } from "node:crypto";
 
-import type { NetworkPlan } from "../../machine/model/network-plan.ts";
-import { encryptedPort, tapPrefix } from "../../machine/model/nic.ts";
+import type { NetworkPlan } from "../../machine/model/networks/network-plan.ts";
+import { encryptedPort, tapPrefix } from "../../machine/model/networks/nic.ts";
 import { probePort } from "./process-messages.ts";
 
 export const networkTable = "bridge blixard";

@@ -4,8 +4,8 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
 
-import type { LocalGuest } from "../../machine/model/network-plan.ts";
-import { domainOf } from "../../machine/model/nic.ts";
+import type { LocalGuest } from "../../machine/model/networks/network-plan.ts";
+import { domainOf } from "../../machine/model/networks/nic.ts";
 import { answerDhcp, type Lease } from "./dhcp.ts";
 import { answerFromZones, failure, failures, questionOf, type Zone, zoneOf } from "./dns.ts";
 import { framed, type NameForwarder, onMessages } from "./name-forwarder.ts";

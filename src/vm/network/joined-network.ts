@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 
 import { isOwnAddress } from "../../base/loopback-address.ts";
 import { ignore } from "../../system/expected-errors.ts";
-import type { NetworkPlan } from "../../machine/model/network-plan.ts";
+import type { NetworkPlan } from "../../machine/model/networks/network-plan.ts";
 import { networkRules, networkTable } from "./filter-rules.ts";
 import { KeptTable } from "./kept-table.ts";
 import { Namespace } from "./namespace.ts";

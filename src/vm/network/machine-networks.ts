@@ -3,9 +3,9 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 
-import type { NetworkPlan } from "../../machine/model/network-plan.ts";
+import type { NetworkPlan } from "../../machine/model/networks/network-plan.ts";
 import { fallBack, ignore } from "../../system/expected-errors.ts";
-import { tapPrefix } from "../../machine/model/nic.ts";
+import { tapPrefix } from "../../machine/model/networks/nic.ts";
 import { Esp } from "./esp.ts";
 import { deletionOf, machineRules, machineTable, replyRules, replyTable } from "./filter-rules.ts";
 import { JoinedNetwork } from "./joined-network.ts";

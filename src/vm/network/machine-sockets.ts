@@ -10,7 +10,7 @@ import type { Server, Socket } from "node:net";
 import { fileURLToPath } from "node:url";
 
 import { hangMs } from "../../base/time-limits.ts";
-import { withRights } from "../confined-command.ts";
+import { withRights } from "../confinement/confined-command.ts";
 
 export interface SocketWish {
   /** `bind` is for UDP, the others for TCP. */

@@ -7,8 +7,8 @@
  */
 
 import { parseIp } from "../../base/ip-address.ts";
-import type { NetworkPlan } from "../../machine/model/network-plan.ts";
-import { overlayMtu, tapPrefix } from "../../machine/model/nic.ts";
+import type { NetworkPlan } from "../../machine/model/networks/network-plan.ts";
+import { overlayMtu, tapPrefix } from "../../machine/model/networks/nic.ts";
 import { sourcePorts } from "./filter-rules.ts";
 
 /** As `ip -json -details address` prints it. */

@@ -9,13 +9,13 @@ import { SerialQueue } from "../../base/serial-queue.ts";
 import { fallBack } from "../../system/expected-errors.ts";
 
 import { hangMs } from "../../base/time-limits.ts";
-import type { NetworkPlan, PeerProbe } from "../../machine/model/network-plan.ts";
+import type { NetworkPlan, PeerProbe } from "../../machine/model/networks/network-plan.ts";
 import { connectIn } from "../run-directory.ts";
 import type { Namespace } from "./namespace.ts";
 import type { ProcessRequest, ProcessStatus, Tables } from "./process-messages.ts";
 import { controlSocket, readLine, writeLine } from "./process-messages.ts";
 import { programCommand } from "../../system/program-command.ts";
-import { machineObstacle } from "../confinement-support.ts";
+import { machineObstacle } from "../confinement/confinement-support.ts";
 
 const logFile = "process.log";
 

@@ -13,7 +13,7 @@ import { createServer, type Socket } from "node:net";
 import { SerialQueue } from "../../base/serial-queue.ts";
 import { isError } from "../../system/expected-errors.ts";
 
-import { newUser } from "../confined-user.ts";
+import { newUser } from "../confinement/confined-user.ts";
 import { GuestServices } from "./guest-services.ts";
 import { machineSockets } from "./machine-sockets.ts";
 import { NameForwarder } from "./name-forwarder.ts";

@@ -6,8 +6,8 @@ import { readFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 
-import type { NetworkMember, PeerProbe } from "../../machine/model/network-plan.ts";
-import { overlayMtu } from "../../machine/model/nic.ts";
+import type { NetworkMember, PeerProbe } from "../../machine/model/networks/network-plan.ts";
+import { overlayMtu } from "../../machine/model/networks/nic.ts";
 import { probePort } from "./process-messages.ts";
 import { connectWithin } from "./published-ports.ts";
 

@@ -2,7 +2,7 @@
 
 import type { Socket } from "node:net";
 
-import type { ClosedPort, NetworkPlan } from "../../machine/model/network-plan.ts";
+import type { ClosedPort, NetworkPlan } from "../../machine/model/networks/network-plan.ts";
 
 /** In the directory of the network. */
 export const controlSocket = "control.sock";

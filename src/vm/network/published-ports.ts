@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { connect, Server, type Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 
-import type { ClosedPort, NetworkPort } from "../../machine/model/network-plan.ts";
+import type { ClosedPort, NetworkPort } from "../../machine/model/networks/network-plan.ts";
 import type { OpenSockets } from "./machine-sockets.ts";
 
 /** For so long a client waits for a guest that does not listen. So a restart is a delay, not an error. */

@@ -6,7 +6,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 
-import type { ImageManifest } from "../../machine/model/image-record.ts";
+import type { ImageManifest } from "../../machine/model/vms/image-record.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
 import { writeJson } from "../run-directory.ts";
 

@@ -13,7 +13,7 @@ import { basename, dirname, join } from "node:path";
 import { syncDirectory } from "../../system/own-directory.ts";
 import type { RunDir } from "../driver.ts";
 import { runDirectoryExists } from "../run-directory.ts";
-import { linkTarget, poolLink, unusedPath } from "../volume-directory.ts";
+import { linkTarget, poolLink, unusedPath } from "../volumes/volume-directory.ts";
 
 /**
  * `pool` is the directory of this node beside that of `from`. Returns false if the VM has a run directory already, or

@@ -6,7 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { fallBack } from "../../system/expected-errors.ts";
 import { isUuid } from "../vm-name.ts";
-import { volumeFile } from "../volume-directory.ts";
+import { volumeFile } from "../volumes/volume-directory.ts";
 import { type DiskDescription, readDescription } from "./disk-description.ts";
 import { poolDirectory, type PoolMarker, probeFile, readMarker } from "./pool-directory.ts";
 

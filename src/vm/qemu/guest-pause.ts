@@ -13,7 +13,7 @@ import { existsSync } from "node:fs";
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
-import { type PauseReason, PauseReasons, type PauseStep } from "../../machine/model/pause-reasons.ts";
+import { type PauseReason, PauseReasons, type PauseStep } from "../../machine/model/vms/pause-reasons.ts";
 import type { RunDir } from "../driver.ts";
 
 /** The paths in the run directory. */

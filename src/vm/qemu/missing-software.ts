@@ -8,7 +8,7 @@ import { UserError } from "../../base/errors.ts";
 import { fallBack } from "../../system/expected-errors.ts";
 import { toolPath } from "../network/tools.ts";
 import { findKvmObstacle } from "./accelerator.ts";
-import { findBusybox, findGuestKernel } from "./guest-image.ts";
+import { findBusybox, findGuestKernel } from "./guests/guest-image.ts";
 import { appArmorObstacle, certificateObstacle, type PcObstacle } from "./pc-obstacles.ts";
 import { lackingPackages } from "./qemu-description.ts";
 import { findSwtpm } from "./tpm.ts";

@@ -3,10 +3,10 @@
  * `qemuArguments`. Their devices have fixed addresses, so the other devices keep theirs.
  */
 
-import type { PcSettings } from "../../machine/model/pc-settings.ts";
-import type { MachineExtra } from "../../machine/model/qemu-record.ts";
+import type { PcSettings } from "../../machine/model/vms/pc-settings.ts";
+import type { MachineExtra } from "../../machine/model/vms/qemu-record.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
-import { firmwareFiles } from "../uefi-variables.ts";
+import { firmwareFiles } from "../volumes/uefi-variables.ts";
 import { nvramRanges, option, rangeNode } from "./qemu-arguments.ts";
 import { tpmSocket } from "./tpm.ts";
 

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { hangMs, within } from "../../base/time-limits.ts";
 import { fallBack } from "../../system/expected-errors.ts";
 import { vmEnvironment } from "../guard.ts";
-import { firmwareFiles } from "../uefi-variables.ts";
+import { firmwareFiles } from "../volumes/uefi-variables.ts";
 
 export interface PcObstacle {
   readonly reason: string;

@@ -1,6 +1,6 @@
 /** Converts between the names of processor models and QEMU's option `-cpu`. Added features follow after dots. */
 
-import type { Accelerator, hostModel as hostInState } from "../../machine/model/qemu-record.ts";
+import type { Accelerator, hostModel as hostInState } from "../../machine/model/vms/qemu-record.ts";
 
 export const hostModel: typeof hostInState = "host";
 

@@ -7,10 +7,10 @@ import { dirname, join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
 import { nvramOffsets, tpmBytes, variablesBytes } from "../../base/nvram-format.ts";
-import type { DiskBoot } from "../../machine/model/image-record.ts";
-import type { PcSettings } from "../../machine/model/pc-settings.ts";
+import type { DiskBoot } from "../../machine/model/vms/image-record.ts";
+import type { PcSettings } from "../../machine/model/vms/pc-settings.ts";
 import type { PublishedPort, VmDisk } from "../../machine/model/records.ts";
-import { macOf, userAddress } from "../../machine/model/nic.ts";
+import { macOf, userAddress } from "../../machine/model/networks/nic.ts";
 import {
   attachedDisks,
   diskLimit,
@@ -18,15 +18,15 @@ import {
   disksOf,
   rootDisk,
   type Volume,
-} from "../../machine/model/volume-layout.ts";
-import { firstDescriptor } from "../confined-command.ts";
-import { ownName } from "../confined-directory.ts";
+} from "../../machine/model/disks/volume-layout.ts";
+import { firstDescriptor } from "../confinement/confined-command.ts";
+import { ownName } from "../confinement/confined-directory.ts";
 import type { Waits } from "../driver.ts";
-import { arrivingVolume } from "../volume-file.ts";
+import { arrivingVolume } from "../volumes/volume-file.ts";
 import { volumeFile } from "../run-directory.ts";
 import { hostModel, hypervOptions, processorOption } from "./processor-model.ts";
-import { guestAgentSocket } from "./qemu-guest-agent.ts";
-import { seedFile } from "./seed.ts";
+import { guestAgentSocket } from "./guests/qemu-guest-agent.ts";
+import { seedFile } from "./guests/seed.ts";
 import { isUuid, isVmName } from "../vm-name.ts";
 
 /** Socket in the run directory. QEMU connects to it for sending, and listens on it for receiving (`-incoming`). */

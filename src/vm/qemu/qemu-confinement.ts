@@ -4,15 +4,28 @@ import { mkdir, stat, writeFile } from "node:fs/promises";
 import { dirname, isAbsolute, join, relative } from "node:path";
 
 import type { VmSpec } from "../../machine/model/records.ts";
-import { firstDescriptor, type Inherited, inheritedPath, launched, type Rights } from "../confined-command.ts";
-import { type Access, admit, confineDirectory, confinedUser, shareFile, shareFiles } from "../confined-directory.ts";
-import { newUser } from "../confined-user.ts";
-import { firstClosed, machineObstacle, type Need } from "../confinement-support.ts";
-import { consolePath } from "../console-log.ts";
+import {
+  firstDescriptor,
+  type Inherited,
+  inheritedPath,
+  launched,
+  type Rights,
+} from "../confinement/confined-command.ts";
+import {
+  type Access,
+  admit,
+  confineDirectory,
+  confinedUser,
+  shareFile,
+  shareFiles,
+} from "../confinement/confined-directory.ts";
+import { newUser } from "../confinement/confined-user.ts";
+import { firstClosed, machineObstacle, type Need } from "../confinement/confinement-support.ts";
+import { consolePath } from "../guests/console-log.ts";
 import type { RunDir } from "../driver.ts";
 import { type VmCommand, wrapped } from "../mechanism.ts";
 import { volumeDirectory, writeUnconfined } from "../run-directory.ts";
-import type { GuestImage } from "./guest-image.ts";
+import type { GuestImage } from "./guests/guest-image.ts";
 import { nicDescriptors, type QemuNic } from "./qemu-arguments.ts";
 
 export const vhostDevice = "/dev/vhost-net";

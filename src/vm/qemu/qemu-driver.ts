@@ -9,8 +9,8 @@ import { promisify } from "node:util";
 import { UserError } from "../../base/errors.ts";
 import { fallBack, ignore } from "../../system/expected-errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
-import type { DiskBoot } from "../../machine/model/image-record.ts";
-import type { MachineExtra, WorkerQemu } from "../../machine/model/qemu-record.ts";
+import type { DiskBoot } from "../../machine/model/vms/image-record.ts";
+import type { MachineExtra, WorkerQemu } from "../../machine/model/vms/qemu-record.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
 import { ipv4Text, rangeOf } from "../../base/ip-address.ts";
 import {
@@ -23,46 +23,46 @@ import {
   portNic,
   tapOf,
   userAddress,
-} from "../../machine/model/nic.ts";
+} from "../../machine/model/networks/nic.ts";
 import { detectAccelerator, emulationArguments, findKvmObstacle } from "./accelerator.ts";
-import { type AnchoredMarks, takeRestingMarks } from "../backup-marks.ts";
-import { panicLine, readyLine } from "../console-log.ts";
+import { type AnchoredMarks, takeRestingMarks } from "../snapshots/backup-marks.ts";
+import { panicLine, readyLine } from "../guests/console-log.ts";
 import type { Probe, RunDir, VmDriver, Waits } from "../driver.ts";
-import { GuestAgent } from "../guest-agent.ts";
-import { defaultGuestImage, findGuestParts, type GuestImage, type GuestParts } from "./guest-image.ts";
+import { GuestAgent } from "../guests/guest-agent.ts";
+import { defaultGuestImage, findGuestParts, type GuestImage, type GuestParts } from "./guests/guest-image.ts";
 import { installAdvice } from "./install-advice.ts";
-import { describeGuest, guestWatch } from "./guest-watch.ts";
+import { describeGuest, guestWatch } from "./guests/guest-watch.ts";
 import { localDriver } from "../local-driver.ts";
 import type { VmCommand } from "../mechanism.ts";
-import { mirrorSocket } from "./disk-mirror.ts";
-import { awaitAdmission } from "./qemu-admission.ts";
+import { mirrorSocket } from "./disks/disk-mirror.ts";
+import { awaitAdmission } from "./disks/qemu-admission.ts";
 import { connectionsIn, memorySocket, type QemuNic, qemuArguments, uefiFirmware } from "./qemu-arguments.ts";
-import { prepareDirectIo } from "./direct-io.ts";
-import { endLink } from "./link-end.ts";
-import { awaitingLink } from "./qemu-link.ts";
+import { prepareDirectIo } from "./disks/direct-io.ts";
+import { endLink } from "./replicas/link-end.ts";
+import { awaitingLink } from "./replicas/qemu-link.ts";
 import { type CdPaths, QemuControl } from "./qemu-control.ts";
 import { describeQemu, lackingPackages } from "./qemu-description.ts";
-import { QemuGuestAgent } from "./qemu-guest-agent.ts";
-import { guestNics, needsSeed } from "../../machine/model/guest-identity.ts";
-import { seedFile, seedImage } from "./seed.ts";
+import { QemuGuestAgent } from "./guests/qemu-guest-agent.ts";
+import { guestNics, needsSeed } from "../../machine/model/vms/guest-identity.ts";
+import { seedFile, seedImage } from "./guests/seed.ts";
 import { writeIsolation, volumeName } from "../run-directory.ts";
-import { makeTaps, removeTaps } from "./tap.ts";
-import { type Access as NetworkAccess, UserNetwork } from "./user-network.ts";
-import { setMarksCeph } from "./ceph-connections.ts";
+import { makeTaps, removeTaps } from "./network/tap.ts";
+import { type Access as NetworkAccess, UserNetwork } from "./network/user-network.ts";
+import { setMarksCeph } from "./network/ceph-connections.ts";
 import { requireResources, resourceArguments, sharingFolders } from "./worker-resources.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import type { ExitRecord } from "../vm-exit.ts";
-import { firmwareFiles } from "../uefi-variables.ts";
+import { firmwareFiles } from "../volumes/uefi-variables.ts";
 import { pcArguments } from "./pc-arguments.ts";
 import { certificateObstacle } from "./pc-obstacles.ts";
 import { withTpm } from "./tpm.ts";
-import { type Access, endConfined, grant, releaseDirectory } from "../confined-directory.ts";
+import { type Access, endConfined, grant, releaseDirectory } from "../confinement/confined-directory.ts";
 import { readTail } from "../log-tail.ts";
 import { inScope } from "../vm-scope.ts";
 import { confinedQemu, confineRun, imagePath, vhostDevice } from "./qemu-confinement.ts";
-import { volumeOf } from "../volume-choice.ts";
-import type { ImageDisk } from "../volume-store.ts";
-import { inheritedVolume } from "../volume-directory.ts";
+import { volumeOf } from "../volumes/volume-choice.ts";
+import type { ImageDisk } from "../volumes/volume-store.ts";
+import { inheritedVolume } from "../volumes/volume-directory.ts";
 
 export interface QemuDriverOptions {
   /** Directory for the built-in guest image. */

@@ -20,16 +20,16 @@ import {
   ownPath,
   readOwn,
   releaseDirectory,
-} from "../confined-directory.ts";
+} from "../confinement/confined-directory.ts";
 import type { RunDir } from "../driver.ts";
-import { FileVolume } from "../file-volume.ts";
+import { FileVolume } from "../volumes/file-volume.ts";
 import { guardSupport, vmEnvironment } from "../guard.ts";
 import type { VmCommand } from "../mechanism.ts";
 import { encodeTpmRecord, latestTpmRecord, nvramOffsets, tpmBytes } from "../../base/nvram-format.ts";
 import { SerialQueue } from "../../base/serial-queue.ts";
 import { readJson, writeJson } from "../run-directory.ts";
-import { volumeOf } from "../volume-choice.ts";
-import { blockNodes } from "./block-nodes.ts";
+import { volumeOf } from "../volumes/volume-choice.ts";
+import { blockNodes } from "./disks/block-nodes.ts";
 import { appArmorObstacle } from "./pc-obstacles.ts";
 import { mirroredPrefix, rangeNode } from "./qemu-arguments.ts";
 import { type Qmp, QmpError } from "./qmp-commands.ts";

@@ -1,6 +1,6 @@
 /** The page about projects, with what each uses of its limits. */
 
-import { cookieWarning } from "../../machine/model/port-ranges.ts";
+import { cookieWarning } from "../../machine/model/networks/port-ranges.ts";
 import { asSentence } from "../sentence.ts";
 import { limitNames, type ProjectRow, type ResourceUse } from "../cluster-data.ts";
 import { ClusterHead, flagWords, Opener, Read, Removal, Rows } from "./cluster-parts.tsx";

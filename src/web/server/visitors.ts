@@ -4,7 +4,7 @@ import { UserError } from "../../base/errors.ts";
 import { inParallel } from "../../base/serial-queue.ts";
 import { userErrorOf } from "../../client/session/user-error.ts";
 import { type DaemonEndpoint, connectForLogins, sessionOfLogin } from "../../client/logins/web-connection.ts";
-import type { Role } from "../../machine/model/role.ts";
+import type { Role } from "../../machine/model/access/role.ts";
 import { reportedElsewhere } from "../../system/expected-errors.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { CallerStatus } from "../../transport/messages.generated.ts";

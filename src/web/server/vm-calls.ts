@@ -21,7 +21,7 @@ import { catalogueOrProblem } from "./image-calls.ts";
 import { requireRole } from "./required-role.ts";
 import { changeOf, createRequest, requestLike } from "./vm-forms.ts";
 import { withFirstBootNote } from "../../machine/texts/first-boot-note.ts";
-import { settingNames, vmSettings } from "../../machine/model/vm-settings.ts";
+import { settingNames, vmSettings } from "../../machine/model/vms/vm-settings.ts";
 import { copyNotes } from "../../backup/copy-notes.ts";
 import { received, says } from "../../machine/texts/phrase-match.ts";
 

@@ -14,7 +14,7 @@ import { type SettingFlags, settingFlags, settingsOf } from "../../forms/setting
 import { wordsOf } from "../../forms/setting-forms.ts";
 import { settingsIn } from "../../client/vms/viewed-settings.ts";
 import { droppedFlags, type VmChange } from "../../forms/vm-change.ts";
-import { settingNames, settingValue } from "../../machine/model/vm-settings.ts";
+import { settingNames, settingValue } from "../../machine/model/vms/vm-settings.ts";
 import type { VmCreateRequest, VmView } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { FormField } from "../page-data.ts";

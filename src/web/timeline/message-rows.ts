@@ -2,7 +2,7 @@
 
 import type { TraceLine } from "../../trace/event.ts";
 import { isShard } from "../../trace/group-names.ts";
-import { MessageMatcher } from "../../trace/messages.ts";
+import { MessageMatcher } from "../../trace/reading/messages.ts";
 import type { Timeline } from "../page-data.ts";
 import { Bars } from "./bars.ts";
 import type { Landmark } from "./landmarks.ts";

@@ -2,7 +2,7 @@
 
 import { endingText } from "../../client/vms/vm-words.ts";
 import type { TracedEntries, TraceLine } from "../../trace/event.ts";
-import type { KillReason } from "../../trace/traced-cause.ts";
+import type { KillReason } from "../../trace/lines/traced-cause.ts";
 import { kindOf, shortName } from "../../base/workload-name.ts";
 import type { Sentence } from "../page-data.ts";
 import { bold, say, seconds } from "../sentence.ts";

@@ -2,7 +2,7 @@
 
 import { formatBytes, formatMebibytes } from "../../client/values/size.ts";
 import type { CatalogueRow } from "../../importers/image-catalogue.ts";
-import type { ImageManifest } from "../../machine/model/image-record.ts";
+import type { ImageManifest } from "../../machine/model/vms/image-record.ts";
 import type { ImageView } from "../../transport/messages.generated.ts";
 import type { Choice, ImagesData } from "../page-data.ts";
 import { listed } from "../sentence.ts";

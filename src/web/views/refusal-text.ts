@@ -1,7 +1,7 @@
 /** Refusals name flags and fields of commands. The page names the fields of its dialogs instead. */
 
 import { settingFlags } from "../../forms/setting-flags.ts";
-import { settingNames, vmSettings } from "../../machine/model/vm-settings.ts";
+import { settingNames, vmSettings } from "../../machine/model/vms/vm-settings.ts";
 import { labelOf } from "./vm-form.ts";
 import { UserError } from "../../base/errors.ts";
 import { type NameOfFlag, ownText, withOwnAdvice, type Wording } from "../../client/session/own-advice.ts";

@@ -1,6 +1,6 @@
 /** The content of the page about rounds of maintenance. */
 
-import type { RoundStep } from "../../machine/model/round-record.ts";
+import type { RoundStep } from "../../machine/model/cluster/round-record.ts";
 import type {
   MaintainedMachine,
   MaintenancePlan,

@@ -9,7 +9,7 @@ import { osFlag } from "../../forms/os-presets.ts";
 import { settingFlags } from "../../forms/setting-flags.ts";
 import { comesFromFile, flagsOf, wordsOf } from "../../forms/setting-forms.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
-import { type SettingName, settingNames, settingValue, vmSettings } from "../../machine/model/vm-settings.ts";
+import { type SettingName, settingNames, settingValue, vmSettings } from "../../machine/model/vms/vm-settings.ts";
 import type { Choice, FormField, FormSection } from "../page-data.ts";
 
 export type Purpose = "create" | "change";

@@ -1,10 +1,10 @@
 /** The problems of Ceph pools that open incidents. An outage is one incident, however many workers notice it. */
 
-import { isExpired } from "../../machine/decisions/lease.ts";
-import { incidentKey, type Problem } from "../../machine/model/incident-record.ts";
-import { poolOn, type WorkerPool } from "../../machine/model/pool-record.ts";
+import { isExpired } from "../../machine/decisions/failover/lease.ts";
+import { incidentKey, type Problem } from "../../machine/model/cluster/incident-record.ts";
+import { poolOn, type WorkerPool } from "../../machine/model/disks/pool-record.ts";
 import type { WorkerRecord } from "../../machine/model/records.ts";
-import type { SharedPoolRecord } from "../../machine/model/shared-pool-record.ts";
+import type { SharedPoolRecord } from "../../machine/model/disks/shared-pool-record.ts";
 import { listWorkers } from "../../machine/state/query.ts";
 import { listSharedPools } from "../../machine/state/shared-volumes.ts";
 import type { MachineState } from "../../machine/state/state.ts";

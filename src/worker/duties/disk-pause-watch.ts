@@ -1,8 +1,8 @@
 /** Opens and ends the incidents of guests that wait for their disk, for their worker. The state does not show that. */
 
-import { diskPauseOf, mayBePausedOn } from "../../machine/decisions/vm-incidents.ts";
-import { incidentKey, incidentLevels, reportOf } from "../../machine/model/incident-record.ts";
-import type { NotifyCommand, Problem } from "../../machine/model/incident-record.ts";
+import { diskPauseOf, mayBePausedOn } from "../../machine/decisions/vms/vm-incidents.ts";
+import { incidentKey, incidentLevels, reportOf } from "../../machine/model/cluster/incident-record.ts";
+import type { NotifyCommand, Problem } from "../../machine/model/cluster/incident-record.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import { getVmByUuid, workerName } from "../../machine/state/query.ts";

@@ -1,8 +1,8 @@
 /** Events and effects of the leader's duties for workers. */
 
 import type { Command, Reply } from "../../machine/model/commands.ts";
-import type { ReturnCommand } from "../../machine/decisions/brought-disk.ts";
-import type { MigrationCommand } from "../../machine/decisions/migration.ts";
+import type { ReturnCommand } from "../../machine/decisions/disks/brought-disk.ts";
+import type { MigrationCommand } from "../../machine/decisions/migrations/migration.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { Refusal } from "../../raft/event.ts";

@@ -1,12 +1,12 @@
 /** Finds, for the leader, the workers whose loss would leave VMs down. Each call does a limited part of the work. */
 
 import { blockedNames } from "../../machine/texts/blocked-failover-text.ts";
-import { acceptsVms } from "../../machine/decisions/affinity.ts";
-import { sliceCost, type Work } from "../../machine/decisions/failover-plan.ts";
-import { type BlockedFailover, surveyFailovers } from "../../machine/decisions/failover-survey.ts";
-import type { Problem } from "../../machine/model/incident-record.ts";
+import { acceptsVms } from "../../machine/decisions/placement/affinity.ts";
+import { sliceCost, type Work } from "../../machine/decisions/failover/failover-plan.ts";
+import { type BlockedFailover, surveyFailovers } from "../../machine/decisions/failover/failover-survey.ts";
+import type { Problem } from "../../machine/model/cluster/incident-record.ts";
 import type { NodeId } from "../../machine/model/records.ts";
-import { runningRound } from "../../machine/model/round-record.ts";
+import { runningRound } from "../../machine/model/cluster/round-record.ts";
 import { isAlive, listWorkers } from "../../machine/state/query.ts";
 import { shutdownOf } from "../../machine/state/shutdown.ts";
 import type { MachineState } from "../../machine/state/state.ts";

@@ -1,19 +1,24 @@
 /** Compares the incidents with the state of the cluster, for the leader. */
 
-import { mayHaveData } from "../../machine/decisions/local-volume.ts";
-import { isProtected } from "../../machine/decisions/takeover.ts";
+import { mayHaveData } from "../../machine/decisions/disks/local-volume.ts";
+import { isProtected } from "../../machine/decisions/failover/takeover.ts";
 import {
   failureOf,
   hasRecovered,
   mayBePausedOn,
   mayBeUnhealthy,
   sicknessOf,
-} from "../../machine/decisions/vm-incidents.ts";
-import { duplicateShownMs, incidentKey, incidentLevels, reportOf } from "../../machine/model/incident-record.ts";
-import type { IncidentRecord, NotifyCommand, Problem } from "../../machine/model/incident-record.ts";
+} from "../../machine/decisions/vms/vm-incidents.ts";
+import {
+  duplicateShownMs,
+  incidentKey,
+  incidentLevels,
+  reportOf,
+} from "../../machine/model/cluster/incident-record.ts";
+import type { IncidentRecord, NotifyCommand, Problem } from "../../machine/model/cluster/incident-record.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
-import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
+import { wantsSecondCopy } from "../../machine/model/disks/volume-record.ts";
 import { isAcknowledged } from "../../machine/state/acknowledgements.ts";
 import { listIncidents } from "../../machine/state/incidents.ts";
 import { getVmByUuid, listVms, workerName } from "../../machine/state/query.ts";

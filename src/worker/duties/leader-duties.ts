@@ -11,9 +11,9 @@ import { validateCommand } from "../../machine/apply.ts";
 import type { Reply } from "../../machine/model/commands.ts";
 import { LeaseBook } from "./lease-book.ts";
 import type { Expiry, FailoverPolicy, Health } from "./lease-book.ts";
-import { pendingReturns } from "../../machine/decisions/brought-disk.ts";
-import { reassignOf } from "../../machine/decisions/failover-order.ts";
-import { pendingMigrations } from "../../machine/decisions/migration.ts";
+import { pendingReturns } from "../../machine/decisions/disks/brought-disk.ts";
+import { reassignOf } from "../../machine/decisions/failover/failover-order.ts";
+import { pendingMigrations } from "../../machine/decisions/migrations/migration.ts";
 import { Pace } from "./pace.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import { ReservationBook } from "./reservation-book.ts";
@@ -30,7 +30,7 @@ import type {
   Submission,
 } from "./duty-event.ts";
 import { log } from "../record-effect.ts";
-import { shutdownRefusal } from "../../machine/decisions/cluster-shutdown.ts";
+import { shutdownRefusal } from "../../machine/decisions/cluster/cluster-shutdown.ts";
 import { isShutDown, shutdownOf } from "../../machine/state/shutdown.ts";
 import { ShutdownDuty } from "./shutdown-duty.ts";
 import { ValidationDuty } from "./validation-duty.ts";

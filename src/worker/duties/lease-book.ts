@@ -5,9 +5,9 @@
  */
 
 import { present } from "../../base/assert.ts";
-import { inFailoverOrder, mustLeave } from "../../machine/decisions/failover-order.ts";
-import { isExpired } from "../../machine/decisions/lease.ts";
-import { failoverAfterOf, usualLeaseMs, versionOf } from "../../machine/decisions/lease-terms.ts";
+import { inFailoverOrder, mustLeave } from "../../machine/decisions/failover/failover-order.ts";
+import { isExpired } from "../../machine/decisions/failover/lease.ts";
+import { failoverAfterOf, usualLeaseMs, versionOf } from "../../machine/decisions/failover/lease-terms.ts";
 import { Pace } from "./pace.ts";
 import { listVms } from "../../machine/state/query.ts";
 import type { LeaseRecord, NodeId, VmRecord } from "../../machine/model/records.ts";

@@ -1,7 +1,7 @@
 /** The problems of the pools of workers that open incidents. */
 
-import { incidentKey, type Problem } from "../../machine/model/incident-record.ts";
-import { fillingShares, isFilling, type WorkerPool } from "../../machine/model/pool-record.ts";
+import { incidentKey, type Problem } from "../../machine/model/cluster/incident-record.ts";
+import { fillingShares, isFilling, type WorkerPool } from "../../machine/model/disks/pool-record.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 
 export function poolProblems(machine: MachineState): readonly Problem[] {

@@ -3,11 +3,11 @@
  * one that was paused, does not know the earlier time and gives every start its full time again.
  */
 
-import { staysAtWorker } from "../../machine/decisions/local-volume.ts";
+import { staysAtWorker } from "../../machine/decisions/disks/local-volume.ts";
 import { Pace } from "./pace.ts";
 import type { Name, NodeId } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
-import { shutdownBeforeStartMs } from "../../machine/model/stop-timeout.ts";
+import { shutdownBeforeStartMs } from "../../machine/model/vms/stop-timeout.ts";
 import { isOnSharedPool } from "../../machine/state/shared-volumes.ts";
 
 /** The reason why a start is rolled back. The fields are those of the trace. */

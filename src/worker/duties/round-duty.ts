@@ -3,13 +3,13 @@
  * cluster can spare the machine, and ends a round that makes no progress. The machine does the rest (`round-turn.ts`).
  */
 
-import { commitIndices, stopRefusal, type SurveyedNode } from "../../machine/model/stop-refusal.ts";
-import { drainObstacles } from "../../machine/decisions/drain.ts";
-import { awayFrom, isReturning } from "../../machine/decisions/origin.ts";
-import { isUp } from "../../machine/decisions/planned-move.ts";
-import { drainOf } from "../../machine/model/drain-record.ts";
+import { commitIndices, stopRefusal, type SurveyedNode } from "../../machine/model/cluster/stop-refusal.ts";
+import { drainObstacles } from "../../machine/decisions/migrations/drain.ts";
+import { awayFrom, isReturning } from "../../machine/decisions/migrations/origin.ts";
+import { isUp } from "../../machine/decisions/migrations/planned-move.ts";
+import { drainOf } from "../../machine/model/placement/drain-record.ts";
 import type { NodeId } from "../../machine/model/records.ts";
-import { machineName, type RoundCommand, type RoundRecord } from "../../machine/model/round-record.ts";
+import { machineName, type RoundCommand, type RoundRecord } from "../../machine/model/cluster/round-record.ts";
 import { copyInSync, getVmByUuid } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 

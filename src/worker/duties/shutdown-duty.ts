@@ -4,11 +4,11 @@
  */
 
 import { validateCommand } from "../../machine/apply.ts";
-import { mayEndPhase } from "../../machine/decisions/cluster-shutdown.ts";
-import { bootingVms, dueStops, orderOf, unstartedVms } from "../../machine/decisions/start-order.ts";
+import { mayEndPhase } from "../../machine/decisions/cluster/cluster-shutdown.ts";
+import { bootingVms, dueStops, orderOf, unstartedVms } from "../../machine/decisions/cluster/start-order.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
-import { startWithinMs } from "../../machine/model/reservation.ts";
+import { startWithinMs } from "../../machine/model/placement/reservation.ts";
 import { shutdownOf } from "../../machine/state/shutdown.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 

@@ -3,7 +3,7 @@
  * one monotonic clock. A renewal counts from the time when it was sent.
  */
 
-import { type LeaseTerms, versionOf } from "../../machine/decisions/lease-terms.ts";
+import { type LeaseTerms, versionOf } from "../../machine/decisions/failover/lease-terms.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { TermsKeeper } from "./lease-terms.ts";

@@ -10,8 +10,8 @@ import {
   type LeaseTerms,
   termsFor,
   versionOf,
-} from "../../machine/decisions/lease-terms.ts";
-import type { TermsCommand } from "../../machine/model/cluster-settings.ts";
+} from "../../machine/decisions/failover/lease-terms.ts";
+import type { TermsCommand } from "../../machine/model/cluster/cluster-settings.ts";
 import { levelOf, termsLevel } from "../../machine/model/level.ts";
 import type { LeaseRecord } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";

@@ -7,7 +7,7 @@
 import { unreachable } from "../../base/assert.ts";
 import type { Command, Reply } from "../../machine/model/commands.ts";
 import { LeaseKeeper } from "./lease-keeper.ts";
-import type { LeaseTerms } from "../../machine/decisions/lease-terms.ts";
+import type { LeaseTerms } from "../../machine/decisions/failover/lease-terms.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { log } from "../record-effect.ts";

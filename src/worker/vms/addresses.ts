@@ -1,10 +1,10 @@
 /** Reports the network addresses of the guests that run here, when they change. */
 
 import { nextBackoffMs } from "../../base/backoff.ts";
-import { runsAsDesired } from "../../machine/model/health.ts";
+import { runsAsDesired } from "../../machine/model/vms/health.ts";
 import { levelOf, networkLevel } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
-import { addressesOf } from "../../machine/model/vm-network.ts";
+import { addressesOf } from "../../machine/model/networks/vm-network.ts";
 import { getVm } from "../../machine/state/query.ts";
 import { isSuperseded } from "../../machine/state/vm-mismatch.ts";
 import { submitReport } from "./vm-report.ts";

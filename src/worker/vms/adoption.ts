@@ -1,6 +1,6 @@
 /** Adopts the VMs that an earlier daemon left running (row P5). */
 
-import { arrivalsAt, isMigratingLive, mustContinue } from "../../machine/decisions/live-migration.ts";
+import { arrivalsAt, isMigratingLive, mustContinue } from "../../machine/decisions/migrations/live-migration.ts";
 import { getVmByUuid, listVms } from "../../machine/state/query.ts";
 import type { VmExit, VmRecord } from "../../machine/model/records.ts";
 import { traceEnd } from "./kill-lines.ts";

@@ -4,8 +4,8 @@
  */
 
 import { nextBackoffMs } from "../../base/backoff.ts";
-import { lacksBootFiles, missingImage } from "../../machine/decisions/takeover.ts";
-import type { ImageRecord } from "../../machine/model/image-record.ts";
+import { lacksBootFiles, missingImage } from "../../machine/decisions/failover/takeover.ts";
+import type { ImageRecord } from "../../machine/model/vms/image-record.ts";
 import { getVmByUuid, listImages } from "../../machine/state/query.ts";
 import { listSharedVolumes, reachesPool } from "../../machine/state/shared-volumes.ts";
 import { pause } from "./second-copy.ts";

@@ -1,8 +1,8 @@
 /** The start of a VM whose volume is damaged: it moves to its second copy, or fails and says what is left. */
 
-import { damageAdvice } from "../../machine/decisions/damage-advice.ts";
-import { decideRescue, rescueOf } from "../../machine/decisions/rescue.ts";
-import type { Damage } from "../../machine/model/damage-record.ts";
+import { damageAdvice } from "../../machine/decisions/disks/damage-advice.ts";
+import { decideRescue, rescueOf } from "../../machine/decisions/failover/rescue.ts";
+import type { Damage } from "../../machine/model/disks/damage-record.ts";
 import { levelOf, rescueLevel } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { isSuperseded, latestOf } from "../../machine/state/vm-mismatch.ts";

@@ -1,16 +1,16 @@
 /** Events and effects of a worker with regard to its VMs, services and tasks. */
 
 import type { Command, Reply } from "../../machine/model/commands.ts";
-import type { Damage } from "../../machine/model/damage-record.ts";
-import type { ImageRecord } from "../../machine/model/image-record.ts";
+import type { Damage } from "../../machine/model/disks/damage-record.ts";
+import type { ImageRecord } from "../../machine/model/vms/image-record.ts";
 import type { HealthProbe, NodeId, VmExit, VmRecord, VmSpec } from "../../machine/model/records.ts";
-import type { StampReport } from "../../machine/model/stamp-record.ts";
-import type { DiskFault } from "../../machine/model/volume-record.ts";
-import type { TracedResync } from "../../trace/traced-disk.ts";
+import type { StampReport } from "../../machine/model/disks/stamp-record.ts";
+import type { DiskFault } from "../../machine/model/disks/volume-record.ts";
+import type { TracedResync } from "../../trace/lines/traced-disk.ts";
 import type { RecordEffect } from "../record-effect.ts";
 import type { Refusal, WantedKind } from "./job-table.ts";
 import type { ErrorCode } from "../../base/errors.ts";
-import type { ImageSurvey, SharedVolumeRecord, TurnStep } from "../../machine/model/shared-volume-record.ts";
+import type { ImageSurvey, SharedVolumeRecord, TurnStep } from "../../machine/model/disks/shared-volume-record.ts";
 
 /** What an earlier daemon left in the directory of a VM. */
 export type FoundVm =

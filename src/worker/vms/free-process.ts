@@ -1,6 +1,6 @@
-/** Takes the deadline from processes of bound VMs, and ends those whose VMs have left (`machine/model/bond.ts`). */
+/** Takes the deadline from processes of bound VMs, and ends those whose VMs have left (`machine/model/vms/bond.ts`). */
 
-import { bondOf, isBound } from "../../machine/model/bond.ts";
+import { bondOf, isBound } from "../../machine/model/vms/bond.ts";
 import { parseWorkload } from "../../machine/model/names.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";

@@ -4,17 +4,17 @@
  */
 
 import { nextBackoffMs } from "../../base/backoff.ts";
-import { runsAsDesired } from "../../machine/model/health.ts";
+import { runsAsDesired } from "../../machine/model/vms/health.ts";
 import type { VmRecord, VmSpec } from "../../machine/model/records.ts";
-import { rangesOf } from "../../machine/model/volume-layout.ts";
-import { wantsSecondCopy } from "../../machine/model/volume-record.ts";
+import { rangesOf } from "../../machine/model/disks/volume-layout.ts";
+import { wantsSecondCopy } from "../../machine/model/disks/volume-record.ts";
 import { asJob } from "./jobs.ts";
 import { log, request, RequestFailed, sleep, workBeside } from "./work.ts";
 import type { DiskWatch, Process, Steps, Worker } from "./worker.ts";
-import { bootOf } from "../../machine/decisions/pc.ts";
+import { bootOf } from "../../machine/decisions/vms/pc.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import type { MachineState } from "../../machine/state/state.ts";
-import { pcLevel } from "../../machine/model/pc-settings.ts";
+import { pcLevel } from "../../machine/model/vms/pc-settings.ts";
 
 const pause = { firstMs: 1_000, lastMs: 60_000 };
 

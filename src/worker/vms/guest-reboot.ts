@@ -4,7 +4,7 @@
  */
 
 import type { VmRecord } from "../../machine/model/records.ts";
-import { isTask } from "../../machine/model/task-state.ts";
+import { isTask } from "../../machine/model/vms/task-state.ts";
 import { startsOnce } from "./single-start.ts";
 import type { EndedProcess, Worker } from "./worker.ts";
 

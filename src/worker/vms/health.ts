@@ -4,10 +4,10 @@
  */
 
 import { isSuperseded } from "../../machine/state/vm-mismatch.ts";
-import { healthOf, runsAsDesired } from "../../machine/model/health.ts";
+import { healthOf, runsAsDesired } from "../../machine/model/vms/health.ts";
 import { getVm, getVmByUuid } from "../../machine/state/query.ts";
 import type { HealthCheck, VmRecord } from "../../machine/model/records.ts";
-import { restartDelayMs } from "../../machine/model/restart-policy.ts";
+import { restartDelayMs } from "../../machine/model/vms/restart-policy.ts";
 import { endVm } from "./vm-end.ts";
 import { reportHealth, reportVm } from "./vm-report.ts";
 import { log, request, sleep, workBeside, workOn } from "./work.ts";

@@ -2,7 +2,7 @@
 
 import { causeTraceLevel, levelOf } from "../../machine/model/level.ts";
 import type { VmExit } from "../../machine/model/records.ts";
-import type { KillReason } from "../../trace/traced-cause.ts";
+import type { KillReason } from "../../trace/lines/traced-cause.ts";
 import { trace } from "./work.ts";
 import type { Process, Worker } from "./worker.ts";
 

@@ -1,7 +1,7 @@
 /** Starts and checks the live migrations of this worker, and handles guests that are suspended for one. */
 
-import { arrivalsAt, isMigratingLive, mustContinue } from "../../machine/decisions/live-migration.ts";
-import { runsAsDesired } from "../../machine/model/health.ts";
+import { arrivalsAt, isMigratingLive, mustContinue } from "../../machine/decisions/migrations/live-migration.ts";
+import { runsAsDesired } from "../../machine/model/vms/health.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { checkDeadline, continueVm } from "./live-migration.ts";

@@ -1,6 +1,6 @@
 /** Reports to `cluster validate` what only the worker of a test guest can observe. Other VMs have no such reports. */
 
-import type { Measurements } from "../../machine/model/validation-record.ts";
+import type { Measurements } from "../../machine/model/cluster/validation-record.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import { submitted } from "./restart.ts";
 import { workBeside } from "./work.ts";

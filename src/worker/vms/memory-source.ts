@@ -1,7 +1,11 @@
 /** The source side of a live migration. */
 
-import { isMigratingLive, movesToCopy, type LiveMigratingVm } from "../../machine/decisions/live-migration.ts";
-import type { MoveObstacle } from "../../machine/decisions/planned-move.ts";
+import {
+  isMigratingLive,
+  movesToCopy,
+  type LiveMigratingVm,
+} from "../../machine/decisions/migrations/live-migration.ts";
+import type { MoveObstacle } from "../../machine/decisions/migrations/planned-move.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { getVm } from "../../machine/state/query.ts";
 import { titleOf } from "../../base/workload-name.ts";

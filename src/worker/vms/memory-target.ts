@@ -1,7 +1,7 @@
 /** The target side of a live migration. */
 
-import { isExpired } from "../../machine/decisions/lease.ts";
-import { type LiveMigratingVm, movesToCopy, nextCopyNode } from "../../machine/decisions/live-migration.ts";
+import { isExpired } from "../../machine/decisions/failover/lease.ts";
+import { type LiveMigratingVm, movesToCopy, nextCopyNode } from "../../machine/decisions/migrations/live-migration.ts";
 import type { ResultOf } from "./event.ts";
 import { giveUpMigration, isOpen, submitStep } from "./live-migration.ts";
 import { discard } from "./vm-end.ts";

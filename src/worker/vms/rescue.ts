@@ -1,6 +1,6 @@
-/** Asks for the move of a VM to its second copy when its own disk fails (`machine/decisions/rescue.ts`). */
+/** Asks for the move of a VM to its second copy when its own disk fails (`machine/decisions/failover/rescue.ts`). */
 
-import { decideRescue, rescueOf } from "../../machine/decisions/rescue.ts";
+import { decideRescue, rescueOf } from "../../machine/decisions/failover/rescue.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { levelOf, rescueLevel } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";

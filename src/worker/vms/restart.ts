@@ -6,8 +6,8 @@
 
 import type { Command } from "../../machine/model/commands.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
-import { restartDelayMs, steadyAfterMs } from "../../machine/model/restart-policy.ts";
-import { isTask } from "../../machine/model/task-state.ts";
+import { restartDelayMs, steadyAfterMs } from "../../machine/model/vms/restart-policy.ts";
+import { isTask } from "../../machine/model/vms/task-state.ts";
 import { log, request, wakeAt, workBeside } from "./work.ts";
 import type { PlannedCommand, Steps, Worker } from "./worker.ts";
 

@@ -10,11 +10,15 @@
  */
 
 import { nextBackoffMs } from "../../base/backoff.ts";
-import { isExpired } from "../../machine/decisions/lease.ts";
-import { isMigratingLive, type LiveMigratingVm, nextCopyNode } from "../../machine/decisions/live-migration.ts";
-import { placeSecondCopy } from "../../machine/decisions/placement.ts";
+import { isExpired } from "../../machine/decisions/failover/lease.ts";
+import {
+  isMigratingLive,
+  type LiveMigratingVm,
+  nextCopyNode,
+} from "../../machine/decisions/migrations/live-migration.ts";
+import { placeSecondCopy } from "../../machine/decisions/placement/placement.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
-import { wantsSecondCopy, type CopyRecord } from "../../machine/model/volume-record.ts";
+import { wantsSecondCopy, type CopyRecord } from "../../machine/model/disks/volume-record.ts";
 import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";
 import { hasJob } from "./jobs.ts";
 import { advanceStamp } from "./stamps.ts";
@@ -24,8 +28,8 @@ import type { Process, Steps, Worker } from "./worker.ts";
 import { latestOf } from "../../machine/state/vm-mismatch.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { CopyFilled, Request } from "./event.ts";
-import { isLeaving } from "../../machine/decisions/copy-drain.ts";
-import { lastingLack } from "../../machine/decisions/takeover.ts";
+import { isLeaving } from "../../machine/decisions/migrations/copy-drain.ts";
+import { lastingLack } from "../../machine/decisions/failover/takeover.ts";
 import { reportReplicaFailure } from "./measurements.ts";
 
 export const pause = { firstMs: 500, lastMs: 30_000 };

@@ -1,9 +1,9 @@
 /** Starts the work on images in Ceph that no VM waits for: releases, fences of lost workers, and deletions. */
 
-import { isGone } from "../../machine/decisions/shared-volume.ts";
-import { accessRefusal } from "../../machine/decisions/writers.ts";
+import { isGone } from "../../machine/decisions/ceph/shared-volume.ts";
+import { accessRefusal } from "../../machine/decisions/ceph/writers.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
-import { type SharedVolumeRecord, unfencedWriters } from "../../machine/model/shared-volume-record.ts";
+import { type SharedVolumeRecord, unfencedWriters } from "../../machine/model/disks/shared-volume-record.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import { isConfirmed, reachesPool, sharedVolumeOf } from "../../machine/state/shared-volumes.ts";
 import { unsettledVolumes, volumesWrittenBy } from "../../machine/state/shared-volumes.ts";
@@ -13,7 +13,7 @@ import { log, request, RequestFailed, sleep, watchOnce } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
 import { accessibleRow, beginTurn, commit, dropDraft, fence, hasProcess, holdingImage } from "./writers.ts";
 import { ownAddresses, releaseEnded, resolveDoubt, traceImage } from "./writers.ts";
-import { isVolumeAtRest } from "../../machine/model/volume-record.ts";
+import { isVolumeAtRest } from "../../machine/model/disks/volume-record.ts";
 
 /** A draft is dropped if nothing has written it for this time, because its client has gone. */
 const idleDraftMs = 3_600_000;

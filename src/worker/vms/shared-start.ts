@@ -1,10 +1,10 @@
 /** The start of a guest whose volume is in Ceph (`writers.ts`). While Ceph refuses, it waits and does not fail. */
 
 import type { ErrorCode } from "../../base/errors.ts";
-import { storageOf } from "../../machine/model/pool-record.ts";
+import { storageOf } from "../../machine/model/disks/pool-record.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
-import type { SharedVolumeRecord } from "../../machine/model/shared-volume-record.ts";
-import { usedMib } from "../../machine/model/volume-layout.ts";
+import type { SharedVolumeRecord } from "../../machine/model/disks/shared-volume-record.ts";
+import { usedMib } from "../../machine/model/disks/volume-layout.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import { draftsOf, isOnSharedPool, unsettledVolumes } from "../../machine/state/shared-volumes.ts";
 import { isSuperseded, latestOf } from "../../machine/state/vm-mismatch.ts";

@@ -6,7 +6,7 @@
 
 import { levelOf, startLevel } from "../../machine/model/level.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
-import { isTask } from "../../machine/model/task-state.ts";
+import { isTask } from "../../machine/model/vms/task-state.ts";
 import { latestOf } from "../../machine/state/vm-mismatch.ts";
 import type { Worker } from "./worker.ts";
 

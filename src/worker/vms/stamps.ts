@@ -1,6 +1,6 @@
-/** Advances and records the stamps of volumes (`machine/model/stamp-record.ts`, `shell/own-stamps.ts`). */
+/** Advances and records the stamps of volumes (`machine/model/disks/stamp-record.ts`, `shell/own-stamps.ts`). */
 
-import type { StampReport } from "../../machine/model/stamp-record.ts";
+import type { StampReport } from "../../machine/model/disks/stamp-record.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { Request } from "./event.ts";
 import { CommandRefused, log, request, RequestFailed, wakeAt } from "./work.ts";

@@ -4,9 +4,9 @@
  */
 
 import { nextBackoffMs } from "../../base/backoff.ts";
-import { isExpired } from "../../machine/decisions/lease.ts";
+import { isExpired } from "../../machine/decisions/failover/lease.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
-import { type CopyRecord, isVolumeAtRest } from "../../machine/model/volume-record.ts";
+import { type CopyRecord, isVolumeAtRest } from "../../machine/model/disks/volume-record.ts";
 import { getVmByUuid, secondCopyOf } from "../../machine/state/query.ts";
 import type { CopyFilled } from "./event.ts";
 import { include, mustMove, pause, place } from "./second-copy.ts";

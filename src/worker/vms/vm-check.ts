@@ -1,7 +1,7 @@
 /** Compares the applied state with what runs here, and starts the missing work. */
 
 import { unreachable } from "../../base/assert.ts";
-import { ranLast } from "../../machine/decisions/live-migration.ts";
+import { ranLast } from "../../machine/decisions/migrations/live-migration.ts";
 import { isSuperseded, isStray, hasUnreportedEnd } from "../../machine/state/vm-mismatch.ts";
 import { requiredActions } from "../../machine/state/required-actions.ts";
 import { getVm, getVmByUuid } from "../../machine/state/query.ts";

@@ -1,9 +1,9 @@
 /** Stops VMs: on request, by force, or because the lease of this worker has expired. */
 
-import { hasRun } from "../../machine/decisions/local-volume.ts";
+import { hasRun } from "../../machine/decisions/disks/local-volume.ts";
 import { getVm } from "../../machine/state/query.ts";
 import type { WorkerAction, VmExit, VmRecord } from "../../machine/model/records.ts";
-import type { KillReason } from "../../trace/traced-cause.ts";
+import type { KillReason } from "../../trace/lines/traced-cause.ts";
 import type { VmEvent } from "./event.ts";
 import { asJob } from "./jobs.ts";
 import { traceEnd, traceKill } from "./kill-lines.ts";
@@ -12,8 +12,8 @@ import { reportVm } from "./vm-report.ts";
 import { log, request, RequestFailed, trace, workBeside } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
 import { isOnWorker, traceDisk } from "./volume.ts";
-import { stopReportOf } from "../../machine/decisions/stop-report.ts";
-import { stopTimeoutOf } from "../../machine/model/stop-timeout.ts";
+import { stopReportOf } from "../../machine/decisions/vms/stop-report.ts";
+import { stopTimeoutOf } from "../../machine/model/vms/stop-timeout.ts";
 import { awaitRelease } from "./shared-check.ts";
 
 export function* stopVm(worker: Worker, vm: VmRecord): Steps {

@@ -1,12 +1,12 @@
 /** Starts processes and keeps track of them. */
 
 import { noDeadlineMs } from "../../base/time-limits.ts";
-import { type LiveMigratingVm, movesToCopy } from "../../machine/decisions/live-migration.ts";
-import { bondOf } from "../../machine/model/bond.ts";
+import { type LiveMigratingVm, movesToCopy } from "../../machine/decisions/migrations/live-migration.ts";
+import { bondOf } from "../../machine/model/vms/bond.ts";
 import { isHeldBack } from "../../machine/state/former-disks.ts";
 import { isSuperseded, latestOf } from "../../machine/state/vm-mismatch.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
-import { withNextSettings } from "../../machine/model/vm-size.ts";
+import { withNextSettings } from "../../machine/model/vms/vm-size.ts";
 import type { TracedClusterStep } from "../../trace/event.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import { deleteFormerFiles, prepareVolume, isOnWorker, traceDisk } from "./volume.ts";
@@ -19,9 +19,9 @@ import { asJob } from "./jobs.ts";
 import { isOpen } from "./live-migration.ts";
 import { noteRenewal } from "./overdue.ts";
 import { prepareCopy } from "./second-copy.ts";
-import { defaultPool, storageOf } from "../../machine/model/pool-record.ts";
-import type { SharedVolumeRecord } from "../../machine/model/shared-volume-record.ts";
-import type { StampReport } from "../../machine/model/stamp-record.ts";
+import { defaultPool, storageOf } from "../../machine/model/disks/pool-record.ts";
+import type { SharedVolumeRecord } from "../../machine/model/disks/shared-volume-record.ts";
+import type { StampReport } from "../../machine/model/disks/stamp-record.ts";
 import { admitGuest, startHeld } from "./shared-start.ts";
 import { traceImage } from "./writers.ts";
 

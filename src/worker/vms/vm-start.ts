@@ -1,10 +1,10 @@
 /** Starts VMs, and handles VMs that end without a request. */
 
-import { isMigratingLive, mustContinue } from "../../machine/decisions/live-migration.ts";
+import { isMigratingLive, mustContinue } from "../../machine/decisions/migrations/live-migration.ts";
 import { isSuperseded, latestOf } from "../../machine/state/vm-mismatch.ts";
-import { endedByItself, endedWithWorker } from "../../machine/decisions/lease.ts";
+import { endedByItself, endedWithWorker } from "../../machine/decisions/failover/lease.ts";
 import type { VmExit, VmRecord } from "../../machine/model/records.ts";
-import { isTask } from "../../machine/model/task-state.ts";
+import { isTask } from "../../machine/model/vms/task-state.ts";
 import { DiskDamaged, leaveDamagedDisk } from "./damaged-start.ts";
 import { hasRebooted } from "./guest-reboot.ts";
 import { continueVm, giveUpMigration } from "./live-migration.ts";
@@ -16,7 +16,7 @@ import { reportInterruption, reportOwnEnd, reportVm } from "./vm-report.ts";
 import { cancel, log, request, RequestFailed, send, trace, workBeside } from "./work.ts";
 import type { EndedProcess, Process, Steps, Worker } from "./worker.ts";
 import { delayStart, isDelay, NotAdmitted } from "./shared-start.ts";
-import { isTestGuest } from "../../machine/model/validation-record.ts";
+import { isTestGuest } from "../../machine/model/cluster/validation-record.ts";
 import { reportMeasurement } from "./measurements.ts";
 
 const lostLease = "its worker lost its lease";

@@ -4,25 +4,25 @@
  * they stay on their workers.
  */
 
-import { isExpired } from "../../machine/decisions/lease.ts";
-import { hasRun } from "../../machine/decisions/local-volume.ts";
-import { isFree } from "../../machine/decisions/migration.ts";
+import { isExpired } from "../../machine/decisions/failover/lease.ts";
+import { hasRun } from "../../machine/decisions/disks/local-volume.ts";
+import { isFree } from "../../machine/decisions/migrations/migration.ts";
 import { levelOf, volumeLevel, volumeTraceLevel } from "../../machine/model/level.ts";
 import type { Migration, VmRecord } from "../../machine/model/records.ts";
-import type { StampReport } from "../../machine/model/stamp-record.ts";
-import { copyKey, hasVolume, type CopyRecord } from "../../machine/model/volume-record.ts";
+import type { StampReport } from "../../machine/model/disks/stamp-record.ts";
+import { copyKey, hasVolume, type CopyRecord } from "../../machine/model/disks/volume-record.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { getVm, listCopies, copyInSync } from "../../machine/state/query.ts";
 import { latestOf, isSuperseded } from "../../machine/state/vm-mismatch.ts";
 import type { VolumeCommand } from "../../machine/model/commands.ts";
-import type { FormerCommand } from "../../machine/model/former-record.ts";
+import type { FormerCommand } from "../../machine/model/disks/former-record.ts";
 import { isHeldBack } from "../../machine/state/former-disks.ts";
 import { DiskDamaged } from "./damaged-start.ts";
 import { asJob } from "./jobs.ts";
 import { recordStamp } from "./stamps.ts";
 import { CommandRefused, log, request, RequestFailed, sleep, workOn, trace } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
-import type { VolumeTransfer } from "../../machine/model/placement-record.ts";
+import type { VolumeTransfer } from "../../machine/model/placement/placement-record.ts";
 import type { TracedDiskStep } from "../../trace/event.ts";
 import { isOnSharedPool } from "../../machine/state/shared-volumes.ts";
 import { dropOwnDrafts, prepareSharedVolume } from "./shared-start.ts";

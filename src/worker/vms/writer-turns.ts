@@ -4,7 +4,7 @@
  */
 
 import { unreachable } from "../../base/assert.ts";
-import type { SharedVolumeRecord } from "../../machine/model/shared-volume-record.ts";
+import type { SharedVolumeRecord } from "../../machine/model/disks/shared-volume-record.ts";
 import type { TurnAsk, WriterAnswer, WriterAsk } from "./event.ts";
 import { RequestFailed, workBeside } from "./work.ts";
 import type { Steps, TurnQueue, Worker } from "./worker.ts";

@@ -5,19 +5,27 @@
  *     ask Ceph ──► fence ──► start the process ──► commit its addresses ──► let it write ──► release
  *
  * A daemon may freeze between any two of them. So each step reads its right and its addresses from one applied state,
- * and the log refuses what comes too late (`decisions/writers.ts`).
+ * and the log refuses what comes too late (`decisions/ceph/writers.ts`).
  */
 
-import { accessRefusal, writersInTheWay } from "../../machine/decisions/writers.ts";
+import { accessRefusal, writersInTheWay } from "../../machine/decisions/ceph/writers.ts";
 import type { Acceptance } from "../../machine/model/commands.ts";
 import { isKnownAt, levelOf } from "../../machine/model/level.ts";
-import type { ImageSurvey, SharedVolumeCommand, SharedVolumeRecord } from "../../machine/model/shared-volume-record.ts";
-import { type DraftCreated, mostAddresses, type WriterCommand } from "../../machine/model/shared-volume-record.ts";
+import type {
+  ImageSurvey,
+  SharedVolumeCommand,
+  SharedVolumeRecord,
+} from "../../machine/model/disks/shared-volume-record.ts";
+import {
+  type DraftCreated,
+  mostAddresses,
+  type WriterCommand,
+} from "../../machine/model/disks/shared-volume-record.ts";
 import { isConfirmed } from "../../machine/state/shared-volumes.ts";
 import { phrase, textOf } from "../../machine/texts/wording.ts";
 import type { Phrase } from "../../machine/texts/phrase.ts";
 import type { ErrorCode } from "../../base/errors.ts";
-import type { TracedImageStep } from "../../trace/traced-image.ts";
+import type { TracedImageStep } from "../../trace/lines/traced-image.ts";
 import { log, request, RequestFailed, trace, wakeAt } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
 

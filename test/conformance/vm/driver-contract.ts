@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 
 import type { DriverName, Name } from "../../../src/machine/model/records.ts";
-import { readConsole } from "../../../src/vm/console-log.ts";
+import { readConsole } from "../../../src/vm/guests/console-log.ts";
 import { readIdentity } from "../../../src/vm/run-directory.ts";
 import { forcedEnd } from "../../../src/vm/supervised-vm.ts";
 import { processState } from "../../../src/vm/vm-process.ts";

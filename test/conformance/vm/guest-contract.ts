@@ -3,7 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { expect, test } from "vitest";
 
-import { readConsole } from "../../../src/vm/console-log.ts";
+import { readConsole } from "../../../src/vm/guests/console-log.ts";
 import type { GuestInput, VmHandle } from "../../../src/vm/driver.ts";
 import { adopt, bootMs, type Fixture, forced, graceful, start, until } from "./fixture.ts";
 

@@ -5,7 +5,7 @@ import { userInfo } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { processDriver } from "../../../src/vm/process-driver.ts";
-import { findProgramUser } from "../../../src/vm/program-user.ts";
+import { findProgramUser } from "../../../src/vm/confinement/program-user.ts";
 import { Fixture, forced } from "./fixture.ts";
 
 const fixture = new Fixture("process");

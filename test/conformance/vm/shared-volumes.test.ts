@@ -10,12 +10,12 @@ import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeEach, describe, expect, test } from "vitest";
-import { copySnapshot, createSnapshot, replaceVolume } from "../../../src/vm/volume-snapshots.ts";
-import { type HeldVolume, holdSharedVolume, holdStillVolume } from "../../../src/vm/held-volume.ts";
-import { withoutDeletedDisks } from "../../../src/vm/held-reading.ts";
-import { IncomingVolume } from "../../../src/vm/incoming-volume.ts";
+import { copySnapshot, createSnapshot, replaceVolume } from "../../../src/vm/snapshots/volume-snapshots.ts";
+import { type HeldVolume, holdSharedVolume, holdStillVolume } from "../../../src/vm/snapshots/held-volume.ts";
+import { withoutDeletedDisks } from "../../../src/vm/snapshots/held-reading.ts";
+import { IncomingVolume } from "../../../src/vm/volumes/incoming-volume.ts";
 import { runDirectory } from "../../../src/vm/run-directory.ts";
-import { canShare } from "../../../src/vm/shared-file.ts";
+import { canShare } from "../../../src/vm/snapshots/shared-file.ts";
 
 const mib = 1024 * 1024;
 const root = mkdtempSync(join(tmpdir(), "blixard-shared-"));

@@ -2,12 +2,12 @@
 
 import { randomUUID } from "node:crypto";
 import type { VmSpec } from "../../../src/machine/model/records.ts";
-import { withLargerRange, withNewDisk } from "../../../src/machine/model/vm-disks.ts";
-import { disksOf, type Volume } from "../../../src/machine/model/volume-layout.ts";
-import type { HeldVolume } from "../../../src/vm/held-volume.ts";
-import type { DiskChunk } from "../../../src/vm/incoming-volume.ts";
-import type { Rollback, VolumeStore } from "../../../src/vm/volume-store.ts";
-import { hashOf, isZero } from "../../../src/vm/volume-transfer.ts";
+import { withLargerRange, withNewDisk } from "../../../src/machine/model/disks/vm-disks.ts";
+import { disksOf, type Volume } from "../../../src/machine/model/disks/volume-layout.ts";
+import type { HeldVolume } from "../../../src/vm/snapshots/held-volume.ts";
+import type { DiskChunk } from "../../../src/vm/volumes/incoming-volume.ts";
+import type { Rollback, VolumeStore } from "../../../src/vm/volumes/volume-store.ts";
+import { hashOf, isZero } from "../../../src/vm/volumes/volume-transfer.ts";
 
 export const mebibyte = 1024 * 1024;
 export const quietly = { onBytes: (): void => undefined };

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { ExportContent } from "../../../src/audit/export-writer.ts";
 import type { ClusterHead } from "../../../src/audit/records.ts";
 import { formatDuration } from "../../../src/client/values/duration.ts";
-import { specificationHash } from "../../../src/verify/continuation.ts";
+import { specificationHash } from "../../../src/verify/checkpoints/continuation.ts";
 import { samplePath } from "../../samples/sample-path.ts";
 import { blixard, root } from "../../unit/cli/captured.ts";
 import {

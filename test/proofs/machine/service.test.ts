@@ -1,10 +1,10 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Command } from "../../../src/machine/model/commands.ts";
-import { pendingMigrations } from "../../../src/machine/decisions/migration.ts";
+import { pendingMigrations } from "../../../src/machine/decisions/migrations/migration.ts";
 import { getVm, listVms } from "../../../src/machine/state/query.ts";
 import type { VmSpec } from "../../../src/machine/model/records.ts";
-import { serviceState, serviceSteps } from "../../../src/machine/model/service-state.ts";
+import { serviceState, serviceSteps } from "../../../src/machine/model/vms/service-state.ts";
 import { create, MachineLog, name, report, worker } from "../../unit/machine/machine-log.ts";
 
 const run = { argv: ["sleep", "60"] };

@@ -11,7 +11,7 @@ interface CephMistake extends SourceMistake {
 }
 
 const steps = "worker/vms/writers.ts";
-const decisions = "machine/decisions/writers.ts";
+const decisions = "machine/decisions/ceph/writers.ts";
 const recovery = "machine/state/shared-recovery.ts";
 const isUnconfirmed = "!isConfirmed(state, volume.pool)";
 
@@ -73,7 +73,7 @@ export const cephMistakes: Readonly<Record<string, CephMistake>> = {
     seed: 7,
   },
   "a failover drops the image": {
-    file: "machine/decisions/shared-laws.ts",
+    file: "machine/decisions/ceph/shared-laws.ts",
     right: "if (after === null)",
     wrong: 'if (after === null || command.kind === "vm-reassign")',
     caughtBy: ["ImageHasEntry"],

@@ -2,7 +2,7 @@
 
 import { UserError } from "../../../src/base/errors.ts";
 import type { Name, VmSpec } from "../../../src/machine/model/records.ts";
-import type { SharedVolumeRecord } from "../../../src/machine/model/shared-volume-record.ts";
+import type { SharedVolumeRecord } from "../../../src/machine/model/disks/shared-volume-record.ts";
 import { sharedVolumeOf } from "../../../src/machine/state/shared-volumes.ts";
 import type { MachineState } from "../../../src/machine/state/state.ts";
 import { claimNote } from "../../../src/shell/ceph/pool-notes.ts";

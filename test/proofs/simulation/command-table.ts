@@ -2,8 +2,8 @@
 
 import type { Command } from "../../../src/machine/model/commands.ts";
 import type { Name, VmRecord, VmSpec } from "../../../src/machine/model/records.ts";
-import { isExpired } from "../../../src/machine/decisions/lease.ts";
-import { staysAtWorker } from "../../../src/machine/decisions/local-volume.ts";
+import { isExpired } from "../../../src/machine/decisions/failover/lease.ts";
+import { staysAtWorker } from "../../../src/machine/decisions/disks/local-volume.ts";
 import type { Cast, Play } from "./command-case.ts";
 
 export const name = "db" as Name;

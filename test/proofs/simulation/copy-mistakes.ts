@@ -2,7 +2,7 @@
 
 import { apply } from "../../../src/machine/apply.ts";
 import type { Command } from "../../../src/machine/model/commands.ts";
-import { copyKey } from "../../../src/machine/model/volume-record.ts";
+import { copyKey } from "../../../src/machine/model/disks/volume-record.ts";
 import { copyInSync, secondCopyOf } from "../../../src/machine/state/query.ts";
 import type { Store } from "../../../src/machine/state/state.ts";
 import { commandOf, periodicallyOnLeader } from "../../../src/sim/planted/reservations.ts";

@@ -6,7 +6,7 @@
 import { describe, expect, test } from "vitest";
 import { present } from "../../../src/base/assert.ts";
 import { checkedRun, failureOf, findingsText } from "../../../src/checks/simulated-run.ts";
-import { volumeWait } from "../../../src/machine/decisions/local-volume.ts";
+import { volumeWait } from "../../../src/machine/decisions/disks/local-volume.ts";
 import { volumeLevel } from "../../../src/machine/model/level.ts";
 import type { Name } from "../../../src/machine/model/records.ts";
 import { getVm } from "../../../src/machine/state/query.ts";

@@ -1,7 +1,7 @@
 /** The dry run of a failover (row W18) is compared with what a simulated cluster does when the machine is lost. */
 
 import { expect, test } from "vitest";
-import { type FailoverOutcome, planFailover } from "../../../src/machine/decisions/failover-plan.ts";
+import { type FailoverOutcome, planFailover } from "../../../src/machine/decisions/failover/failover-plan.ts";
 import type { Name, VmSpec } from "../../../src/machine/model/records.ts";
 import { copyInSync, listVms } from "../../../src/machine/state/query.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";

@@ -6,7 +6,7 @@
 import { expect, test } from "vitest";
 import { eachPause } from "../../../src/sim/simulate.ts";
 import type { World } from "../../../src/sim/world/world.ts";
-import { Examination } from "../../../src/verify/examination.ts";
+import { Examination } from "../../../src/verify/explanations/examination.ts";
 import { LineQueue } from "../../../src/verify/follow/line-queue.ts";
 import { StreamChecker } from "../../../src/verify/follow/stream-checker.ts";
 import { specDirectory } from "./specification.ts";

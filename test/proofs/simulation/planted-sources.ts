@@ -69,13 +69,13 @@ export const sourceMistakes: Readonly<Record<string, SourceMistake>> = {
     caughtBy: ["LaunchVm", "ReportVm"],
   },
   "address-given-twice": {
-    file: "machine/decisions/vm-addresses.ts",
+    file: "machine/decisions/vms/vm-addresses.ts",
     right: "if (other === undefined) continue;",
     wrong: "if (other === undefined || state.vms.get(other)?.desired === 'stopped') continue;",
     caughtBy: ["AddressesAreUnique"],
   },
   "address-lost-by-a-change": {
-    file: "machine/decisions/vm-patch.ts",
+    file: "machine/decisions/vms/vm-patch.ts",
     right: "withAddresses(state, asked, vm)",
     wrong: "withAddresses(state, { ...asked, nics: asked.nics?.map(({ network }) => ({ network })) })",
     caughtBy: ["Apply"],

@@ -1,8 +1,8 @@
 /** Disks with a second copy (row D5): a copy in sync lacks nothing, and only such a copy takes over. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import { drainObstacles } from "../../../src/machine/decisions/drain.ts";
-import { PauseReasons } from "../../../src/machine/model/pause-reasons.ts";
+import { drainObstacles } from "../../../src/machine/decisions/migrations/drain.ts";
+import { PauseReasons } from "../../../src/machine/model/vms/pause-reasons.ts";
 import { copyInSync } from "../../../src/machine/state/query.ts";
 import { simulate, type SimulationParts } from "../../../src/sim/simulate.ts";
 import { replaceAfterMs } from "../../../src/worker/vms/second-copy.ts";

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { getBatch } from "../../../src/machine/batch-steps.ts";
 import type { KvOperation, Reply } from "../../../src/machine/model/commands.ts";
-import { shardOf } from "../../../src/machine/model/shard-layout.ts";
+import { shardOf } from "../../../src/machine/model/kv/shard-layout.ts";
 import { getShard, layoutOf, listShards } from "../../../src/machine/state/shards.ts";
 import { voteWithinMs } from "../../../src/shell/batch-driver.ts";
 import { spawn, type Task } from "../../../src/shell/task.ts";

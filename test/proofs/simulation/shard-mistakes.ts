@@ -11,8 +11,8 @@ export const mistakeRun: ShardOptions = { seed: 1, nodes: 4, seconds: 4, clients
 /** A run that makes no progress goes on for a long time, which is cheap only with few clients. */
 const idle = { seconds: 2, clients: 1 };
 
-const batch = "machine/decisions/batch.ts";
-const share = "machine/decisions/share.ts";
+const batch = "machine/decisions/kv/batch.ts";
+const share = "machine/decisions/kv/share.ts";
 
 export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
   "sessions are not copied": {
@@ -41,7 +41,7 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
     caughtBy: ["NothingLost"],
   },
   "a second founder is opened": {
-    file: "machine/decisions/shard.ts",
+    file: "machine/decisions/kv/shard.ts",
     right: "if (now.group !== group) return changed(now);",
     wrong: 'if (now.group !== group) now = { ...now, group, founder: "" };',
     caughtBy: ["OneHome"],

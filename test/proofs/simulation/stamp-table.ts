@@ -1,6 +1,6 @@
 /** The rows "went back in time" and "is another one" of the table of damage, each followed by every operation. */
 
-import type { Damage } from "../../../src/machine/model/damage-record.ts";
+import type { Damage } from "../../../src/machine/model/disks/damage-record.ts";
 import { copyInSync, isAlive } from "../../../src/machine/state/query.ts";
 import { run } from "../../../src/shell/task.ts";
 import type { GuestVolume } from "../../../src/sim/node/guest-volumes.ts";

@@ -1,6 +1,6 @@
 /**
  * Closed trace files are compressed. If this is interrupted at any moment, every line must still be read exactly once
- * (see `src/trace/compression.ts`).
+ * (see `src/trace/writing/compression.ts`).
  */
 
 import {
@@ -23,15 +23,15 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { compressFile, uncompressedFiles } from "../../../src/trace/compression.ts";
+import { compressFile, uncompressedFiles } from "../../../src/trace/writing/compression.ts";
 import type { TraceEvent } from "../../../src/trace/event.ts";
 import { readExport } from "../../../src/audit/export-reader.ts";
-import { writeEvidence } from "../../../src/trace/evidence.ts";
-import { openRun } from "../../../src/trace/merge.ts";
-import type { PlacedLine } from "../../../src/trace/reader.ts";
-import { findRuns } from "../../../src/trace/trace-files.ts";
-import { TraceUpkeep, type UpkeepReport } from "../../../src/trace/upkeep.ts";
-import { openTraceWriter, type TraceWriterOptions } from "../../../src/trace/writer.ts";
+import { writeEvidence } from "../../../src/trace/exports/evidence.ts";
+import { openRun } from "../../../src/trace/reading/merge.ts";
+import type { PlacedLine } from "../../../src/trace/reading/reader.ts";
+import { findRuns } from "../../../src/trace/reading/trace-files.ts";
+import { TraceUpkeep, type UpkeepReport } from "../../../src/trace/writing/upkeep.ts";
+import { openTraceWriter, type TraceWriterOptions } from "../../../src/trace/writing/writer.ts";
 import { eventually } from "../../system/eventually.ts";
 
 let root: string;

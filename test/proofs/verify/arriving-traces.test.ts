@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { findRuns } from "../../../src/trace/trace-files.ts";
+import { findRuns } from "../../../src/trace/reading/trace-files.ts";
 import { followTraces } from "../../../src/verify/follow/follow.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { sizeOf } from "../../conformance/sample-files.ts";

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import type { TraceLine } from "../../../src/trace/event.ts";
-import { redaction } from "../../../src/trace/redaction.ts";
+import { redaction } from "../../../src/trace/exports/redaction.ts";
 import { readSchema } from "../../../src/trace/schema-file.ts";
 import { lineProblem } from "../../../src/trace/schema.ts";
 import { append, type Files, find, isEvent, type Line, type NewLine } from "../../conformance/sample-files.ts";

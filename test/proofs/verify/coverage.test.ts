@@ -11,7 +11,7 @@ import { Coverage } from "../../../src/verify/coverage.ts";
 import { actionNames } from "../../../src/verify/unexercised.ts";
 import { lawTable } from "../../../src/verify/law-table.ts";
 import { loadTraceSpecification, ownSpecDirectory, readModules } from "../../../src/verify/load-specification.ts";
-import { withUnknown } from "../../../src/verify/removed-lines.ts";
+import { withUnknown } from "../../../src/verify/gaps/removed-lines.ts";
 import { constantsFor } from "../../../src/verify/run-check.ts";
 import { type Line, load } from "../../conformance/sample-files.ts";
 import { textOf } from "../../manual.ts";

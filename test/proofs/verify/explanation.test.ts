@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { verifyRuns, verifyTraces } from "../../../src/verify/check.ts";
 import { lawTable } from "../../../src/verify/law-table.ts";
-import { reasons, refusedSteps } from "../../../src/verify/refused-steps.ts";
+import { reasons, refusedSteps } from "../../../src/verify/explanations/refused-steps.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { escaped } from "../../../src/verify/report/html-text.ts";
 import { findingPage } from "../../../src/verify/report/page.ts";

@@ -2,8 +2,8 @@ import { appendFileSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync,
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { latestCheckpoint, writeCheckpoint } from "../../../src/verify/checkpoint.ts";
-import { Continuation } from "../../../src/verify/continuation.ts";
+import { latestCheckpoint, writeCheckpoint } from "../../../src/verify/checkpoints/checkpoint.ts";
+import { Continuation } from "../../../src/verify/checkpoints/continuation.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { type Followed, type FollowOptions, followTraces } from "../../../src/verify/follow/follow.ts";
 import { sizeOf } from "../../conformance/sample-files.ts";

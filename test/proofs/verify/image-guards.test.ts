@@ -1,7 +1,7 @@
 /** For each condition of `Images.tla`, a changed story is rejected with the name of its law (row D7). */
 
 import { expect, test } from "vitest";
-import type { TracedImageChange } from "../../../src/trace/traced-image.ts";
+import type { TracedImageChange } from "../../../src/trace/lines/traced-image.ts";
 import { append, type Files, find, isEvent, type Line } from "../../conformance/sample-files.ts";
 import { name as vm, pool, secretKey, uuid } from "../simulation/ceph-operator.ts";
 import { play, stories } from "../simulation/stories.ts";

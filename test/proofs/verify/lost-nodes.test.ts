@@ -2,8 +2,8 @@
 
 import { readdirSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { openRun } from "../../../src/trace/merge.ts";
-import { findRuns } from "../../../src/trace/trace-files.ts";
+import { openRun } from "../../../src/trace/reading/merge.ts";
+import { findRuns } from "../../../src/trace/reading/trace-files.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { checkRun } from "../../../src/verify/run-check.ts";
 import type { Verdict } from "../../../src/verify/verdict.ts";

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { quotaTraceLevel } from "../../../src/machine/model/level.ts";
-import { redaction } from "../../../src/trace/redaction.ts";
+import { redaction } from "../../../src/trace/exports/redaction.ts";
 import { lineProblem } from "../../../src/trace/schema.ts";
 import type { Files, Line } from "../../conformance/sample-files.ts";
 import { bundled, type SourceMistake } from "../simulation/planted-sources.ts";
@@ -87,13 +87,13 @@ test.each(Object.entries(lies))("%s", async (_what, [law, lie]) => {
 
 const mistakes: Readonly<Record<string, SourceMistake>> = {
   "a change of a VM is not held against the limits": {
-    file: "machine/decisions/project.ts",
+    file: "machine/decisions/access/project.ts",
     right: '"vm-create",\n  "vm-set",',
     wrong: '"vm-create",',
     caughtBy: ["StaysWithinLimits"],
   },
   "a VM gets the address of a worker": {
-    file: "machine/decisions/network-addresses.ts",
+    file: "machine/decisions/networks/network-addresses.ts",
     right: "number < first || number > last || ",
     wrong: "number < first || ",
     caughtBy: ["AddressesAreInRange"],

@@ -1,8 +1,8 @@
 /** Checks traces whose first lines were removed unchecked. */
 
 import type { TraceLine } from "../../../src/trace/event.ts";
-import { MemoryLines } from "../../../src/trace/memory-lines.ts";
-import { mergeLines } from "../../../src/trace/merge.ts";
+import { MemoryLines } from "../../../src/trace/reading/memory-lines.ts";
+import { mergeLines } from "../../../src/trace/reading/merge.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import { checkRun } from "../../../src/verify/run-check.ts";
 import type { Verdict } from "../../../src/verify/verdict.ts";

@@ -6,10 +6,10 @@ import { join } from "node:path";
 import { onTestFinished } from "vitest";
 import { eachPause } from "../../../src/sim/simulate.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
-import { recordRemoval } from "../../../src/trace/removed-files.ts";
+import { recordRemoval } from "../../../src/trace/writing/removed-files.ts";
 import { traceFileName } from "../../../src/trace/trace-file-name.ts";
-import type { Checkpoint } from "../../../src/verify/checkpoint.ts";
-import { Continuation } from "../../../src/verify/continuation.ts";
+import type { Checkpoint } from "../../../src/verify/checkpoints/checkpoint.ts";
+import { Continuation } from "../../../src/verify/checkpoints/continuation.ts";
 import {
   type Followed,
   type FollowOptions,

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { afterAll, expect, test } from "vitest";
-import { findRuns } from "../../../src/trace/trace-files.ts";
+import { findRuns } from "../../../src/trace/reading/trace-files.ts";
 import { sizeOf } from "../../conformance/sample-files.ts";
 import { blixard } from "../../unit/cli/captured.ts";
 import { samplePath } from "../../samples/sample-path.ts";

@@ -7,8 +7,8 @@ import { bundled } from "../../proofs/simulation/planted-sources.ts";
 import { doubtfulEvents, harmlessEvents, type MarkEvent, play } from "./marked-volume.ts";
 
 const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
-const bitmaps = "vm/qemu/backup-bitmaps.ts";
-const marks = "vm/backup-marks.ts";
+const bitmaps = "vm/qemu/disks/backup-bitmaps.ts";
+const marks = "vm/snapshots/backup-marks.ts";
 
 type Mistake = readonly [name: string, file: string, right: string, wrong: string, ...events: MarkEvent[]];
 

@@ -13,10 +13,10 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 
-import type { NetworkPlan } from "../../../src/machine/model/network-plan.ts";
+import type { NetworkPlan } from "../../../src/machine/model/networks/network-plan.ts";
 import type { VmSpec } from "../../../src/machine/model/records.ts";
 import type { VmHandle } from "../../../src/vm/driver.ts";
-import { probeOf } from "../../../src/vm/health-probe.ts";
+import { probeOf } from "../../../src/vm/guests/health-probe.ts";
 import { JoinedNetwork } from "../../../src/vm/network/joined-network.ts";
 import { Namespace } from "../../../src/vm/network/namespace.ts";
 import { overlayObstacle } from "../../../src/vm/network/overlay-support.ts";
@@ -24,7 +24,7 @@ import { eventually } from "../eventually.ts";
 import { freeAddress } from "../free-port.ts";
 import { endProcessesIn, guardProcessesIn, isAlive, processesIn } from "../own-processes.ts";
 import { lonePlan } from "../../unit/vm/network/plan.ts";
-import { machineObstacle } from "../../../src/vm/confinement-support.ts";
+import { machineObstacle } from "../../../src/vm/confinement/confinement-support.ts";
 import { commandLine } from "../../../src/vm/vm-process.ts";
 import { expectConfined, lowPorts, userOf } from "../confined-process.ts";
 

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 
 import type { VmSpec } from "../../../src/machine/model/records.ts";
-import { fileOptions } from "../../../src/vm/qemu/link-nodes.ts";
-import { OpenedFile } from "../../../src/vm/qemu/opened-file.ts";
+import { fileOptions } from "../../../src/vm/qemu/replicas/link-nodes.ts";
+import { OpenedFile } from "../../../src/vm/qemu/disks/opened-file.ts";
 import { qemuDriver } from "../../../src/vm/qemu/qemu-driver.ts";
 import { QmpClient } from "../../../src/vm/qemu/qmp-client.ts";
 import { type AskQemu, Qmp } from "../../../src/vm/qemu/qmp-commands.ts";

@@ -3,15 +3,15 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 
-import { unfencedWriters } from "../../../src/machine/model/shared-volume-record.ts";
+import { unfencedWriters } from "../../../src/machine/model/disks/shared-volume-record.ts";
 import { promiseOf } from "../../../src/node/host/task-promise.ts";
-import { imageSteps } from "../../../src/node/worker/shared-volumes.ts";
+import { imageSteps } from "../../../src/node/worker/ceph/shared-volumes.ts";
 import type { ImageSite } from "../../../src/shell/ceph/ceph-port.ts";
 import { releaseWriters } from "../../../src/shell/ceph/fence.ts";
 import type { ImageRecord, ImageTurn } from "../../../src/vm/ceph/image-record.ts";
 import { RbdImage } from "../../../src/vm/ceph/rbd-image.ts";
 import { RbdVolume } from "../../../src/vm/ceph/rbd-volume.ts";
-import type { VolumeStore } from "../../../src/vm/volume-store.ts";
+import type { VolumeStore } from "../../../src/vm/volumes/volume-store.ts";
 import { newFileVolume, volumeContract } from "../../conformance/vm/volume-contract.ts";
 import {
   contentOf,

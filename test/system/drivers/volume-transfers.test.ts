@@ -10,7 +10,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { pendingMigrations } from "../../../src/machine/decisions/migration.ts";
+import { pendingMigrations } from "../../../src/machine/decisions/migrations/migration.ts";
 import type { Command } from "../../../src/machine/model/commands.ts";
 import { volumeLevel } from "../../../src/machine/model/level.ts";
 import type { VmRecord } from "../../../src/machine/model/records.ts";
@@ -20,7 +20,7 @@ import type { DaemonConfig } from "../../../src/node/host/config.ts";
 import type { DialNode } from "../../../src/node/host/connections.ts";
 import { makeLog } from "../../../src/node/host/log.ts";
 import { openRunDirectories, type RunDirectories } from "../../../src/node/host/run-directories.ts";
-import { VolumeTransfers } from "../../../src/node/worker/volume-transfers.ts";
+import { VolumeTransfers } from "../../../src/node/worker/transfers/volume-transfers.ts";
 import { jobWorker } from "../../unit/node/worker/job-worker.ts";
 import type { VmDiskPiece, VmDiskRequest } from "../../../src/transport/messages.generated.ts";
 import type { Init } from "../../../src/transport/wire.ts";

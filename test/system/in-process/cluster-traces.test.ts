@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { startDaemon } from "../../../src/node/daemon.ts";
 import { connectClient } from "../../../src/transport/client.ts";
-import { latestCheckpoint } from "../../../src/verify/checkpoint.ts";
+import { latestCheckpoint } from "../../../src/verify/checkpoints/checkpoint.ts";
 import { atThisPace, eventually } from "../eventually.ts";
 import { blixard } from "../../unit/cli/captured.ts";
 

@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { requireLostQuorum } from "../../../src/cli/views/recovery-view.ts";
+import { requireLostQuorum } from "../../../src/cli/views/cluster/recovery-view.ts";
 import type { GroupState } from "../../../src/machine/merged-shards.ts";
 import { shardLevel } from "../../../src/machine/model/level.ts";
 import { getShard } from "../../../src/machine/state/shards.ts";

@@ -2,7 +2,7 @@ import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { status } from "@grpc/grpc-js";
 import { expect, onTestFinished, test } from "vitest";
-import type { Caller } from "../../../src/transport/caller.ts";
+import type { Caller } from "../../../src/transport/access/caller.ts";
 import { connectClient } from "../../../src/transport/client.ts";
 import { readProjectAccess, readRequirements } from "../../../src/transport/generate-schema.ts";
 import { errorCode, flag, frameOf, frameType, headerFrames } from "../../../src/transport/http2/frames.ts";
@@ -17,7 +17,7 @@ import { calls } from "../call-table.ts";
 import { type RawClient, rawClient, requestFields } from "../../unit/transport/http2/raw-client.ts";
 import { clusterId, errorOf, until } from "../../unit/transport/loopback.ts";
 import { createAuthority, keysOf } from "../../unit/transport/tls/test-keys.ts";
-import type { Security } from "../../../src/transport/security.ts";
+import type { Security } from "../../../src/transport/access/security.ts";
 
 const callers = {
   stranger: { kind: "stranger" },

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { readContext } from "../../../src/client/logins/context.ts";
-import { withoutSecrets } from "../../../src/machine/model/hidden-secret.ts";
+import { withoutSecrets } from "../../../src/machine/model/access/hidden-secret.ts";
 import { type Daemon, startDaemon } from "../../../src/node/daemon.ts";
 import { type Connection, connectClient } from "../../../src/transport/client.ts";
 import * as messages from "../../../src/transport/messages.generated.ts";

@@ -90,7 +90,7 @@ plantedBug("a recovery begins no new epoch", {
 plantedBug("a recovery goes on although the quorum answers", {
   patches: [
     {
-      file: "cli/views/recovery-view.js",
+      file: "cli/views/cluster/recovery-view.js",
       right: "up.length + unasked.length + own <= voters / 2",
       wrong: "unasked.length + own <= voters / 2",
     },

@@ -36,7 +36,7 @@ plantedBug("a worker starts the VMs of other workers", {
 plantedBug("a migration changes the owner before the VM has stopped", {
   patches: [
     {
-      file: "machine/decisions/migration.js",
+      file: "machine/decisions/migrations/migration.js",
       right: 'vm.desired === "stopped" &&',
       wrong: 'vm.desired === "stopped" ||',
     },
@@ -138,7 +138,7 @@ plantedBug("a worker takes a running VM for a stray process, and kills it", {
 plantedBug("a committed stop has no effect", {
   patches: [
     {
-      file: "machine/decisions/vm.js",
+      file: "machine/decisions/vms/vm.js",
       right: 'if (vm.desired !== "stopped")',
       wrong: 'if (vm.desired === "paused")',
     },
@@ -158,7 +158,7 @@ plantedBug("a committed stop has no effect", {
 plantedBug("the scheduler ignores the memory of running VMs", {
   patches: [
     {
-      file: "machine/decisions/placement.js",
+      file: "machine/decisions/placement/placement.js",
       right: "let memoryMib = worker.memoryMib - usage.memoryMib",
       wrong: "let memoryMib = worker.memoryMib",
     },

@@ -9,8 +9,8 @@ import { type ExportContent, exportText } from "../../../src/audit/export-writer
 import type { ExportEvent, ExportGap } from "../../../src/audit/records.ts";
 import { checkExport } from "../../../src/checks/export-check.ts";
 import { exportTrace } from "../../../src/checks/trace-export.ts";
-import { writeEvidence } from "../../../src/trace/evidence.ts";
-import { ExportFile } from "../../../src/trace/export-file.ts";
+import { writeEvidence } from "../../../src/trace/exports/evidence.ts";
+import { ExportFile } from "../../../src/trace/exports/export-file.ts";
 import { verifyTraces } from "../../../src/verify/check.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";
 import type { Json } from "../../system/program.ts";

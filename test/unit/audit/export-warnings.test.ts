@@ -7,8 +7,8 @@ import { join } from "node:path";
 import fc from "fast-check";
 import { afterAll, expect, test } from "vitest";
 import type { ExportContent } from "../../../src/audit/export-writer.ts";
-import { ChainWriter } from "../../../src/trace/record-chain.ts";
-import { repeatedKeyIn } from "../../../src/trace/repeated-key.ts";
+import { ChainWriter } from "../../../src/trace/exports/record-chain.ts";
+import { repeatedKeyIn } from "../../../src/trace/exports/repeated-key.ts";
 import { blixard } from "../cli/captured.ts";
 import {
   recordsIn,

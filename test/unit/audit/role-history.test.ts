@@ -5,7 +5,7 @@ import { RoleHistory } from "../../../src/audit/role-history.ts";
 import { rightsInWords } from "../../../src/machine/texts/rights-text.ts";
 import type { Command } from "../../../src/machine/model/commands.ts";
 import { eventCauseLevel } from "../../../src/machine/model/level.ts";
-import type { Role } from "../../../src/machine/model/role.ts";
+import type { Role } from "../../../src/machine/model/access/role.ts";
 import { eventsAfter } from "../../../src/machine/state/events.ts";
 import { listUsers } from "../../../src/machine/state/query.ts";
 import { MachineLog, name } from "../machine/machine-log.ts";

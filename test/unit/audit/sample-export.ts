@@ -5,9 +5,9 @@ import { resolve } from "node:path";
 import { type ExportContent, exportText } from "../../../src/audit/export-writer.ts";
 import { type ClusterHead, clusterForm, type ExportEvent } from "../../../src/audit/records.ts";
 import { fingerprintOf, type SigningKey, signatureLine } from "../../../src/audit/signature.ts";
-import { openRun } from "../../../src/trace/merge.ts";
-import { ChainWriter } from "../../../src/trace/record-chain.ts";
-import { findRuns } from "../../../src/trace/trace-files.ts";
+import { openRun } from "../../../src/trace/reading/merge.ts";
+import { ChainWriter } from "../../../src/trace/exports/record-chain.ts";
+import { findRuns } from "../../../src/trace/reading/trace-files.ts";
 import { certifyAuthority, certifySubject, createKeyPair, uriOf } from "../../../src/transport/tls/certificate.ts";
 import type { Json } from "../../system/program.ts";
 

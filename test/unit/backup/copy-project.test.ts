@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { fitToProject, type ProjectFacts, type ProjectWishes } from "../../../src/backup/copy-project.ts";
 import { commandProblem } from "../../../src/machine/check-command.ts";
-import { settingsRefusal } from "../../../src/machine/decisions/project-rights.ts";
+import { settingsRefusal } from "../../../src/machine/decisions/access/project-rights.ts";
 import type { VmSpec } from "../../../src/machine/model/records.ts";
 import { MachineLog, name, spec } from "../machine/machine-log.ts";
 

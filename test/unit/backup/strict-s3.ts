@@ -9,7 +9,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { onTestFinished } from "vitest";
-import type { S3Access } from "../../../src/machine/model/schedule-record.ts";
+import type { S3Access } from "../../../src/machine/model/disks/schedule-record.ts";
 
 export type Step = "list" | "begin" | "part" | "complete" | "abort" | "delete" | "head" | "read";
 type Reply = readonly [status: number, body: string | Buffer, headers?: Record<string, string | number>];

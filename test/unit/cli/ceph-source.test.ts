@@ -1,7 +1,7 @@
 import { fc, test as property } from "@fast-check/vitest";
 import { describe, expect, test } from "vitest";
 
-import { cephSettingProblem, listedCephSettings } from "../../../src/machine/model/ceph-settings.ts";
+import { cephSettingProblem, listedCephSettings } from "../../../src/machine/model/disks/ceph-settings.ts";
 import { UserError } from "../../../src/base/errors.ts";
 import { parseCephIni } from "../../../src/cli/flags/ceph-ini.ts";
 import { parseCephConfig, parseKeyring } from "../../../src/cli/flags/ceph-source.ts";

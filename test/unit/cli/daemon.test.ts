@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
 import { realClock } from "../../../src/client/session/clock.ts";
 import { UserError } from "../../../src/base/errors.ts";
-import { insecure } from "../../../src/transport/credentials.ts";
+import { insecure } from "../../../src/transport/access/credentials.ts";
 import type { RequestId, VmView } from "../../../src/transport/messages.generated.ts";
 import { type RunningServer, createServer } from "../../../src/transport/server.ts";
 import type { ServiceHandlers } from "../../../src/transport/service.ts";

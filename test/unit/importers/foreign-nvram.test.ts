@@ -9,8 +9,8 @@ import { afterAll, expect, test } from "vitest";
 import { latestTpmRecord, nvramOffsets, tpmBytes, variablesBytes } from "../../../src/base/nvram-format.ts";
 import { readForeignVm, withForeign } from "../../../src/importers/foreign-import.ts";
 import type { Mapped } from "../../../src/importers/foreign-spec.ts";
-import { fileDevice } from "../../../src/vm/block-device.ts";
-import { firmwareFiles, prepareVariables } from "../../../src/vm/uefi-variables.ts";
+import { fileDevice } from "../../../src/vm/volumes/block-device.ts";
+import { firmwareFiles, prepareVariables } from "../../../src/vm/volumes/uefi-variables.ts";
 import { skipWithout } from "../../optional-programs.ts";
 import { bootDisk } from "../../system/boot-disk.ts";
 

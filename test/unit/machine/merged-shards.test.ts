@@ -1,10 +1,10 @@
 /** The states of all groups become one without shards (row O7). */
 
 import { expect, test } from "vitest";
-import { treeLimitOf } from "../../../src/machine/decisions/tree-limit.ts";
+import { treeLimitOf } from "../../../src/machine/decisions/kv/tree-limit.ts";
 import { beforeSnapshots, hasLaterBatch, mergedShards, misfitSince } from "../../../src/machine/merged-shards.ts";
 import type { GroupState } from "../../../src/machine/merged-shards.ts";
-import { mostBatches } from "../../../src/machine/model/batch-record.ts";
+import { mostBatches } from "../../../src/machine/model/kv/batch-record.ts";
 import type { Envelope } from "../../../src/machine/model/commands.ts";
 import { layoutOf, shareOf } from "../../../src/machine/state/shards.ts";
 import { digest, rowsOf, stateFromRows } from "../../../src/machine/state/state.ts";

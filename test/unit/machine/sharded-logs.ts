@@ -1,8 +1,8 @@
 /** The logs of `meta` and its shards, for tests that play the daemons by hand. */
 
 import type { Command, KvOperation } from "../../../src/machine/model/commands.ts";
-import { parentOf, shardOf } from "../../../src/machine/model/shard-layout.ts";
-import type { ShardFound, ShardParted, ShareRecord } from "../../../src/machine/model/shard-record.ts";
+import { parentOf, shardOf } from "../../../src/machine/model/kv/shard-layout.ts";
+import type { ShardFound, ShardParted, ShareRecord } from "../../../src/machine/model/kv/shard-record.ts";
 import { foundingRows, shareOfChild } from "../../../src/machine/shard-rows.ts";
 import { getShard } from "../../../src/machine/state/shards.ts";
 import { stateFromRows } from "../../../src/machine/state/state.ts";

@@ -2,7 +2,7 @@
 
 import { spawnSync } from "node:child_process";
 import { methodLabel } from "../../../src/node/metrics/method-label.ts";
-import { methodName } from "../../../src/transport/call-observer.ts";
+import { methodName } from "../../../src/transport/serving/call-observer.ts";
 import { expect, test } from "vitest";
 import { Registry } from "../../../src/metrics/registry.ts";
 import { allMetrics, type MetricRow, table } from "../../../src/metrics/table.ts";

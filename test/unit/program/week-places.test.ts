@@ -5,7 +5,7 @@
 
 import { readFileSync, readdirSync } from "node:fs";
 import { expect, test } from "vitest";
-import { settingNames } from "../../../src/machine/model/vm-settings.ts";
+import { settingNames } from "../../../src/machine/model/vms/vm-settings.ts";
 import { registry } from "../../../src/program/registry.ts";
 import { settingPlaces } from "../../slow/week/places.ts";
 import { commandRows, idsNotInWeek } from "../../command-rows.ts";

@@ -5,7 +5,7 @@ import { compareSync } from "bcryptjs";
 import { build, type Plugin } from "esbuild";
 import { expect, onTestFinished, test } from "vitest";
 import { flagsOf } from "../../../src/forms/setting-forms.ts";
-import { settingNames, vmSettings } from "../../../src/machine/model/vm-settings.ts";
+import { settingNames, vmSettings } from "../../../src/machine/model/vms/vm-settings.ts";
 import { planOf } from "../../../src/provider/resource.ts";
 import { attributesOfSetting, vmAttributes, wantedIn } from "../../../src/provider/vm-attributes.ts";
 import { root } from "../../manual.ts";

@@ -8,7 +8,7 @@ import { encodeEnvelope } from "../../../src/machine/envelope.ts";
 import type { Command } from "../../../src/machine/model/commands.ts";
 import { newestLevel } from "../../../src/machine/model/level.ts";
 import type { Name } from "../../../src/machine/model/records.ts";
-import { mostShards } from "../../../src/machine/model/shard-layout.ts";
+import { mostShards } from "../../../src/machine/model/kv/shard-layout.ts";
 import type { MachineState } from "../../../src/machine/state/state.ts";
 import type { Table } from "../../../src/machine/tables/table.ts";
 import { type Entry, makeEntry } from "../../../src/base/entry.ts";

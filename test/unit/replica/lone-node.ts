@@ -8,7 +8,7 @@ import { foundCluster, recoveryStateOf } from "../../../src/replica/recovery-sta
 import { Replica } from "../../../src/replica/replica.ts";
 import { Disk } from "../../../src/sim/disk/disk.ts";
 import { MemoryTrace } from "../../../src/sim/node/memory-trace.ts";
-import { EpochTrace } from "../../../src/trace/epoch-trace.ts";
+import { EpochTrace } from "../../../src/trace/writing/epoch-trace.ts";
 import { group, member } from "../raft/member.ts";
 
 const self = member("a");

@@ -3,9 +3,9 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { UserError } from "../../../src/base/errors.ts";
-import type { Damage } from "../../../src/machine/model/damage-record.ts";
-import type { StampNote } from "../../../src/machine/model/stamp-note.ts";
-import type { StampRecord } from "../../../src/machine/model/stamp-record.ts";
+import type { Damage } from "../../../src/machine/model/disks/damage-record.ts";
+import type { StampNote } from "../../../src/machine/model/disks/stamp-note.ts";
+import type { StampRecord } from "../../../src/machine/model/disks/stamp-record.ts";
 import { withRollbackCheck } from "../../../src/shell/log-rollback.ts";
 import type { StampPorts } from "../../../src/shell/stamp-ports.ts";
 

@@ -1,7 +1,7 @@
 /** Which members the leader of `meta` chooses for shards, and how a shard gets them (row G4). */
 
 import { expect, test } from "vitest";
-import type { ShardMembers } from "../../../src/machine/model/shard-record.ts";
+import type { ShardMembers } from "../../../src/machine/model/kv/shard-record.ts";
 import { getShard, listShards } from "../../../src/machine/state/shards.ts";
 import type { Configuration } from "../../../src/raft/configuration.ts";
 import { nextConfiguration } from "../../../src/raft/next-configuration.ts";

@@ -1,7 +1,7 @@
 /** The requests of the daemon for turns on a volume in Ceph. */
 
 import { expect, test } from "vitest";
-import type { SharedVolumeRecord } from "../../../src/machine/model/shared-volume-record.ts";
+import type { SharedVolumeRecord } from "../../../src/machine/model/disks/shared-volume-record.ts";
 import type { Timers } from "../../../src/shell/ports.ts";
 import { VolumeWriters } from "../../../src/shell/volume-writers.ts";
 import type { VmEvent } from "../../../src/worker/vms/event.ts";

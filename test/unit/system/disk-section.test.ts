@@ -12,8 +12,8 @@ import {
   type SectionRequest,
   type VolumePiece,
 } from "../../../src/system/disk-section.ts";
-import type { ChunkSource } from "../../../src/vm/chunk-reader.ts";
-import { sectionOf } from "../../../src/vm/volume-transfer.ts";
+import type { ChunkSource } from "../../../src/vm/volumes/chunk-reader.ts";
+import { sectionOf } from "../../../src/vm/volumes/volume-transfer.ts";
 
 const chunks = 1_500;
 /** The value of each chunk that is no hole. A value of 0 is a written chunk of zeros. */

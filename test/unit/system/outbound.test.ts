@@ -19,7 +19,7 @@ import { SMTPServer } from "smtp-server";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { S3Store } from "../../../src/backup/s3-store.ts";
 import { withResponse } from "../../../src/importers/http-request.ts";
-import type { OidcSettings } from "../../../src/machine/model/web-record.ts";
+import type { OidcSettings } from "../../../src/machine/model/access/web-record.ts";
 import { OidcProvider } from "../../../src/node/services/logins/oidc-provider.ts";
 import { deliver } from "../../../src/notify/delivery.ts";
 import type { Message } from "../../../src/notify/message.ts";

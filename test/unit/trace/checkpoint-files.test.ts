@@ -3,7 +3,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { CheckpointStore } from "../../../src/trace/checkpoint-files.ts";
-import { type CheckpointContent, latestCheckpoint, writeCheckpoint } from "../../../src/verify/checkpoint.ts";
+import {
+  type CheckpointContent,
+  latestCheckpoint,
+  writeCheckpoint,
+} from "../../../src/verify/checkpoints/checkpoint.ts";
 
 test("a checkpoint of another member becomes the latest one, unless it is damaged", async () => {
   const root = mkdtempSync(join(tmpdir(), "blixard-checkpoints-"));

@@ -1,8 +1,8 @@
 import { resolve } from "node:path";
 import { expect, test } from "vitest";
-import { messageReceivedBy, MessageMatcher } from "../../../src/trace/messages.ts";
-import { openRun } from "../../../src/trace/merge.ts";
-import { findRuns } from "../../../src/trace/trace-files.ts";
+import { messageReceivedBy, MessageMatcher } from "../../../src/trace/reading/messages.ts";
+import { openRun } from "../../../src/trace/reading/merge.ts";
+import { findRuns } from "../../../src/trace/reading/trace-files.ts";
 
 test("in a real run every handled message was sent before by another node", () => {
   const sample = resolve(import.meta.dirname, "../../../traces/accepted/leader-killed");

@@ -2,11 +2,11 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { compressFile, uncompressedFiles } from "../../../src/trace/compression.ts";
+import { compressFile, uncompressedFiles } from "../../../src/trace/writing/compression.ts";
 import type { TraceEvent } from "../../../src/trace/event.ts";
-import { openRun } from "../../../src/trace/merge.ts";
-import { findRuns } from "../../../src/trace/trace-files.ts";
-import { openTraceWriter, type TraceWriterOptions } from "../../../src/trace/writer.ts";
+import { openRun } from "../../../src/trace/reading/merge.ts";
+import { findRuns } from "../../../src/trace/reading/trace-files.ts";
+import { openTraceWriter, type TraceWriterOptions } from "../../../src/trace/writing/writer.ts";
 
 /**
  * The number of bytes that the disk still accepts, and its error afterwards. `beforeChange` is called before each

@@ -5,7 +5,7 @@ import { connect, createServer } from "node:net";
 import { dirname } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { connectCommand, prepareSocketPath } from "../../../src/transport/admin-socket.ts";
-import type { Caller } from "../../../src/transport/caller.ts";
+import type { Caller } from "../../../src/transport/access/caller.ts";
 import type { Connection } from "../../../src/transport/client.ts";
 import { handlersOf, startServer } from "./loopback.ts";
 

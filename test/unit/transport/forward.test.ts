@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { UserError } from "../../../src/base/errors.ts";
-import type { PeerHandlers } from "../../../src/transport/transport.ts";
+import type { PeerHandlers } from "../../../src/transport/peers/transport.ts";
 import { type NodeOfTest, errorOf, startNode, until } from "./loopback.ts";
 
 type Forward = PeerHandlers["forward"];

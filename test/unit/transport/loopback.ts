@@ -7,14 +7,14 @@ import { UserError } from "../../../src/base/errors.ts";
 import type { Member } from "../../../src/raft/configuration.ts";
 import type { NodeId, RaftMessage } from "../../../src/raft/message.ts";
 import type { ProgramLevels } from "../../../src/transport/messages.generated.ts";
-import { insecure } from "../../../src/transport/credentials.ts";
-import type { Limits } from "../../../src/transport/limits.ts";
-import { type RunningPeerTransport, startPeerTransport } from "../../../src/transport/peer.ts";
-import type { PeerEvent, PeerLimits } from "../../../src/transport/peer-options.ts";
+import { insecure } from "../../../src/transport/access/credentials.ts";
+import type { Limits } from "../../../src/transport/serving/limits.ts";
+import { type RunningPeerTransport, startPeerTransport } from "../../../src/transport/peers/peer.ts";
+import type { PeerEvent, PeerLimits } from "../../../src/transport/peers/peer-options.ts";
 import { type RunningServer, createServer } from "../../../src/transport/server.ts";
 import type { ServiceHandlers } from "../../../src/transport/service.ts";
-import type { PeerHandlers } from "../../../src/transport/transport.ts";
-import type { Security } from "../../../src/transport/security.ts";
+import type { PeerHandlers } from "../../../src/transport/peers/transport.ts";
+import type { Security } from "../../../src/transport/access/security.ts";
 
 export const clusterId = "c1";
 

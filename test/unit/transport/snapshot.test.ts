@@ -3,9 +3,9 @@ import { expect, test } from "vitest";
 import { UserError } from "../../../src/base/errors.ts";
 import type { AppliedState, Row } from "../../../src/storage/storage.ts";
 import { openChannel } from "../../../src/transport/channel.ts";
-import { insecure } from "../../../src/transport/credentials.ts";
+import { insecure } from "../../../src/transport/access/credentials.ts";
 import { type SnapshotChunk, peerMethods } from "../../../src/transport/messages.generated.ts";
-import type { PeerHandlers, SnapshotPage } from "../../../src/transport/transport.ts";
+import type { PeerHandlers, SnapshotPage } from "../../../src/transport/peers/transport.ts";
 import { type NodeOfTest, clusterId, errorOf, startNode, until } from "./loopback.ts";
 
 const applied: AppliedState = {

@@ -33,7 +33,7 @@ test.each(["open", "read"] as const)("after a failed %s, the owner of a connecti
   });
   // The module keeps its file open.
   vi.resetModules();
-  const { SocketOwners } = await import("../../../src/transport/socket-owner.ts");
+  const { SocketOwners } = await import("../../../src/transport/access/socket-owner.ts");
   const owners = new SocketOwners();
   failing[call] = 6;
   expect(await owners.of(socket)).toBe(null);

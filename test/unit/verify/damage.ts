@@ -11,7 +11,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { verifyTraces } from "../../../src/verify/check.ts";
-import { shardEvents } from "../../../src/trace/traced-shard.ts";
+import { shardEvents } from "../../../src/trace/lines/traced-shard.ts";
 
 export type DamageKind = "drop" | "duplicate" | "swap" | "field";
 

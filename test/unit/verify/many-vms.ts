@@ -12,8 +12,8 @@ import {
   type Value,
 } from "../../../src/tla/values/values.ts";
 import type { TraceLine } from "../../../src/trace/event.ts";
-import { openRun } from "../../../src/trace/merge.ts";
-import { findRuns } from "../../../src/trace/trace-files.ts";
+import { openRun } from "../../../src/trace/reading/merge.ts";
+import { findRuns } from "../../../src/trace/reading/trace-files.ts";
 import { GroupChecker } from "../../../src/verify/group-checker.ts";
 import { Laws } from "../../../src/verify/laws.ts";
 import { loadTraceSpecification, ownSpecDirectory } from "../../../src/verify/load-specification.ts";

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { TraceLine } from "../../../src/trace/event.ts";
-import { writeTracePeriod } from "../../../src/trace/trace-period.ts";
+import { writeTracePeriod } from "../../../src/trace/transfer/trace-period.ts";
 import { verifyTraces } from "../../../src/verify/check.ts";
 import { followTraces } from "../../../src/verify/follow/follow.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";

@@ -5,9 +5,9 @@
 
 import type { TraceHeader, TraceLine } from "../../../src/trace/event.ts";
 import { TraceFault } from "../../../src/trace/fault.ts";
-import { mergeLines } from "../../../src/trace/merge.ts";
-import { NodeOrder } from "../../../src/trace/node-order.ts";
-import type { LineSource, PlacedLine } from "../../../src/trace/reader.ts";
+import { mergeLines } from "../../../src/trace/reading/merge.ts";
+import { NodeOrder } from "../../../src/trace/reading/node-order.ts";
+import type { LineSource, PlacedLine } from "../../../src/trace/reading/reader.ts";
 import { lineProblem } from "../../../src/trace/schema.ts";
 import type { State } from "../../../src/tla/search/state.ts";
 import { fromJson, setOf, type Value } from "../../../src/tla/values/values.ts";

@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TracedRaftStep } from "../../../src/trace/event.ts";
-import { openTraceWriter } from "../../../src/trace/writer.ts";
-import type { TraceWriter } from "../../../src/trace/writer-contract.ts";
+import { openTraceWriter } from "../../../src/trace/writing/writer.ts";
+import type { TraceWriter } from "../../../src/trace/writing/writer-contract.ts";
 
 export const specDirectory = join(import.meta.dirname, "spec");
 

@@ -3,7 +3,7 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { findRuns } from "../../../src/trace/trace-files.ts";
+import { findRuns } from "../../../src/trace/reading/trace-files.ts";
 import type { Line } from "./line-change.ts";
 
 export interface RunFile {

@@ -4,7 +4,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { openTraceWriter } from "../../../src/trace/writer.ts";
+import { openTraceWriter } from "../../../src/trace/writing/writer.ts";
 import { verifyTraces } from "../../../src/verify/check.ts";
 import { followTraces } from "../../../src/verify/follow/follow.ts";
 import { ownSpecDirectory } from "../../../src/verify/load-specification.ts";

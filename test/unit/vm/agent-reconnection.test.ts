@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { expect, onTestFinished, test } from "vitest";
-import { GuestAgent } from "../../../src/vm/guest-agent.ts";
+import { GuestAgent } from "../../../src/vm/guests/guest-agent.ts";
 import { listenIn } from "../../../src/vm/run-directory.ts";
 
 test("a channel whose output QEMU holds back until the next disconnection is opened again", async () => {

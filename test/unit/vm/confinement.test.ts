@@ -7,10 +7,10 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import type { Name } from "../../../src/machine/model/records.ts";
 import { withOrdinaryOomScore } from "../../../src/system/oom-score.ts";
-import { rightsObstacle } from "../../../src/vm/confinement-support.ts";
+import { rightsObstacle } from "../../../src/vm/confinement/confinement-support.ts";
 import { driverError } from "../../../src/vm/end-reason.ts";
 import { readTail, tailBytes } from "../../../src/vm/log-tail.ts";
-import { hasCopyFailed } from "../../../src/vm/qemu/link-events.ts";
+import { hasCopyFailed } from "../../../src/vm/qemu/replicas/link-events.ts";
 import { isExiting } from "../../../src/vm/qemu/recorded-state.ts";
 import { scopeCommand, serviceIn } from "../../../src/vm/vm-scope.ts";
 

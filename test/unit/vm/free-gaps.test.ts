@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync, statSync, truncateSync, utimesSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import type { Volume } from "../../../src/machine/model/volume-layout.ts";
-import { freeGaps, gapsWithData } from "../../../src/vm/volume-fitting.ts";
+import type { Volume } from "../../../src/machine/model/disks/volume-layout.ts";
+import { freeGaps, gapsWithData } from "../../../src/vm/volumes/volume-fitting.ts";
 
 const mib = 2 ** 20;
 

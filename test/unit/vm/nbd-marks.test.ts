@@ -4,7 +4,7 @@ import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { expect, test } from "vitest";
 import { Chance } from "../../../src/sim/world/chance.ts";
-import { NbdClient } from "../../../src/vm/nbd-client.ts";
+import { NbdClient } from "../../../src/vm/volumes/nbd-client.ts";
 
 const seed = Number(process.env["BLIXARD_SEED"] ?? Math.floor(Math.random() * 2 ** 31));
 const blockBytes = 2 ** 28;

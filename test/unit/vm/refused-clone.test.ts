@@ -5,9 +5,9 @@ import files from "node:fs/promises";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { copyHeldVolume } from "../../../src/vm/held-copy.ts";
-import { holdSharedVolume, holdStillVolume } from "../../../src/vm/held-volume.ts";
-import { canShare } from "../../../src/vm/shared-file.ts";
+import { copyHeldVolume } from "../../../src/vm/snapshots/held-copy.ts";
+import { holdSharedVolume, holdStillVolume } from "../../../src/vm/snapshots/held-volume.ts";
+import { canShare } from "../../../src/vm/snapshots/shared-file.ts";
 import { makeSparse, scratchDirectory } from "./sparse-files.ts";
 
 /** The file system clones only empty files. */

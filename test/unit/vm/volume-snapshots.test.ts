@@ -25,10 +25,10 @@ import {
   removeSnapshot,
   replaceVolume,
   undoReplacements,
-} from "../../../src/vm/volume-snapshots.ts";
-import { holdStillVolume } from "../../../src/vm/held-volume.ts";
-import { keepVolume, separateVolume, setVolumeAside } from "../../../src/vm/kept-volume.ts";
-import { placeVolume } from "../../../src/vm/volume-integrity.ts";
+} from "../../../src/vm/snapshots/volume-snapshots.ts";
+import { holdStillVolume } from "../../../src/vm/snapshots/held-volume.ts";
+import { keepVolume, separateVolume, setVolumeAside } from "../../../src/vm/snapshots/kept-volume.ts";
+import { placeVolume } from "../../../src/vm/volumes/volume-integrity.ts";
 
 const mib = 1024 * 1024;
 let root: string;

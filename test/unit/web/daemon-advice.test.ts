@@ -11,7 +11,7 @@ import { fromDetail, toDetail } from "../../../src/transport/status.ts";
 import { ClusterMirror } from "../../../src/web/server/cluster-mirror.ts";
 import type { DaemonLink } from "../../../src/web/server/daemon-link.ts";
 import { overviewPage } from "../../../src/web/views/overview.ts";
-import { pendingMigrations } from "../../../src/machine/decisions/migration.ts";
+import { pendingMigrations } from "../../../src/machine/decisions/migrations/migration.ts";
 import { getVm } from "../../../src/machine/state/query.ts";
 import { emptyState } from "../../../src/machine/state/state.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../machine/machine-log.ts";

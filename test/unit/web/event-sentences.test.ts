@@ -7,7 +7,7 @@ import type { Command } from "../../../src/machine/model/commands.ts";
 import { newestLevel } from "../../../src/machine/model/level.ts";
 import { eventsAfter } from "../../../src/machine/state/events.ts";
 import { eventOf } from "../../../src/node/services/monitoring/event-message.ts";
-import { local } from "../../../src/transport/caller.ts";
+import { local } from "../../../src/transport/access/caller.ts";
 import type { ClusterEvent } from "../../../src/transport/messages.generated.ts";
 import { plainText } from "../../../src/web/sentence.ts";
 import { eventSentence } from "../../../src/web/timeline/event-rows.ts";

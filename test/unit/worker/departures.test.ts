@@ -1,11 +1,11 @@
 /** Live drains, their dry runs, and the return of VMs (row W12). */
 
 import { beforeEach, expect, test } from "vitest";
-import { planDrain } from "../../../src/machine/decisions/drain-plan.ts";
-import { drainObstacles } from "../../../src/machine/decisions/drain.ts";
-import { pendingMigrations } from "../../../src/machine/decisions/migration.ts";
-import { isReturning } from "../../../src/machine/decisions/origin.ts";
-import type { Guest } from "../../../src/machine/decisions/planned-move.ts";
+import { planDrain } from "../../../src/machine/decisions/migrations/drain-plan.ts";
+import { drainObstacles } from "../../../src/machine/decisions/migrations/drain.ts";
+import { pendingMigrations } from "../../../src/machine/decisions/migrations/migration.ts";
+import { isReturning } from "../../../src/machine/decisions/migrations/origin.ts";
+import type { Guest } from "../../../src/machine/decisions/migrations/planned-move.ts";
 import type { VmRecord } from "../../../src/machine/model/records.ts";
 import { digest } from "../../../src/machine/state/state.ts";
 import { Departures } from "../../../src/worker/departures.ts";

@@ -1,7 +1,7 @@
 /** A cluster of three workers in which a test plays the owners of VMs. */
 
-import type { Planning } from "../../../src/machine/decisions/drain-plan.ts";
-import type { Guest } from "../../../src/machine/decisions/planned-move.ts";
+import type { Planning } from "../../../src/machine/decisions/migrations/drain-plan.ts";
+import type { Guest } from "../../../src/machine/decisions/migrations/planned-move.ts";
 import type { Command } from "../../../src/machine/model/commands.ts";
 import { newestLevel } from "../../../src/machine/model/level.ts";
 import type { VmRecord } from "../../../src/machine/model/records.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import type { PeerProbe } from "../../../src/machine/model/network-plan.ts";
+import type { PeerProbe } from "../../../src/machine/model/networks/network-plan.ts";
 import { pathFindings } from "../../../src/worker/network-findings.ts";
 
 const good = { hasArp: true, largestBytes: 1380, hasTcp: true, pathMtu: 0 };

@@ -4,7 +4,7 @@ import { UserError, exitStatus } from "../../../base/errors.ts";
 import type { GroupStatus, NodeStatusResponse } from "../../../transport/messages.generated.ts";
 import type { Answer } from "../../terminal/answer.ts";
 import { checksOf, type MemberCheck, memberCheckText } from "../../views/check-view.ts";
-import { leaderText } from "../../views/cluster-view.ts";
+import { leaderText } from "../../views/cluster/cluster-view.ts";
 import { type ClusterSurvey, peerState } from "../../../client/cluster/cluster-wait.ts";
 import {
   type Health,
@@ -19,7 +19,7 @@ import {
   shardSentence,
   verbFor,
 } from "../../../client/cluster/shard-health.ts";
-import { busyAdvice } from "../../views/shard-view.ts";
+import { busyAdvice } from "../../views/kv/shard-view.ts";
 import { bestReport, contactProblem, reportsOf } from "../../../client/cluster/member-contact.ts";
 import type { ReachedNode } from "../../../client/cluster/node-survey.ts";
 import { type Cell, renderTable } from "../../views/table.ts";

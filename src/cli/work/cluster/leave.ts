@@ -3,7 +3,7 @@
 import { UserError } from "../../../base/errors.ts";
 import type { Answer } from "../../terminal/answer.ts";
 import type { DaemonSession } from "../../../client/session/daemon-session.ts";
-import { removed } from "../../views/membership-view.ts";
+import { removed } from "../../views/cluster/membership-view.ts";
 import { prepareExit } from "../../../client/cluster/shard-exit.ts";
 
 export async function leaveCluster(daemon: DaemonSession): Promise<Answer> {

@@ -5,7 +5,7 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { UserError } from "../../../base/errors.ts";
-import { plainPort } from "../../../machine/model/nic.ts";
+import { plainPort } from "../../../machine/model/networks/nic.ts";
 import type { MachineCheck } from "../../../node/host/machine-check.ts";
 import { succeeds } from "../../../system/expected-errors.ts";
 import { parseAddress } from "../../../transport/address.ts";

@@ -1,8 +1,8 @@
 /** How `--timeout` and `--grace` limit the shutdown of a guest, and what commands say about a kill. */
 
-import type { ImageManifest } from "../../../machine/model/image-record.ts";
+import type { ImageManifest } from "../../../machine/model/vms/image-record.ts";
 import { stopTimeoutLevel } from "../../../machine/model/level.ts";
-import { defaultStopTimeoutMs } from "../../../machine/model/stop-timeout.ts";
+import { defaultStopTimeoutMs } from "../../../machine/model/vms/stop-timeout.ts";
 import type { VmResponse, VmView } from "../../../transport/messages.generated.ts";
 import type { DaemonSession } from "../../../client/session/daemon-session.ts";
 import { exitText } from "../../../client/vms/vm-details.ts";

@@ -7,12 +7,12 @@ import { randomUUID } from "node:crypto";
 import { UserError } from "../../../base/errors.ts";
 import { parseJson } from "../../../base/json.ts";
 import { commandProblem } from "../../../machine/check-command.ts";
-import { planVm } from "../../../machine/decisions/plan.ts";
+import { planVm } from "../../../machine/decisions/placement/plan.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
 import { levelOf } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
 import type { NodeId, VmRecord, VmSpec } from "../../../machine/model/records.ts";
-import { copyKey } from "../../../machine/model/volume-record.ts";
+import { copyKey } from "../../../machine/model/disks/volume-record.ts";
 import type {
   HeldDisk,
   HoldDiskRequest,
@@ -24,7 +24,7 @@ import type {
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { kindOf, titleOf } from "../../../base/workload-name.ts";
-import { requireWholeSnapshot } from "../../../vm/snapshot-description.ts";
+import { requireWholeSnapshot } from "../../../vm/snapshots/snapshot-description.ts";
 import { forwardCall, forwardStream } from "../forwarded-call.ts";
 import { withBoundVolume } from "../vms/bound-vms.ts";
 import { recordAccess } from "../logins/access-record.ts";
@@ -39,9 +39,9 @@ import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
 import { jobClientOf } from "../vms/vm-jobs.ts";
 import { askOwner } from "../consoles/vm-streams.ts";
 import { requireVolumeLevel } from "../disks/volume-service.ts";
-import { needsNvram } from "../../../machine/model/pc-settings.ts";
+import { needsNvram } from "../../../machine/model/vms/pc-settings.ts";
 import { withStopTimeout } from "../vms/new-vm-stop-timeout.ts";
-import { presentPoolOf, storageOf } from "../../../machine/model/pool-record.ts";
+import { presentPoolOf, storageOf } from "../../../machine/model/disks/pool-record.ts";
 import { projectIdOf } from "../../../machine/state/project-ids.ts";
 import { getVm } from "../../../machine/state/query.ts";
 

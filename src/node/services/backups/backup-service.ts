@@ -2,8 +2,8 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { levelOf } from "../../../machine/model/level.ts";
-import type { ScheduleRecord } from "../../../machine/model/schedule-record.ts";
-import { shardOf, type Layout } from "../../../machine/model/shard-layout.ts";
+import type { ScheduleRecord } from "../../../machine/model/disks/schedule-record.ts";
+import { shardOf, type Layout } from "../../../machine/model/kv/shard-layout.ts";
 import type { BackupChunk, BackupRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";

@@ -10,12 +10,12 @@
 import { UserError } from "../../../base/errors.ts";
 import { beforeSnapshots, hasLaterBatch, misfitSince, openShardsIn } from "../../../machine/merged-shards.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
-import { shardName, type Layout } from "../../../machine/model/shard-layout.ts";
+import { shardName, type Layout } from "../../../machine/model/kv/shard-layout.ts";
 import { getShard, holdersOf, layoutOf } from "../../../machine/state/shards.ts";
 import type { GroupId } from "../../../raft/message.ts";
 import type { Loop } from "../../../shell/loop.ts";
 import type { AppliedState, Row, Storage } from "../../../storage/storage.ts";
-import type { PeerTransport } from "../../../transport/transport.ts";
+import type { PeerTransport } from "../../../transport/peers/transport.ts";
 import { monotonicClock } from "../../host/clocks.ts";
 import { openRows } from "../../host/rows-on-disk.ts";
 import type { ServiceParts } from "../service-parts.ts";

@@ -4,34 +4,34 @@
  */
 
 import { UserError } from "../../../base/errors.ts";
-import { datedName } from "../../../machine/model/snapshot-name.ts";
+import { datedName } from "../../../machine/model/disks/snapshot-name.ts";
 import { settlesWithin } from "../../../base/time-limits.ts";
 import { titleOf } from "../../../base/workload-name.ts";
-import { withDisks } from "../../../machine/decisions/disk-addition.ts";
-import { findImage } from "../../../machine/decisions/image.ts";
-import { hasNoProcess } from "../../../machine/decisions/vm-patch.ts";
+import { withDisks } from "../../../machine/decisions/disks/disk-addition.ts";
+import { findImage } from "../../../machine/decisions/vms/image.ts";
+import { hasNoProcess } from "../../../machine/decisions/vms/vm-patch.ts";
 import type { VmSettings } from "../../../machine/model/commands.ts";
-import { instanceIdOf, needsSeed, originFor, originOf, withOrigin } from "../../../machine/model/guest-identity.ts";
+import { instanceIdOf, needsSeed, originFor, originOf, withOrigin } from "../../../machine/model/vms/guest-identity.ts";
 import { patchLevel } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
 import type { VmRecord, VmSpec } from "../../../machine/model/records.ts";
-import { withNextSettings } from "../../../machine/model/vm-size.ts";
-import { disksOf, type Volume } from "../../../machine/model/volume-layout.ts";
+import { withNextSettings } from "../../../machine/model/vms/vm-size.ts";
+import { disksOf, type Volume } from "../../../machine/model/disks/volume-layout.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { phrasedError } from "../../../machine/texts/wording.ts";
 import type { ReplaceDiskRequest, ReplaceDiskResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
-import { hasVolumeHere } from "../../worker/held-volumes.ts";
-import type { Handover } from "../../worker/incoming-volumes.ts";
+import { hasVolumeHere } from "../../worker/backups/held-volumes.ts";
+import type { Handover } from "../../worker/backups/incoming-volumes.ts";
 import { recordAccess } from "../logins/access-record.ts";
 import { requireResources } from "../consoles/host-access.ts";
 import { readAs, requireLevel, timeoutOf } from "../service-parts.ts";
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
 import { jobClientOf } from "../vms/vm-jobs.ts";
 import { callOwner } from "../consoles/vm-streams.ts";
-import { needsNvram } from "../../../machine/model/pc-settings.ts";
+import { needsNvram } from "../../../machine/model/vms/pc-settings.ts";
 
 const pollMs = 2_000;
 

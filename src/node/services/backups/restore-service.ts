@@ -15,7 +15,7 @@ import type {
 } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { DialNode } from "../../host/connections.ts";
-import type { Restore, TargetReadings } from "../../worker/target-readings.ts";
+import type { Restore, TargetReadings } from "../../worker/backups/target-readings.ts";
 import { forwardCall } from "../forwarded-call.ts";
 import { recordAccess } from "../logins/access-record.ts";
 import { requireResources } from "../consoles/host-access.ts";

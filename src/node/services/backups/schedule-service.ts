@@ -3,8 +3,8 @@
 import { nextRunMs } from "../../../schedule/due-runs.ts";
 import { TimeZone, zoneProblem } from "../../../schedule/time-zone.ts";
 import { UserError } from "../../../base/errors.ts";
-import { workerFor } from "../../../machine/decisions/backup-turns.ts";
-import { covers, isLeftOut } from "../../../machine/decisions/scheduled-vms.ts";
+import { workerFor } from "../../../machine/decisions/backups/backup-turns.ts";
+import { covers, isLeftOut } from "../../../machine/decisions/backups/scheduled-vms.ts";
 import {
   backupLevel,
   largeBackupLevel,
@@ -20,7 +20,7 @@ import type {
   S3Access,
   ScheduleRecord,
   ScheduleSettings,
-} from "../../../machine/model/schedule-record.ts";
+} from "../../../machine/model/disks/schedule-record.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { phrase, textOf } from "../../../machine/texts/wording.ts";

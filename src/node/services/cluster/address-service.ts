@@ -1,7 +1,7 @@
 /** Answers the calls about the addresses of members. */
 
 import { UserError } from "../../../base/errors.ts";
-import { nodeSubject } from "../../../machine/model/credential-record.ts";
+import { nodeSubject } from "../../../machine/model/access/credential-record.ts";
 import { addressLevel } from "../../../machine/model/level.ts";
 import { members } from "../../../raft/configuration.ts";
 import { committedConfiguration } from "../../../raft/state.ts";

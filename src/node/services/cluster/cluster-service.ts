@@ -1,7 +1,7 @@
 /** Handlers of the gRPC service `Cluster`. */
 
-import { hasNoProcess } from "../../../machine/decisions/vm-patch.ts";
-import { isBound } from "../../../machine/model/bond.ts";
+import { hasNoProcess } from "../../../machine/decisions/vms/vm-patch.ts";
+import { isBound } from "../../../machine/model/vms/bond.ts";
 import { listAcknowledgements } from "../../../machine/state/acknowledgements.ts";
 import { listVms } from "../../../machine/state/query.ts";
 import { strandedAdvice, UserError } from "../../../base/errors.ts";

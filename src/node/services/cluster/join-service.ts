@@ -6,7 +6,7 @@ import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { seedIsSilent, standingOf } from "../../host/standing.ts";
 import type { Membership } from "../../membership/membership.ts";
-import type { BroughtDisks } from "../../worker/brought-disks.ts";
+import type { BroughtDisks } from "../../worker/disks/brought-disks.ts";
 import { type ServiceParts, timeoutOf } from "../service-parts.ts";
 
 export interface JoinParts extends ServiceParts {

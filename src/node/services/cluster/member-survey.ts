@@ -1,6 +1,6 @@
 /** Asks every member for its status, on behalf of this daemon. */
 
-import type { SurveyedNode } from "../../../machine/model/stop-refusal.ts";
+import type { SurveyedNode } from "../../../machine/model/cluster/stop-refusal.ts";
 import { hungDaemonMs } from "../../../base/time-limits.ts";
 import { members } from "../../../raft/configuration.ts";
 import { configurationInForce } from "../../../raft/state.ts";

@@ -2,7 +2,7 @@
 
 import type { X509Certificate } from "node:crypto";
 import { fingerprintOf } from "../../../audit/signature.ts";
-import { hasNoProcess } from "../../../machine/decisions/vm-patch.ts";
+import { hasNoProcess } from "../../../machine/decisions/vms/vm-patch.ts";
 import type { DriverName, NodeId } from "../../../machine/model/records.ts";
 import { copyInSync, getVmByUuid } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
@@ -11,7 +11,7 @@ import type { Loop } from "../../../shell/loop.ts";
 import type { Storage } from "../../../storage/storage.ts";
 import type { CertificateStatus, NodeStatusResponse, SecondCopyStatus } from "../../../transport/messages.generated.ts";
 import type { DiskWait } from "../../../transport/messages.generated.ts";
-import type { PeerTransport } from "../../../transport/transport.ts";
+import type { PeerTransport } from "../../../transport/peers/transport.ts";
 import type { Init } from "../../../transport/wire.ts";
 import type { Probe } from "../../../vm/driver.ts";
 import { diskWaitOf, type GuestObservation } from "../../../worker/duties/disk-pause-watch.ts";
@@ -25,7 +25,7 @@ import type { Levels } from "../../membership/levels.ts";
 import type { NodeKeys } from "../../../transport/tls/node-keys.ts";
 import { groupStatus, treeSizeOf } from "../views.ts";
 import type { Shards } from "../../shards/shards.ts";
-import { takeoverLack } from "../../../machine/decisions/takeover.ts";
+import { takeoverLack } from "../../../machine/decisions/failover/takeover.ts";
 import type { TraceNotices } from "../../host/trace-notices.ts";
 
 export interface StatusParts {

@@ -1,7 +1,7 @@
 /** The preferred leader: one voter, or any voter of a region. */
 
 import { UserError } from "../../../base/errors.ts";
-import { preferredRegionOf, regionLabel, regionOf } from "../../../machine/decisions/region.ts";
+import { preferredRegionOf, regionLabel, regionOf } from "../../../machine/decisions/cluster/region.ts";
 import { regionLevel } from "../../../machine/model/level.ts";
 import { committedConfiguration } from "../../../raft/state.ts";
 import type { PreferLeaderRequest, PreferLeaderResponse } from "../../../transport/messages.generated.ts";

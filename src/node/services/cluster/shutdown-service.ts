@@ -1,9 +1,9 @@
 /** Handlers for the shutdown and the startup of the whole cluster. */
 
-import { shutdownStatus } from "../../../machine/decisions/shutdown-status.ts";
+import { shutdownStatus } from "../../../machine/decisions/cluster/shutdown-status.ts";
 import { shutdownLevel } from "../../../machine/model/level.ts";
 import type { Name, NodeId } from "../../../machine/model/records.ts";
-import type { ClusterShutdownCommand } from "../../../machine/model/shutdown-record.ts";
+import type { ClusterShutdownCommand } from "../../../machine/model/cluster/shutdown-record.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import { presentBoot } from "../../../vm/present-boot.ts";
 import { surveyMembers, type SurveyParts } from "./member-survey.ts";

@@ -1,9 +1,9 @@
-/** Handlers for the runs of `cluster validate` (`machine/model/validation-record.ts`). */
+/** Handlers for the runs of `cluster validate` (`machine/model/cluster/validation-record.ts`). */
 
 import { validationLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
-import type { ValidationCommand, ValidationOutcome } from "../../../machine/model/validation-record.ts";
+import type { ValidationCommand, ValidationOutcome } from "../../../machine/model/cluster/validation-record.ts";
 import { leftTestGuests, validationOf } from "../../../machine/state/validation.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";

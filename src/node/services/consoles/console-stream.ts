@@ -5,12 +5,12 @@
 
 import { getVm } from "../../../machine/state/query.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
-import { isOver } from "../../../machine/model/task-state.ts";
+import { isOver } from "../../../machine/model/vms/task-state.ts";
 import { ignore } from "../../../system/expected-errors.ts";
 import type { VmLogsChunk, VmLogsRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { FollowedConsole } from "../../../vm/followed-console.ts";
+import { FollowedConsole } from "../../../vm/guests/followed-console.ts";
 import { requireCluster } from "../service-parts.ts";
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
 import { askOwner } from "./vm-streams.ts";

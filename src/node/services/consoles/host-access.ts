@@ -2,8 +2,8 @@
 
 import { UserError } from "../../../base/errors.ts";
 import type { DriverName, VmSpec } from "../../../machine/model/records.ts";
-import { usesWorker } from "../../../machine/model/worker-resources.ts";
-import type { Caller } from "../../../transport/caller.ts";
+import { usesWorker } from "../../../machine/model/vms/worker-resources.ts";
+import type { Caller } from "../../../transport/access/caller.ts";
 
 /** Throws if the caller may not run commands on the machines of the cluster. */
 export function requireHostAccess(caller: Caller, driver: DriverName): void {

@@ -1,7 +1,7 @@
 /** Disks that former members have brought: why their VMs wait, and those that have no VM. */
 
-import { awaitedWorkers, broughtSource } from "../../../machine/decisions/brought-disk.ts";
-import type { FormerWorkerRecord } from "../../../machine/model/former-record.ts";
+import { awaitedWorkers, broughtSource } from "../../../machine/decisions/disks/brought-disk.ts";
+import type { FormerWorkerRecord } from "../../../machine/model/disks/former-record.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
 import { listFormerWorkers } from "../../../machine/state/former-disks.ts";
 import { listWorkers, workerName } from "../../../machine/state/query.ts";

@@ -2,9 +2,9 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 
-import { cephSettingProblem, isCephKey, isCephName } from "../../../machine/model/ceph-settings.ts";
+import { cephSettingProblem, isCephKey, isCephName } from "../../../machine/model/disks/ceph-settings.ts";
 import { UserError } from "../../../base/errors.ts";
-import { isExpired } from "../../../machine/decisions/lease.ts";
+import { isExpired } from "../../../machine/decisions/failover/lease.ts";
 import type { Command } from "../../../machine/model/commands.ts";
 import type { Name, NodeId, WorkerRecord } from "../../../machine/model/records.ts";
 import { listWorkers, workerName } from "../../../machine/state/query.ts";
@@ -21,7 +21,7 @@ import { monotonicClock, wallClock } from "../../host/clocks.ts";
 import type { DialNode } from "../../host/connections.ts";
 import { promiseOf } from "../../host/task-promise.ts";
 import { clientEnvelope } from "../../requests/client-envelope.ts";
-import type { PoolDuty } from "../../worker/pool-duty.ts";
+import type { PoolDuty } from "../../worker/disks/pool-duty.ts";
 import { type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { sharedPoolView } from "./pool-view.ts";
 

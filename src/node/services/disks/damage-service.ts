@@ -1,7 +1,7 @@
 /** Damaged disks: what users see of them, their acknowledgement, and starts with what is left. */
 
 import { UserError } from "../../../base/errors.ts";
-import { hasNoProcess } from "../../../machine/decisions/vm-patch.ts";
+import { hasNoProcess } from "../../../machine/decisions/vms/vm-patch.ts";
 import type { VmAnswered } from "../../../machine/model/commands.ts";
 import { damageLevel } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";

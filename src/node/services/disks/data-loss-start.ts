@@ -2,13 +2,13 @@
 
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../../base/errors.ts";
-import { chooseSource } from "../../../machine/decisions/data-loss.ts";
-import { isExpired } from "../../../machine/decisions/lease.ts";
-import { placeAtCopy } from "../../../machine/decisions/placement.ts";
+import { chooseSource } from "../../../machine/decisions/disks/data-loss.ts";
+import { isExpired } from "../../../machine/decisions/failover/lease.ts";
+import { placeAtCopy } from "../../../machine/decisions/placement/placement.ts";
 import type { Command } from "../../../machine/model/commands.ts";
 import { copyOrderLevel, levelOf } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
-import { presentPoolOf } from "../../../machine/model/pool-record.ts";
+import { presentPoolOf } from "../../../machine/model/disks/pool-record.ts";
 import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
 import { isHeldBack } from "../../../machine/state/former-disks.ts";
 import { copyInSync, getVm, isAlive, workerName } from "../../../machine/state/query.ts";

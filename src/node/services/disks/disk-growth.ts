@@ -5,7 +5,7 @@ import { parseWorkload } from "../../../machine/model/names.ts";
 import type { GrowDiskRequest, GrowDiskResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { disksOf } from "../../../machine/model/volume-layout.ts";
+import { disksOf } from "../../../machine/model/disks/volume-layout.ts";
 import { hashedEnvelope, readAs, timeoutOf } from "../service-parts.ts";
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
 import { fitDisks, fitHere } from "./guest-disks.ts";

@@ -3,7 +3,7 @@
 import { UserError } from "../../../base/errors.ts";
 import { parseJson } from "../../../base/json.ts";
 import { settlesWithin } from "../../../base/time-limits.ts";
-import type { ImageAnswered, ImageCommand } from "../../../machine/model/image-record.ts";
+import type { ImageAnswered, ImageCommand } from "../../../machine/model/vms/image-record.ts";
 import {
   builtInImage,
   copyOfManifest,
@@ -13,8 +13,8 @@ import {
   type ImageRecord,
   isManifest,
   manifestProblem,
-} from "../../../machine/model/image-record.ts";
-import { usersOfImages } from "../../../machine/decisions/image.ts";
+} from "../../../machine/model/vms/image-record.ts";
+import { usersOfImages } from "../../../machine/decisions/vms/image.ts";
 import { levelOf, originLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import { getImage, listImages, listVms, listWorkers } from "../../../machine/state/query.ts";

@@ -2,12 +2,12 @@
 
 import { join } from "node:path";
 
-import { defaultPool, poolOn, presentPoolOf } from "../../../machine/model/pool-record.ts";
+import { defaultPool, poolOn, presentPoolOf } from "../../../machine/model/disks/pool-record.ts";
 import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
 import { getVmByUuid, isAlive, workerName } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import type { FoundDisk } from "../../../transport/messages.generated.ts";
-import type { LeftDisk } from "../../worker/left-disks.ts";
+import type { LeftDisk } from "../../worker/disks/left-disks.ts";
 
 const mostNamed = 10;
 

@@ -1,6 +1,6 @@
 /** Passes the bulk data that this node sends to other nodes through its `TransferPacer`. */
 
-import type { Caller } from "../../../transport/caller.ts";
+import type { Caller } from "../../../transport/access/caller.ts";
 import type { VmDiskPiece } from "../../../transport/messages.generated.ts";
 import type { ServiceHandlers } from "../../../transport/service.ts";
 import type { PacedPiece } from "../../../transport/volume-sections.ts";

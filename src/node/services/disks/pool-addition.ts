@@ -7,8 +7,8 @@ import { isMember } from "../../../raft/configuration.ts";
 import { configurationInForce } from "../../../raft/state.ts";
 import type { PoolResponse } from "../../../transport/messages.generated.ts";
 import type { NewPool } from "../../../vm/pools/machine-pools.ts";
-import type { LeftDisk, Members } from "../../worker/left-disks.ts";
-import type { PoolDuty, SubmitReport } from "../../worker/pool-duty.ts";
+import type { LeftDisk, Members } from "../../worker/disks/left-disks.ts";
+import type { PoolDuty, SubmitReport } from "../../worker/disks/pool-duty.ts";
 import type { ServiceParts } from "../service-parts.ts";
 import { type AskedPool, deathNote, foundDiskView, leftDiskNotes } from "./left-disk-view.ts";
 

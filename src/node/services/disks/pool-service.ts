@@ -1,16 +1,16 @@
 /** Handlers for storage pools. */
 
 import { atNode, UserError } from "../../../base/errors.ts";
-import { poolUsers } from "../../../machine/decisions/pool-room.ts";
+import { poolUsers } from "../../../machine/decisions/placement/pool-room.ts";
 import { storageLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
-import { addedPools, defaultPool, mostPools, poolOn } from "../../../machine/model/pool-record.ts";
+import { addedPools, defaultPool, mostPools, poolOn } from "../../../machine/model/disks/pool-record.ts";
 import type { Name, NodeId, WorkerRecord } from "../../../machine/model/records.ts";
 import type { AddPoolRequest, PoolResponse, RemovePoolRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { clientEnvelope } from "../../requests/client-envelope.ts";
-import type { PoolDuty, SubmitReport } from "../../worker/pool-duty.ts";
+import type { PoolDuty, SubmitReport } from "../../worker/disks/pool-duty.ts";
 import { forwardCall } from "../forwarded-call.ts";
 import { readAs, requireLevel, timeoutOf } from "../service-parts.ts";
 import { addCephPool, type CephParts, changeCephPool, tryCeph } from "./ceph-pool-service.ts";

@@ -1,17 +1,17 @@
 /** Pools, and the pool of a VM, as clients see them. */
 
-import { isExpired } from "../../../machine/decisions/lease.ts";
+import { isExpired } from "../../../machine/decisions/failover/lease.ts";
 import {
   poolMissing,
   poolUnavailable,
   unassignedMib,
   unassignedSharedMib,
-} from "../../../machine/decisions/pool-room.ts";
+} from "../../../machine/decisions/placement/pool-room.ts";
 import { levelOf } from "../../../machine/model/level.ts";
-import { addedPools, defaultPool, isFilling, poolOn, presentPoolOf } from "../../../machine/model/pool-record.ts";
+import { addedPools, defaultPool, isFilling, poolOn, presentPoolOf } from "../../../machine/model/disks/pool-record.ts";
 import type { Name, VmRecord, WorkerRecord } from "../../../machine/model/records.ts";
-import type { SharedPoolRecord } from "../../../machine/model/shared-pool-record.ts";
-import { hasVolume } from "../../../machine/model/volume-record.ts";
+import type { SharedPoolRecord } from "../../../machine/model/disks/shared-pool-record.ts";
+import { hasVolume } from "../../../machine/model/disks/volume-record.ts";
 import { listWorkers } from "../../../machine/state/query.ts";
 import { isOnSharedPool, listSharedPools } from "../../../machine/state/shared-volumes.ts";
 import type { MachineState } from "../../../machine/state/state.ts";

@@ -1,13 +1,13 @@
 /** What users see of the second copies of volumes. */
 
-import { isProtected, lastingLack, takeoverLack } from "../../../machine/decisions/takeover.ts";
-import { copiesOn, type HeldCopy, lastCopiesOn } from "../../../machine/decisions/copy-guard.ts";
-import { mayHaveData } from "../../../machine/decisions/local-volume.ts";
-import { placeSecondCopy } from "../../../machine/decisions/placement.ts";
+import { isProtected, lastingLack, takeoverLack } from "../../../machine/decisions/failover/takeover.ts";
+import { copiesOn, type HeldCopy, lastCopiesOn } from "../../../machine/decisions/disks/copy-guard.ts";
+import { mayHaveData } from "../../../machine/decisions/disks/local-volume.ts";
+import { placeSecondCopy } from "../../../machine/decisions/placement/placement.ts";
 import { levelOf } from "../../../machine/model/level.ts";
 import type { VmRecord, WorkerRecord } from "../../../machine/model/records.ts";
-import { usedMib } from "../../../machine/model/volume-layout.ts";
-import { type CopyRecord, wantsSecondCopy } from "../../../machine/model/volume-record.ts";
+import { usedMib } from "../../../machine/model/disks/volume-layout.ts";
+import { type CopyRecord, wantsSecondCopy } from "../../../machine/model/disks/volume-record.ts";
 import { getVmByUuid, isAlive, listVms, secondCopyOf } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { textOf } from "../../../machine/texts/wording.ts";

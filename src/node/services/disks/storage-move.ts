@@ -2,11 +2,11 @@
 
 import { UserError } from "../../../base/errors.ts";
 import { titleOf } from "../../../base/workload-name.ts";
-import { hasNoProcess } from "../../../machine/decisions/vm-patch.ts";
+import { hasNoProcess } from "../../../machine/decisions/vms/vm-patch.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
-import { presentPoolOf } from "../../../machine/model/pool-record.ts";
+import { presentPoolOf } from "../../../machine/model/disks/pool-record.ts";
 import type { Name, NodeId, VmRecord } from "../../../machine/model/records.ts";
-import { hasVolume, isVolumeMade } from "../../../machine/model/volume-record.ts";
+import { hasVolume, isVolumeMade } from "../../../machine/model/disks/volume-record.ts";
 import { wantsSharedPool } from "../../../machine/state/shared-volumes.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 

@@ -1,15 +1,15 @@
 /** Tells users where the data of a VM is if the VM does not run with it, and what they can do. */
 
-import { mayRunUnseen } from "../../../machine/decisions/bond.ts";
-import { type BroughtSource, broughtSource, newerBroughtDisk } from "../../../machine/decisions/brought-disk.ts";
-import { isExpired } from "../../../machine/decisions/lease.ts";
-import { volumeWait } from "../../../machine/decisions/local-volume.ts";
-import { chooseSource, placeWithoutVolume } from "../../../machine/decisions/data-loss.ts";
-import { placeBeside } from "../../../machine/decisions/placement.ts";
-import { decideRescue, rescueOf } from "../../../machine/decisions/rescue.ts";
+import { mayRunUnseen } from "../../../machine/decisions/failover/bond.ts";
+import { type BroughtSource, broughtSource, newerBroughtDisk } from "../../../machine/decisions/disks/brought-disk.ts";
+import { isExpired } from "../../../machine/decisions/failover/lease.ts";
+import { volumeWait } from "../../../machine/decisions/disks/local-volume.ts";
+import { chooseSource, placeWithoutVolume } from "../../../machine/decisions/disks/data-loss.ts";
+import { placeBeside } from "../../../machine/decisions/placement/placement.ts";
+import { decideRescue, rescueOf } from "../../../machine/decisions/failover/rescue.ts";
 import { levelOf, rescueLevel, volumeLevel } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
-import { type DiskFault, hasVolume, wantsSecondCopy } from "../../../machine/model/volume-record.ts";
+import { type DiskFault, hasVolume, wantsSecondCopy } from "../../../machine/model/disks/volume-record.ts";
 import { isHeldBack } from "../../../machine/state/former-disks.ts";
 import { copyInSync, isAlive, listCopies, workerName } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";

@@ -1,17 +1,17 @@
 /** Refuses requests that would separate a VM from its volume, delete its last copy, or cancel its failover. */
 
 import { UserError } from "../../../base/errors.ts";
-import { mayHaveData } from "../../../machine/decisions/local-volume.ts";
-import { copyObjection } from "../../../machine/decisions/copy-guard.ts";
-import { failoverObjection } from "../../../machine/decisions/failover-guard.ts";
-import { decideSet } from "../../../machine/decisions/vm-change.ts";
+import { mayHaveData } from "../../../machine/decisions/disks/local-volume.ts";
+import { copyObjection } from "../../../machine/decisions/disks/copy-guard.ts";
+import { failoverObjection } from "../../../machine/decisions/failover/failover-guard.ts";
+import { decideSet } from "../../../machine/decisions/vms/vm-change.ts";
 import { commandProblem } from "../../../machine/check-command.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
 import { getVm, getVmByUuid, isAlive, listVms } from "../../../machine/state/query.ts";
 import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { levelOf, volumeLevel } from "../../../machine/model/level.ts";
-import { hasVolume, type CopyRecord } from "../../../machine/model/volume-record.ts";
+import { hasVolume, type CopyRecord } from "../../../machine/model/disks/volume-record.ts";
 import { kindOf } from "../../../base/workload-name.ts";
 import { errorOf } from "../../membership/guarded-copies.ts";
 import type { VmHere } from "../../peers.ts";

@@ -5,9 +5,9 @@ import type { VmAnswered, VolumeCommand } from "../../../machine/model/commands.
 import { volumeLevel } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
-import { presentPoolOf } from "../../../machine/model/pool-record.ts";
+import { presentPoolOf } from "../../../machine/model/disks/pool-record.ts";
 import { isOnSharedPool, unsettledVolumes } from "../../../machine/state/shared-volumes.ts";
-import { hasVolume, type CopyRecord } from "../../../machine/model/volume-record.ts";
+import { hasVolume, type CopyRecord } from "../../../machine/model/disks/volume-record.ts";
 import { getVmByUuid, listCopies, listVms } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import type {
@@ -23,7 +23,7 @@ import type {
 } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { disksOf, usedMib } from "../../../machine/model/volume-layout.ts";
+import { disksOf, usedMib } from "../../../machine/model/disks/volume-layout.ts";
 import { unknownDisks } from "./brought-view.ts";
 import { fitDisks } from "./guest-disks.ts";
 import { refuseLastCopy } from "./volume-refusals.ts";

@@ -11,7 +11,7 @@ import type {
   Refusal,
   Reply,
 } from "../../../machine/model/commands.ts";
-import { shardName, shardOf } from "../../../machine/model/shard-layout.ts";
+import { shardName, shardOf } from "../../../machine/model/kv/shard-layout.ts";
 import { layoutOf } from "../../../machine/state/shards.ts";
 import { kvGet } from "../../../machine/state/query.ts";
 import type { KvRecord } from "../../../machine/model/records.ts";
@@ -37,7 +37,7 @@ import { envelopeOf, hashedEnvelope, requireCluster, timeoutOf } from "../servic
 import type { ServiceParts } from "../service-parts.ts";
 import { watchKeys } from "./watch-service.ts";
 import { freshness, needsLeader } from "../../requests/freshness.ts";
-import { keyHeldBack } from "../../../machine/decisions/share.ts";
+import { keyHeldBack } from "../../../machine/decisions/kv/share.ts";
 import type { KeyEnvelope } from "../../../shell/shards/key-groups.ts";
 
 const listLimit = 1_000;

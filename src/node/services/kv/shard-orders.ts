@@ -1,8 +1,8 @@
 /** What the calls of `Cluster` do differently when the keys are in shards. */
 
 import { UserError } from "../../../base/errors.ts";
-import { shardName, shardOf } from "../../../machine/model/shard-layout.ts";
-import type { ShardRecord } from "../../../machine/model/shard-record.ts";
+import { shardName, shardOf } from "../../../machine/model/kv/shard-layout.ts";
+import type { ShardRecord } from "../../../machine/model/kv/shard-record.ts";
 import { layoutOf } from "../../../machine/state/shards.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import type { Member } from "../../../raft/configuration.ts";

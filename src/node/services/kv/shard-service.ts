@@ -2,8 +2,8 @@
 
 import { UserError } from "../../../base/errors.ts";
 import { shardLevel } from "../../../machine/model/level.ts";
-import { shardName } from "../../../machine/model/shard-layout.ts";
-import type { ShardRecord } from "../../../machine/model/shard-record.ts";
+import { shardName } from "../../../machine/model/kv/shard-layout.ts";
+import type { ShardRecord } from "../../../machine/model/kv/shard-record.ts";
 import { listShards, wantedLayout } from "../../../machine/state/shards.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import type { Sharding } from "../../../transport/messages.generated.ts";

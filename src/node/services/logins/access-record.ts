@@ -4,7 +4,7 @@ import { UserError, withAdvice } from "../../../base/errors.ts";
 import { ownCommitMs } from "../../../base/time-limits.ts";
 import { auditLevel, levelOf } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
-import type { Caller } from "../../../transport/caller.ts";
+import type { Caller } from "../../../transport/access/caller.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import { clientEnvelope } from "../../requests/client-envelope.ts";
 import { type ServiceParts, timeoutOf } from "../service-parts.ts";

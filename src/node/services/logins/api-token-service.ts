@@ -1,7 +1,12 @@
 /** Handlers that create and revoke tokens for the HTTP API. Only the answer contains a token; the log has its hash. */
 
 import { UserError } from "../../../base/errors.ts";
-import { type ApiToken, apiTokenInfo, formatApiToken, longestApiTokenMs } from "../../../machine/model/api-token.ts";
+import {
+  type ApiToken,
+  apiTokenInfo,
+  formatApiToken,
+  longestApiTokenMs,
+} from "../../../machine/model/access/api-token.ts";
 import type { Command } from "../../../machine/model/commands.ts";
 import { apiTokenLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";

@@ -4,14 +4,14 @@ import { randomUUID } from "node:crypto";
 import { UserError } from "../../../base/errors.ts";
 import { validateCommand } from "../../../machine/apply.ts";
 import { type Name, isName } from "../../../machine/model/names.ts";
-import { clientOfUser } from "../../../machine/model/requester.ts";
-import type { LoginOpened, OidcSettings, WebCommand } from "../../../machine/model/web-record.ts";
+import { clientOfUser } from "../../../machine/model/access/requester.ts";
+import type { LoginOpened, OidcSettings, WebCommand } from "../../../machine/model/access/web-record.ts";
 import { holderOf, oidcUserOf, webSettingsOf } from "../../../machine/state/logins.ts";
 import { getUser } from "../../../machine/state/query.ts";
 import type { Clock } from "../../../shell/ports.ts";
 import { ignore } from "../../../system/expected-errors.ts";
-import { Allowance } from "../../../transport/allowance.ts";
-import { credentialId } from "../../../transport/caller.ts";
+import { Allowance } from "../../../transport/serving/allowance.ts";
+import { credentialId } from "../../../transport/access/caller.ts";
 import type {
   LoginTicket,
   OidcLoginRequest,
@@ -37,7 +37,7 @@ import type { Refusal } from "../refusals/refusal-counts.ts";
 import { forbiddenCall } from "../refusals/refused-call.ts";
 import { memberTimeOf, type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { webCallerOf } from "./web-limits.ts";
-import { projectsField } from "../../../machine/model/project-rights.ts";
+import { projectsField } from "../../../machine/model/access/project-rights.ts";
 
 export interface LoginParts extends ServiceParts {
   readonly log: Log;

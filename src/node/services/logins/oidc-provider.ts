@@ -4,9 +4,9 @@ import { createHash } from "node:crypto";
 import type { Configuration, CustomFetch } from "openid-client";
 import { UserError } from "../../../base/errors.ts";
 import { type Name, isName } from "../../../machine/model/names.ts";
-import { type Role, roles } from "../../../machine/model/role.ts";
-import type { OidcSettings } from "../../../machine/model/web-record.ts";
-import { mostProjects, type Projects, sortedProjects } from "../../../machine/model/project-rights.ts";
+import { type Role, roles } from "../../../machine/model/access/role.ts";
+import type { OidcSettings } from "../../../machine/model/access/web-record.ts";
+import { mostProjects, type Projects, sortedProjects } from "../../../machine/model/access/project-rights.ts";
 import { isClientRefusal, secretProof, withFormFallback } from "./oidc-client-secret.ts";
 import { groupsIn, requireKnownGroups } from "./oidc-groups.ts";
 

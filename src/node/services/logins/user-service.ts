@@ -3,17 +3,21 @@
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../../base/errors.ts";
 import { validateCommand } from "../../../machine/apply.ts";
-import { apiTokenInfo } from "../../../machine/model/api-token.ts";
+import { apiTokenInfo } from "../../../machine/model/access/api-token.ts";
 import type { Command } from "../../../machine/model/commands.ts";
-import { type CredentialAnswered, type TokenIssued, nodeSubject } from "../../../machine/model/credential-record.ts";
+import {
+  type CredentialAnswered,
+  type TokenIssued,
+  nodeSubject,
+} from "../../../machine/model/access/credential-record.ts";
 import { levelOf, projectRightsLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
-import { clientOfUser } from "../../../machine/model/requester.ts";
-import { type Role, roles } from "../../../machine/model/role.ts";
+import { clientOfUser } from "../../../machine/model/access/requester.ts";
+import { type Role, roles } from "../../../machine/model/access/role.ts";
 import { getUser, listAuthorities, listUsers, signingPin } from "../../../machine/state/query.ts";
 import { members } from "../../../raft/configuration.ts";
 import { committedConfiguration } from "../../../raft/state.ts";
-import { credentialId } from "../../../transport/caller.ts";
+import { credentialId } from "../../../transport/access/caller.ts";
 import type {
   ContactsResponse,
   LoginRequest,

@@ -1,15 +1,15 @@
 /** No call that comes through the web process can name a program for a worker, whatever the role of its user. */
 
 import { UserError } from "../../../base/errors.ts";
-import { userOfApiToken } from "../../../machine/model/api-token.ts";
+import { userOfApiToken } from "../../../machine/model/access/api-token.ts";
 import { holderOfApiToken } from "../../../machine/state/api-tokens.ts";
 import { holderOf } from "../../../machine/state/logins.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
-import { credentialId } from "../../../transport/caller.ts";
+import { credentialId } from "../../../transport/access/caller.ts";
 import type { VmCreateRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import { hashOfSecret } from "../../../transport/tls/login-token.ts";
-import type { IdentifySecret } from "../../../transport/web-secrets.ts";
+import type { IdentifySecret } from "../../../transport/access/web-secrets.ts";
 import { wallClock } from "../../host/clocks.ts";
 
 export function webCallerOf(state: MachineState, secret: string): ReturnType<IdentifySecret> {

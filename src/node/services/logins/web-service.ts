@@ -5,8 +5,8 @@ import { isAbsolute } from "node:path";
 import { UserError } from "../../../base/errors.ts";
 import { isLoopback } from "../../../base/loopback-address.ts";
 import { webLevel } from "../../../machine/model/level.ts";
-import { roles } from "../../../machine/model/role.ts";
-import { type OidcSettings, type WebSettings, webKey } from "../../../machine/model/web-record.ts";
+import { roles } from "../../../machine/model/access/role.ts";
+import { type OidcSettings, type WebSettings, webKey } from "../../../machine/model/access/web-record.ts";
 import { webSettingsOf } from "../../../machine/state/logins.ts";
 import { signingPin } from "../../../machine/state/query.ts";
 import { type Member, allVoters } from "../../../raft/configuration.ts";
@@ -29,7 +29,7 @@ import {
   type ServiceParts,
   timeoutOf,
 } from "../service-parts.ts";
-import { sortedProjects } from "../../../machine/model/project-rights.ts";
+import { sortedProjects } from "../../../machine/model/access/project-rights.ts";
 import { askedProjects } from "../projects/asked-projects.ts";
 
 export interface WebParts extends ServiceParts {

@@ -1,7 +1,7 @@
 /** Events as callers get them. Every call that sends events converts them here, so that only admins see addresses. */
 
 import type { ShownEvent } from "../../../machine/state/events.ts";
-import type { Caller } from "../../../transport/caller.ts";
+import type { Caller } from "../../../transport/access/caller.ts";
 import type { ClusterEvent } from "../../../transport/messages.generated.ts";
 import { phraseField } from "../../../base/phrase.ts";
 

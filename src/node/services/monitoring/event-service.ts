@@ -1,7 +1,7 @@
 /** The stream of the events of the cluster. Every node serves it (row S3). */
 
 import { UserError } from "../../../base/errors.ts";
-import { waitingForVolumesOf } from "../../../machine/decisions/local-volume.ts";
+import { waitingForVolumesOf } from "../../../machine/decisions/disks/local-volume.ts";
 import { keyEventsOf } from "../../../machine/key-requests.ts";
 import { eventFloor, eventsAfter, type ShownEvent, withPhrase } from "../../../machine/state/events.ts";
 import { getShard, layoutOf } from "../../../machine/state/shards.ts";

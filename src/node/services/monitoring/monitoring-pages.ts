@@ -7,8 +7,8 @@
 
 import { UserError } from "../../../base/errors.ts";
 import { type Registry, contentType } from "../../../metrics/registry.ts";
-import type { Page } from "../../../transport/pages.ts";
-import type { PageAnswer } from "../../../transport/permissions.ts";
+import type { Page } from "../../../transport/serving/pages.ts";
+import type { PageAnswer } from "../../../transport/access/permissions.ts";
 import type { Clock } from "../../../shell/ports.ts";
 
 export interface MonitoringParts {

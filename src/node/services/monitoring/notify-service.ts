@@ -3,8 +3,8 @@
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../../base/errors.ts";
 import type { WorkerAnswered } from "../../../machine/model/commands.ts";
-import type { NotifyCommand, TargetRecord, TargetSettings } from "../../../machine/model/incident-record.ts";
-import { mostAuthorities } from "../../../machine/model/incident-record.ts";
+import type { NotifyCommand, TargetRecord, TargetSettings } from "../../../machine/model/cluster/incident-record.ts";
+import { mostAuthorities } from "../../../machine/model/cluster/incident-record.ts";
 import { levelOf, notifyLevel, targetOptionLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import { changesAfter } from "../../../machine/state/incidents.ts";

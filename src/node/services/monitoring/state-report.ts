@@ -2,7 +2,7 @@
 
 import { statfsSync } from "node:fs";
 import { levelOf } from "../../../machine/model/level.ts";
-import { groupName } from "../../../machine/model/shard-layout.ts";
+import { groupName } from "../../../machine/model/kv/shard-layout.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { type WorkerView, listCopies, listVms, listWorkers } from "../../../machine/state/query.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
@@ -24,10 +24,10 @@ import type { CheckDuty } from "../../membership/check-duty.ts";
 import type { Groups } from "../../shards/groups.ts";
 import { shardingOf } from "../kv/shard-service.ts";
 import type { WaitingVms } from "../vms/waiting-vms.ts";
-import { wantsSecondCopy } from "../../../machine/model/volume-record.ts";
+import { wantsSecondCopy } from "../../../machine/model/disks/volume-record.ts";
 import { stateInWords, treeSizeOf } from "../views.ts";
 import { lagOf } from "../../requests/freshness.ts";
-import { isProtected } from "../../../machine/decisions/takeover.ts";
+import { isProtected } from "../../../machine/decisions/failover/takeover.ts";
 import { methodLabel } from "../../metrics/method-label.ts";
 
 export interface ReportParts {

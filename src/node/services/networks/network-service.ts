@@ -8,7 +8,7 @@ import {
   type NetworkRecord,
   overlayProblem,
   vmAddresses,
-} from "../../../machine/model/network-record.ts";
+} from "../../../machine/model/networks/network-record.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { listNetworks } from "../../../machine/state/query.ts";
 import { textOf } from "../../../machine/texts/wording.ts";

@@ -3,11 +3,11 @@
 import { UserError } from "../../../base/errors.ts";
 import { levelOf, overlayLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
-import type { ClosedPort, NetworkMember } from "../../../machine/model/network-plan.ts";
-import { type NetworkRecord, overlayProblem } from "../../../machine/model/network-record.ts";
+import type { ClosedPort, NetworkMember } from "../../../machine/model/networks/network-plan.ts";
+import { type NetworkRecord, overlayProblem } from "../../../machine/model/networks/network-record.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
 import { textOf } from "../../../machine/texts/wording.ts";
-import { isOverlay, nicsOf, tapOf } from "../../../machine/model/nic.ts";
+import { isOverlay, nicsOf, tapOf } from "../../../machine/model/networks/nic.ts";
 import { ignore } from "../../../system/expected-errors.ts";
 import type {
   NetworkStatusRequest,
@@ -19,8 +19,8 @@ import type { Init } from "../../../transport/wire.ts";
 import { type NetworkFinding, pathFindings } from "../../../worker/network-findings.ts";
 import { daemonPortError, membersOf, tunnelPort, vmsIn } from "../../../worker/networks.ts";
 import type { DialNode } from "../../host/connections.ts";
-import type { Encryption } from "../../worker/encryption.ts";
-import type { LocalNetworks, NetworkHere } from "../../worker/local-networks.ts";
+import type { Encryption } from "../../worker/networks/encryption.ts";
+import type { LocalNetworks, NetworkHere } from "../../worker/networks/local-networks.ts";
 import { memberTimeOf, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
 
 export interface NetworkStatusParts extends ServiceParts {

@@ -3,7 +3,7 @@
 import { UserError } from "../../../base/errors.ts";
 import { projectRightsLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
-import { mostProjects, type Projects, sortedProjects } from "../../../machine/model/project-rights.ts";
+import { mostProjects, type Projects, sortedProjects } from "../../../machine/model/access/project-rights.ts";
 import { requireLevel, type ServiceParts } from "../service-parts.ts";
 
 /** Returns the field `projects` of a command; no field for an empty list. */

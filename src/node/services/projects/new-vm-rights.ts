@@ -1,10 +1,10 @@
 /** Refuses early what the log would refuse to a user of projects: in a plan, and before a disk is sent. */
 
 import { UserError } from "../../../base/errors.ts";
-import { poolRefusal, quotaRefusal } from "../../../machine/decisions/project.ts";
-import { settingsRefusal } from "../../../machine/decisions/project-rights.ts";
+import { poolRefusal, quotaRefusal } from "../../../machine/decisions/access/project.ts";
+import { settingsRefusal } from "../../../machine/decisions/access/project-rights.ts";
 import type { Refused } from "../../../machine/model/decision.ts";
-import { shareOfNew } from "../../../machine/model/project-record.ts";
+import { shareOfNew } from "../../../machine/model/access/project-record.ts";
 import type { VmRecord, VmSpec } from "../../../machine/model/records.ts";
 import { phrasedError } from "../../../machine/texts/wording.ts";
 import type { ProjectScope } from "./project-scope.ts";

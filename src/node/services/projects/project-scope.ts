@@ -2,13 +2,13 @@
 
 import { UserError } from "../../../base/errors.ts";
 import { kindOf } from "../../../base/workload-name.ts";
-import { isInProjects, type Projects } from "../../../machine/model/project-rights.ts";
+import { isInProjects, type Projects } from "../../../machine/model/access/project-rights.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
 import { projectIdOf } from "../../../machine/state/project-ids.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { type BackupOrigin, isOfProject } from "../../../schedule/backup-owner.ts";
-import type { Caller } from "../../../transport/caller.ts";
+import type { Caller } from "../../../transport/access/caller.ts";
 import { MissingVm } from "./missing-vm.ts";
 
 type User = Extract<Caller, { kind: "user" }>;

@@ -1,8 +1,8 @@
 /** What a user of projects sees of the schedules of backups. */
 
 import { UserError } from "../../../base/errors.ts";
-import { covers, isAmongAll } from "../../../machine/decisions/scheduled-vms.ts";
-import type { ScheduleRecord } from "../../../machine/model/schedule-record.ts";
+import { covers, isAmongAll } from "../../../machine/decisions/backups/scheduled-vms.ts";
+import type { ScheduleRecord } from "../../../machine/model/disks/schedule-record.ts";
 import { listVms } from "../../../machine/state/query.ts";
 import type { ScheduleView } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";

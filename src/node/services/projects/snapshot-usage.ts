@@ -1,7 +1,7 @@
 /** Measures the space of snapshots. The rows of pools lag behind, and those of workers name only the first ones. */
 
-import { snapshotWorkers } from "../../../machine/decisions/snapshot-drain.ts";
-import { presentPoolOf, storageOf } from "../../../machine/model/pool-record.ts";
+import { snapshotWorkers } from "../../../machine/decisions/migrations/snapshot-drain.ts";
+import { presentPoolOf, storageOf } from "../../../machine/model/disks/pool-record.ts";
 import type { Name, NodeId, VmRecord } from "../../../machine/model/records.ts";
 import { listCopies, listVms } from "../../../machine/state/query.ts";
 import type { CallContext } from "../../../transport/service.ts";

@@ -5,10 +5,10 @@
  */
 
 import { UserError } from "../../../base/errors.ts";
-import { snapshotMibIn, unassignedMib } from "../../../machine/decisions/pool-room.ts";
-import { presentPoolOf } from "../../../machine/model/pool-record.ts";
+import { snapshotMibIn, unassignedMib } from "../../../machine/decisions/placement/pool-room.ts";
+import { presentPoolOf } from "../../../machine/model/disks/pool-record.ts";
 import type { Name, VmRecord } from "../../../machine/model/records.ts";
-import { usedMib } from "../../../machine/model/volume-layout.ts";
+import { usedMib } from "../../../machine/model/disks/volume-layout.ts";
 import { dataMibOf } from "../../../system/data-size.ts";
 import { fallBack } from "../../../system/expected-errors.ts";
 import type { CallContext } from "../../../transport/service.ts";

@@ -5,7 +5,7 @@
 
 import type { Envelope, Reply } from "../../../machine/model/commands.ts";
 import { levelOf, refusalLevel } from "../../../machine/model/level.ts";
-import { requesterOf } from "../../../machine/model/requester.ts";
+import { requesterOf } from "../../../machine/model/access/requester.ts";
 import { subjectOfCommand } from "../../../machine/state/author.ts";
 import type { Replica } from "../../../replica/replica.ts";
 import type { Clock } from "../../../shell/ports.ts";

@@ -5,7 +5,7 @@
  */
 
 import type { RefusedAccess } from "../../../machine/model/commands.ts";
-import type { Caller } from "../../../transport/caller.ts";
+import type { Caller } from "../../../transport/access/caller.ts";
 
 export type User = Extract<Caller, { kind: "user" }>;
 

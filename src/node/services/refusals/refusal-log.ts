@@ -8,7 +8,7 @@ import { UserError } from "../../../base/errors.ts";
 import { ownCommitMs, settlesWithin } from "../../../base/time-limits.ts";
 import type { Envelope } from "../../../machine/model/commands.ts";
 import { levelOf, refusalLevel } from "../../../machine/model/level.ts";
-import { clientOfUser } from "../../../machine/model/requester.ts";
+import { clientOfUser } from "../../../machine/model/access/requester.ts";
 import type { Clock } from "../../../shell/ports.ts";
 import type { Log } from "../../host/log.ts";
 import { withOrigin } from "../../requests/client-envelope.ts";

@@ -1,7 +1,7 @@
 /** Decides which failed calls are refused attempts of users, and what their events say. */
 
 import { fullName } from "../../../base/workload-name.ts";
-import type { FailedCall } from "../../../transport/failed-call.ts";
+import type { FailedCall } from "../../../transport/serving/failed-call.ts";
 import { methodsByService } from "../../../transport/methods-by-service.ts";
 import type { AnyMethod } from "../../../transport/wire.ts";
 import { MissingVm } from "../projects/missing-vm.ts";

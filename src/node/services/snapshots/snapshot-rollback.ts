@@ -1,7 +1,7 @@
 /** `snapshot restore`, on the worker of the VM. Disks that were deleted since the snapshot come back. */
 
 import { UserError } from "../../../base/errors.ts";
-import { datedName } from "../../../machine/model/snapshot-name.ts";
+import { datedName } from "../../../machine/model/disks/snapshot-name.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import type { Command } from "../../../machine/model/commands.ts";
 import { levelOf, patchLevel, revivalLevel } from "../../../machine/model/level.ts";
@@ -12,18 +12,18 @@ import {
   lackingDisks,
   originOf,
   withPresentNames,
-} from "../../../machine/model/snapshot-layout.ts";
-import { disksOf, type Volume } from "../../../machine/model/volume-layout.ts";
+} from "../../../machine/model/disks/snapshot-layout.ts";
+import { disksOf, type Volume } from "../../../machine/model/disks/volume-layout.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import type { SnapshotProgress, SnapshotView } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { requireWholeSnapshot } from "../../../vm/snapshot-description.ts";
-import type { VolumeSnapshot } from "../../../vm/volume-snapshots.ts";
+import { requireWholeSnapshot } from "../../../vm/snapshots/snapshot-description.ts";
+import type { VolumeSnapshot } from "../../../vm/snapshots/volume-snapshots.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
-import { RemoteSnapshots } from "../../worker/remote-snapshots.ts";
-import type { OnBytes } from "../../worker/snapshots.ts";
+import { RemoteSnapshots } from "../../worker/backups/remote-snapshots.ts";
+import type { OnBytes } from "../../worker/backups/snapshots.ts";
 import { timeoutOf } from "../service-parts.ts";
 import { chooseSnapshot, searchSnapshots } from "./snapshot-search.ts";
 import { jobClientOf } from "../vms/vm-jobs.ts";

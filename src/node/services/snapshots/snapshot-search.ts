@@ -1,13 +1,13 @@
 /** Finds the snapshots of a VM on all workers that may store some. */
 
 import { UserError } from "../../../base/errors.ts";
-import { splitSnapshotName } from "../../../machine/model/snapshot-name.ts";
+import { splitSnapshotName } from "../../../machine/model/disks/snapshot-name.ts";
 import { titleOf } from "../../../base/workload-name.ts";
-import { snapshotWorkers } from "../../../machine/decisions/snapshot-drain.ts";
+import { snapshotWorkers } from "../../../machine/decisions/migrations/snapshot-drain.ts";
 import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
 import type { CallContext } from "../../../transport/service.ts";
-import { isSameSnapshot } from "../../../vm/volume-snapshots.ts";
-import { type PlacedSnapshot, RemoteSnapshots } from "../../worker/remote-snapshots.ts";
+import { isSameSnapshot } from "../../../vm/snapshots/volume-snapshots.ts";
+import { type PlacedSnapshot, RemoteSnapshots } from "../../worker/backups/remote-snapshots.ts";
 import { memberTimeOf } from "../service-parts.ts";
 import type { VmServiceParts } from "../vms/vm-service-parts.ts";
 import { callOwner } from "../consoles/vm-streams.ts";

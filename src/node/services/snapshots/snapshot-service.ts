@@ -17,8 +17,8 @@ import type { CallContext, ServiceHandlers } from "../../../transport/service.ts
 import type { Init } from "../../../transport/wire.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import { isUuid } from "../../../vm/vm-name.ts";
-import { reportUntil } from "../../worker/heartbeat.ts";
-import { hasVolumeHere } from "../../worker/held-volumes.ts";
+import { reportUntil } from "../../worker/backups/heartbeat.ts";
+import { hasVolumeHere } from "../../worker/backups/held-volumes.ts";
 import { recordAccess } from "../logins/access-record.ts";
 import type { SpareSpace } from "../projects/spare-space.ts";
 import { readAs } from "../service-parts.ts";
@@ -26,9 +26,9 @@ import { chooseSnapshot, copiesOf, isStorageError, searchSnapshots, withLabels }
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
 import { jobClientOf } from "../vms/vm-jobs.ts";
 import { askOwner } from "../consoles/vm-streams.ts";
-import { splitSnapshotName } from "../../../machine/model/snapshot-name.ts";
-import { snapshotWorkers, storedSnapshots } from "../../../machine/decisions/snapshot-drain.ts";
-import { RemoteSnapshots } from "../../worker/remote-snapshots.ts";
+import { splitSnapshotName } from "../../../machine/model/disks/snapshot-name.ts";
+import { snapshotWorkers, storedSnapshots } from "../../../machine/decisions/migrations/snapshot-drain.ts";
+import { RemoteSnapshots } from "../../worker/backups/remote-snapshots.ts";
 import { rollBack, rollbackEffects } from "./snapshot-rollback.ts";
 
 const actions: readonly string[] = ["create", "restore", "delete"];

@@ -2,7 +2,7 @@
 
 import { UserError } from "../../../base/errors.ts";
 import { acknowledgeLevel, traceLevel } from "../../../machine/model/level.ts";
-import type { AcknowledgementRecord, ViolationAnswered } from "../../../machine/model/violation-record.ts";
+import type { AcknowledgementRecord, ViolationAnswered } from "../../../machine/model/cluster/violation-record.ts";
 import { localAdministrator } from "../../../machine/state/author.ts";
 import type {
   AcknowledgeViolationRequest,

@@ -1,10 +1,10 @@
-/** What the services do for VMs that are bound to their worker (`machine/model/bond.ts`). */
+/** What the services do for VMs that are bound to their worker (`machine/model/vms/bond.ts`). */
 
 import { randomUUID } from "node:crypto";
 import { UserError } from "../../../base/errors.ts";
 import { isOwnAddress } from "../../../base/loopback-address.ts";
-import { boundTo } from "../../../machine/decisions/bond.ts";
-import { findImage } from "../../../machine/decisions/image.ts";
+import { boundTo } from "../../../machine/decisions/failover/bond.ts";
+import { findImage } from "../../../machine/decisions/vms/image.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
 import { bondLevel, levelOf } from "../../../machine/model/level.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
@@ -16,7 +16,7 @@ import { parseAddress } from "../../../transport/address.ts";
 import { knock } from "../../../transport/knock.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import { hashedEnvelope, readAs, type ServiceParts, timeoutOf } from "../service-parts.ts";
-import { wantsSecondCopy } from "../../../machine/model/volume-record.ts";
+import { wantsSecondCopy } from "../../../machine/model/disks/volume-record.ts";
 
 type Create = Extract<VmCommand, { kind: "vm-create" }>;
 

@@ -1,7 +1,7 @@
 /** The memory of a new VM if the request names none. */
 
-import { findImage } from "../../../machine/decisions/image.ts";
-import { builtInImage } from "../../../machine/model/image-record.ts";
+import { findImage } from "../../../machine/decisions/vms/image.ts";
+import { builtInImage } from "../../../machine/model/vms/image-record.ts";
 import { getVm } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import type { VmCreateRequest } from "../../../transport/messages.generated.ts";

@@ -2,7 +2,12 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../../base/errors.ts";
-import { type Guest, guestFieldOf, lastingObstacle, obstructingJob } from "../../../machine/decisions/planned-move.ts";
+import {
+  type Guest,
+  guestFieldOf,
+  lastingObstacle,
+  obstructingJob,
+} from "../../../machine/decisions/migrations/planned-move.ts";
 import { levelOf, processorLevel } from "../../../machine/model/level.ts";
 import { getVm } from "../../../machine/state/query.ts";
 import type { VmServiceParts } from "./vm-service-parts.ts";

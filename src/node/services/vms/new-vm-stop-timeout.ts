@@ -1,9 +1,9 @@
 /** The stop timeout of a new VM whose request names none. */
 
-import { bootOf } from "../../../machine/decisions/pc.ts";
+import { bootOf } from "../../../machine/decisions/vms/pc.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
 import { levelOf, stopTimeoutLevel } from "../../../machine/model/level.ts";
-import { systemStopTimeoutMs } from "../../../machine/model/stop-timeout.ts";
+import { systemStopTimeoutMs } from "../../../machine/model/vms/stop-timeout.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 
 type Create = Extract<VmCommand, { kind: "vm-create" }>;

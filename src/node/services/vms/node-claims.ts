@@ -6,8 +6,8 @@
 import { UserError } from "../../../base/errors.ts";
 import { hostOf, ipv4Number, parseIp } from "../../../base/ip-address.ts";
 import { titleOf } from "../../../base/workload-name.ts";
-import { addressesOnBridge } from "../../../machine/model/network-record.ts";
-import { encryptedPort, nicsOf, plainPort } from "../../../machine/model/nic.ts";
+import { addressesOnBridge } from "../../../machine/model/networks/network-record.ts";
+import { encryptedPort, nicsOf, plainPort } from "../../../machine/model/networks/nic.ts";
 import type { BridgeAddress, PublishedPort, SpecPatch } from "../../../machine/model/records.ts";
 import { webSettingsOf } from "../../../machine/state/logins.ts";
 import { portText } from "../../../machine/state/ports.ts";

@@ -6,7 +6,7 @@
 import { UserError } from "../../../base/errors.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
-import { programCopy } from "../../../machine/model/program.ts";
+import { programCopy } from "../../../machine/model/vms/program.ts";
 import { getVm } from "../../../machine/state/query.ts";
 import type { Name, Program } from "../../../machine/model/records.ts";
 import type { VmCreateRequest } from "../../../transport/messages.generated.ts";
@@ -16,7 +16,7 @@ import { changeVm, getNamed, listKind, placeAskedFor, stopOf, uuidOf } from "./v
 import type { VmServiceParts } from "./vm-service-parts.ts";
 import { readAs } from "../service-parts.ts";
 import { consoleOf } from "../consoles/console-stream.ts";
-import { withNextSettings } from "../../../machine/model/vm-size.ts";
+import { withNextSettings } from "../../../machine/model/vms/vm-size.ts";
 import { programOf, programSpecOf, requireLevelOfSettings } from "./requested-spec.ts";
 import { planOf } from "./vm-plan.ts";
 

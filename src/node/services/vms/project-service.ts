@@ -2,10 +2,10 @@
 
 import { UserError } from "../../../base/errors.ts";
 import type { WorkerAnswered } from "../../../machine/model/commands.ts";
-import { cookieWarning, parsePortRanges } from "../../../machine/model/port-ranges.ts";
+import { cookieWarning, parsePortRanges } from "../../../machine/model/networks/port-ranges.ts";
 import { levelOf, projectIdLevel, projectLevel, projectRightsLevel } from "../../../machine/model/level.ts";
 import { parseName } from "../../../machine/model/names.ts";
-import { type ProjectCommand, resources } from "../../../machine/model/project-record.ts";
+import { type ProjectCommand, resources } from "../../../machine/model/access/project-record.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { noUsage } from "../../../machine/state/views.ts";
 import type { ProjectRequest, ProjectResource, ProjectView } from "../../../transport/messages.generated.ts";

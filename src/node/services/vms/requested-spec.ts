@@ -2,7 +2,7 @@
 
 import { UserError } from "../../../base/errors.ts";
 import { isWholeSshKey } from "./ssh-key.ts";
-import type { CloudInit } from "../../../machine/model/cloud-init.ts";
+import type { CloudInit } from "../../../machine/model/vms/cloud-init.ts";
 import { levelOf, laterFields, lastLevel, overlayLevel } from "../../../machine/model/level.ts";
 import { parseName, parseWorkload } from "../../../machine/model/names.ts";
 import type {
@@ -24,8 +24,8 @@ import type {
   VmCreateRequest,
   VmNetwork as AskedNetwork,
 } from "../../../transport/messages.generated.ts";
-import { plainSettings } from "../../../machine/model/vm-settings.ts";
-import { withNextSettings } from "../../../machine/model/vm-size.ts";
+import { plainSettings } from "../../../machine/model/vms/vm-settings.ts";
+import { withNextSettings } from "../../../machine/model/vms/vm-size.ts";
 import { getVm } from "../../../machine/state/query.ts";
 import type { WorkloadKind } from "../../../base/workload-name.ts";
 import { defaultMemoryMib } from "./default-memory.ts";

@@ -1,9 +1,9 @@
 /** The settings of a VM as the field `details` of its view has them. Everybody who may see the VM gets these. */
 
-import { withoutOrigin } from "../../../machine/model/guest-identity.ts";
+import { withoutOrigin } from "../../../machine/model/vms/guest-identity.ts";
 import type { SpecPatch, VmRecord, VmSpec } from "../../../machine/model/records.ts";
-import { withFirstBootSettings, withNextSettings } from "../../../machine/model/vm-size.ts";
-import { type SettingName, settingNames, settingValue, vmSettings } from "../../../machine/model/vm-settings.ts";
+import { withFirstBootSettings, withNextSettings } from "../../../machine/model/vms/vm-size.ts";
+import { type SettingName, settingNames, settingValue, vmSettings } from "../../../machine/model/vms/vm-settings.ts";
 
 /** Fields that the view has itself, that have another name in it, or that may contain secrets. */
 const elsewhere = ["driver", "image", "cpus", "memoryMib", "diskMib", "health", "cloudInit"] as const;

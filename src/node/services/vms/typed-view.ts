@@ -1,11 +1,11 @@
 /** The typed fields of the view of a VM. They say the same as its JSON texts, and have no further secrets. */
 
-import { nicsOf } from "../../../machine/model/nic.ts";
-import type { GuestMachine } from "../../../machine/model/qemu-record.ts";
+import { nicsOf } from "../../../machine/model/networks/nic.ts";
+import type { GuestMachine } from "../../../machine/model/vms/qemu-record.ts";
 import type { HealthCheck, Nic, Placement, VmRecord, VmSpec } from "../../../machine/model/records.ts";
-import type { NewDisk } from "../../../machine/model/vm-disks.ts";
-import { plainSettings, settingValue } from "../../../machine/model/vm-settings.ts";
-import { pendingSettings, withFirstBootSettings, withNextSettings } from "../../../machine/model/vm-size.ts";
+import type { NewDisk } from "../../../machine/model/disks/vm-disks.ts";
+import { plainSettings, settingValue } from "../../../machine/model/vms/vm-settings.ts";
+import { pendingSettings, withFirstBootSettings, withNextSettings } from "../../../machine/model/vms/vm-size.ts";
 import { shortName } from "../../../base/workload-name.ts";
 import type {
   DiskDamage,
@@ -14,7 +14,7 @@ import type {
   VmStatus,
   VmView,
 } from "../../../transport/messages.generated.ts";
-import type { ScrubProgress } from "../../../vm/scrub-progress.ts";
+import type { ScrubProgress } from "../../../vm/replicas/scrub-progress.ts";
 import type { Init } from "../../../transport/wire.ts";
 import type { SecondCopyView } from "../disks/second-copy-view.ts";
 import type { SettingDetails } from "./setting-details.ts";

@@ -4,7 +4,7 @@ import { UserError } from "../../../base/errors.ts";
 import { eventsAfter, withPhrase } from "../../../machine/state/events.ts";
 import { levelOf } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
-import { vmInWords } from "../../../machine/model/vm-text.ts";
+import { vmInWords } from "../../../machine/model/vms/vm-text.ts";
 import type { VmInspectResponse, VmNameRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";

@@ -2,25 +2,25 @@
 
 import { type ErrorCode, UserError } from "../../../base/errors.ts";
 import { commandProblem } from "../../../machine/check-command.ts";
-import { pinImage } from "../../../machine/decisions/image.ts";
-import { type Plan, planVm } from "../../../machine/decisions/plan.ts";
-import { decideSet } from "../../../machine/decisions/vm-change.ts";
-import { type Difference, differencesOf } from "../../../machine/decisions/vm-difference.ts";
+import { pinImage } from "../../../machine/decisions/vms/image.ts";
+import { type Plan, planVm } from "../../../machine/decisions/placement/plan.ts";
+import { decideSet } from "../../../machine/decisions/vms/vm-change.ts";
+import { type Difference, differencesOf } from "../../../machine/decisions/vms/vm-difference.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
 import { levelOf, patchLevel } from "../../../machine/model/level.ts";
 import type { VmRecord, VmSpec } from "../../../machine/model/records.ts";
-import { withNewDisk } from "../../../machine/model/vm-disks.ts";
-import { pendingSettings } from "../../../machine/model/vm-size.ts";
+import { withNewDisk } from "../../../machine/model/disks/vm-disks.ts";
+import { pendingSettings } from "../../../machine/model/vms/vm-size.ts";
 import { getVm } from "../../../machine/state/query.ts";
 import { textOf } from "../../../machine/texts/wording.ts";
-import type { SettingName } from "../../../machine/model/vm-settings.ts";
+import type { SettingName } from "../../../machine/model/vms/vm-settings.ts";
 import { keptDigest } from "./default-memory.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import { refuseLostFailover, type RefusalParts } from "../disks/volume-refusals.ts";
 import { memberTimeOf, requireLevel, type ServiceParts } from "../service-parts.ts";
 import { isStarted } from "./setting-details.ts";
 import { changeNotes, patchFor } from "./vm-settings.ts";
-import { withAddresses } from "../../../machine/decisions/network-addresses.ts";
+import { withAddresses } from "../../../machine/decisions/networks/network-addresses.ts";
 import type { Phrase } from "../../../base/phrase.ts";
 
 type Parts = ServiceParts & RefusalParts;

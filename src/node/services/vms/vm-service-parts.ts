@@ -14,17 +14,17 @@ import type { Init } from "../../../transport/wire.ts";
 import type { RunDir } from "../../../vm/driver.ts";
 import { kindOf, titleOf } from "../../../base/workload-name.ts";
 import type { VmHere } from "../../peers.ts";
-import type { BroughtDisks } from "../../worker/brought-disks.ts";
-import type { HeldVolumes } from "../../worker/held-volumes.ts";
-import type { IncomingVolumes } from "../../worker/incoming-volumes.ts";
+import type { BroughtDisks } from "../../worker/disks/brought-disks.ts";
+import type { HeldVolumes } from "../../worker/backups/held-volumes.ts";
+import type { IncomingVolumes } from "../../worker/backups/incoming-volumes.ts";
 import type { JobsHere } from "../../worker/jobs-here.ts";
 import type { LocalExecutor } from "../../worker/local-executor.ts";
-import type { LocalNetworks } from "../../worker/local-networks.ts";
-import type { Snapshots } from "../../worker/snapshots.ts";
+import type { LocalNetworks } from "../../worker/networks/local-networks.ts";
+import type { Snapshots } from "../../worker/backups/snapshots.ts";
 import type { ServiceParts } from "../service-parts.ts";
 import type { Silence } from "../views.ts";
 import type { HealthParts, SilenceOf } from "../workers/worker-health.ts";
-import type { CopyKeeper } from "../../worker/copy-keeper.ts";
+import type { CopyKeeper } from "../../worker/replicas/copy-keeper.ts";
 import type { ClaimParts } from "./node-claims.ts";
 
 export interface VmServiceParts extends ServiceParts, HealthParts, ClaimParts {

@@ -2,13 +2,13 @@
 
 import { UserError } from "../../../base/errors.ts";
 import { randomUUID } from "node:crypto";
-import { findImage } from "../../../machine/decisions/image.ts";
+import { findImage } from "../../../machine/decisions/vms/image.ts";
 import type { VmAnswered, VmCommand } from "../../../machine/model/commands.ts";
 import { deletionLevel, levelOf, storageLevel, volumeLevel } from "../../../machine/model/level.ts";
-import { ranUnderFormerLease } from "../../../machine/decisions/lease.ts";
-import { type MigrationPlan, planMigration } from "../../../machine/decisions/migration-plan.ts";
+import { ranUnderFormerLease } from "../../../machine/decisions/failover/lease.ts";
+import { type MigrationPlan, planMigration } from "../../../machine/decisions/migrations/migration-plan.ts";
 import { parseName, parseWorkload } from "../../../machine/model/names.ts";
-import { pcLevel } from "../../../machine/model/pc-settings.ts";
+import { pcLevel } from "../../../machine/model/vms/pc-settings.ts";
 import { getVm, listVms } from "../../../machine/state/query.ts";
 import type { Name, NodeId, VmRecord } from "../../../machine/model/records.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
@@ -35,7 +35,7 @@ import { ConsoleRecords } from "../logins/access-record.ts";
 import { archiveHandlers } from "../backups/archive-service.ts";
 import { consoleOf } from "../consoles/console-stream.ts";
 import { takesMemoryOfImage } from "./default-memory.ts";
-import { builtInImage } from "../../../machine/model/image-record.ts";
+import { builtInImage } from "../../../machine/model/vms/image-record.ts";
 import { withBoundVolume } from "./bound-vms.ts";
 import { faultAdvice, volumeAdvice } from "../disks/volume-advice.ts";
 import { refuseMigrationFromVolume } from "../disks/volume-refusals.ts";

@@ -1,32 +1,32 @@
 /** `vm set`: the cluster decides the new settings of a VM, and its worker enlarges the disk if that is one of them. */
 
-import { disksOf, rootDisk, usedMib } from "../../../machine/model/volume-layout.ts";
+import { disksOf, rootDisk, usedMib } from "../../../machine/model/disks/volume-layout.ts";
 import { UserError } from "../../../base/errors.ts";
 import { firstBootNote } from "../../../machine/texts/first-boot-note.ts";
 import type { VmAnswered, VmCommand, VmSettings } from "../../../machine/model/commands.ts";
-import { builtInImage } from "../../../machine/model/image-record.ts";
+import { builtInImage } from "../../../machine/model/vms/image-record.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
 import type { VmRecord, VmSpec } from "../../../machine/model/records.ts";
 import type { VmSetRequest, VmSetResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { kindOf, shortName, titleOf } from "../../../base/workload-name.ts";
-import { leastMemoryMib as builtInMemoryMib } from "../../../vm/qemu/guest-image.ts";
+import { leastMemoryMib as builtInMemoryMib } from "../../../vm/qemu/guests/guest-image.ts";
 import { fitDisks } from "../disks/guest-disks.ts";
 import { refuseLostFailover } from "../disks/volume-refusals.ts";
 import { hashedEnvelope, memberTimeOf, readAs, requireLevel, timeoutOf } from "../service-parts.ts";
 import { vmNamed, type VmServiceParts } from "./vm-service-parts.ts";
-import { Affinity } from "../../../machine/decisions/affinity.ts";
-import { findImage } from "../../../machine/decisions/image.ts";
-import type { CloudInit } from "../../../machine/model/cloud-init.ts";
-import { originOf, withOrigin } from "../../../machine/model/guest-identity.ts";
+import { Affinity } from "../../../machine/decisions/placement/affinity.ts";
+import { findImage } from "../../../machine/decisions/vms/image.ts";
+import type { CloudInit } from "../../../machine/model/vms/cloud-init.ts";
+import { originOf, withOrigin } from "../../../machine/model/vms/guest-identity.ts";
 import { firstBootLevel, levelOf, patchLevel } from "../../../machine/model/level.ts";
-import { withNewDisk } from "../../../machine/model/vm-disks.ts";
-import { pendingSettings, withNextSettings } from "../../../machine/model/vm-size.ts";
+import { withNewDisk } from "../../../machine/model/disks/vm-disks.ts";
+import { pendingSettings, withNextSettings } from "../../../machine/model/vms/vm-size.ts";
 import { getVm } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { textOf } from "../../../machine/texts/wording.ts";
-import { nicsOf } from "../../../machine/model/nic.ts";
+import { nicsOf } from "../../../machine/model/networks/nic.ts";
 import {
   differingSettings,
   isSettingName,
@@ -36,11 +36,11 @@ import {
   settingNames,
   settingValue,
   vmSettings,
-} from "../../../machine/model/vm-settings.ts";
+} from "../../../machine/model/vms/vm-settings.ts";
 import { scheduleWarnings } from "../backups/schedule-warnings.ts";
 import { requireHostAccess, requireResources } from "../consoles/host-access.ts";
 import { programOf, programSpecOf, vmSpecOf } from "./requested-spec.ts";
-import { wantsSecondCopy } from "../../../machine/model/volume-record.ts";
+import { wantsSecondCopy } from "../../../machine/model/disks/volume-record.ts";
 import { knownNodes, refuseNodeClaims } from "./node-claims.ts";
 
 /** The level of `vm set` and `vm rename`. */

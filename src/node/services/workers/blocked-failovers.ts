@@ -4,7 +4,7 @@
  */
 
 import { mostBlockedNames } from "../../../machine/texts/blocked-failover-text.ts";
-import { surveyFailovers } from "../../../machine/decisions/failover-survey.ts";
+import { surveyFailovers } from "../../../machine/decisions/failover/failover-survey.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import type { BlockedFailovers } from "../../../transport/messages.generated.ts";
 import { inSlices } from "./failover-plans.ts";

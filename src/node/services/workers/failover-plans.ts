@@ -1,7 +1,7 @@
 /** The dry run of a failover, as an answer. */
 
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { planFailover, sliceCost, type Work } from "../../../machine/decisions/failover-plan.ts";
+import { planFailover, sliceCost, type Work } from "../../../machine/decisions/failover/failover-plan.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
 import { isAlive, workerName } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";

@@ -1,8 +1,8 @@
 /** `cluster failover`: the failover time of the whole cluster, and the leases that the workers have confirmed. */
 
 import { UserError } from "../../../base/errors.ts";
-import { failoverAfterOf, termsFor, usualLeaseMs } from "../../../machine/decisions/lease-terms.ts";
-import { failoverLimits } from "../../../machine/model/cluster-settings.ts";
+import { failoverAfterOf, termsFor, usualLeaseMs } from "../../../machine/decisions/failover/lease-terms.ts";
+import { failoverLimits } from "../../../machine/model/cluster/cluster-settings.ts";
 import { termsLevel } from "../../../machine/model/level.ts";
 import { listWorkers } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";

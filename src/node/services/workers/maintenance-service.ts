@@ -1,14 +1,14 @@
 /** Handlers for rounds of maintenance. */
 
 import { UserError } from "../../../base/errors.ts";
-import { stopRefusal } from "../../../machine/model/stop-refusal.ts";
-import { planDrain, type WorkloadPlan } from "../../../machine/decisions/drain-plan.ts";
-import { isUp } from "../../../machine/decisions/planned-move.ts";
-import { drainOf, isEmptied } from "../../../machine/model/drain-record.ts";
+import { stopRefusal } from "../../../machine/model/cluster/stop-refusal.ts";
+import { planDrain, type WorkloadPlan } from "../../../machine/decisions/migrations/drain-plan.ts";
+import { isUp } from "../../../machine/decisions/migrations/planned-move.ts";
+import { drainOf, isEmptied } from "../../../machine/model/placement/drain-record.ts";
 import { maintenanceLevel } from "../../../machine/model/level.ts";
 import type { Name, NodeId } from "../../../machine/model/records.ts";
-import { machineName, roundKey, runningRound } from "../../../machine/model/round-record.ts";
-import type { RoundCommand, RoundMachine, RoundSettings } from "../../../machine/model/round-record.ts";
+import { machineName, roundKey, runningRound } from "../../../machine/model/cluster/round-record.ts";
+import type { RoundCommand, RoundMachine, RoundSettings } from "../../../machine/model/cluster/round-record.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { phrase, textOf } from "../../../machine/texts/wording.ts";

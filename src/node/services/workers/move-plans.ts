@@ -2,11 +2,11 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { kindOf, shortName } from "../../../base/workload-name.ts";
-import { type MemoryUse, planBalance } from "../../../machine/decisions/balance.ts";
-import type { Planning, WorkloadPlan } from "../../../machine/decisions/drain-plan.ts";
-import { isExpired } from "../../../machine/decisions/lease.ts";
-import { awayFrom, isReturning } from "../../../machine/decisions/origin.ts";
-import type { Guest } from "../../../machine/decisions/planned-move.ts";
+import { type MemoryUse, planBalance } from "../../../machine/decisions/placement/balance.ts";
+import type { Planning, WorkloadPlan } from "../../../machine/decisions/migrations/drain-plan.ts";
+import { isExpired } from "../../../machine/decisions/failover/lease.ts";
+import { awayFrom, isReturning } from "../../../machine/decisions/migrations/origin.ts";
+import type { Guest } from "../../../machine/decisions/migrations/planned-move.ts";
 import type { NodeId, VmRecord, WorkerRecord } from "../../../machine/model/records.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import type { BalancePlanResponse, DrainView, MovePlanResponse } from "../../../transport/messages.generated.ts";

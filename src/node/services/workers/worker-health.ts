@@ -2,7 +2,7 @@
 
 import type { NodeId } from "../../../machine/model/records.ts";
 import type { WorkerView } from "../../../transport/messages.generated.ts";
-import { usualLeaseMs } from "../../../machine/decisions/lease-terms.ts";
+import { usualLeaseMs } from "../../../machine/decisions/failover/lease-terms.ts";
 import { overdueShare } from "../../../worker/duties/lease-book.ts";
 import type { DialNode } from "../../host/connections.ts";
 import { tryCall } from "../../host/member-call.ts";

@@ -3,9 +3,9 @@
 import { availableParallelism, totalmem } from "node:os";
 import { statfsSync } from "node:fs";
 import { UserError } from "../../../base/errors.ts";
-import { cpuLimit } from "../../../machine/decisions/vm-spec.ts";
-import { drainObstacles } from "../../../machine/decisions/drain.ts";
-import { planDrain } from "../../../machine/decisions/drain-plan.ts";
+import { cpuLimit } from "../../../machine/decisions/vms/vm-spec.ts";
+import { drainObstacles } from "../../../machine/decisions/migrations/drain.ts";
+import { planDrain } from "../../../machine/decisions/migrations/drain-plan.ts";
 import { levelOf, maintenanceLevel, processorLevel } from "../../../machine/model/level.ts";
 import type { Command } from "../../../machine/model/commands.ts";
 import { parseName } from "../../../machine/model/names.ts";
@@ -21,9 +21,9 @@ import type {
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import type { KvmObstacle } from "../../../vm/driver.ts";
-import { isDeviceName } from "../../../machine/model/vm-network.ts";
+import { isDeviceName } from "../../../machine/model/networks/vm-network.ts";
 import { kindOf, shortName } from "../../../base/workload-name.ts";
-import { bridgesHere } from "../../../vm/qemu/tap.ts";
+import { bridgesHere } from "../../../vm/qemu/network/tap.ts";
 import { callAndClose, requireConnection } from "../../host/member-call.ts";
 import { releaseBoundVms } from "../vms/bound-vms.ts";
 import { awaitedWorker } from "../disks/brought-view.ts";
@@ -36,15 +36,15 @@ import { refuseOccupied, refuseSnapshotLoss } from "../../membership/occupied-wo
 import { guardCopies } from "../../membership/guarded-copies.ts";
 import { copyWarnings } from "../disks/second-copy-view.ts";
 import type { VmHere } from "../../peers.ts";
-import type { BroughtDisks } from "../../worker/brought-disks.ts";
-import type { LocalOverlay } from "../../worker/local-overlay.ts";
+import type { BroughtDisks } from "../../worker/disks/brought-disks.ts";
+import type { LocalOverlay } from "../../worker/networks/local-overlay.ts";
 import type { LocalQemu } from "../../worker/local-qemu.ts";
 import { hashedEnvelope, memberTimeOf, readAs, requireCluster, requireLevel, timeoutOf } from "../service-parts.ts";
 import type { Asked, ServiceParts } from "../service-parts.ts";
 import { reservationView, workerNames, workerView } from "../views.ts";
 import { healthByNode, type HealthParts } from "./worker-health.ts";
-import { isExpired } from "../../../machine/decisions/lease.ts";
-import { snapshotObstacle, storedSnapshots } from "../../../machine/decisions/snapshot-drain.ts";
+import { isExpired } from "../../../machine/decisions/failover/lease.ts";
+import { snapshotObstacle, storedSnapshots } from "../../../machine/decisions/migrations/snapshot-drain.ts";
 import type { PoolHandlers } from "../disks/pool-service.ts";
 
 /** Guests are idle most of the time, and the kernel shares the processors among those that are not. */

@@ -1,10 +1,10 @@
 /** Plays one cell of the table of bad days, and checks that the command has not made the day worse. */
 
 import { UserError, withAdvice } from "../../../../src/base/errors.ts";
-import { isExpired } from "../../../../src/machine/decisions/lease.ts";
-import { placeBeside } from "../../../../src/machine/decisions/placement.ts";
-import { roundKey } from "../../../../src/machine/model/round-record.ts";
-import { holdsData } from "../../../../src/machine/model/volume-record.ts";
+import { isExpired } from "../../../../src/machine/decisions/failover/lease.ts";
+import { placeBeside } from "../../../../src/machine/decisions/placement/placement.ts";
+import { roundKey } from "../../../../src/machine/model/cluster/round-record.ts";
+import { holdsData } from "../../../../src/machine/model/disks/volume-record.ts";
 import { copyInSync, listCopies } from "../../../../src/machine/state/query.ts";
 import { oneTimeEnvelope } from "../../../../src/node/requests/one-time-envelope.ts";
 import { volumeAdvice } from "../../../../src/node/services/disks/volume-advice.ts";

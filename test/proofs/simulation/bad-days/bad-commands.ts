@@ -1,7 +1,7 @@
 /** The rows of the table of bad days: the commands that change members, shards, workers, copies or the place of a VM. */
 
-import { drainObstacles } from "../../../../src/machine/decisions/drain.ts";
-import { runningRound } from "../../../../src/machine/model/round-record.ts";
+import { drainObstacles } from "../../../../src/machine/decisions/migrations/drain.ts";
+import { runningRound } from "../../../../src/machine/model/cluster/round-record.ts";
 import { listCopies, listVms, secondCopyOf, wantedVoters } from "../../../../src/machine/state/query.ts";
 import { addMember } from "../../../../src/node/membership/add-member.ts";
 import { oneTimeEnvelope } from "../../../../src/node/requests/one-time-envelope.ts";

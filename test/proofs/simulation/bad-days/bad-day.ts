@@ -1,6 +1,6 @@
 /** A cluster with one VM on a bad day: one node has failed. The columns of the table. */
 
-import { isExpired } from "../../../../src/machine/decisions/lease.ts";
+import { isExpired } from "../../../../src/machine/decisions/failover/lease.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import type { Name, VmRecord } from "../../../../src/machine/model/records.ts";
 import { secondCopyOf } from "../../../../src/machine/state/query.ts";

@@ -3,7 +3,7 @@
 import { Chance } from "../../../../src/sim/world/chance.ts";
 import type { TraceLine } from "../../../../src/trace/event.ts";
 import { lineProblem } from "../../../../src/trace/schema.ts";
-import { shardEvents } from "../../../../src/trace/traced-shard.ts";
+import { shardEvents } from "../../../../src/trace/lines/traced-shard.ts";
 import { verifyLines } from "../../../../src/verify/check.ts";
 import { Replay, type ReplayVerdict } from "../../../unit/verify/replay.ts";
 import { type Files, numbered } from "../../../unit/verify/run-files.ts";

@@ -2,11 +2,11 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TraceLine } from "../../../../src/trace/event.ts";
-import { openRun } from "../../../../src/trace/merge.ts";
-import { findRuns } from "../../../../src/trace/trace-files.ts";
+import { openRun } from "../../../../src/trace/reading/merge.ts";
+import { findRuns } from "../../../../src/trace/reading/trace-files.ts";
 import { verifyLines } from "../../../../src/verify/check.ts";
-import { writeCheckpoint } from "../../../../src/verify/checkpoint.ts";
-import { Continuation } from "../../../../src/verify/continuation.ts";
+import { writeCheckpoint } from "../../../../src/verify/checkpoints/checkpoint.ts";
+import { Continuation } from "../../../../src/verify/checkpoints/continuation.ts";
 import { samplePath } from "../../../samples/sample-path.ts";
 
 /** Returns the merged lines of a sample run. */

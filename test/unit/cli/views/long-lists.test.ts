@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { volumePage } from "../../../../src/node/services/disks/volume-service.ts";
-import { insecure } from "../../../../src/transport/credentials.ts";
+import { insecure } from "../../../../src/transport/access/credentials.ts";
 import type { VmListRequest, VolumeListRequest } from "../../../../src/transport/messages.generated.ts";
 import { type RunningServer, createServer } from "../../../../src/transport/server.ts";
 import type { ServiceHandlers } from "../../../../src/transport/service.ts";

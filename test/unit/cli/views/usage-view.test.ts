@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { plain } from "../../../../src/cli/terminal/paint.ts";
-import { usageView } from "../../../../src/cli/views/usage-view.ts";
+import { usageView } from "../../../../src/cli/views/vms/usage-view.ts";
 import type { UsageResponse } from "../../../../src/transport/messages.generated.ts";
 
 const minute = 60_000;

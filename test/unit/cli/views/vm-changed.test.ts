@@ -1,8 +1,8 @@
 /** The line that a change of a VM or a service prints. */
 
 import { expect, test } from "vitest";
-import { serviceChanged } from "../../../../src/cli/views/service-view.ts";
-import { vmChanged } from "../../../../src/cli/views/vm-view.ts";
+import { serviceChanged } from "../../../../src/cli/views/vms/service-view.ts";
+import { vmChanged } from "../../../../src/cli/views/vms/vm-view.ts";
 import type { VmResponse } from "../../../../src/transport/messages.generated.ts";
 
 test.each([

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { UserError } from "../../../../src/base/errors.ts";
 import { traceFinding } from "../../../../src/checks/validation-traces.ts";
-import { validationAnswer } from "../../../../src/cli/views/validation-view.ts";
+import { validationAnswer } from "../../../../src/cli/views/cluster/validation-view.ts";
 import { type ClockReading, clockResults } from "../../../../src/client/validation/clock-check.ts";
 import { fenceFinding } from "../../../../src/client/validation/fence-check.ts";
 import { blocksOnDisk, missingBlocks } from "../../../../src/client/validation/numbered-blocks.ts";

@@ -1,7 +1,7 @@
 /** People read plain words for the end and the placement of a VM. Programs get the stored terms. */
 
 import { expect, test } from "vitest";
-import { vmInspected, vmStatus } from "../../../../src/cli/views/vm-view.ts";
+import { vmInspected, vmStatus } from "../../../../src/cli/views/vms/vm-view.ts";
 import { exitReasons } from "../../../../src/machine/model/records.ts";
 import { eventWordings } from "../../../../src/machine/texts/event-wording.ts";
 import { readVmInspectResponse, readVmResponse } from "../../../../src/transport/messages.generated.ts";

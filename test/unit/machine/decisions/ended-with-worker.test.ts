@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { endedWithWorker } from "../../../../src/machine/decisions/lease.ts";
+import { endedWithWorker } from "../../../../src/machine/decisions/failover/lease.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import type { VmExit } from "../../../../src/machine/model/records.ts";
 import { create, MachineLog, report, worker } from "../machine-log.ts";

@@ -2,10 +2,10 @@
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { planBalance } from "../../../../src/machine/decisions/balance.ts";
-import { surveyFailovers } from "../../../../src/machine/decisions/failover-survey.ts";
-import { planVm } from "../../../../src/machine/decisions/plan.ts";
-import { takeoverProblem } from "../../../../src/machine/decisions/takeover.ts";
+import { planBalance } from "../../../../src/machine/decisions/placement/balance.ts";
+import { surveyFailovers } from "../../../../src/machine/decisions/failover/failover-survey.ts";
+import { planVm } from "../../../../src/machine/decisions/placement/plan.ts";
+import { takeoverProblem } from "../../../../src/machine/decisions/failover/takeover.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { digest, stateFromRows } from "../../../../src/machine/state/state.ts";
 import { MachineLog, name, spec, uuidFor } from "../machine-log.ts";

@@ -1,8 +1,8 @@
 /** A cluster whose VMs run, for tests of the capacity for a failover. */
 
-import { inFailoverOrder, mustLeave, reassignOf } from "../../../../src/machine/decisions/failover-order.ts";
-import { planFailover, type Work } from "../../../../src/machine/decisions/failover-plan.ts";
-import { surveyFailovers } from "../../../../src/machine/decisions/failover-survey.ts";
+import { inFailoverOrder, mustLeave, reassignOf } from "../../../../src/machine/decisions/failover/failover-order.ts";
+import { planFailover, type Work } from "../../../../src/machine/decisions/failover/failover-plan.ts";
+import { surveyFailovers } from "../../../../src/machine/decisions/failover/failover-survey.ts";
 import { getVm, listVms, secondCopyOf } from "../../../../src/machine/state/query.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../machine-log.ts";
 

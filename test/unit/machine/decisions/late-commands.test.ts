@@ -1,7 +1,7 @@
 /** Commands of leaders and workers may arrive after their VM has changed, or after another VM has taken its name. */
 
 import { beforeEach, describe, expect, test } from "vitest";
-import { pendingMigrations } from "../../../../src/machine/decisions/migration.ts";
+import { pendingMigrations } from "../../../../src/machine/decisions/migrations/migration.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import { newestLevel } from "../../../../src/machine/model/level.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";

@@ -3,7 +3,7 @@
 import { beforeEach, expect, test } from "vitest";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import { newestLevel } from "../../../../src/machine/model/level.ts";
-import { diskLimit } from "../../../../src/machine/model/volume-layout.ts";
+import { diskLimit } from "../../../../src/machine/model/disks/volume-layout.ts";
 import { create, MachineLog, name, report, worker } from "../machine-log.ts";
 
 let log: MachineLog;

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import type { Command } from "../../../../src/machine/model/commands.ts";
-import { layoutOf, withPresentNames } from "../../../../src/machine/model/snapshot-layout.ts";
+import { layoutOf, withPresentNames } from "../../../../src/machine/model/disks/snapshot-layout.ts";
 import { CopyStory, db } from "./copy-story.ts";
 
 function storyWith(name: string, level = 7) {

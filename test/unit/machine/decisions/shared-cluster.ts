@@ -2,9 +2,9 @@
 
 import { expect } from "vitest";
 import type { Command } from "../../../../src/machine/model/commands.ts";
-import type { WorkerPool } from "../../../../src/machine/model/pool-record.ts";
+import type { WorkerPool } from "../../../../src/machine/model/disks/pool-record.ts";
 import type { VmRecord } from "../../../../src/machine/model/records.ts";
-import type { DraftCreated, SharedVolumeRecord } from "../../../../src/machine/model/shared-volume-record.ts";
+import type { DraftCreated, SharedVolumeRecord } from "../../../../src/machine/model/disks/shared-volume-record.ts";
 import { applyRecovery } from "../../../../src/machine/state/group-events.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { sharedVolumeOf } from "../../../../src/machine/state/shared-volumes.ts";

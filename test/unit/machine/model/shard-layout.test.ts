@@ -2,7 +2,7 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { groupIdOf, groupName, parentOf, shardOf, shardsUnder } from "../../../../src/machine/model/shard-layout.ts";
+import { groupIdOf, groupName, parentOf, shardOf, shardsUnder } from "../../../../src/machine/model/kv/shard-layout.ts";
 
 const segment = fc.stringMatching(/^[a-zé0-9]{1,6}$/);
 const key = fc.array(segment, { minLength: 1, maxLength: 4 }).map((segments) => `/${segments.join("/")}`);

@@ -15,18 +15,18 @@ import { changeableSettings } from "../../../../src/forms/change-flags.ts";
 import { settingFlags } from "../../../../src/forms/setting-flags.ts";
 import { comesFromFile, flagsOf } from "../../../../src/forms/setting-forms.ts";
 import { plain } from "../../../../src/cli/terminal/paint.ts";
-import { vmStatus } from "../../../../src/cli/views/vm-view.ts";
+import { vmStatus } from "../../../../src/cli/views/vms/vm-view.ts";
 import { clusterYaml, exportCluster, omissionsOf } from "../../../../src/apply/workload-export.ts";
 import { readClusterFile } from "../../../../src/apply/cluster-file.ts";
 import { readItems, requestOf, vmFlags } from "../../../../src/commands/apply.ts";
 import VmCreate, { specOf, type VmFlags } from "../../../../src/commands/vm/create.ts";
 import VmSet from "../../../../src/commands/vm/set.ts";
-import { specShape } from "../../../../src/machine/decisions/vm-spec.ts";
+import { specShape } from "../../../../src/machine/decisions/vms/vm-spec.ts";
 import { levels, newestLevel } from "../../../../src/machine/model/level.ts";
 import type { VmRecord, VmSpec } from "../../../../src/machine/model/records.ts";
-import { withNewDisk } from "../../../../src/machine/model/vm-disks.ts";
-import { withNvramBehind } from "../../../../src/machine/model/volume-layout.ts";
-import { withNextSettings } from "../../../../src/machine/model/vm-size.ts";
+import { withNewDisk } from "../../../../src/machine/model/disks/vm-disks.ts";
+import { withNvramBehind } from "../../../../src/machine/model/disks/volume-layout.ts";
+import { withNextSettings } from "../../../../src/machine/model/vms/vm-size.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { vmSpecOf } from "../../../../src/node/services/vms/requested-spec.ts";
 import { vmView } from "../../../../src/node/services/views.ts";
@@ -50,7 +50,7 @@ import {
   type SettingName,
   settingNames,
   vmSettings,
-} from "../../../../src/machine/model/vm-settings.ts";
+} from "../../../../src/machine/model/vms/vm-settings.ts";
 import { MachineLog, name, report, worker } from "../machine-log.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-settings-"));

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Command } from "../../../../src/machine/model/commands.ts";
-import { clientOfLocal, clientOfNode, clientOfUser } from "../../../../src/machine/model/requester.ts";
+import { clientOfLocal, clientOfNode, clientOfUser } from "../../../../src/machine/model/access/requester.ts";
 import { auditLevel } from "../../../../src/machine/model/level.ts";
 import { eventsAfter } from "../../../../src/machine/state/events.ts";
 import { digest, rowsOf, stateFromRows } from "../../../../src/machine/state/state.ts";

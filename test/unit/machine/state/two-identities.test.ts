@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import type { Command, Reply } from "../../../../src/machine/model/commands.ts";
 import { sharedRequestLevel } from "../../../../src/machine/model/level.ts";
-import { clientOfLocal, clientOfUser } from "../../../../src/machine/model/requester.ts";
+import { clientOfLocal, clientOfUser } from "../../../../src/machine/model/access/requester.ts";
 import { rowsOf, stateFromRows } from "../../../../src/machine/state/state.ts";
 import { findReply } from "../../../../src/machine/state/session.ts";
 import { MachineLog, name } from "../machine-log.ts";

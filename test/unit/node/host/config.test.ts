@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseDrift } from "../../../../src/cli/views/drift.ts";
+import { parseDrift } from "../../../../src/cli/views/cluster/drift.ts";
 import NodeStart from "../../../../src/commands/node/start.ts";
 import { parseConfig } from "../../../../src/node/host/config.ts";
 import type { DaemonOptions } from "../../../../src/node/host/config.ts";

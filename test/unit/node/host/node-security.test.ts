@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { makeEntry } from "../../../../src/base/entry.ts";
 import { encodeEnvelope } from "../../../../src/machine/envelope.ts";
 import type { Envelope } from "../../../../src/machine/model/commands.ts";
-import { nodeSubject } from "../../../../src/machine/model/credential-record.ts";
+import { nodeSubject } from "../../../../src/machine/model/access/credential-record.ts";
 import { nodeSecurity } from "../../../../src/node/host/node-security.ts";
 import type { Replica } from "../../../../src/replica/replica.ts";
 import type { NodeKeys } from "../../../../src/transport/tls/node-keys.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { OwnIdentity } from "../../../../src/node/host/own-identity.ts";
 import type { FencedStorage, StoredIdentity } from "../../../../src/storage/storage.ts";
-import type { EpochTrace } from "../../../../src/trace/epoch-trace.ts";
+import type { EpochTrace } from "../../../../src/trace/writing/epoch-trace.ts";
 
 test("simultaneous changes of the identity are all kept, in memory and on disk", async () => {
   let onDisk: Partial<StoredIdentity> = {};

@@ -8,7 +8,7 @@ import { makeEntry } from "../../../../src/base/entry.ts";
 import { SnapshotSender } from "../../../../src/node/host/snapshot-sender.ts";
 import { openSqliteStorage } from "../../../../src/storage/sqlite.ts";
 import type { Row, Storage } from "../../../../src/storage/storage.ts";
-import type { SnapshotPage, SnapshotResume } from "../../../../src/transport/transport.ts";
+import type { SnapshotPage, SnapshotResume } from "../../../../src/transport/peers/transport.ts";
 
 let directory = "";
 let storage: Storage;

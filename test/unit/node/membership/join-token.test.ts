@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { newToken, useOfToken } from "../../../../src/node/membership/join-token.ts";
-import { pinOf } from "../../../../src/transport/invitation.ts";
+import { pinOf } from "../../../../src/transport/access/invitation.ts";
 import { MachineLog } from "../../machine/machine-log.ts";
 
 const joiner = { id: "n2", name: "two", address: "two:1" };

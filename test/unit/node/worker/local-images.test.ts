@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
 
-import type { ImageRecord } from "../../../../src/machine/model/image-record.ts";
+import type { ImageRecord } from "../../../../src/machine/model/vms/image-record.ts";
 import { emptyState } from "../../../../src/machine/state/state.ts";
 import { LocalImages, type LocalImageOptions } from "../../../../src/node/worker/local-images.ts";
 import { ImageStore } from "../../../../src/vm/images/image-store.ts";

@@ -1,12 +1,12 @@
 /** The image knows where its disks are (row D7). */
 
 import { describe, expect, test } from "vitest";
-import { diskChangeRefusal } from "../../../../src/machine/decisions/image-disks.ts";
+import { diskChangeRefusal } from "../../../../src/machine/decisions/ceph/image-disks.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";
-import { continuesLayout } from "../../../../src/machine/model/layout-history.ts";
+import { continuesLayout } from "../../../../src/machine/model/disks/layout-history.ts";
 import type { VmSpec } from "../../../../src/machine/model/records.ts";
-import { layoutOf } from "../../../../src/machine/model/snapshot-layout.ts";
-import { disksOf, withNvramBehind } from "../../../../src/machine/model/volume-layout.ts";
+import { layoutOf } from "../../../../src/machine/model/disks/snapshot-layout.ts";
+import { disksOf, withNvramBehind } from "../../../../src/machine/model/disks/volume-layout.ts";
 import { keepLayout } from "../../../../src/shell/ceph/image-layout.ts";
 import { layoutIn, layoutKeys } from "../../../../src/shell/ceph/image-notes.ts";
 import { surveyImage } from "../../../../src/shell/ceph/image-survey.ts";

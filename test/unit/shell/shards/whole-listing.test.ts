@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { finishOf, getBatch } from "../../../../src/machine/batch-steps.ts";
-import { mostBatches, type BatchBegun } from "../../../../src/machine/model/batch-record.ts";
+import { mostBatches, type BatchBegun } from "../../../../src/machine/model/kv/batch-record.ts";
 import type { KvOperation } from "../../../../src/machine/model/commands.ts";
 import { defaultHistoryLimits, KeyHistory } from "../../../../src/machine/state/history.ts";
 import { partsOf } from "../../../../src/machine/state/shards.ts";

@@ -9,8 +9,8 @@ import { PeriodFiles } from "../../../../src/checks/period-files.ts";
 import { type HeldTrace, traceCopies } from "../../../../src/trace/archive/held-file.ts";
 import { HeldStore } from "../../../../src/trace/archive/held-store.ts";
 import { HeldSurvey } from "../../../../src/trace/archive/held-survey.ts";
-import { compressFile } from "../../../../src/trace/compression.ts";
-import { findRuns } from "../../../../src/trace/trace-files.ts";
+import { compressFile } from "../../../../src/trace/writing/compression.ts";
+import { findRuns } from "../../../../src/trace/reading/trace-files.ts";
 
 const root = mkdtempSync(join(tmpdir(), "blixard-held-"));
 const dataDir = join(root, "data");

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { UserError } from "../../../../src/base/errors.ts";
 import { openChannel } from "../../../../src/transport/channel.ts";
 import { connectClient } from "../../../../src/transport/client.ts";
-import { insecure } from "../../../../src/transport/credentials.ts";
+import { insecure } from "../../../../src/transport/access/credentials.ts";
 import {
   errorCode,
   flag,

@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import { Metadata } from "@grpc/grpc-js";
 import { expect, onTestFinished, test } from "vitest";
 import { openChannel } from "../../../../src/transport/channel.ts";
-import { insecure } from "../../../../src/transport/credentials.ts";
+import { insecure } from "../../../../src/transport/access/credentials.ts";
 import {
   errorCode,
   flag,

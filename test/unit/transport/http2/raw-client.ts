@@ -2,10 +2,10 @@
 
 import { type Socket, connect } from "node:net";
 import { onTestFinished } from "vitest";
-import { insecure, openSocket } from "../../../../src/transport/credentials.ts";
+import { insecure, openSocket } from "../../../../src/transport/access/credentials.ts";
 import { FrameReader, frameType, preface, settingsFrame } from "../../../../src/transport/http2/frames.ts";
 import { type Field, HeaderReader } from "../../../../src/transport/http2/header-block.ts";
-import type { Security } from "../../../../src/transport/security.ts";
+import type { Security } from "../../../../src/transport/access/security.ts";
 
 interface Answer {
   readonly type: number;

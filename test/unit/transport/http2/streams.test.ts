@@ -12,7 +12,7 @@ import {
 import { fc, test as property } from "@fast-check/vitest";
 import { expect, onTestFinished, test } from "vitest";
 import { parseAddress } from "../../../../src/transport/address.ts";
-import { insecure } from "../../../../src/transport/credentials.ts";
+import { insecure } from "../../../../src/transport/access/credentials.ts";
 import { type Dial, DialledStream } from "../../../../src/transport/http2/dialled-stream.ts";
 import {
   FrameReader,

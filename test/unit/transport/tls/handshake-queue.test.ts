@@ -2,7 +2,7 @@
 
 import { Socket } from "node:net";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { type Limits, defaultLimits } from "../../../../src/transport/limits.ts";
+import { type Limits, defaultLimits } from "../../../../src/transport/serving/limits.ts";
 import { HandshakeQueue } from "../../../../src/transport/tls/handshake-queue.ts";
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "performance"] }));

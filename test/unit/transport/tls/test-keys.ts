@@ -1,7 +1,7 @@
 /** Keys of a cluster for tests, without a replicated state. */
 
 import type { X509Certificate } from "node:crypto";
-import { local } from "../../../../src/transport/caller.ts";
+import { local } from "../../../../src/transport/access/caller.ts";
 import {
   type Issuer,
   type Subject,
@@ -13,7 +13,7 @@ import {
 } from "../../../../src/transport/tls/certificate.ts";
 import { type KnownUser, identify } from "../../../../src/transport/tls/identify.ts";
 import { clusterId } from "../loopback.ts";
-import type { TlsSecurity } from "../../../../src/transport/security.ts";
+import type { TlsSecurity } from "../../../../src/transport/access/security.ts";
 
 const dayMs = 86_400_000;
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { isCephName } from "../../../../src/machine/model/ceph-settings.ts";
+import { isCephName } from "../../../../src/machine/model/disks/ceph-settings.ts";
 import { rightsAdvice } from "../../../../src/vm/ceph/ceph-rights.ts";
 
 test.for(["ssd", "a-b.2", "x".repeat(100)])("the advice for the pool %s always names a new user", (pool) => {

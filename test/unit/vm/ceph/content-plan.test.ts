@@ -3,11 +3,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import type { VmSpec } from "../../../../src/machine/model/records.ts";
-import { lackingDisks } from "../../../../src/machine/model/snapshot-layout.ts";
-import { disksOf, rangesOf, withNvramBehind } from "../../../../src/machine/model/volume-layout.ts";
+import { lackingDisks } from "../../../../src/machine/model/disks/snapshot-layout.ts";
+import { disksOf, rangesOf, withNvramBehind } from "../../../../src/machine/model/disks/volume-layout.ts";
 import { Chance } from "../../../../src/sim/world/chance.ts";
 import { segmentsOf } from "../../../../src/vm/ceph/content-plan.ts";
-import type { VolumeStore } from "../../../../src/vm/volume-store.ts";
+import type { VolumeStore } from "../../../../src/vm/volumes/volume-store.ts";
 import { newFileVolume } from "../../../conformance/vm/volume-contract.ts";
 import * as steps from "../../../conformance/vm/volume-steps.ts";
 

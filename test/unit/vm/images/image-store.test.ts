@@ -13,10 +13,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { UserError } from "../../../../src/base/errors.ts";
-import type { ImageBlob } from "../../../../src/machine/model/image-record.ts";
+import type { ImageBlob } from "../../../../src/machine/model/vms/image-record.ts";
 import { manifestDigest } from "../../../../src/vm/images/image-manifest.ts";
 import { copyDisk, ImageStore, pieceBytes } from "../../../../src/vm/images/image-store.ts";
-import { imageParts } from "../../../../src/machine/model/image-record.ts";
+import { imageParts } from "../../../../src/machine/model/vms/image-record.ts";
 
 let root: string;
 let store: ImageStore;

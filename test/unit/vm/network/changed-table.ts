@@ -2,7 +2,7 @@
 
 import { execFileSync } from "node:child_process";
 
-import type { NetworkPlan } from "../../../../src/machine/model/network-plan.ts";
+import type { NetworkPlan } from "../../../../src/machine/model/networks/network-plan.ts";
 import { MachineNetworks } from "../../../../src/vm/network/machine-networks.ts";
 
 const plans = [{ port: 4789, peers: [{ host: "192.0.2.2" }] }] as unknown as readonly NetworkPlan[];

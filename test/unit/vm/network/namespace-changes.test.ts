@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import type { NetworkPlan } from "../../../../src/machine/model/network-plan.ts";
+import type { NetworkPlan } from "../../../../src/machine/model/networks/network-plan.ts";
 import { changesFor, type Found } from "../../../../src/vm/network/namespace-changes.ts";
 import { lonePlan } from "./plan.ts";
 

@@ -1,4 +1,4 @@
-import type { NetworkPlan } from "../../../../src/machine/model/network-plan.ts";
+import type { NetworkPlan } from "../../../../src/machine/model/networks/network-plan.ts";
 
 /** The plan of a worker that has the guest `web`, and no other worker in its network. */
 export const lonePlan: NetworkPlan = {

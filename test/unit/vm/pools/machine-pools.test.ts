@@ -4,13 +4,13 @@ import { execFileSync } from "node:child_process";
 import { closeSync, constants, existsSync, mkdirSync, openSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
-import { IncomingVolume, removeIncomingVolumes } from "../../../../src/vm/incoming-volume.ts";
+import { IncomingVolume, removeIncomingVolumes } from "../../../../src/vm/volumes/incoming-volume.ts";
 import { examinePoolPath, fileSystemOf } from "../../../../src/vm/pools/pool-path.ts";
 import { deleteRunDirectory, makeRunDirectory, volumePath } from "../../../../src/vm/run-directory.ts";
-import { unlessStalled } from "../../../../src/vm/volume-directory.ts";
-import { ensureVolume, findData, hadVolume } from "../../../../src/vm/volume-file.ts";
-import { acceptVolume, inspectVolume } from "../../../../src/vm/volume-integrity.ts";
-import { listSnapshots } from "../../../../src/vm/volume-snapshots.ts";
+import { unlessStalled } from "../../../../src/vm/volumes/volume-directory.ts";
+import { ensureVolume, findData, hadVolume } from "../../../../src/vm/volumes/volume-file.ts";
+import { acceptVolume, inspectVolume } from "../../../../src/vm/volumes/volume-integrity.ts";
+import { listSnapshots } from "../../../../src/vm/snapshots/volume-snapshots.ts";
 import { TestPools } from "./test-pools.ts";
 
 const unavailable = { code: "POOL_UNAVAILABLE" };

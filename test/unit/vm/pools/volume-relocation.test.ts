@@ -6,8 +6,8 @@ import { expect, test, vi } from "vitest";
 import type { RunDir } from "../../../../src/vm/driver.ts";
 import { endRelocation, isRelocating, relocateVolume } from "../../../../src/vm/pools/volume-relocation.ts";
 import { deleteRunDirectory, makeRunDirectory, volumePath } from "../../../../src/vm/run-directory.ts";
-import { poolOf } from "../../../../src/vm/volume-directory.ts";
-import { describeSnapshot, listSnapshots, snapshotPath } from "../../../../src/vm/volume-snapshots.ts";
+import { poolOf } from "../../../../src/vm/volumes/volume-directory.ts";
+import { describeSnapshot, listSnapshots, snapshotPath } from "../../../../src/vm/snapshots/volume-snapshots.ts";
 import { TestPools } from "./test-pools.ts";
 
 /** A daemon that dies changes nothing more, not even to clean up. So all changes from `diesAt` on fail. */

@@ -4,7 +4,7 @@ import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { createInterface } from "node:readline";
-import { guestRules, whileAllowed } from "../../../../src/vm/qemu/user-network.ts";
+import { guestRules, whileAllowed } from "../../../../src/vm/qemu/network/user-network.ts";
 
 execFileSync("ip", ["link", "set", "lo", "up"]);
 execFileSync("nft", ["-f", "-"], { input: guestRules([]) });

@@ -11,8 +11,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 
-import { markSettings, setMarksCeph } from "../../../../src/vm/qemu/ceph-connections.ts";
-import { UserNetwork } from "../../../../src/vm/qemu/user-network.ts";
+import { markSettings, setMarksCeph } from "../../../../src/vm/qemu/network/ceph-connections.ts";
+import { UserNetwork } from "../../../../src/vm/qemu/network/user-network.ts";
 
 const dir = { path: mkdtempSync(join(tmpdir(), "blixard-filter-")) };
 const network = new UserNetwork();

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 
 import { checkMachine } from "../../../../src/cli/work/machine/machine-preflight.ts";
-import { findGuestKernel } from "../../../../src/vm/qemu/guest-image.ts";
+import { findGuestKernel } from "../../../../src/vm/qemu/guests/guest-image.ts";
 import { installAdvice, kernelAdvice } from "../../../../src/vm/qemu/install-advice.ts";
 import { qemuDriver } from "../../../../src/vm/qemu/qemu-driver.ts";
 import { pages, root, textOf } from "../../../manual.ts";

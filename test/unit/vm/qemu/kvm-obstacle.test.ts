@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { plain } from "../../../../src/cli/terminal/paint.ts";
-import { nodeStatus } from "../../../../src/cli/views/node-view.ts";
-import { workerRegistered } from "../../../../src/cli/views/worker-view.ts";
+import { nodeStatus } from "../../../../src/cli/views/cluster/node-view.ts";
+import { workerRegistered } from "../../../../src/cli/views/cluster/worker-view.ts";
 import { clusterMethods, type DriverStatus, workerMethods } from "../../../../src/transport/messages.generated.ts";
 import { deviceObstacle, findKvmObstacle } from "../../../../src/vm/qemu/accelerator.ts";
 

@@ -1,8 +1,8 @@
 /** Each setting of a PC reaches QEMU by itself (row X9). */
 
 import { expect, test } from "vitest";
-import type { PcSettings } from "../../../../src/machine/model/pc-settings.ts";
-import { machineExtras } from "../../../../src/machine/model/qemu-record.ts";
+import type { PcSettings } from "../../../../src/machine/model/vms/pc-settings.ts";
+import { machineExtras } from "../../../../src/machine/model/vms/qemu-record.ts";
 import { extrasIn, pcArguments } from "../../../../src/vm/qemu/pc-arguments.ts";
 import { qemuArguments } from "../../../../src/vm/qemu/qemu-arguments.ts";
 

@@ -4,7 +4,7 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { isWorkerQemu } from "../../../../src/machine/model/qemu-record.ts";
+import { isWorkerQemu } from "../../../../src/machine/model/vms/qemu-record.ts";
 import { describeQemu } from "../../../../src/vm/qemu/qemu-description.ts";
 import { qemuDescriber } from "../../../../src/vm/qemu/qemu-driver.ts";
 import { missingForQemu } from "../../../system/qemu-here.ts";

@@ -7,8 +7,8 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { afterEach, beforeEach, expect, test } from "vitest";
 
 import { InvariantViolation } from "../../../../src/base/assert.ts";
-import { PauseReasons } from "../../../../src/machine/model/pause-reasons.ts";
-import type { HeldVolume } from "../../../../src/vm/held-volume.ts";
+import { PauseReasons } from "../../../../src/machine/model/vms/pause-reasons.ts";
+import type { HeldVolume } from "../../../../src/vm/snapshots/held-volume.ts";
 import { QemuMemory } from "../../../../src/vm/qemu/qemu-memory.ts";
 import { Qmp } from "../../../../src/vm/qemu/qmp-commands.ts";
 

@@ -5,7 +5,7 @@
 
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { UserNetwork } from "../../../../src/vm/qemu/user-network.ts";
+import { UserNetwork } from "../../../../src/vm/qemu/network/user-network.ts";
 
 const steps: Record<string, readonly string[] | null> = {};
 

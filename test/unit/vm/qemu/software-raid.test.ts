@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 
 import type { VmSpec } from "../../../../src/machine/model/records.ts";
-import { prepareDirectIo } from "../../../../src/vm/qemu/direct-io.ts";
+import { prepareDirectIo } from "../../../../src/vm/qemu/disks/direct-io.ts";
 import { isOnSoftwareRaid } from "../../../../src/vm/qemu/software-raid.ts";
 import { runDirectory } from "../../../../src/vm/run-directory.ts";
 

@@ -5,9 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { latestTpmRecord, tpmBytes } from "../../../../src/base/nvram-format.ts";
-import { takeEqualMark } from "../../../../src/vm/equal-mark.ts";
+import { takeEqualMark } from "../../../../src/vm/replicas/equal-mark.ts";
 import { presentBoot } from "../../../../src/vm/present-boot.ts";
-import { endLink } from "../../../../src/vm/qemu/link-end.ts";
+import { endLink } from "../../../../src/vm/qemu/replicas/link-end.ts";
 
 /** A linked VM has ended, and its TPM has a state that the volume lacks. */
 function ended(reason: string, hasTpm = true) {

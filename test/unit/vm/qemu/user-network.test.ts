@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 
-import { guestRules, missingCapabilities, resolversIn } from "../../../../src/vm/qemu/user-network.ts";
+import { guestRules, missingCapabilities, resolversIn } from "../../../../src/vm/qemu/network/user-network.ts";
 import { missingProgram } from "../../../optional-programs.ts";
 
 describe("the firewall for guests on the user network", () => {

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 
-import { resourcesProblem } from "../../../../src/machine/model/worker-resources.ts";
+import { resourcesProblem } from "../../../../src/machine/model/vms/worker-resources.ts";
 import type { VmSpec } from "../../../../src/machine/model/records.ts";
 import { requireResources, resourceArguments } from "../../../../src/vm/qemu/worker-resources.ts";
 

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { storageLevel } from "../../../../src/machine/model/level.ts";
-import type { WorkerPool } from "../../../../src/machine/model/pool-record.ts";
+import type { WorkerPool } from "../../../../src/machine/model/disks/pool-record.ts";
 import { listIncidents } from "../../../../src/machine/state/incidents.ts";
 import { IncidentWatch } from "../../../../src/worker/duties/incident-watch.ts";
 import { MachineLog, name, worker } from "../../machine/machine-log.ts";

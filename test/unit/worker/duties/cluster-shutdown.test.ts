@@ -1,9 +1,9 @@
 /** `cluster shutdown` and `cluster startup`, as the leader carries them out. The test plays the workers. */
 
 import { beforeEach, expect, test } from "vitest";
-import { shutdownStatus } from "../../../../src/machine/decisions/shutdown-status.ts";
+import { shutdownStatus } from "../../../../src/machine/decisions/cluster/shutdown-status.ts";
 import type { Command } from "../../../../src/machine/model/commands.ts";
-import { runningRound } from "../../../../src/machine/model/round-record.ts";
+import { runningRound } from "../../../../src/machine/model/cluster/round-record.ts";
 import { isStarted } from "../../../../src/node/services/vms/setting-details.ts";
 import { Departures } from "../../../../src/worker/departures.ts";
 import { LeaderDuties } from "../../../../src/worker/duties/leader-duties.ts";

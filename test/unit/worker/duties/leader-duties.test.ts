@@ -1,7 +1,7 @@
 /** The duties of the leader for workers, as scenarios of events and effects (rows W4 to W9). */
 
 import { beforeEach, expect, test } from "vitest";
-import { drainObstacles } from "../../../../src/machine/decisions/drain.ts";
+import { drainObstacles } from "../../../../src/machine/decisions/migrations/drain.ts";
 import { applyRecovery } from "../../../../src/machine/state/group-events.ts";
 import { LeaderDuties } from "../../../../src/worker/duties/leader-duties.ts";
 import type {

@@ -1,10 +1,10 @@
 /** The steps of a round of maintenance: those of the leader, and those of a machine (row W14). */
 
 import { beforeEach, expect, test } from "vitest";
-import type { SurveyedNode } from "../../../../src/machine/model/stop-refusal.ts";
-import { isLeaving } from "../../../../src/machine/decisions/copy-drain.ts";
-import { pendingMigrations } from "../../../../src/machine/decisions/migration.ts";
-import { roundKey, type RoundSettings } from "../../../../src/machine/model/round-record.ts";
+import type { SurveyedNode } from "../../../../src/machine/model/cluster/stop-refusal.ts";
+import { isLeaving } from "../../../../src/machine/decisions/migrations/copy-drain.ts";
+import { pendingMigrations } from "../../../../src/machine/decisions/migrations/migration.ts";
+import { roundKey, type RoundSettings } from "../../../../src/machine/model/cluster/round-record.ts";
 import { applyRecovery } from "../../../../src/machine/state/group-events.ts";
 import { secondCopyOf } from "../../../../src/machine/state/query.ts";
 import { calls } from "../../../../src/web/server/calls.ts";

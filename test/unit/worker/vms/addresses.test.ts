@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { networkLevel } from "../../../../src/machine/model/level.ts";
-import { addressesOf } from "../../../../src/machine/model/vm-network.ts";
+import { addressesOf } from "../../../../src/machine/model/networks/vm-network.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { create } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";

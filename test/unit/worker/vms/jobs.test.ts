@@ -3,8 +3,8 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
-import { planDrain } from "../../../../src/machine/decisions/drain-plan.ts";
-import { planMigration } from "../../../../src/machine/decisions/migration-plan.ts";
+import { planDrain } from "../../../../src/machine/decisions/migrations/drain-plan.ts";
+import { planMigration } from "../../../../src/machine/decisions/migrations/migration-plan.ts";
 import { newestLevel } from "../../../../src/machine/model/level.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { Departures } from "../../../../src/worker/departures.ts";

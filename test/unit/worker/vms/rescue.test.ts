@@ -1,7 +1,7 @@
 /** A VM whose own disk fails moves to its second copy (row D5). */
 
 import { expect, test } from "vitest";
-import { rescueOf } from "../../../../src/machine/decisions/rescue.ts";
+import { rescueOf } from "../../../../src/machine/decisions/failover/rescue.ts";
 import { rescueLevel } from "../../../../src/machine/model/level.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { faultAdvice } from "../../../../src/node/services/disks/volume-advice.ts";

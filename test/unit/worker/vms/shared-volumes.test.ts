@@ -1,7 +1,7 @@
 /** The steps of a worker for volumes in Ceph (row D7). */
 
 import { describe, expect, test } from "vitest";
-import type { ImageSurvey } from "../../../../src/machine/model/shared-volume-record.ts";
+import type { ImageSurvey } from "../../../../src/machine/model/disks/shared-volume-record.ts";
 import type { FoundVm, WriterAsk } from "../../../../src/worker/vms/event.ts";
 import { big, createDb, db, SharedCluster, uuid } from "../../machine/decisions/shared-cluster.ts";
 import { create } from "../../machine/machine-log.ts";

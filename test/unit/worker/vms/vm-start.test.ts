@@ -1,7 +1,7 @@
 /** Starts, stops and ends of VMs, services and tasks on one worker, as scenarios (rows P4, P5, W10). */
 
 import { beforeEach, expect, test } from "vitest";
-import { hasRun } from "../../../../src/machine/decisions/local-volume.ts";
+import { hasRun } from "../../../../src/machine/decisions/disks/local-volume.ts";
 import { bondLevel } from "../../../../src/machine/model/level.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
 import { create, name } from "../../machine/machine-log.ts";

@@ -1,7 +1,7 @@
 /** What commands conclude from the reports about a shard, in states that real daemons reach rarely or slowly. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import { stopRefusal } from "../../../../../src/machine/model/stop-refusal.ts";
+import { stopRefusal } from "../../../../../src/machine/model/cluster/stop-refusal.ts";
 import { writeChanges, writeEvents } from "../../../../../src/cli/views/follow-view.ts";
 import { shardHealth } from "../../../../../src/client/cluster/shard-health.ts";
 import { keyWarnings } from "../../../../../src/client/kv/size-warnings.ts";
@@ -9,7 +9,7 @@ import { clusterHealth } from "../../../../../src/cli/work/cluster/cluster-healt
 import { checkGoals, type ClusterSurvey } from "../../../../../src/client/cluster/cluster-wait.ts";
 import { redundancyWarnings } from "../../../../../src/client/cluster/redundancy-warnings.ts";
 import { exitRefusal } from "../../../../../src/client/cluster/shard-exit.ts";
-import { upgradeStatus } from "../../../../../src/cli/views/upgrade-view.ts";
+import { upgradeStatus } from "../../../../../src/cli/views/cluster/upgrade-view.ts";
 import { UserError } from "../../../../../src/base/errors.ts";
 import {
   type GroupStatus,

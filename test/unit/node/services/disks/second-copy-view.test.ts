@@ -1,7 +1,7 @@
 /** What users see of second copies and of moves. */
 
 import { beforeEach, expect, test } from "vitest";
-import { vmStatus } from "../../../../../src/cli/views/vm-view.ts";
+import { vmStatus } from "../../../../../src/cli/views/vms/vm-view.ts";
 import { getVm, secondCopyOf } from "../../../../../src/machine/state/query.ts";
 import { copySizeMib, missingCopies } from "../../../../../src/node/services/disks/second-copy-view.ts";
 import { vmView } from "../../../../../src/node/services/views.ts";

@@ -1,7 +1,7 @@
 /** What `vm status` advises if a VM lacks its disk, or if a worker keeps another one (row D4). */
 
 import { beforeEach, expect, test } from "vitest";
-import { pendingMigrations } from "../../../../../src/machine/decisions/migration.ts";
+import { pendingMigrations } from "../../../../../src/machine/decisions/migrations/migration.ts";
 import { volumeLevel } from "../../../../../src/machine/model/level.ts";
 import { applyMembers } from "../../../../../src/machine/state/group-events.ts";
 import { getVm } from "../../../../../src/machine/state/query.ts";

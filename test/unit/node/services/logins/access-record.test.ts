@@ -5,7 +5,7 @@ import { auditLevel } from "../../../../../src/machine/model/level.ts";
 import type { VmRecord } from "../../../../../src/machine/model/records.ts";
 import { ConsoleRecords, recordAccess } from "../../../../../src/node/services/logins/access-record.ts";
 import type { ServiceParts } from "../../../../../src/node/services/service-parts.ts";
-import { type Caller, local } from "../../../../../src/transport/caller.ts";
+import { type Caller, local } from "../../../../../src/transport/access/caller.ts";
 import { MachineLog } from "../../../machine/machine-log.ts";
 
 const anna: Caller = { kind: "user", name: "anna", role: "admin", number: 17 };

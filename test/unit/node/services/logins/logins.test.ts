@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { defaultWebSettings } from "../../../../../src/machine/model/web-record.ts";
+import { defaultWebSettings } from "../../../../../src/machine/model/access/web-record.ts";
 import { authorityNames } from "../../../../../src/node/membership/web-keys.ts";
 import { GuessLimit } from "../../../../../src/node/services/logins/guess-limit.ts";
 import { LoginQueue } from "../../../../../src/node/services/logins/login-queue.ts";

@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test } from "vitest";
-import type { OidcSettings } from "../../../../../src/machine/model/web-record.ts";
+import type { OidcSettings } from "../../../../../src/machine/model/access/web-record.ts";
 import { OidcProvider } from "../../../../../src/node/services/logins/oidc-provider.ts";
 
 const keys = generateKeyPairSync("ec", { namedCurve: "P-256" });

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { expect, test } from "vitest";
 import type { Command, Envelope } from "../../../../../src/machine/model/commands.ts";
 import { refusalLevel } from "../../../../../src/machine/model/level.ts";
-import { clientOfUser } from "../../../../../src/machine/model/requester.ts";
+import { clientOfUser } from "../../../../../src/machine/model/access/requester.ts";
 import { eventLimit, eventsAfter } from "../../../../../src/machine/state/events.ts";
 import { oneTimeEnvelope } from "../../../../../src/node/requests/one-time-envelope.ts";
 import { LogRefusals } from "../../../../../src/node/services/refusals/log-refusals.ts";

@@ -11,8 +11,8 @@ import type { User } from "../../../../../src/node/services/refusals/refusal-cou
 import { RefusalLog } from "../../../../../src/node/services/refusals/refusal-log.ts";
 import { refusalOfCall } from "../../../../../src/node/services/refusals/refused-call.ts";
 import type { ServiceParts } from "../../../../../src/node/services/service-parts.ts";
-import { local, stranger } from "../../../../../src/transport/caller.ts";
-import type { FailedCall } from "../../../../../src/transport/failed-call.ts";
+import { local, stranger } from "../../../../../src/transport/access/caller.ts";
+import type { FailedCall } from "../../../../../src/transport/serving/failed-call.ts";
 import { serviceMethods, vmMethods } from "../../../../../src/transport/messages.generated.ts";
 import { create, MachineLog, name, uuidFor, worker } from "../../../machine/machine-log.ts";
 

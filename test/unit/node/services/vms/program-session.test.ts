@@ -6,7 +6,7 @@ import type { Envelope } from "../../../../../src/machine/model/commands.ts";
 import type { Answered, Attempt } from "../../../../../src/shell/attempts.ts";
 import { kvService } from "../../../../../src/node/services/kv/kv-service.ts";
 import type { SessionRequest } from "../../../../../src/transport/messages.generated.ts";
-import { local } from "../../../../../src/transport/caller.ts";
+import { local } from "../../../../../src/transport/access/caller.ts";
 import type { SessionStream } from "../../../../../src/transport/service.ts";
 import { MachineLog } from "../../../machine/machine-log.ts";
 import { withoutShards } from "../without-shards.ts";

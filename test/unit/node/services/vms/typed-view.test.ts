@@ -1,8 +1,8 @@
 /** The typed fields of a VM, as a client decodes them. `vm-settings.test.ts` has those of each setting. */
 
 import { expect, test } from "vitest";
-import { hidden, withoutSecrets } from "../../../../../src/machine/model/hidden-secret.ts";
-import { vmJson } from "../../../../../src/cli/views/vm-view.ts";
+import { hidden, withoutSecrets } from "../../../../../src/machine/model/access/hidden-secret.ts";
+import { vmJson } from "../../../../../src/cli/views/vms/vm-view.ts";
 import { newestLevel } from "../../../../../src/machine/model/level.ts";
 import { getVm } from "../../../../../src/machine/state/query.ts";
 import { vmView } from "../../../../../src/node/services/views.ts";

@@ -1,7 +1,7 @@
 /** `vm status` and the page name the running job, with its user and progress (row W17). */
 
 import { expect, test } from "vitest";
-import { vmStatus } from "../../../../../src/cli/views/vm-view.ts";
+import { vmStatus } from "../../../../../src/cli/views/vms/vm-view.ts";
 import { newestLevel } from "../../../../../src/machine/model/level.ts";
 import { getVm } from "../../../../../src/machine/state/query.ts";
 import { jobViews, workerJobViews } from "../../../../../src/node/services/vms/vm-jobs.ts";

@@ -12,7 +12,7 @@ import { volumeLevel } from "../../../../../src/machine/model/level.ts";
 import type { Name } from "../../../../../src/machine/model/records.ts";
 import { emptyState } from "../../../../../src/machine/state/state.ts";
 import type { Connection } from "../../../../../src/transport/client.ts";
-import { local } from "../../../../../src/transport/caller.ts";
+import { local } from "../../../../../src/transport/access/caller.ts";
 import {
   taskMethods,
   type VmListRequest,

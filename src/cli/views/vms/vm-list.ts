@@ -1,0 +1,125 @@
+/** `vm list`: a table of VMs. The user can choose its columns and rows. */
+
+import type { VmListResponse, VmView } from "../../../transport/messages.generated.ts";
+import type { Answer } from "../../terminal/answer.ts";
+import { freshnessJson, freshnessNotes } from "../freshness.ts";
+import { type Choice, chosenRows, type Listing, renderListing } from "../listing.ts";
+import { userAddress } from "../../../machine/model/networks/nic.ts";
+import { formatMebibytes } from "../../../client/values/size.ts";
+import { type Paint, plain } from "../../terminal/paint.ts";
+import { printable } from "../../../client/values/printable.ts";
+import type { Cell } from "../table.ts";
+import { addressesCell, healthCell, observedCell, stateOf, vmJson, waitingCell } from "./vm-view.ts";
+import { detailsIn, exitText } from "../../../client/vms/vm-details.ts";
+
+const usual = ["name", "state", "owner", "cpus", "memory", "image"];
+/** The columns that are left out, in this order, while the table is too wide. */
+const dispensable = ["image", "cpus", "memory", "owner"];
+/** The width of the table if stdout is no terminal. */
+const defaultWidth = 80;
+const mostNames = 5;
+
+/** The columns of `vm list`. */
+export const vmListing: Listing<VmView> = {
+  what: "VM",
+  columns: {
+    name: { cell: ({ name }) => name, isWhole: true },
+    state: { cell: stateCell, filterBy: stateOf, isWhole: true },
+    observed: { cell: ({ observed }) => observedCell(observed) },
+    health: { cell: (vm) => healthCell(vm, true) },
+    desired: { cell: ({ desired }) => desired },
+    owner: { cell: ({ ownerName, ownerId }) => ownerName || ownerId },
+    driver: { cell: ({ driver }) => driver },
+    cpus: { cell: ({ cpus }) => cpus, right: true },
+    memory: { cell: ({ memoryMib }) => formatMebibytes(memoryMib), sortBy: ({ memoryMib }) => memoryMib, right: true },
+    disk: {
+      cell: ({ diskMib }) => (diskMib === 0 ? null : formatMebibytes(diskMib)),
+      sortBy: ({ diskMib }) => diskMib || null,
+      right: true,
+    },
+    image: { cell: ({ image }) => image },
+    addresses: { cell: addressesCell, isWhole: true },
+    pid: { cell: ({ pid }) => pid || null, right: true },
+    ended: { cell: ({ exit }) => exitText(exit) },
+    reason: { cell: waitingCell },
+    failure: { cell: ({ failure }) => failure || null },
+    generation: { cell: ({ generation }) => generation, right: true },
+    uuid: { cell: ({ uuid }) => uuid },
+  },
+  usual: (vms) =>
+    vms.some((vm) => ![null, userAddress].includes(addressesCell(vm))) ? [...usual, "addresses"] : usual,
+  filters: ["name", "state", "observed", "health", "desired", "owner", "driver", "image"],
+};
+
+/** Rows must match every filter. JSON contains all fields, whatever columns were chosen. */
+export function vmList({ vms, freshness }: VmListResponse, choice: Choice = {}): Answer {
+  const shown = chosenRows(vmListing, vms, choice);
+  const none = vms.length === 0 ? "there is no VM yet: `blixard vm create NAME`" : "no VM matches the filters";
+  return {
+    json: { vms: shown.map(vmJson), freshness: freshnessJson(freshness) },
+    notes: [...freshnessNotes(freshness), ...(shown.length === 0 ? [none] : [])],
+    text: (paint) =>
+      choice.columns === undefined && shown.length > 0
+        ? [usualTable(shown, paint), ...reasonLines(shown, paint)].join("\n")
+        : renderListing(vmListing, shown, choice, paint),
+  };
+}
+
+const changes: Readonly<Record<string, string>> = { stopped: "stopping", paused: "pausing", deleted: "deleting" };
+
+/** The observed state, with a change that is requested and has not begun, or else with the health of the guest. */
+function stateCell(vm: VmView): Cell {
+  const observed = stateOf(vm);
+  const { desired } = vm;
+  const isOver = observed === "failed" && desired === "stopped";
+  const change = observed === "paused" && desired === "running" ? "resuming" : changes[desired];
+  if (change !== undefined && observed !== desired && observed !== change && !isOver)
+    return { text: `${observed} (${change})`, tone: "warning" };
+  const health = observed === "running" ? detailsIn<{ readonly health?: string }>(vm)?.health : undefined;
+  if (health !== "healthy" && health !== "unhealthy") return observedCell(observed);
+  return { text: `${observed} (${health})`, tone: health === "healthy" ? "good" : "bad" };
+}
+
+/** Shows only the first address of a VM, and counts the others. */
+const shortListing: Listing<VmView> = {
+  ...vmListing,
+  columns: { ...vmListing.columns, addresses: { cell: firstAddressCell, isWhole: true } },
+};
+
+function firstAddressCell(vm: VmView): Cell {
+  const [first = null, ...others] = addressesCell(vm)?.split(", ") ?? [];
+  return others.length === 0 ? first : `${first} +${others.length}`;
+}
+
+/** Returns the table with as many of the usual columns as fit. The owner is worth more than further addresses. */
+function usualTable(vms: readonly VmView[], paint: Paint): string {
+  const all = vmListing.usual(vms);
+  const without = (count: number) => all.filter((column) => !dispensable.slice(0, count).includes(column));
+  const layouts = [
+    ...dispensable.map((_, count) => ({ listing: vmListing, columns: without(count) })),
+    { listing: shortListing, columns: without(dispensable.length - 1) },
+  ];
+  const fitting = layouts.find(({ listing, columns }) => {
+    const lines = renderListing(listing, vms, { columns }, plain)?.split("\n") ?? [];
+    return lines.every((line) => line.length <= (paint.columns ?? defaultWidth));
+  });
+  const { listing, columns } = fitting ?? { listing: shortListing, columns: without(dispensable.length) };
+  return renderListing(listing, vms, { columns }, paint) ?? "";
+}
+
+/** Says below the table why VMs wait, once for each reason. */
+function reasonLines(vms: readonly VmView[], paint: Paint): readonly string[] {
+  const waiting = new Map<string, string[]>();
+  for (const vm of vms) {
+    const reason = detailsIn<{ readonly waiting?: string }>(vm)?.waiting;
+    if (reason === undefined) continue;
+    const names = waiting.get(reason) ?? [];
+    names.push(vm.name);
+    waiting.set(reason, names);
+  }
+  const lines = [...waiting].map(([reason, names]) => {
+    const more = names.length > mostNames ? ` and ${names.length - mostNames} more` : "";
+    return paint("warning", printable(`${names.slice(0, mostNames).join(", ")}${more}: ${reason}`));
+  });
+  return lines.length === 0 ? [] : ["", ...lines];
+}

@@ -1,0 +1,229 @@
+/** Decisions about schedules of backups, and about their runs. */
+
+import { accept, refuse, type Decision, type Write } from "../../model/decision.ts";
+import { levelOf, projectIdLevel } from "../../model/level.ts";
+import type { Moment } from "../../model/moment.ts";
+import {
+  type BackupCommand,
+  backupKey,
+  type BackupRecord,
+  type OfferedKey,
+  type ScheduleEncryption,
+  type ScheduleRecord,
+} from "../../model/disks/schedule-record.ts";
+import { recordEvent } from "../../state/events.ts";
+import { listVms } from "../../state/query.ts";
+import type { MachineState } from "../../state/state.ts";
+import type { Text } from "../../texts/phrase.ts";
+import { phrase } from "../../texts/wording.ts";
+import { advanceBackups, backupEvent } from "./backup-turns.ts";
+import { covers, holdersField, isLeftOut } from "./scheduled-vms.ts";
+
+type Of<Kind> = Extract<BackupCommand, { kind: Kind }>;
+
+const scheduleLimit = 32;
+/** The pauses before further attempts in one run. */
+const retryPausesMs = [5 * 60_000, 30 * 60_000];
+
+export function decideBackup(state: MachineState, command: BackupCommand, moment: Moment): Decision {
+  if (command.kind === "backup-advance") return accept({}, ...advanceBackups(state, moment));
+  if (command.kind === "backup-report") return decideReport(state, command, moment);
+  if (command.kind === "backup-schedule") return decideSchedule(state, command, moment);
+  const { name } = command;
+  const schedule = state.schedules.get(name);
+  if (schedule === undefined) return refuse("NOT_FOUND", "schedule-missing", name);
+  if (command.kind === "backup-run" && command.vm !== undefined)
+    return decideAlone(state, name, command.vm, schedule, moment);
+  if (command.kind === "backup-run") return decideRun(state, command, schedule, moment);
+  const removed = scheduleEvent(name, "removed", "");
+  return accept({}, { table: "schedule", key: name, record: null }, removed, ...rowsExcept(state, name, new Map()));
+}
+
+function decideSchedule(state: MachineState, command: Of<"backup-schedule">, { dateMs }: Moment): Decision {
+  const { name, settings, encryption: offered } = command;
+  const { all, vms, project, cluster, to, s3, minutes, zone } = settings;
+  const hasChoice = (vms ?? project) !== undefined;
+  if (all ? hasChoice : !hasChoice && !cluster) return refuse("INVALID_ARGUMENT", "schedule-empty");
+  if (project !== undefined && !state.projects.has(project)) return refuse("NOT_FOUND", "project-missing", project);
+  if (to.startsWith("s3:") !== (s3 !== undefined)) return refuse("INVALID_ARGUMENT", "schedule-target");
+  const before = state.schedules.get(name);
+  if (before === undefined && state.schedules.size >= scheduleLimit)
+    return refuse("OVERLOADED", "too-many-schedules", scheduleLimit);
+  const had = before?.encryption;
+  if (had !== undefined && offered?.isChosen === true && offered.keyId !== had.keyId)
+    return refuse("CONFLICT", "schedule-key", name, had.keyId, offered.keyId);
+  const encryption = encryptionOf(before, offered, dateMs);
+  if (encryption === had && JSON.stringify(before?.settings) === JSON.stringify(settings))
+    return accept({ changed: false });
+  const isNewKey = had === undefined && encryption !== undefined;
+  const hasTarget = before?.settings.to === to && before.settings.s3?.endpoint === s3?.endpoint;
+  const hasTimes = before?.settings.zone === zone && before.settings.minutes.join() === minutes.join();
+  const record: ScheduleRecord = {
+    id: before?.id ?? command.id,
+    settings,
+    runMs: before?.runMs ?? 0,
+    sinceMs: hasTimes ? before.sinceMs : dateMs,
+    ...(hasTarget && before.isUsed === true && { isUsed: true }),
+    ...(encryption !== undefined && { encryption }),
+    ...(levelOf(state) >= projectIdLevel && holdersField(state, vms, before?.holders)),
+  };
+  const subjects = hasTarget ? subjectsOf(state, name, record) : new Map<string, Subject>();
+  return accept(
+    { changed: true, ...(isNewKey && { newKeyId: encryption.keyId }) },
+    { table: "schedule", key: name, record },
+    scheduleEvent(name, before === undefined ? "scheduled" : "changed", phrase("schedule-to", to)),
+    ...rowsExcept(state, name, subjects),
+    ...(isNewKey ? takeTurns(state, subjects) : []),
+  );
+}
+
+/** Returns the same object if nothing changes. */
+function encryptionOf(
+  before: ScheduleRecord | undefined,
+  offered: OfferedKey | undefined,
+  dateMs: number,
+): ScheduleEncryption | undefined {
+  const had = before?.encryption;
+  if (offered === undefined) return had;
+  const { keyId, key } = offered;
+  if (had === undefined) return { keyId, key, sinceMs: before === undefined ? 0 : dateMs };
+  return had.key === undefined && had.keyId === keyId ? { ...had, key } : had;
+}
+
+/** Backups that are being written in clear begin again. */
+function takeTurns(state: MachineState, subjects: ReadonlyMap<string, Subject>): readonly Write[] {
+  return [...subjects.keys()].flatMap((key): readonly Write[] => {
+    const was = state.backups.get(key);
+    if (was?.turn === undefined) return [];
+    const { turn: _, ...rest } = was;
+    return [{ table: "backup", key, record: { ...rest, state: "waiting" } }];
+  });
+}
+
+function decideRun(state: MachineState, { name, due }: Of<"backup-run">, before: ScheduleRecord, at: Moment): Decision {
+  if (due !== undefined && due.sinceMs !== before.sinceMs) return refuse("CONFLICT", "run-outdated", name);
+  // Files name their run by this time, so it must differ from that of the run before.
+  const wantedMs = due?.dueMs ?? at.dateMs;
+  const runMs = wantedMs === before.runMs ? wantedMs + 1 : wantedMs;
+  const subjects = subjectsOf(state, name, before);
+  const writes: Write[] = [
+    { table: "schedule", key: name, record: { ...before, sinceMs: due?.dueMs ?? before.sinceMs, runMs } },
+    ...(due?.hasMissed === true ? [scheduleEvent(name, "missing", phrase("run-missed"))] : []),
+    scheduleEvent(name, "run-begun", ""),
+    ...rowsExcept(state, name, subjects),
+  ];
+  for (const [key, subject] of subjects) {
+    const was = state.backups.get(key);
+    const stranger = subject.uuid === "" ? state.vms.peek(subject.vm) : undefined;
+    const isTaken = stranger !== undefined && isLeftOut(before, stranger);
+    const text = isTaken ? phrase("backup-name-taken", subject.vm) : missingText(subject, was, due !== undefined);
+    const { problem = was?.problem } = text === null ? {} : { problem: { kind: "missing", text } as const };
+    const next = subject.vm !== "" && subject.uuid === "" ? "failed" : "waiting";
+    const record: BackupRecord = {
+      // A backup that is being written goes on. Its report begins the next one.
+      ...(was?.state === "running"
+        ? withoutAlone(was)
+        : { schedule: name, ...subject, runMs, state: next, failures: 0 }),
+      ...(problem !== undefined && { problem }),
+      ...(was?.good !== undefined && { good: was.good }),
+      ...(was?.effort !== undefined && { effort: was.effort }),
+    };
+    writes.push({ table: "backup", key, record });
+    // An event with the name as its subject would be in the history of the VM that is left out.
+    if (text !== null)
+      writes.push(isTaken ? scheduleEvent(name, "missing", text) : backupEvent(state, record, "missing", text));
+  }
+  return { accepted: true, value: { runMs }, writes };
+}
+
+function withoutAlone(record: BackupRecord): BackupRecord {
+  const { isAlone: _, ...rest } = record;
+  return rest;
+}
+
+/** The other VMs of the schedule, and the time of its next run, stay as they are. */
+function decideAlone(state: MachineState, name: string, vm: string, schedule: ScheduleRecord, at: Moment): Decision {
+  const subjects = [...subjectsOf(state, name, schedule)];
+  const [key, subject] = subjects.find(([, one]) => one.vm === vm && one.uuid !== "") ?? [];
+  if (key === undefined || subject === undefined) return refuse("NOT_FOUND", "backup-not-covered", name, vm);
+  const was = state.backups.get(key);
+  if (was?.state === "running") return refuse("WRONG_STATE", "backup-in-progress", name, vm);
+  // Files name their run by this time, so it must differ from that of the run before.
+  const runMs = at.dateMs === was?.runMs ? at.dateMs + 1 : at.dateMs;
+  const { retryMs: _, ...kept } = was ?? ({} as Partial<BackupRecord>);
+  const record: BackupRecord = {
+    ...kept,
+    schedule: name,
+    ...subject,
+    runMs,
+    state: "waiting",
+    failures: 0,
+    isAlone: true,
+  };
+  const begun = backupEvent(state, record, "run-begun", phrase("backup-alone"));
+  return { accepted: true, value: { runMs }, writes: [{ table: "backup", key, record }, begun] };
+}
+
+function missingText({ vm, uuid }: Subject, was: BackupRecord | undefined, isDue: boolean): Text | null {
+  if (vm !== "" && uuid === "") return phrase("backup-without-vm");
+  // No run was due for it.
+  if (was?.isAlone === true) return null;
+  if (!isDue || was?.state !== "waiting") return was?.state === "running" && isDue ? phrase("backup-overtaken") : null;
+  return was.problem?.text ?? phrase("backup-overtaken");
+}
+
+function decideReport(state: MachineState, report: Of<"backup-report">, { nowMs, dateMs }: Moment): Decision {
+  const { row: key, good, failure = good === undefined ? "no file was written" : undefined, note = "" } = report;
+  const before = state.backups.get(key);
+  const schedule = state.schedules.get(before?.schedule ?? "");
+  if (before?.turn?.index !== report.turn || schedule === undefined) return refuse("CONFLICT", "turn-lost");
+  const { turn, problem: _, effort: __, ...rest } = before;
+  const pauseMs = retryPausesMs[before.failures];
+  const ended: Partial<BackupRecord> =
+    good === undefined
+      ? { state: "failed", failures: before.failures + 1, ...(pauseMs !== undefined && { retryMs: nowMs + pauseMs }) }
+      : { state: "done" };
+  const record: BackupRecord = {
+    ...rest,
+    ...(before.isAlone === true || before.runMs === schedule.runMs
+      ? ended
+      : { state: "waiting", runMs: schedule.runMs, failures: 0 }),
+    ...(good !== undefined && { good }),
+    ...(report.effort !== undefined && { effort: { ...report.effort, endedMs: dateMs } }),
+    ...(failure !== undefined && { problem: { kind: "failed", text: failure } }),
+  };
+  const writes: Write[] = [{ table: "backup", key, record }];
+  if (good !== undefined)
+    writes.push(backupEvent(state, record, "written", phrase("backup-written", good.file, note), turn.node));
+  if (failure !== undefined) writes.push(backupEvent(state, record, "failed", failure, turn.node));
+  if (good !== undefined && schedule.isUsed !== true)
+    writes.push({ table: "schedule", key: before.schedule, record: { ...schedule, isUsed: true } });
+  return accept({}, ...writes);
+}
+
+type Subject = Pick<BackupRecord, "vm" | "uuid">;
+
+/** Returns what a run backs up, by the keys of the rows. */
+function subjectsOf(state: MachineState, name: string, schedule: ScheduleRecord): ReadonlyMap<string, Subject> {
+  const { all, vms = [], project, cluster } = schedule.settings;
+  const selected = all || project !== undefined ? listVms(state).filter((vm) => covers(schedule, vm)) : [];
+  const subjects = new Map<string, Subject>(cluster ? [[backupKey(name, "cluster"), { vm: "", uuid: "" }]] : []);
+  for (const vm of [...selected.map(({ spec }) => spec.name), ...vms]) {
+    const found = state.vms.get(vm);
+    const uuid = found !== undefined && covers(schedule, found) ? found.uuid : "";
+    subjects.set(backupKey(name, uuid || `vm:${vm}`), { vm, uuid });
+  }
+  return subjects;
+}
+
+/** Deletes the rows of a schedule that are not among `kept`. No file is deleted by this. */
+function rowsExcept(state: MachineState, name: string, kept: ReadonlyMap<string, Subject>): readonly Write[] {
+  return state.backups
+    .keys()
+    .filter((key) => key.startsWith(backupKey(name, "")) && !kept.has(key))
+    .map((key) => ({ table: "backup", key, record: null }));
+}
+
+function scheduleEvent(name: string, what: string, text: Text): Write {
+  return recordEvent({ kind: "backup", what, subject: name, node: null, text });
+}

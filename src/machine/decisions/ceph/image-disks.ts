@@ -1,0 +1,66 @@
+/** The disks of a VM in Ceph after a recovery. The image knows them better than the log. */
+
+import type { Command, WorkerAnswered } from "../../model/commands.ts";
+import { accept, type Decision, refuse, type Refused } from "../../model/decision.ts";
+import { needsNvram } from "../../model/vms/pc-settings.ts";
+import type { VmRecord, VmSpec } from "../../model/records.ts";
+import type { SharedVolumeCommand } from "../../model/disks/shared-volume-record.ts";
+import { withNextSettings } from "../../model/vms/vm-size.ts";
+import { disksOf, type Volume, withNvramBehind } from "../../model/disks/volume-layout.ts";
+import { recordVmEvent } from "../../state/events.ts";
+import { getVmByUuid } from "../../state/query.ts";
+import { isConfirmed, sharedVolumeOf } from "../../state/shared-volumes.ts";
+import type { MachineState } from "../../state/state.ts";
+import { phrase } from "../../texts/wording.ts";
+import { copyOfSpec } from "../vms/vm-spec.ts";
+import { accessRefusal } from "./writers.ts";
+
+type LayoutCommand = Extract<SharedVolumeCommand, { kind: "shared-layout" }>;
+
+/** Gives a VM the disks that its image has. They exist already, so the size of the pool does not limit them. */
+export function decideLayout(state: MachineState, command: LayoutCommand, index: number): Decision {
+  const { image, node, layout, changedIndex } = command;
+  const volume = state.sharedVolumes.get(image);
+  if (volume === undefined) return refuse("NOT_FOUND", "image-unknown", image);
+  const vm = getVmByUuid(state, volume.uuid);
+  if (vm?.sharedImage !== image || vm.changedIndex !== changedIndex) return refuse("CONFLICT", "image-outdated", image);
+  if (vm.migration?.live === true) return refuse("CONFLICT", "vm-moving", vm.spec.name);
+  const refusal = accessRefusal(state, volume, node);
+  if (refusal !== null) return refusal;
+  const record: VmRecord = { ...vm, spec: withLayout(vm, layout), changedIndex: index };
+  const disks = disksOf(record.spec).map(({ name, diskMib }) => `${name} (${diskMib} MiB)`);
+  return accept(
+    { changed: true } satisfies WorkerAnswered,
+    { table: "vm", key: vm.spec.name, record },
+    recordVmEvent(state, vm, "changed", phrase("disks-of-image", disks.join(", "))),
+  );
+}
+
+function withLayout(vm: VmRecord, layout: Volume): VmSpec {
+  const { disks: _, nvram: __, ...kept } = vm.spec;
+  const spec = { ...kept, ...layout };
+  const lacksNvram = spec.nvram === undefined && [vm.spec, withNextSettings(vm).spec].some(needsNvram);
+  return copyOfSpec(lacksNvram ? withNvramBehind(spec) : spec);
+}
+
+/**
+ * Returns why a request must not change the disks of a VM yet, or null. A changed layout could by chance have the size
+ * of an image of 0.4.0 whose disks are elsewhere. The node that takes the request asks this, because such a cluster is
+ * at level 7, whose decisions are frozen.
+ */
+export function diskChangeRefusal(state: MachineState, command: Command): Refused | null {
+  if (state.unsettledImages.size === 0 || !("name" in command)) return null;
+  const vm = state.vms.get(command.name);
+  const volume = sharedVolumeOf(state, vm);
+  if (vm === undefined || volume?.isInDoubt !== true || !changesDisks(vm, command)) return null;
+  return isConfirmed(state, volume.pool)
+    ? refuse("WRONG_STATE", "disks-not-compared", vm.spec.name)
+    : refuse("POOL_UNAVAILABLE", "pool-unconfirmed", volume.pool);
+}
+
+function changesDisks({ spec }: VmRecord, command: Command): boolean {
+  if (command.kind !== "vm-set") return ["volume-grow", "volume-add", "volume-delete"].includes(command.kind);
+  const { diskMib, volumes = [], settings } = command;
+  const getsNvram = spec.nvram === undefined && needsNvram({ ...spec, ...settings } as VmSpec);
+  return diskMib !== undefined || volumes.length > 0 || getsNvram;
+}

@@ -1,0 +1,147 @@
+/**
+ * Decides whether a VM starts by itself from a disk that a former worker has brought (`spec/Recovery.tla`). It does so
+ * only if no machine that has survived can have newer data.
+ */
+
+import { isBound } from "../../model/vms/bond.ts";
+import type { LeaseCommand, VmCommand, VolumeCommand } from "../../model/commands.ts";
+import type { Write } from "../../model/decision.ts";
+import type { DiskView, FormerCommand, FormerDiskRecord, FormerWorkerRecord } from "../../model/disks/former-record.ts";
+import { levelOf, ownDiskLevel } from "../../model/level.ts";
+import type { NodeId, VmRecord } from "../../model/records.ts";
+import { copyKey, holdsData } from "../../model/disks/volume-record.ts";
+import { formerDiskOf, isHeldBack, listFormerWorkers } from "../../state/former-disks.ts";
+import { getVmByUuid, isAlive } from "../../state/query.ts";
+import type { MachineState } from "../../state/state.ts";
+import { boundTo, mayRunUnseen } from "../failover/bond.ts";
+
+export type BroughtSource =
+  /** `node` is the successor that has the file. `isCopy`: the file was the second copy. */
+  | { readonly kind: "found"; readonly node: NodeId; readonly isCopy: boolean }
+  /** The recovered node itself has the newest disk. */
+  | { readonly kind: "own" }
+  /** These former workers have neither joined nor been declared dead. */
+  | { readonly kind: "waiting"; readonly workers: readonly FormerWorkerRecord[] }
+  /** The logs name different owners, and do not show which is the last. */
+  | { readonly kind: "disputed" }
+  /** No successor has an intact file that is known to be the newest. */
+  | { readonly kind: "missing" };
+
+/** Returns null if the VM does not wait for a former worker, or nothing is recorded about that. */
+export function broughtSource(state: MachineState, vm: VmRecord): BroughtSource | null {
+  const record = formerDiskOf(state, vm);
+  if (record === undefined) return null;
+  const workers = record.isRecovered === true ? awaitedWorkers(state, isBound(vm)) : [];
+  if (workers.length > 0) return { kind: "waiting", workers };
+  const owner = lastOwner(record.views);
+  if (owner === undefined) return { kind: "disputed" };
+  for (const former of [owner, lastCopy(record.views, owner)]) {
+    if (record.isOwn === true && former === record.owner) return { kind: "own" };
+    const node = broughtFile(state, vm, record, former);
+    if (node !== undefined) return { kind: "found", node, isCopy: former !== owner };
+  }
+  return { kind: "missing" };
+}
+
+/** Returns the successor that has the intact file of this former worker. */
+function broughtFile(state: MachineState, vm: VmRecord, record: FormerDiskRecord, former?: NodeId): NodeId | undefined {
+  if (former === undefined || !record.brought.includes(former)) return undefined;
+  const node = state.formerWorkers.get(former)?.successor;
+  const file = node === undefined ? undefined : state.copies.get(copyKey(vm.uuid, node));
+  return file !== undefined && holdsData(file) ? file.node : undefined;
+}
+
+/** Returns the node whose brought disk the logs prove to be newer than the one with which the VM has gone on. */
+export function newerBroughtDisk(state: MachineState, vm: VmRecord): NodeId | undefined {
+  const record = state.formerDisks.get(vm.uuid);
+  const owner = record?.startedFrom === undefined ? undefined : lastOwner(record.views);
+  if (record === undefined || owner === undefined) return undefined;
+  const newest = [owner, lastCopy(record.views, owner)];
+  if (newest.includes(record.startedFrom)) return undefined;
+  return newest.map((former) => broughtFile(state, vm, record, former)).find((node) => node !== undefined);
+}
+
+/** Returns the row of a VM that goes on with the file on `node`. The logs of later nodes are compared with that. */
+export function startedFromWrites(state: MachineState, vm: VmRecord, node: NodeId | undefined): readonly Write[] {
+  const record = vm.disk === "given-up" ? state.formerDisks.get(vm.uuid) : formerDiskOf(state, vm);
+  if (record?.isRecovered !== true || levelOf(state) < ownDiskLevel) return [];
+  const former = listFormerWorkers(state).find(({ successor }) => successor !== undefined && successor === node);
+  return [{ table: "former-disk", key: vm.uuid, record: { ...record, startedFrom: former?.node ?? node ?? "" } }];
+}
+
+/** Returns the former workers that may still have a newer disk, or run a VM. */
+export function awaitedWorkers(state: MachineState, isForBoundVm: boolean): readonly FormerWorkerRecord[] {
+  const isDead = ({ dead }: FormerWorkerRecord): boolean => (isForBoundVm ? dead === "confirmed" : dead !== undefined);
+  return listFormerWorkers(state).filter((one) => one.isLost === true && one.successor === undefined && !isDead(one));
+}
+
+/** A worker writes only by entries of its log. So a log that ends before a committed change of owner is outdated. */
+function lastOwner(views: readonly DiskView[]): NodeId | undefined {
+  const outdates = (view: DiskView, other: DiskView): boolean => other.lastIndex < view.sureIndex;
+  return views.find((view) => views.every((other) => other.owner === view.owner || outdates(view, other)))?.owner;
+}
+
+/** Returns the worker of the second copy, if every log that knows of this copy has it in sync. */
+function lastCopy(views: readonly DiskView[], owner: NodeId): NodeId | undefined {
+  const agrees = ({ copy, lastIndex }: DiskView, { node, sinceIndex }: NonNullable<DiskView["copy"]>): boolean =>
+    lastIndex < sinceIndex || (copy?.node === node && copy.sinceIndex === sinceIndex);
+  const copies = views.flatMap((view) => (view.owner === owner ? (view.copy ?? []) : []));
+  return copies.find((copy) => views.every((view) => agrees(view, copy)))?.node;
+}
+
+export type ReturnCommand =
+  | Extract<LeaseCommand, { kind: "lease-off" }>
+  | Extract<VolumeCommand, { kind: "volume-give-up" }>
+  | Extract<VmCommand, { kind: "vm-migrate" }>
+  | Extract<FormerCommand, { kind: "former-settle" }>;
+
+/** Returns the commands that the leader must propose for the VMs of former workers. Each may be repeated. */
+export function pendingReturns(state: MachineState): readonly ReturnCommand[] {
+  if (state.formerWorkers.size === 0) return [];
+  const joined = listFormerWorkers(state).filter(({ successor }) => successor !== undefined);
+  const starts = joined.length === 0 ? [] : pendingStarts(state);
+  return [...joined.flatMap((worker) => releaseOf(state, worker)), ...starts, ...pendingSettlements(state)];
+}
+
+/** The successor has ended the bound VMs of its machine. But lost entries may have moved them to another one. */
+function releaseOf(state: MachineState, { node, isLost }: FormerWorkerRecord): readonly ReturnCommand[] {
+  const lease = state.leases.get(node);
+  if (lease?.held !== false || lease.off !== undefined || (state.usage.get(node)?.vms ?? 0) === 0) return [];
+  if ((isLost === true && awaitedWorkers(state, true).length > 0) || boundTo(state, node).length === 0) return [];
+  return [{ kind: "lease-off", node, epoch: lease.epoch, asserted: "it has ended its VMs, and joined as a new node" }];
+}
+
+function pendingStarts(state: MachineState): readonly ReturnCommand[] {
+  return state.formerDisks.keys().flatMap((uuid) => {
+    const vm = state.formerDisks.get(uuid)?.brought.length === 0 ? undefined : getVmByUuid(state, uuid);
+    if (vm === undefined || mayRunUnseen(state, vm)) return [];
+    if (state.leases.get(vm.owner)?.held !== false && !isIdleOnFounder(state, vm)) return [];
+    const source = broughtSource(state, vm);
+    if (source?.kind !== "found" || !state.workers.has(source.node) || !isAlive(state, source.node)) return [];
+    return [{ kind: "volume-give-up", name: vm.spec.name, from: source.node, isBrought: true }];
+  });
+}
+
+/** The worker of such a VM starts nothing from its disk, so that disk can be given up although the worker answers. */
+export function isIdleOnFounder(state: MachineState, vm: VmRecord): boolean {
+  const mayRun = ["starting", "running", "paused"].includes(vm.observed);
+  const mayMove = vm.migration === undefined && (vm.desired === "running" || vm.desired === "stopped");
+  return isHeldBack(state, vm) && !mayRun && mayMove;
+}
+
+function pendingSettlements(state: MachineState): readonly ReturnCommand[] {
+  const isAwaiting = awaitedWorkers(state, false).length > 0;
+  return state.formerDisks.keys().flatMap((uuid): readonly ReturnCommand[] => {
+    const record = state.formerDisks.get(uuid);
+    const isOpen = record?.isOwn === true || (record?.startedFrom !== undefined && record.isReported !== true);
+    const vm = isOpen ? getVmByUuid(state, uuid) : undefined;
+    if (vm === undefined) return [];
+    const { name } = vm.spec;
+    // No failover takes a VM from a worker that answers.
+    if (vm.source !== undefined && isAlive(state, vm.owner) && isIdleOnFounder(state, vm))
+      return [{ kind: "vm-migrate", name, to: vm.source }];
+    const isNewest = !isAwaiting && broughtSource(state, vm)?.kind === "own";
+    const isOutdone = record?.isReported !== true && newerBroughtDisk(state, vm) !== undefined;
+    return isNewest || isOutdone ? [{ kind: "former-settle", name, uuid }] : [];
+  });
+}

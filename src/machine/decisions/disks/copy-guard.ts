@@ -1,0 +1,159 @@
+/**
+ * The guard of all commands that give up a copy of a volume, or a failover. A daemon asks it before the proposal, with
+ * the workers that answer at that moment. From level 7 on, the state machine asks it again, with those that have a
+ * lease. `vm delete` does not ask, because the loss is its purpose. `failover-guard.ts` guards the settings of a VM.
+ */
+
+import { refuse, type Refused } from "../../model/decision.ts";
+import { copyOrderLevel, levelOf } from "../../model/level.ts";
+import type { NodeId, VmRecord } from "../../model/records.ts";
+import { type CopyRecord, holdsData, isAsNew } from "../../model/disks/volume-record.ts";
+import { copyInSync, getVmByUuid, isAlive, listCopies, workerName } from "../../state/query.ts";
+import type { MachineState } from "../../state/state.ts";
+import type { Phrase } from "../../texts/phrase.ts";
+import { phrase } from "../../texts/wording.ts";
+import { placeSecondCopy } from "../placement/placement.ts";
+
+/** What a command does to the copies on a worker. `others` are removed with it. `forget` concerns one VM. */
+export type Sacrifice =
+  | { readonly kind: "drain"; readonly node: NodeId }
+  | { readonly kind: "remove"; readonly node: NodeId; readonly others?: readonly NodeId[] }
+  | { readonly kind: "forget"; readonly node: NodeId; readonly uuid: string };
+
+export interface CopyObjection {
+  readonly problem: Phrase;
+  /** The way to go on, for the first of the VMs. */
+  readonly advice: Phrase;
+}
+
+export interface HeldCopy {
+  readonly vm: VmRecord;
+  readonly copy: CopyRecord;
+}
+
+type Answers = (node: NodeId) => boolean;
+
+/** An objection names so many VMs, and counts the others. */
+const namedLimit = 10;
+
+/** Returns why the command must not be given, or null. */
+export function copyObjection(
+  state: MachineState,
+  sacrifice: Sacrifice,
+  hasAnswered: Answers = () => true,
+): CopyObjection | null {
+  const { node } = sacrifice;
+  const answers: Answers = (other) => isAlive(state, other) && hasAnswered(other);
+  if (sacrifice.kind === "forget") return toForgetting(state, sacrifice.uuid, node, answers);
+  // The copies on a failed worker are out of reach already, and nothing else lets the cluster go on without them.
+  // Those on a node that is no worker were given up when its worker was removed.
+  if (!isAlive(state, node) || !state.workers.has(node)) return null;
+  const others = sacrifice.kind === "remove" ? (sacrifice.others ?? []) : [];
+  return (
+    toLastCopies(state, node, (other) => answers(other) && !others.includes(other)) ??
+    (sacrifice.kind === "remove" ? toRemoval(state, node) : null) ??
+    toSilentSuccessor(state, node, answers)
+  );
+}
+
+/** The guard in the state machine. */
+export function copyRefusal(state: MachineState, sacrifice: Sacrifice): Refused | null {
+  const objection = levelOf(state) < copyOrderLevel ? null : copyObjection(state, sacrifice);
+  return objection && refuse("WRONG_STATE", "problem-with-advice", objection.problem, objection.advice);
+}
+
+/** Returns the copies on `node` that may have data which no other worker that answers has. */
+export function lastCopiesOn(
+  state: MachineState,
+  node: NodeId,
+  answers: Answers = (other) => isAlive(state, other),
+): readonly HeldCopy[] {
+  const isCovered = (copy: CopyRecord): boolean =>
+    listCopies(state, copy.uuid).some((other) => other.node !== node && answers(other.node) && isAsNew(other, copy));
+  return copiesOn(state, node).filter(({ vm, copy }) => vm.disk !== "shared" && !answers(vm.owner) && !isCovered(copy));
+}
+
+/** Returns the copies on `node` that have data of a VM that exists. */
+export function copiesOn(state: MachineState, node: NodeId): readonly HeldCopy[] {
+  return listCopies(state).flatMap((copy) => {
+    const vm = copy.node === node && holdsData(copy) ? getVmByUuid(state, copy.uuid) : undefined;
+    return vm === undefined || vm.desired === "deleted" || vm.disk === "absent" ? [] : [{ vm, copy }];
+  });
+}
+
+/** Any copy may be the best one that is left when the volume itself is lost. */
+function toForgetting(state: MachineState, uuid: string, node: NodeId, answers: Answers): CopyObjection | null {
+  const vm = getVmByUuid(state, uuid);
+  if (vm?.disk !== "made" || answers(vm.owner)) return null;
+  const name = vm.spec.name;
+  const owner = workerName(state, vm.owner);
+  return {
+    problem: phrase("disk-unconfirmed", name, owner, workerName(state, node)),
+    advice: phrase("await-owner", name, owner),
+  };
+}
+
+function toLastCopies(state: MachineState, node: NodeId, answers: Answers): CopyObjection | null {
+  const last = lastCopiesOn(state, node, answers);
+  const [first] = last;
+  if (first === undefined) return null;
+  const name = first.vm.spec.name;
+  const owner = workerName(state, first.vm.owner);
+  const silent = [...new Set(last.map(({ vm }) => workerName(state, vm.owner)))].slice(0, namedLimit).join(", ");
+  return {
+    problem: phrase("last-copy-there", workerName(state, node), namesOf(last), silent),
+    advice: phrase(first.copy.state === "in-sync" ? "start-from-copy" : "start-from-older-copy", name, owner),
+  };
+}
+
+/** A drain leaves these copies where they are. A removal gives them up. */
+function toRemoval(state: MachineState, node: NodeId): CopyObjection | null {
+  const worker = workerName(state, node);
+  const held = copiesOn(state, node);
+  const only = held.filter(({ copy }) => copy.isOnly === true);
+  if (only[0] !== undefined)
+    return {
+      problem: phrase("only-copy-there", worker, namesOf(only)),
+      advice: phrase("clone-or-forget", only[0].vm.spec.name, worker),
+    };
+  const bound = held.filter(
+    ({ vm, copy }) => copy.state === "in-sync" && typeof placeSecondCopy(state, vm) !== "string",
+  );
+  if (bound[0] === undefined) return null;
+  return {
+    problem: phrase("failover-there", worker, namesOf(bound)),
+    advice: phrase("add-worker-for-copy", bound[0].vm.spec.name),
+  };
+}
+
+/**
+ * A copy in sync is excluded before its successor is filled, and a VM that leaves a worker leaves its copy there. Each
+ * placement changes the next, so any worker that takes VMs may become a successor.
+ */
+function toSilentSuccessor(state: MachineState, node: NodeId, answers: Answers): CopyObjection | null {
+  const silent = state.workers.keys().filter((other) => {
+    const { admin, drivers = [] } = state.workers.get(other) ?? {};
+    return admin === "active" && drivers.includes("qemu") && isAlive(state, other) && !answers(other);
+  });
+  if (silent.length === 0) return null;
+  const traded = [...state.secondCopies.keys()].sort().flatMap((uuid) => {
+    const vm = getVmByUuid(state, uuid);
+    const copy = copyInSync(state, { uuid });
+    if (vm === undefined || copy === undefined || ![vm.owner, copy.node].includes(node)) return [];
+    const successor = silent.find((other) => other !== vm.owner && other !== copy.node);
+    return successor === undefined ? [] : [{ vm, successor }];
+  });
+  if (traded[0] === undefined) return null;
+  const successor = workerName(state, traded[0].successor);
+  return { problem: phrase("copy-to-silent", namesOf(traded), successor), advice: phrase("await-worker", successor) };
+}
+
+function namesOf(held: readonly Pick<HeldCopy, "vm">[]): Phrase {
+  const names = held.map(({ vm }) => vm.spec.name).sort();
+  return phrase(
+    "vm-names",
+    names.slice(0, namedLimit).join(", "),
+    names.length,
+    Math.max(0, names.length - namedLimit),
+  );
+}

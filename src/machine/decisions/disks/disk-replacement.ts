@@ -1,0 +1,36 @@
+/**
+ * Decides that the owner of a VM replaces its volume, as a rollback or a restore does (`Replace` in `spec/Disks.tla`).
+ * A move that has begun, or a second copy in sync, could bring the former content back. So the entry is refused during
+ * a move, and excludes the copy.
+ */
+
+import type { ReplaceCommand } from "../../model/disks/damage-record.ts";
+import { accept, type Decision, refuse, type Refused } from "../../model/decision.ts";
+import type { VmRecord } from "../../model/records.ts";
+import { recordVmEvent } from "../../state/events.ts";
+import { secondCopyOf } from "../../state/query.ts";
+import type { MachineState } from "../../state/state.ts";
+import { exclude } from "./second-copy.ts";
+import { answerFor, noSuchVm } from "../vms/vm-answer.ts";
+import { isVolumeMade } from "../../model/disks/volume-record.ts";
+import { dropDrafts } from "../ceph/shared-laws.ts";
+
+/** Returns the VM if its owner may begin to replace its volume. Below level 7, the owner asks this by itself. */
+export function replaceableVm(state: MachineState, { name, uuid, node }: ReplaceCommand): VmRecord | Refused {
+  const vm = state.vms.get(name);
+  if (vm === undefined) return noSuchVm(name);
+  const isSame = vm.uuid === uuid && vm.owner === node && vm.desired !== "deleted" && vm.disk !== "given-up";
+  return isSame && vm.migration === undefined ? vm : refuse("CONFLICT", "disk-not-replaced", name);
+}
+
+export function decideReplacement(state: MachineState, command: ReplaceCommand, index: number): Decision {
+  const vm = replaceableVm(state, command);
+  if ("accepted" in vm) return vm;
+  if (!isVolumeMade(vm)) return refuse("CONFLICT", "disk-not-replaced", command.name);
+  const copy = secondCopyOf(state, vm.uuid);
+  const excluded = copy === undefined ? [] : exclude(state, vm, copy, command.reason, index);
+  // The turns of a volume in Ceph protect its drafts, and one of them may have the new content.
+  const dropped = vm.disk === "made" ? dropDrafts(state, vm) : [];
+  const event = recordVmEvent(state, vm, "disk-replacing", command.reason);
+  return accept(answerFor(vm, true), event, ...excluded, ...dropped);
+}

@@ -1,0 +1,131 @@
+/**
+ * Decisions about the second copy of a volume (row D5, `spec/Replicas.tla`). The owner's QEMU writes it together with
+ * the volume. While its row says `in-sync`, it has all that the guest has flushed, and its worker may take over the VM.
+ * So the owner lets the guest write without it only after `volume-exclude`.
+ */
+
+import { usedMib } from "../../model/disks/volume-layout.ts";
+import { isBound } from "../../model/vms/bond.ts";
+import type { SecondCopyCommand, WorkerAnswered } from "../../model/commands.ts";
+import { accept, refuse, type Decision, type Refused, type Write } from "../../model/decision.ts";
+import { levelOf, takeoverLevel } from "../../model/level.ts";
+import type { VmRecord } from "../../model/records.ts";
+import { copyKey, wantsSecondCopy, type CopyRecord } from "../../model/disks/volume-record.ts";
+import { recordVmEvent } from "../../state/events.ts";
+import { secondCopyOf, workerName } from "../../state/query.ts";
+import type { MachineState } from "../../state/state.ts";
+import { phrase } from "../../texts/wording.ts";
+import { isExpired } from "../failover/lease.ts";
+import { freeOn, placeSecondCopy } from "../placement/placement.ts";
+import { stampWrites } from "./stamps.ts";
+import { noSuchVm } from "../vms/vm-answer.ts";
+
+export function decideSecondCopy(state: MachineState, command: SecondCopyCommand, index: number): Decision {
+  const { name, uuid, node } = command;
+  const vm = state.vms.get(name);
+  if (vm === undefined) return noSuchVm(name);
+  if (vm.uuid !== uuid) return refuse("CONFLICT", "report-uuid-differs", name, vm.uuid, uuid);
+  if (vm.owner !== node) return refuse("CONFLICT", "report-owner-differs", name, vm.owner, node);
+  // The guest has ended with the lease. A late exclusion would only keep the copy from taking over.
+  if (isExpired(state, node) && !isBound(vm)) return refuse("WRONG_STATE", "lease-expired", node);
+  const copy = secondCopyOf(state, uuid);
+  const stamped = command.kind === "volume-place" ? [] : stampWrites(state, vm, node, command.stamps);
+  if (command.kind === "volume-exclude")
+    return written([...(copy === undefined ? [] : exclude(state, vm, copy, command.reason, index)), ...stamped]);
+  if (!wantsSecondCopy(vm.spec) || (copy?.sinceIndex ?? 0) !== command.since)
+    return refuse("CONFLICT", "copy-changed", name, command.since);
+  if (command.kind === "volume-in-sync")
+    return written(
+      copy === undefined || copy.state === "in-sync" ? stamped : [...include(state, vm, copy), ...stamped],
+    );
+  // A released copy may be deleted, and with it the volume that a move has brought there.
+  if (copy !== undefined && copy.node === vm.migration?.disk?.to && levelOf(state) >= takeoverLevel)
+    return refuse("CONFLICT", "copy-in-use", name, copy.node);
+  const placed = withNewCopy(state, vm, index);
+  return "accepted" in placed ? placed : written([...release(copy), ...placed]);
+}
+
+/** The index changes also if the copy is not in sync, because a report that it is may be under way. */
+export function exclude(
+  state: MachineState,
+  vm: VmRecord,
+  copy: CopyRecord,
+  reason: string,
+  index: number,
+): readonly Write[] {
+  const changed = { ...copy, diskMib: usedMib(vm.spec), sinceIndex: index };
+  if (copy.state !== "in-sync") return [rowOf(changed)];
+  const text = phrase("copy-excluded", workerName(state, copy.node), reason);
+  return [rowOf({ ...changed, state: "behind" }), recordVmEvent(state, vm, "copy-excluded", text)];
+}
+
+function include(state: MachineState, vm: VmRecord, copy: CopyRecord): readonly Write[] {
+  const text = phrase("copy-in-sync", workerName(state, copy.node));
+  const { keptIndex: _, isGivenUp: __, ...filled } = copy;
+  return [rowOf({ ...filled, state: "in-sync" }), recordVmEvent(state, vm, "copy-in-sync", text)];
+}
+
+/** Returns the writes for a second copy on a worker that has none yet, and reserves its room. */
+function withNewCopy(state: MachineState, vm: VmRecord, index: number): readonly Write[] | Refused {
+  const node = placeSecondCopy(state, vm);
+  if (typeof node !== "string") return node;
+  const { spec, uuid } = vm;
+  const older = state.copies.get(copyKey(uuid, node));
+  const copyState = older === undefined ? "empty" : "behind";
+  const kept = older?.keptIndex === undefined ? {} : { keptIndex: older.keptIndex };
+  const text = phrase("copy-placed", workerName(state, node));
+  return [
+    rowOf({ vm: spec.name, uuid, node, diskMib: usedMib(spec), sinceIndex: index, state: copyState, ...kept }),
+    recordVmEvent(state, vm, "copy-placed", text),
+  ];
+}
+
+/** The copy is kept as an older one. If it was never complete, its worker may delete it. */
+function release(copy: CopyRecord | undefined): readonly Write[] {
+  if (copy === undefined) return [];
+  const { state, ...kept } = copy;
+  return [rowOf(state === "empty" ? { ...kept, isForgotten: true } : kept)];
+}
+
+/** Returns what follows when a VM is created, or its settings change: it gets or loses its second copy. */
+export function copyWritesFor(
+  state: MachineState,
+  before: VmRecord | undefined,
+  vm: VmRecord,
+  index: number,
+): readonly Write[] | Refused {
+  const { spec } = vm;
+  if (wantsSecondCopy(spec) === (before !== undefined && wantsSecondCopy(before.spec))) return [];
+  if (!wantsSecondCopy(spec)) return release(secondCopyOf(state, vm.uuid));
+  if (spec.driver !== "qemu") return refuse("INVALID_ARGUMENT", "copies-of-driver", spec.name, spec.driver);
+  return spec.diskMib === 0
+    ? refuse("INVALID_ARGUMENT", "copies-without-disk", spec.name)
+    : withNewCopy(state, vm, index);
+}
+
+/**
+ * Adds to a decision that enlarges the disks of a VM the room for them on the worker of the second copy. Returns a
+ * refusal if that worker has none.
+ */
+export function withCopyRoom(state: MachineState, decision: Decision): Decision {
+  if (!decision.accepted || levelOf(state) < takeoverLevel) return decision;
+  const vm = decision.writes.find((write) => write.table === "vm")?.record;
+  const copy = vm == null || !wantsSecondCopy(vm.spec) ? undefined : secondCopyOf(state, vm.uuid);
+  const worker = copy && state.workers.get(copy.node);
+  if (vm == null || copy === undefined || worker === undefined) return decision;
+  const { name } = vm.spec;
+  const diskMib = usedMib(vm.spec);
+  if (diskMib <= Math.max(copy.diskMib, usedMib((state.vms.get(name) ?? vm).spec))) return decision;
+  const freeMib = freeOn(state, worker, name).diskMib;
+  const moreMib = diskMib - copy.diskMib;
+  if (freeMib < moreMib) return refuse("NO_CAPACITY", "copy-without-room", name, worker.name, freeMib, moreMib);
+  return { ...decision, writes: [...decision.writes, rowOf({ ...copy, diskMib })] };
+}
+
+function rowOf(record: CopyRecord): Write {
+  return { table: "copy", key: copyKey(record.uuid, record.node), record };
+}
+
+function written(writes: readonly Write[]): Decision {
+  return accept({ changed: writes.length > 0 } satisfies WorkerAnswered, ...writes);
+}

@@ -1,0 +1,163 @@
+/**
+ * Rules for the volume of a VM that apply to every command (`spec/Volumes.tla`). A VM with a volume gets another owner
+ * only if the new owner has a complete copy. The same entry makes this copy the primary one, and keeps the former.
+ * Workers may delete a copy only after the VM was deleted, or after `volume-forget`.
+ */
+
+import { usedMib } from "../../model/disks/volume-layout.ts";
+import type { Command } from "../../model/commands.ts";
+import { refuse, type Decision, type Refused, type Write } from "../../model/decision.ts";
+import { levelOf, volumeLevel } from "../../model/level.ts";
+import { mayHaveData } from "./local-volume.ts";
+import type { NodeId, VmRecord } from "../../model/records.ts";
+import { listCopies, secondCopyOf, workerName } from "../../state/query.ts";
+import type { MachineState } from "../../state/state.ts";
+import { copyKey, hasVolume, type CopyRecord } from "../../model/disks/volume-record.ts";
+import { copyWritesFor } from "./second-copy.ts";
+import { wantsSharedPool } from "../../state/shared-volumes.ts";
+import { restoredWrites, sharedSettingsRefusal, sharedWritesFor } from "../ceph/shared-laws.ts";
+
+type VmWrite = Extract<Write, { table: "vm" }>;
+
+/**
+ * Adds to a decision the writes that follow for the volumes of the VMs concerned. Returns a refusal if a VM would be
+ * separated from its volume.
+ */
+export function withVolume(state: MachineState, command: Command, decision: Decision, index: number): Decision {
+  if (!decision.accepted || levelOf(state) < volumeLevel) return decision;
+  const writes: Write[] = [];
+  for (const write of decision.writes) {
+    const allowed = write.table === "vm" ? writesFor(state, command, write, index) : [write];
+    if ("accepted" in allowed) return allowed;
+    writes.push(...allowed);
+    if (write.table !== "vm") continue;
+    const before = state.vms.get(write.formerKey ?? write.key);
+    const shared = before === undefined ? [] : sharedWritesFor(state, command, before, write.record);
+    if ("accepted" in shared) return shared;
+    writes.push(...shared);
+    if (write.record === null) continue;
+    const copies = copyWritesFor(state, before, write.record, index);
+    if (!("accepted" in copies)) writes.push(...copies);
+    // A backup must be restored also where no second worker is left. The owner asks for a copy when there is one.
+    else if (copies.code !== "NO_CAPACITY" || !isRestoring(command)) return copies;
+  }
+  return { ...decision, writes };
+}
+
+function writesFor(state: MachineState, command: Command, write: VmWrite, index: number): readonly Write[] | Refused {
+  const before = state.vms.get(write.formerKey ?? write.key);
+  const { record } = write;
+  if (write.formerKey !== undefined) return [write, ...renameCopies(state, write)];
+  const refusal = record === null ? null : sharedSettingsRefusal(state, before, record);
+  if (refusal !== null) return refusal;
+  if (record !== null && isRestoring(command) && wantsSharedPool(state, record.spec))
+    return restoredWrites(state, record);
+  if (before === undefined)
+    return record !== null && hasVolume(record.spec)
+      ? [{ ...write, record: withFirstVolume(record, command) }]
+      : [write];
+  if (!hasVolume(before.spec)) return [write];
+  if (record === null) return [write, ...forgetCopies(state, before, command.kind === "vm-reassign", index)];
+  // An older copy at the new owner stays a copy.
+  if (before.disk === "shared") return [write];
+  return record.owner === before.owner
+    ? [write, ...endMigration(state, before, record, index)]
+    : changeOwner(state, before, record, command.kind, index);
+}
+
+/** A VM that is restored from an archive begins with its volume; any other VM gets one before its first start. */
+function withFirstVolume(record: VmRecord, command: Command): VmRecord {
+  return { ...record, disk: isRestoring(command) ? "made" : "absent" };
+}
+
+function isRestoring(command: Command): boolean {
+  return command.kind === "vm-create" && command.hasDisk === true;
+}
+
+function changeOwner(
+  state: MachineState,
+  before: VmRecord,
+  record: VmRecord,
+  cause: Command["kind"],
+  index: number,
+): readonly Write[] | Refused {
+  const { uuid, disk, migration } = before;
+  const there = state.copies.get(copyKey(uuid, record.owner));
+  const arrived = migration?.disk?.state === "complete" && migration.disk.to === record.owner;
+  const takesOver = cause === "vm-reassign" && there?.state === "in-sync";
+  if (mayHaveData(before) && !arrived && !takesOver)
+    return refuse("WRONG_STATE", "disk-elsewhere", before.spec.name, before.owner);
+  if (there?.isForgotten === true) return refuse("WRONG_STATE", "copy-in-deletion", before.spec.name, record.owner);
+  const { source, ...moved } = record;
+  if (source !== undefined && source !== record.owner)
+    return refuse("WRONG_STATE", "source-differs", before.spec.name, workerName(state, source));
+  const writes: Write[] = [
+    {
+      table: "vm",
+      key: record.spec.name,
+      // After the volume was given up, an older copy at the new owner is better than none.
+      record: { ...moved, disk: arrived || (there !== undefined && there.state !== "empty") ? "made" : "absent" },
+    },
+  ];
+  if (there !== undefined) writes.push({ table: "copy", key: copyKey(uuid, record.owner), record: null });
+  // The volume and its second copy change places.
+  const second = cause === "vm-hand-over" ? afterHandOver(before, index) : { state: "behind" as const };
+  if (disk === "made") writes.push(copyOf(before, before.owner, index, there?.state === undefined ? {} : second));
+  if (disk === "given-up") writes.push(copyOf(before, before.owner, index, { isOnly: true }));
+  const third = cause === "vm-hand-over" && there?.state === undefined ? secondCopyOf(state, uuid) : undefined;
+  if (third === undefined) return writes;
+  const changed = { ...third, ...second, ...(third.state === "empty" ? { state: third.state } : {}) };
+  return [...writes, { table: "copy", key: copyKey(uuid, third.node), record: changed }];
+}
+
+/**
+ * Returns the second copy after a live migration, in which no start excludes it. If it stays in sync, it has the index
+ * of the move, under which the target has connected to it.
+ */
+function afterHandOver({ migration }: VmRecord, index: number): Pick<CopyRecord, "state" | "sinceIndex"> {
+  return migration?.copy === undefined
+    ? { state: "behind", sinceIndex: index }
+    : { state: "in-sync", sinceIndex: migration.sinceIndex };
+}
+
+/** If a move ends without a change of owner, its target keeps a copy. */
+function endMigration(state: MachineState, before: VmRecord, record: VmRecord, index: number): readonly Write[] {
+  const { migration, uuid } = before;
+  if (migration?.disk === undefined || record.migration?.disk !== undefined) return [];
+  const { to, state: copied } = migration.disk;
+  if (state.copies.has(copyKey(uuid, to))) return [];
+  if (copied === "complete") return [copyOf(before, to, index, {})];
+  // A deleted VM leaves an incomplete copy at the target. Record it, so that the target deletes its directory.
+  return record.desired === "deleted" ? [copyOf(before, to, index, { isForgotten: true })] : [];
+}
+
+/** The copies of a volume have the name of its VM. */
+function renameCopies(state: MachineState, { record }: VmWrite): readonly Write[] {
+  if (record === null) return [];
+  const { uuid, spec } = record;
+  return listCopies(state, uuid).map((copy) => ({
+    table: "copy",
+    key: copyKey(uuid, copy.node),
+    record: { ...copy, vm: spec.name },
+  }));
+}
+
+/** `isLeft` is true if the owner has not deleted the volume, because it does not answer. */
+function forgetCopies(state: MachineState, vm: VmRecord, isLeft: boolean, index: number): readonly Write[] {
+  const copies = listCopies(state, vm.uuid).filter(({ isForgotten }) => isForgotten !== true);
+  const writes = copies.map((copy): Write => {
+    const { state: _, ...older } = copy;
+    return { table: "copy", key: copyKey(copy.uuid, copy.node), record: { ...older, isForgotten: true } };
+  });
+  return isLeft && vm.disk !== "shared" ? [...writes, copyOf(vm, vm.owner, index, { isForgotten: true })] : writes;
+}
+
+function copyOf(
+  { spec, uuid }: VmRecord,
+  node: NodeId,
+  sinceIndex: number,
+  more: Partial<Pick<CopyRecord, "isOnly" | "isForgotten" | "state" | "sinceIndex">>,
+): Write {
+  const record = { vm: spec.name, uuid, node, diskMib: usedMib(spec), sinceIndex, ...more };
+  return { table: "copy", key: copyKey(uuid, node), record };
+}

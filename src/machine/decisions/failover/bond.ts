@@ -1,0 +1,65 @@
+/** Decisions about workers that have lost their lease and may still run bound VMs (`model/vms/bond.ts`). */
+
+import { isBound } from "../../model/vms/bond.ts";
+import type { LeaseCommand, LeaseGranted, SurvivorReport } from "../../model/commands.ts";
+import { accept, refuse, type Decision, type Refused, type Write } from "../../model/decision.ts";
+import type { NodeId, VmRecord } from "../../model/records.ts";
+import { recordEvent } from "../../state/events.ts";
+import { listVms } from "../../state/query.ts";
+import type { MachineState } from "../../state/state.ts";
+import { phrase } from "../../texts/wording.ts";
+
+/** Returns whether the VM may run on a worker without a lease: it is bound, and no assertion has been made. */
+export function mayRunUnseen(state: MachineState, vm: VmRecord): boolean {
+  const lease = state.leases.get(vm.owner);
+  return isBound(vm) && lease?.held === false && lease.off === undefined;
+}
+
+/** Returns why no other worker may get the VM although the lease of its owner has expired, or null. */
+export function bondProblem(state: MachineState, vm: VmRecord): Refused | null {
+  return mayRunUnseen(state, vm) ? refuse("WRONG_STATE", "vm-may-run", vm.spec.name, nameOf(state, vm.owner)) : null;
+}
+
+/** Returns the names of the VMs that are bound to `node`. */
+export function boundTo(state: MachineState, node: NodeId): readonly string[] {
+  return listVms(state, node)
+    .filter(isBound)
+    .map(({ spec }) => spec.name);
+}
+
+/** Returns the event for a worker that gets a lease again and has kept bound VMs meanwhile. */
+export function returnEvents(state: MachineState, node: NodeId): readonly Write[] {
+  const bound = boundTo(state, node);
+  if (bound.length === 0) return [];
+  const text = phrase("bound-vms-kept", bound.join(", "));
+  return [recordEvent({ kind: "worker", what: "returned", subject: nameOf(state, node), node, text })];
+}
+
+/** Decides the assertion that the machine of a worker is off. It holds until the worker gets another lease. */
+export function decideOff(state: MachineState, command: Extract<LeaseCommand, { kind: "lease-off" }>): Decision {
+  const { node, epoch, asserted } = command;
+  const lease = state.leases.get(node);
+  if (lease?.epoch !== epoch) return refuse("CONFLICT", "lease-epoch-differs", node, lease?.epoch ?? 0, epoch);
+  const subject = nameOf(state, node);
+  if (lease.held) return refuse("WRONG_STATE", "off-with-lease", subject);
+  const value: LeaseGranted = { epoch };
+  if (lease.off !== undefined) return accept(value);
+  const event = recordEvent({
+    kind: "worker",
+    what: "asserted-off",
+    subject,
+    node,
+    text: phrase("machine-off", asserted),
+  });
+  return accept(value, { table: "lease", key: node, record: { ...lease, off: asserted } }, event);
+}
+
+/** Records that an assertion was wrong. The VM may have been deleted since. */
+export function decideSurvivor(state: MachineState, { name, node, asserted }: SurvivorReport): Decision {
+  const text = phrase("vm-survived", nameOf(state, node), name, asserted);
+  return accept({}, recordEvent({ kind: "vm", what: "ended-twice", subject: name, node, text }));
+}
+
+function nameOf(state: MachineState, node: NodeId): string {
+  return state.workers.get(node)?.name ?? node;
+}

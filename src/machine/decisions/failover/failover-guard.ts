@@ -1,0 +1,55 @@
+/**
+ * Guards new settings of a VM whose worker does not answer. They must neither give up the second copy, which may be the
+ * only one that is left, nor cancel the failover. A daemon asks before the proposal, because a worker that has just
+ * died still has its lease. From level 8 on, the state machine asks again.
+ */
+
+import { isBound } from "../../model/vms/bond.ts";
+import { refuse, type Refused } from "../../model/decision.ts";
+import { failoverGuardLevel, levelOf } from "../../model/level.ts";
+import type { VmRecord } from "../../model/records.ts";
+import { wantsSecondCopy } from "../../model/disks/volume-record.ts";
+import { copyInSync, isAlive, secondCopyOf, workerName } from "../../state/query.ts";
+import type { MachineState } from "../../state/state.ts";
+import type { Phrase } from "../../texts/phrase.ts";
+import { phrase } from "../../texts/wording.ts";
+import type { CopyObjection } from "../disks/copy-guard.ts";
+import { mayHaveData } from "../disks/local-volume.ts";
+import { placeBeside, placeElsewhere } from "../placement/placement.ts";
+
+/** Returns why the VM must not change from `before` to `after` if its worker is lost, or null. */
+export function failoverObjection(state: MachineState, before: VmRecord, after: VmRecord): CopyObjection | null {
+  const problem = lostCopy(state, before, after) ?? lostFailover(state, before, after);
+  return problem && { problem, advice: phrase("await-failover", before.spec.name, workerName(state, before.owner)) };
+}
+
+/** The guard in the state machine. */
+export function failoverRefusal(state: MachineState, before: VmRecord, after: VmRecord): Refused | null {
+  if (levelOf(state) < failoverGuardLevel || isAlive(state, before.owner)) return null;
+  const objection = failoverObjection(state, before, after);
+  return objection && refuse("WRONG_STATE", "problem-with-advice", objection.problem, objection.advice);
+}
+
+function lostCopy(state: MachineState, before: VmRecord, after: VmRecord): Phrase | null {
+  const copy = secondCopyOf(state, before.uuid);
+  if (copy === undefined || before.disk !== "made" || wantsSecondCopy(after.spec)) return null;
+  return phrase("disk-unconfirmed", before.spec.name, workerName(state, before.owner), workerName(state, copy.node));
+}
+
+function lostFailover(state: MachineState, before: VmRecord, after: VmRecord): Phrase | null {
+  const hasDataElsewhere = !mayHaveData(before) || copyInSync(state, before) !== undefined;
+  if (isBound(before) || !hasDataElsewhere) return null;
+  const { name } = before.spec;
+  const owner = workerName(state, before.owner);
+  // A bond outlasts any lack of room, because only a new process ends it.
+  if (isBound(after)) return phrase("failover-cancelled", name, owner, phrase("would-be-bound", owner));
+  const lack = placeRefusal(state, after);
+  if (lack === null || placeRefusal(state, before) !== null) return null;
+  return phrase("failover-cancelled", name, owner, lack.message);
+}
+
+function placeRefusal(state: MachineState, vm: VmRecord): Refused | null {
+  const copy = copyInSync(state, vm);
+  const placed = copy === undefined ? placeElsewhere(state, vm) : placeBeside(state, vm, copy);
+  return "accepted" in placed ? placed : null;
+}

@@ -1,0 +1,70 @@
+/**
+ * Changes the durations of leases while VMs run (row W16, `spec/LeaseTerms.tla`). The leader waits for as long as the
+ * record of a lease says. So a worker uses a longer lease only after its entry, and writes a shorter one only when no
+ * watchdog has a later deadline any more (`worker/lease/lease-terms.ts`).
+ */
+
+import { present } from "../../../base/assert.ts";
+import type { FailoverCommand, TermsCommand } from "../../model/cluster/cluster-settings.ts";
+import type { WorkerAnswered } from "../../model/commands.ts";
+import { accept, refuse, type Decision } from "../../model/decision.ts";
+import type { LeaseRecord } from "../../model/records.ts";
+import { recordEvent } from "../../state/events.ts";
+import { clusterKey, type MachineState } from "../../state/state.ts";
+
+/** A renewal lasts `leaseMs`. All VMs of the worker have ended `killBudgetMs` later. */
+export type LeaseTerms = Pick<LeaseRecord, "leaseMs" | "killBudgetMs">;
+
+/** Returns the failover time that holds for the whole cluster, or undefined if the settings of each node decide. */
+export function failoverAfterOf(state: MachineState): number | undefined {
+  return state.cluster.get(clusterKey)?.failoverAfterMs || undefined;
+}
+
+/** Returns whether the cluster has, or once had, a failover time of its own. */
+export function hasSetFailover(state: MachineState): boolean {
+  return state.cluster.get(clusterKey)?.failoverAfterMs !== undefined;
+}
+
+/** Divides a failover time as the defaults do: 20 s and 5 s of 30 s. The rest allows for the drift of clocks. */
+export function termsFor(failoverAfterMs: number): LeaseTerms {
+  return { leaseMs: Math.floor((failoverAfterMs * 2) / 3), killBudgetMs: Math.floor(failoverAfterMs / 6) };
+}
+
+/** Identifies a lease together with its durations. A renewal names it, so an outdated worker gets none. */
+export function versionOf({ epoch, changed }: LeaseRecord): number {
+  return changed?.index ?? epoch;
+}
+
+/** Returns the duration within which the worker renews about ten times. A longer lease does not slow that down. */
+export function usualLeaseMs({ leaseMs, changed }: LeaseRecord): number {
+  return Math.min(leaseMs, changed?.usualMs ?? leaseMs);
+}
+
+export function decideLeaseTimes(
+  state: MachineState,
+  command: FailoverCommand | TermsCommand,
+  index: number,
+): Decision {
+  return command.kind === "failover-set" ? decideFailover(state, command) : decideTerms(state, command, index);
+}
+
+function decideFailover(state: MachineState, { afterMs }: FailoverCommand): Decision {
+  if ((failoverAfterOf(state) ?? 0) === afterMs) return accept({ changed: false } satisfies WorkerAnswered);
+  const cluster = present(state.cluster.get(clusterKey), "the cluster is initialized");
+  const subject = afterMs === 0 ? "failover as each node sets it" : `failover after ${afterMs / 1_000} s`;
+  return accept(
+    { changed: true } satisfies WorkerAnswered,
+    { table: "cluster", key: clusterKey, record: { ...cluster, failoverAfterMs: afterMs } },
+    recordEvent({ kind: "cluster", what: "wanted", subject, node: null, text: "" }),
+  );
+}
+
+function decideTerms(state: MachineState, command: TermsCommand, index: number): Decision {
+  const { node, version, leaseMs, killBudgetMs, usualMs, by } = command;
+  const lease = state.leases.get(node);
+  if (lease === undefined || versionOf(lease) !== version)
+    return refuse("CONFLICT", "lease-epoch-differs", node, lease === undefined ? 0 : versionOf(lease), version);
+  if (!lease.held) return refuse("WRONG_STATE", "lease-expired", node);
+  const record: LeaseRecord = { ...lease, leaseMs, killBudgetMs, changed: { index, by, usualMs } };
+  return accept({ changed: true } satisfies WorkerAnswered, { table: "lease", key: node, record });
+}

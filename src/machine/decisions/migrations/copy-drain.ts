@@ -1,0 +1,50 @@
+/** The second copies for which a drain waits. The owners of their VMs move them (`worker/vms/second-copy.ts`). */
+
+import { isDrainedBriefly, isEmptied } from "../../model/placement/drain-record.ts";
+import type { NodeId, VmRecord } from "../../model/records.ts";
+import { type CopyRecord, copyKey, holdsData, isAsNew } from "../../model/disks/volume-record.ts";
+import { getVmByUuid, isAlive, secondCopyOf } from "../../state/query.ts";
+import type { MachineState } from "../../state/state.ts";
+import { type HeldCopy, lastCopiesOn } from "../disks/copy-guard.ts";
+import { isExpired } from "../failover/lease.ts";
+import { placeSecondCopy } from "../placement/placement.ts";
+
+/** Returns whether a second copy should leave its worker. */
+export function isLeaving(state: MachineState, { node }: CopyRecord): boolean {
+  return isEmptied(state.workers.get(node)) || state.former.has(node);
+}
+
+/**
+ * Returns the VMs with a copy on `node` whose second copy can leave it, or is being filled on another worker. A copy
+ * that has no other place stays, so that a cluster of two workers can be drained.
+ */
+export function* copiesInDrain(state: MachineState, node: NodeId): Generator<{ vm: VmRecord; copy: CopyRecord }> {
+  if (isDrainedBriefly(state.workers.get(node))) return;
+  for (const uuid of [...state.secondCopies.keys()].filter((one) => state.copies.has(copyKey(one, node))).sort()) {
+    const vm = getVmByUuid(state, uuid);
+    const copy = secondCopyOf(state, uuid);
+    if (vm === undefined || copy === undefined || !isCopyKept(state, vm)) continue;
+    const isUnderWay =
+      copy.node === node
+        ? typeof placeSecondCopy(state, vm) === "string"
+        : copy.state !== "in-sync" && (!isExpired(state, copy.node) || isBetterOn(state, node, copy));
+    if (isUnderWay) yield { vm, copy };
+  }
+}
+
+/** Returns whether `node` keeps a newer copy than this one, which may then be the successor that has failed. */
+function isBetterOn(state: MachineState, node: NodeId, copy: CopyRecord): boolean {
+  const kept = state.copies.get(copyKey(copy.uuid, node));
+  if (kept === undefined || !holdsData(kept) || kept.isOnly === true || !isAlive(state, node)) return false;
+  return !isAsNew(copy, kept);
+}
+
+/** Returns the copies that a drain must not leave behind, because the workers of their VMs have failed. */
+export function strandedCopies(state: MachineState, node: NodeId): readonly HeldCopy[] {
+  return isAlive(state, node) && !isDrainedBriefly(state.workers.get(node)) ? lastCopiesOn(state, node) : [];
+}
+
+/** Returns whether the owner sees to the copy, now or when a start or a stop is over. */
+function isCopyKept(state: MachineState, vm: VmRecord): boolean {
+  return vm.disk === "made" && vm.desired !== "deleted" && vm.waiting === undefined && !isExpired(state, vm.owner);
+}

@@ -1,0 +1,64 @@
+/** Dry run of `vm migrate`: asks the decisions that the command would meet, for each worker. */
+
+import type { Decision } from "../../model/decision.ts";
+import { levelOf, volumeLevel } from "../../model/level.ts";
+import type { NodeId, VmRecord } from "../../model/records.ts";
+import { copyInSync } from "../../state/query.ts";
+import type { MachineState } from "../../state/state.ts";
+import type { Phrase } from "../../texts/phrase.ts";
+import { textOf } from "../../texts/wording.ts";
+import { decideLiveMigration } from "./live-migration.ts";
+import { decideMigrate } from "./migration.ts";
+import { evaluateWorkers, needOf, placeElsewhere } from "../placement/placement.ts";
+import { type Guest, guestFieldOf, lastingObstacle, obstructingJob, refusalText } from "./planned-move.ts";
+
+/** An empty text means that the command would be accepted. */
+interface Refusals {
+  readonly refusal: string;
+  readonly liveRefusal: string;
+}
+
+export interface MigrationTarget extends Refusals {
+  readonly name: string;
+  readonly freeMemoryMib: number;
+  readonly hasCopy: boolean;
+}
+
+/** Its own refusals hold for all workers. */
+export interface MigrationPlan extends Refusals {
+  readonly targets: readonly MigrationTarget[];
+}
+
+const mostTargets = 50;
+
+export function planMigration(state: MachineState, vm: VmRecord, guest: Guest): MigrationPlan {
+  const copy = copyInSync(state, vm)?.node;
+  const { able, unfit } = evaluateWorkers(state, needOf(vm), vm.owner);
+  const ranked = new Set([...(copy === undefined ? [] : [copy]), ...[...able, ...unfit].map(({ node }) => node)]);
+  const others = [...ranked].filter((node) => node !== vm.owner).slice(0, mostTargets - 1);
+  const targets = [...others, vm.owner].map((node) => {
+    const placed = placeElsewhere(state, vm, node);
+    const freeMemoryMib = "accepted" in placed ? 0 : Math.max(0, placed.placement.score);
+    const name = state.workers.get(node)?.name ?? node;
+    return { name, freeMemoryMib, hasCopy: node === copy, ...refusalsOf(state, vm, node, guest) };
+  });
+  // A move to the own worker passes only the checks that do not depend on the target.
+  return { ...refusalsOf(state, vm, vm.owner, guest), targets };
+}
+
+function refusalsOf(state: MachineState, vm: VmRecord, to: NodeId, guest: Guest): Refusals {
+  const level = levelOf(state);
+  const index = state.lastIndex + 1;
+  const { name } = vm.spec;
+  const live = { ...(level >= volumeLevel && { disk: true as const }), ...guestFieldOf(guest) };
+  const why = (decision: Decision, isLive: boolean): string => {
+    if (decision.accepted) return (isLive ? (lastingObstacle(vm, guest) ?? obstructingJob(vm, guest)) : null) ?? "";
+    const [wording, , , , reason] = decision.message;
+    if (wording === "no-room-there") return textOf(reason as Phrase, level);
+    return isLive ? refusalText(state, vm, decision) : textOf(decision.message, level);
+  };
+  return {
+    refusal: why(decideMigrate(state, { kind: "vm-migrate", name, to }, index), false),
+    liveRefusal: why(decideLiveMigration(state, { kind: "vm-carry", name, to, ...live }, index), true),
+  };
+}

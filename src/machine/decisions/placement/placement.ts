@@ -1,0 +1,384 @@
+/**
+ * Scheduler: chooses a worker for a VM (row W2). It runs inside `apply`, with the room that is actually free (row W3).
+ * The same code places VMs that are created, moved, drained or lost their worker, each time according to their
+ * `PlacementPolicy`.
+ */
+
+import { Affinity } from "./affinity.ts";
+import { refuse, type Refused, type Write } from "../../model/decision.ts";
+import { FailoverRisk } from "../failover/failover-risk.ts";
+import { failoverRiskLevel, levelOf, takeoverLevel } from "../../model/level.ts";
+import { portsKept, portsTaken } from "../../state/ports.ts";
+import { listCopies, copyInSync } from "../../state/query.ts";
+import type { NodeId, Placement, Rejection, VmRecord, VmSpec, WorkerRecord } from "../../model/records.ts";
+import { isHeldBack } from "../../state/former-disks.ts";
+import type { MachineState } from "../../state/state.ts";
+import { firmwareMissing, machineMissing } from "../vms/processor.ts";
+import { compareAble, labelMissing, Ranking, turnAfter, type Able } from "./strategy.ts";
+import { bridgeMissing } from "../../model/networks/vm-network.ts";
+import { noUsage, type Usage } from "../../state/views.ts";
+import { neededSize, withNextSettings } from "../../model/vms/vm-size.ts";
+import type { Phrase } from "../../texts/phrase.ts";
+import { usedMib } from "../../model/disks/volume-layout.ts";
+import { phrase } from "../../texts/wording.ts";
+import { copyKey, type CopyRecord } from "../../model/disks/volume-record.ts";
+import { overlayMissing } from "../networks/network-addresses.ts";
+import { presentPoolOf, storageOf } from "../../model/disks/pool-record.ts";
+import { poolLack, poolUnavailable, unassignedMib } from "./pool-room.ts";
+import { wantsSharedPool } from "../../state/shared-volumes.ts";
+import { awaitsPowerCut, runningValidation } from "../../state/validation.ts";
+import { isEmptied } from "../../model/placement/drain-record.ts";
+
+/** Maximum number of workers that a refusal or a placement lists. A refusal gives the number of the others. */
+const explainedLimit = 64;
+
+/**
+ * A place for a VM, or a refusal. `writes` are further rows to write when the place is taken. `waits` is the reason why
+ * a task has no place and waits for one. `waiting` is the same for a VM.
+ */
+export type Placed =
+  | {
+      readonly placement: Placement;
+      readonly writes: readonly Write[];
+      readonly waits?: Phrase;
+      readonly waiting?: VmRecord["waiting"];
+    }
+  | Refused;
+
+/** All workers: those that could take the VM, the best first, then the others by id with the reason. */
+export interface EvaluatedWorkers {
+  readonly able: readonly Able[];
+  readonly unfit: readonly Rejection[];
+}
+
+/** Returns why a worker is rejected although it could start the VM, or null. */
+export type Objection = (worker: WorkerRecord) => Phrase | null;
+
+/** Evaluates all workers. Worker `not`, the present owner, is rejected. */
+export function evaluateWorkers(
+  state: MachineState,
+  spec: VmSpec,
+  not?: NodeId,
+  objection?: Objection,
+): EvaluatedWorkers {
+  return rankWorkers(state, spec, not, objection, (nodes) => {
+    const risk = failoverRisk(state, spec);
+    return nodes.map((node) => risk?.ofVm(node) ?? 0);
+  });
+}
+
+/** Returns null if placement ignores failovers: below level 7, and for a VM that takes no processors and memory. */
+export function failoverRisk(state: MachineState, spec: VmSpec): FailoverRisk | null {
+  if (levelOf(state) < failoverRiskLevel || spec.memoryMib === 0) return null;
+  return new FailoverRisk(state, spec, (worker) => freeOn(state, worker, spec.name));
+}
+
+function rankWorkers(
+  state: MachineState,
+  spec: VmSpec,
+  not: NodeId | undefined,
+  objection: Objection | undefined,
+  risksOf: (nodes: readonly NodeId[]) => readonly number[] = () => [],
+): EvaluatedWorkers {
+  const rejected: Rejection[] = [];
+  const fit: WorkerRecord[] = [];
+  const affinity = new Affinity(state, spec);
+  const ranking = new Ranking(state, spec, affinity);
+  for (const node of state.workers.keys()) {
+    const worker = state.workers.get(node) as WorkerRecord;
+    const reason =
+      node === not
+        ? phrase("is-owner")
+        : (unfitReason(state, worker, spec) ??
+          affinity.problem(node) ??
+          ranking.problem(worker) ??
+          objection?.(worker) ??
+          null);
+    if (reason === null) fit.push(worker);
+    else rejected.push({ node, reason });
+  }
+  const risks = fit.length > 1 ? risksOf(fit.map(({ node }) => node)) : [];
+  const leastRisk = Math.min(...risks);
+  const able = fit.map((worker, at): Able => {
+    const { node, name } = worker;
+    const usage = state.usage.get(node) ?? noUsage;
+    const capacity = { score: scoreOf(worker, usage, spec), vms: usage.vms };
+    const risk = risks[at] === undefined ? 0 : risks[at] - leastRisk;
+    return { node, name, ...capacity, ...ranking.rank(worker, capacity, risk) };
+  });
+  return { able: able.sort(compareAble), unfit: rejected };
+}
+
+/** Places a VM on the best worker according to its strategy. */
+function placeBest(state: MachineState, spec: VmSpec, not?: NodeId, objection?: Objection): Placed {
+  const { able, unfit: rejected } = evaluateWorkers(state, spec, not, objection);
+  const best = able[0];
+  if (best === undefined) return noCapacity(state, spec, rejected);
+  const others = able.slice(1).map((other) => ({ node: other.node, reason: other.words, score: other.score }));
+  const strategy = spec.place?.strategy ?? "most-available";
+  const placement: Placement = {
+    strategy,
+    node: best.node,
+    score: best.score,
+    rejected: [...rejected, ...others].slice(0, explainedLimit),
+    rank: best.words,
+  };
+  return {
+    placement,
+    writes: strategy === "round-robin" ? [{ table: "mark", key: "turn", record: turnAfter(state, best.name) }] : [],
+  };
+}
+
+/** Places a VM on the worker that the user named. Required affinity to other VMs applies there as well. */
+function placeManually(state: MachineState, spec: VmSpec, node: NodeId): Placed {
+  const worker = state.workers.get(node);
+  if (worker === undefined) return refuse("NOT_FOUND", "worker-missing", node);
+  const usage = state.usage.get(node) ?? noUsage;
+  const reason = unfitReason(state, worker, spec) ?? new Affinity(state, spec).problem(node);
+  if (reason !== null) return refuse("NO_CAPACITY", "no-room-there", spec.name, worker.name, node, reason);
+  return { placement: { strategy: "manual", node, score: scoreOf(worker, usage, spec), rejected: [] }, writes: [] };
+}
+
+/** Places a new VM on the named worker, or on the best one. */
+export function placeNew(state: MachineState, spec: VmSpec, node?: NodeId): Placed {
+  return node === undefined ? placeBest(state, spec) : placeManually(state, spec, node);
+}
+
+/** Places a VM on another worker: the named one, or that of its copy in sync, or the best one. */
+export function placeElsewhere(state: MachineState, vm: VmRecord, to?: NodeId): Placed {
+  // A VM that leaves the recovered node for a brought disk needs no room for another one.
+  const brought = isHeldBack(state, vm) ? state.copies.get(copyKey(vm.uuid, vm.source ?? "")) : undefined;
+  const copy = brought ?? copyInSync(state, vm);
+  if (copy !== undefined && (to ?? copy.node) === copy.node) {
+    const beside = placeBeside(state, vm, copy);
+    if (to !== undefined || !("accepted" in beside)) return beside;
+  }
+  return to === undefined ? placeBest(state, needOf(vm), vm.owner) : placeManually(state, needOf(vm), to);
+}
+
+/** Places a VM on the best other worker to which there is no objection. */
+export function placeUnopposed(state: MachineState, vm: VmRecord, objection: Objection): Placed {
+  return placeBest(state, needOf(vm), vm.owner, objection);
+}
+
+/** Places a VM that has lost its worker. That worker has no lease, so it is not chosen. */
+export function placeAgain(state: MachineState, vm: VmRecord): Placed {
+  return placeBest(state, needOf(vm));
+}
+
+/**
+ * Places a VM that has no volume on a worker with an older copy. Returns null if there is none. The order is only a
+ * guess, so from level 7 on `chooseSource` decides for a volume that was given up.
+ */
+export function placeAtCopy(state: MachineState, vm: VmRecord): Placed | null {
+  const copies = listCopies(state, vm.uuid).filter((copy) => copy.isForgotten !== true && copy.state !== "empty");
+  // The second copy is the latest, whenever it was excluded.
+  const age = (copy: CopyRecord): number => (copy.state === undefined ? copy.sinceIndex : Infinity);
+  for (const copy of [...copies].sort((one, other) => age(other) - age(one))) {
+    const placed = placeBeside(state, vm, copy);
+    if (!("accepted" in placed)) return placed;
+  }
+  return null;
+}
+
+/** Places a VM on the worker that has this copy of its volume. */
+export function placeBeside(state: MachineState, vm: VmRecord, { node, diskMib }: CopyRecord): Placed {
+  const need = needOf(vm);
+  return placeManually(state, { ...need, diskMib: need.diskMib - diskMib }, node);
+}
+
+/** Returns why `placeBeside` refuses, or null. The text follows the name of the worker. */
+export function lackBeside(state: MachineState, vm: VmRecord, { node, diskMib }: CopyRecord): Phrase | null {
+  const worker = state.workers.get(node);
+  const need = needOf(vm);
+  if (worker === undefined) return phrase("not-registered");
+  const spec = { ...need, diskMib: need.diskMib - diskMib };
+  return unfitReason(state, worker, spec) ?? new Affinity(state, spec).problem(node);
+}
+
+/**
+ * Chooses a worker for a new second copy: one on which the VM could start now, or else one that is large enough, or
+ * else one with room for the copy. Among these it prefers one that could also start the other VMs of the owner whose
+ * copies it has, and then another zone. It overwrites no copy that may have data of its own.
+ */
+export function placeSecondCopy(state: MachineState, vm: VmRecord): NodeId | Refused {
+  const objection: Objection = ({ node }) => {
+    if (node === vm.owner) return phrase("has-volume");
+    if ((vm.spec.validation?.replica ?? node) !== node) return phrase("not-under-test");
+    const { isOnly, isForgotten, state: second } = state.copies.get(copyKey(vm.uuid, node)) ?? {};
+    return state.former.has(node) || (isOnly ?? isForgotten ?? second) !== undefined ? phrase("has-other-copy") : null;
+  };
+  const zoneOf = (node: NodeId): unknown => state.workers.get(node)?.labels?.find((label) => label.startsWith("zone="));
+  const need = { ...needOf(vm), ...neededSize(vm) };
+  const ready = rankWorkers(state, need, undefined, objection);
+  const { able, unfit } =
+    ready.able.length > 0 ? ready : rankWorkers(state, { ...need, cpus: 0, memoryMib: 0 }, undefined, objection);
+  const isLarge = ({ node }: Able): boolean => tooSmall(state.workers.get(node) as WorkerRecord, need) === null;
+  const fit = levelOf(state) >= takeoverLevel && able.some(isLarge) ? able.filter(isLarge) : able;
+  const risk = fit.length > 1 ? failoverRisk(state, need) : null;
+  const risks = fit.map(({ node }) => risk?.ofCopy(vm.owner, node) ?? 0);
+  const leastRisk = Math.min(...risks);
+  const safest = fit.filter((_, at) => risks[at] === leastRisk);
+  const best = safest.find(({ node }) => zoneOf(node) !== zoneOf(vm.owner)) ?? safest[0];
+  return best?.node ?? refuse("NO_CAPACITY", "no-room-for-copy", vm.spec.name, ...reasonsOf(state, unfit));
+}
+
+/** Returns whether `evaluateWorkers` would find this worker able, without a look at the others. */
+export function isAble(state: MachineState, worker: WorkerRecord, spec: VmSpec): boolean {
+  const problem = unfitReason(state, worker, spec) ?? labelMissing(spec.place, worker);
+  return (problem ?? new Affinity(state, spec).problem(worker.node)) === null;
+}
+
+/** Returns what a VM needs on a worker. A VM that is not to run needs only its volume. */
+export function needOf(vm: VmRecord): VmSpec {
+  const runs = vm.desired === "running" || vm.desired === "paused" || vm.migration?.restart === true;
+  // On another worker, it has another process.
+  return {
+    ...withNextSettings(vm).spec,
+    diskMib: usedMib(vm.spec),
+    ...(runs ? neededSize(vm) : { cpus: 0, memoryMib: 0 }),
+  };
+}
+
+/** Returns why a VM cannot be started on its worker, or null. A stopped VM has no reserved room. */
+export function startProblem(state: MachineState, vm: VmRecord): Refused | null {
+  const worker = state.workers.get(vm.owner);
+  if (state.reservations.has(vm.spec.name) || worker === undefined) return null;
+  const lacks = lacking(freeOn(state, worker, vm.spec.name), { ...vm.spec, diskMib: 0 });
+  if (lacks === null) return null;
+  return refuse("NO_CAPACITY", "no-room-to-start", vm.spec.name, worker.name, worker.node, lacks);
+}
+
+/** Returns the workers that could take the VM if they had enough processors and memory, or only the named one. */
+export function weighForPreemption(
+  state: MachineState,
+  spec: VmSpec,
+  only?: NodeId,
+): { readonly open: readonly WorkerRecord[]; readonly rejected: readonly Rejection[] } {
+  const { able, unfit: rejected } = evaluateWorkers(state, { ...spec, cpus: 0, memoryMib: 0 });
+  const open = able
+    .filter(({ node }) => only === undefined || node === only)
+    .map(({ node }) => state.workers.get(node) as WorkerRecord);
+  return { open, rejected: rejected.slice(0, explainedLimit) };
+}
+
+/**
+ * Returns the resources of a worker that are free for the VM `name`. If another VM waits there for preempted VMs to
+ * end, the resources that it needs are not free, so no other VM can take them. The disk is that of `pool`.
+ */
+export function freeOn(
+  state: MachineState,
+  worker: WorkerRecord,
+  name: string,
+  pool = storageOf(state.vms.get(name)?.spec ?? {}),
+): Pick<Usage, "cpus" | "memoryMib" | "diskMib"> {
+  const usage = state.usage.get(worker.node) ?? noUsage;
+  let cpus = worker.cpus - usage.cpus;
+  let memoryMib = worker.memoryMib - usage.memoryMib;
+  for (const waiting of state.queued) {
+    const vm = state.vms.get(waiting);
+    if (waiting === name || vm?.owner !== worker.node || vm.placement.preempts === undefined) continue;
+    cpus -= vm.spec.cpus;
+    memoryMib -= vm.spec.memoryMib;
+  }
+  const diskMib = unassignedMib(state, worker, pool);
+  // Less than nothing would also refuse the start and the takeover of a VM whose disk is there already.
+  return { cpus, memoryMib, diskMib: levelOf(state) < takeoverLevel ? diskMib : Math.max(0, diskMib) };
+}
+
+/**
+ * Returns why a worker cannot take a VM, or null. The text follows the name of the worker. No resource is assigned
+ * twice, not even processors.
+ */
+function unfitReason(state: MachineState, worker: WorkerRecord, wanted: VmSpec): Phrase | null {
+  const spec = withNeededPool(state, wanted);
+  if (worker.admin !== "active" && !admitsTestGuest(state, worker, spec)) return phrase("not-active", worker.admin);
+  if (spec.validation === undefined && awaitsPowerCut(state, worker.node)) return phrase("awaits-power-cut");
+  if (state.leases.get(worker.node)?.held === false) return phrase("without-lease");
+  return (
+    equipmentMissing(state, worker, spec) ??
+    (levelOf(state) < takeoverLevel ? null : firmwareMissing(state, worker, spec)) ??
+    (hasCopyOn(state, spec, worker.node) ? null : portsKept(state, worker.node, spec)) ??
+    poolUnavailable(worker, storageOf(spec)) ??
+    lacking(freeOn(state, worker, spec.name, storageOf(spec)), spec) ??
+    keptForFailover(state, worker, spec)
+  );
+}
+
+/** A test guest may enter a worker that an operator has emptied, and has named for the validation. */
+function admitsTestGuest(state: MachineState, worker: WorkerRecord, { validation }: VmSpec): boolean {
+  if (validation === undefined || runningValidation(state)?.worker !== worker.node) return false;
+  return worker.admin === "drained" && isEmptied(worker);
+}
+
+/** Other VMs only prefer to leave capacity for a failover. A test guest must leave it. */
+function keptForFailover(state: MachineState, { node }: WorkerRecord, spec: VmSpec): Phrase | null {
+  if (spec.validation === undefined) return null;
+  return (failoverRisk(state, spec)?.ofVm(node) ?? 0) > 0 ? phrase("kept-for-failover") : null;
+}
+
+/**
+ * A volume moves into or out of Ceph only on its owner, so another worker needs the pool that has it now. A volume in
+ * Ceph needs no more room when its VM gets another worker.
+ */
+function withNeededPool(state: MachineState, spec: VmSpec): VmSpec {
+  const vm = state.sharedPools.size === 0 ? undefined : state.vms.get(spec.name);
+  if (vm === undefined || (vm.disk !== "shared" && !wantsSharedPool(state, spec))) return spec;
+  const storage = presentPoolOf(vm);
+  return { ...spec, storage, ...(state.sharedPools.has(storage) && { diskMib: 0 }) };
+}
+
+/** Of two copies with the same port, the one that takes over first gets it. */
+function hasCopyOn(state: MachineState, { name }: VmSpec, node: NodeId): boolean {
+  return state.secondCopies.get(state.vms.get(name)?.uuid ?? "") === node;
+}
+
+/** Returns which driver, machine type, pool, network or port of the VM the worker cannot provide, or null. */
+export function equipmentMissing(state: MachineState, worker: WorkerRecord, spec: VmSpec): Phrase | null {
+  if (!worker.drivers.includes(spec.driver)) return phrase("without-driver", spec.driver);
+  return (
+    machineMissing(state, worker, spec) ??
+    poolLack(state, worker, storageOf(withNeededPool(state, spec))) ??
+    bridgeMissing(worker, spec) ??
+    overlayMissing(state, worker, spec) ??
+    portsTaken(state, worker.node, spec)
+  );
+}
+
+/** Returns why the worker could not run the VM even without other VMs, or null. */
+export function tooSmall({ cpus, memoryMib }: WorkerRecord, spec: VmSpec): Phrase | null {
+  return spec.cpus > cpus || spec.memoryMib > memoryMib
+    ? phrase("too-small", cpus, memoryMib, spec.cpus, spec.memoryMib)
+    : null;
+}
+
+export function lacking(
+  { cpus, memoryMib, diskMib }: ReturnType<typeof freeOn>,
+  spec: Pick<VmSpec, "cpus" | "memoryMib" | "diskMib" | "storage">,
+): Phrase | null {
+  const lacks: Phrase[] = [];
+  if (spec.cpus > cpus) lacks.push(phrase("free-cpus", Math.max(0, cpus), spec.cpus));
+  if (spec.memoryMib > memoryMib) lacks.push(phrase("free-memory", Math.max(0, memoryMib), spec.memoryMib));
+  const room = [Math.max(0, diskMib), spec.diskMib] as const;
+  if (spec.diskMib > diskMib)
+    lacks.push(
+      spec.storage === undefined ? phrase("free-disk", ...room) : phrase("free-in-pool", ...room, spec.storage),
+    );
+  return lacks.length === 0 ? null : phrase("lacks-room", ...lacks);
+}
+
+function scoreOf(worker: WorkerRecord, usage: Usage, spec: VmSpec): number {
+  return worker.memoryMib - usage.memoryMib - spec.memoryMib;
+}
+
+function noCapacity(state: MachineState, spec: VmSpec, rejected: readonly Rejection[]): Refused {
+  if (rejected.length === 0) return refuse("NO_CAPACITY", "no-worker", spec.name);
+  const reasons = reasonsOf(state, rejected);
+  return refuse("NO_CAPACITY", "no-room", spec.name, rejected.length - reasons.length, ...reasons);
+}
+
+function reasonsOf(state: MachineState, rejected: readonly Rejection[]): readonly Phrase[] {
+  return rejected
+    .slice(0, explainedLimit)
+    .map(({ node, reason }) => phrase("worker-unfit", state.workers.get(node)?.name ?? node, node, reason));
+}

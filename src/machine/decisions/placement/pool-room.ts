@@ -1,0 +1,58 @@
+/** Whether a worker has a pool, can use it, and has room in it. The texts follow the name of the worker. */
+
+import { addedPools, defaultPool, poolOn, presentPoolOf, storageOf, usageKey } from "../../model/disks/pool-record.ts";
+import type { Name, NodeId, VmRecord, WorkerRecord } from "../../model/records.ts";
+import { listCopies, listVms } from "../../state/query.ts";
+import type { MachineState } from "../../state/state.ts";
+import type { Phrase } from "../../texts/phrase.ts";
+import { phrase } from "../../texts/wording.ts";
+import { unsettledVolumes } from "../../state/shared-volumes.ts";
+
+export function poolMissing(worker: WorkerRecord, name: Name): Phrase | null {
+  return name === defaultPool || poolOn(worker, name) !== undefined ? null : phrase("without-pool", name);
+}
+
+/** Also if the worker has a pool of this name, but of the other kind. Its report may be older than the change. */
+export function poolLack(state: MachineState, worker: WorkerRecord, name: Name): Phrase | null {
+  const isOtherKind = (poolOn(worker, name)?.kind === "ceph") !== state.sharedPools.has(name);
+  return isOtherKind ? phrase("without-pool", name) : poolMissing(worker, name);
+}
+
+/** Unlike a pool that is missing, this one may return with its data. */
+export function poolUnavailable(worker: WorkerRecord | undefined, name: Name): Phrase | null {
+  const problem = poolOn(worker, name)?.problem;
+  return problem === undefined ? null : phrase("pool-unavailable", name, problem);
+}
+
+/** Returns the room of the snapshots in a pool. */
+export function snapshotMibIn(worker: WorkerRecord, name: Name): number {
+  if (name !== defaultPool) return poolOn(worker, name)?.snapshotMib ?? 0;
+  const elsewhereMib = addedPools(worker).reduce((sum, { snapshotMib }) => sum + snapshotMib, 0);
+  return Math.max(0, (worker.snapshots?.usedMib ?? 0) - elsewhereMib);
+}
+
+/** Returns the room that no volume, copy or snapshot has. It is negative if the pool has become smaller. */
+export function unassignedMib(state: MachineState, worker: WorkerRecord, name: Name): number {
+  if (state.sharedPools.has(name)) return unassignedSharedMib(state, name);
+  const sizeMib = name === defaultPool ? worker.diskMib : (poolOn(worker, name)?.sizeMib ?? 0);
+  return sizeMib - (state.usage.get(usageKey(worker.node, name))?.diskMib ?? 0) - snapshotMibIn(worker, name);
+}
+
+/** Does the same for a pool in Ceph. A draft counts until its VM exists. */
+export function unassignedSharedMib(state: MachineState, name: Name): number {
+  const draftsMib = unsettledVolumes(state)
+    .filter((volume) => volume.pool === name && volume.state === "draft" && !state.vmUuids.has(volume.uuid))
+    .reduce((sum, { diskMib }) => sum + diskMib, 0);
+  return (state.sharedPools.get(name)?.sizeMib ?? 0) - (state.poolUsage.get(name) ?? 0) - draftsMib;
+}
+
+/** Returns the VMs that have a disk or a copy in a pool of this worker, or whose disks belong there. */
+export function poolUsers(state: MachineState, node: NodeId, name: Name): readonly Name[] {
+  const isConcerned = ({ owner, migration, uuid }: VmRecord): boolean =>
+    [owner, migration?.disk?.to, migration?.to, state.secondCopies.get(uuid)].includes(node);
+  const vms = listVms(state).filter(
+    (vm) => (storageOf(vm.spec) === name && isConcerned(vm)) || (vm.owner === node && presentPoolOf(vm) === name),
+  );
+  const copies = listCopies(state).filter((copy) => copy.node === node && storageOf(copy) === name);
+  return [...new Set([...vms.map(({ spec }) => spec.name), ...copies.map(({ vm }) => vm)])].sort();
+}

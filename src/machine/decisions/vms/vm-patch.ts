@@ -1,0 +1,131 @@
+/**
+ * Decides new values of the settings of a VM (`vm-settings.ts`): whether the VM can have them on its worker, and which
+ * of them wait in `next` until another process starts.
+ */
+
+import { changesAtOnce, differingSettings, patched, patchOf, vmSettings } from "../../model/vms/vm-settings.ts";
+import { unreachedPort } from "../../model/vms/check-health.ts";
+import { refuse, type Refused } from "../../model/decision.ts";
+import type { ImageManifest } from "../../model/vms/image-record.ts";
+import type { SpecPatch, VmRecord, VmSpec } from "../../model/records.ts";
+import { bridgeMissing } from "../../model/networks/vm-network.ts";
+import { withNextSettings } from "../../model/vms/vm-size.ts";
+import { portsKept, portsTaken } from "../../state/ports.ts";
+import type { MachineState } from "../../state/state.ts";
+import { findImage, pinImage } from "./image.ts";
+import { clusterPortTaken, connectionTaken } from "./vm-addresses.ts";
+import { copyOfSpec, deadlineProblem, specProblem } from "./vm-spec.ts";
+import { portNic } from "../../model/networks/nic.ts";
+import { overlayMissing, withAddresses } from "../networks/network-addresses.ts";
+
+/** Returns whether the VM has ended, or was never started. */
+export function hasNoProcess({ observed, observedGeneration, generation, waiting }: VmRecord): boolean {
+  const isOver = observed === "pending" || observed === "stopped" || observed === "failed";
+  return waiting !== undefined || (isOver && observedGeneration === generation);
+}
+
+/** Returns `before` with the patch, or why the VM cannot have this specification. */
+export function checkedSpec(state: MachineState, vm: VmRecord, before: VmSpec, patch: SpecPatch): VmSpec | Refused {
+  const { name } = before;
+  // The digest belongs to the image, and a VM with an image has no boot settings of its own.
+  const asked = copyOfSpec(
+    patched(before, patch.image === undefined ? patch : { imageDigest: null, ...patch, ...bootFor(before, patch) }),
+  );
+  const problem = specProblem(asked) ?? (concernsDeadlines(patch) ? deadlineProblem(asked) : null);
+  if (problem !== null) return refuse("INVALID_ARGUMENT", "settings-contradict", name, problem);
+  const connected = withAddresses(state, asked, vm);
+  if ("accepted" in connected) return connected;
+  const spec = concernsImage(patch) ? withImage(state, before, connected) : connected;
+  if ("accepted" in spec) return spec;
+  // The present process stays in its networks, also if the next one leaves them.
+  const staying = withAddresses(state, patched(vm.spec, patchOf(spec, ["project"])), vm);
+  if ("accepted" in staying && !hasNoProcess(vm)) return staying;
+  const changed = differingSettings(before, spec);
+  const worker = state.workers.get(vm.owner);
+  const hasOtherPorts =
+    changed.includes("publish") || (portNic(spec) === undefined) !== (portNic(before) === undefined);
+  const taken = hasOtherPorts ? clusterPortTaken(state, spec) : null;
+  if (taken !== null) return taken;
+  const lacks =
+    (worker !== undefined && changed.includes("network")
+      ? (bridgeMissing(worker, spec) ?? overlayMissing(state, worker, spec))
+      : null) ?? (hasOtherPorts ? (portsTaken(state, vm.owner, spec) ?? portsKept(state, vm.owner, spec)) : null);
+  if (lacks !== null) return refuse("NO_CAPACITY", "settings-without-place", name, worker?.name ?? vm.owner, lacks);
+  return (changed.includes("network") ? connectionTaken(state, spec, vm.uuid) : null) ?? spec;
+}
+
+function bootFor({ image }: VmSpec, patch: SpecPatch): SpecPatch {
+  return patch.image === image ? {} : { boot: null };
+}
+
+function concernsDeadlines({ bootDeadlineMs, startWithinMs }: SpecPatch): boolean {
+  return bootDeadlineMs !== undefined || startWithinMs !== undefined;
+}
+
+/** The image decides the default of the boot deadline, and whether the guest can use folders and devices. */
+function concernsImage({ image, imageDigest, bootDeadlineMs, folders, devices }: SpecPatch): boolean {
+  return [image, imageDigest, bootDeadlineMs, folders, devices].some((value) => value !== undefined);
+}
+
+/** Returns the specification with what follows from its image. The disk stays as it is. */
+function withImage(state: MachineState, before: VmSpec, asked: VmSpec): VmSpec | Refused {
+  const was = manifestOf(state, before);
+  const wanted = manifestOf(state, asked);
+  const isSame = before.image === asked.image && before.imageDigest === wanted.digest;
+  const isMissing = asked.driver === "qemu" && asked.image !== before.image && wanted.digest === undefined;
+  const pinned = pinImage(state, asked);
+  if (isMissing && "accepted" in pinned) return pinned;
+  const bootsAlike = (before.boot ?? was.boot)?.firmware === (asked.boot ?? wanted.boot)?.firmware;
+  if (!isSame && (was.disk !== undefined || wanted.disk !== undefined || !bootsAlike))
+    return refuse("CONFLICT", "image-stays", before.name, asked.image);
+  return "accepted" in pinned ? pinned : copyOfSpec({ ...pinned, diskMib: before.diskMib });
+}
+
+/** The built-in image and the directories of runners are not in the catalogue. */
+function manifestOf(
+  state: MachineState,
+  { driver, image, imageDigest }: VmSpec,
+): Pick<ImageManifest, "disk" | "boot"> & { readonly digest?: string } {
+  const found = driver === "qemu" ? findImage(state, image, imageDigest) : undefined;
+  return found === undefined ? {} : { ...found.manifest, digest: found.digest };
+}
+
+/**
+ * Returns the VM that has the specification `wanted`, for its present process or for the next one. While a VM starts or
+ * stops, the state does not say which settings its process has, so those that a start uses cannot change.
+ */
+export function withWanted(vm: VmRecord, wanted: VmSpec): VmRecord | Refused {
+  const { next, ...kept } = vm;
+  const changed = differingSettings(withNextSettings(vm).spec, wanted);
+  if (changed.length === 0) return vm;
+  if (hasNoProcess(vm)) return { ...kept, spec: wanted };
+  const { generation, observedGeneration, observed, desired } = vm;
+  const needStart = changed.filter((name) => !changesAtOnce(name, vm.spec));
+  const ofStart = [...needStart, ...changed.filter((name) => name === "boot-deadline" || name === "start-within")];
+  if (ofStart.length > 0 && (observedGeneration !== generation || observed !== desired)) {
+    return ofStart.every((name) => name === "cpus" || name === "memory")
+      ? refuse("WRONG_STATE", "vm-in-transition", wanted.name, observed, desired)
+      : refuse("WRONG_STATE", "settings-in-transition", wanted.name, observed, desired, ofStart.join(", "));
+  }
+  const spec = presentSpec(vm.spec, wanted);
+  const waiting = differingFields(spec, wanted);
+  if (waiting.length === 0) return { ...kept, spec };
+  const others = waiting.filter((field) => field !== "cpus" && field !== "memoryMib");
+  const since = needStart.length > 0 || next === undefined ? generation : next.generation;
+  const settings = others.length === 0 ? {} : { settings: patchOf(wanted, others) };
+  return { ...kept, spec, next: { cpus: wanted.cpus, memoryMib: wanted.memoryMib, generation: since, ...settings } };
+}
+
+/** Returns `spec` with those settings of `wanted` that a running process can get. */
+function presentSpec(spec: VmSpec, wanted: VmSpec): VmSpec {
+  const atOnce = differingSettings(spec, wanted).filter((name) => changesAtOnce(name, spec));
+  const fields = atOnce.flatMap((name) => vmSettings[name].fields);
+  const present = patched(spec, patchOf(wanted, fields));
+  // The new check may need a port that only the next process publishes.
+  return unreachedPort(present) === null ? present : patched(present, patchOf(spec, ["health"]));
+}
+
+function differingFields(spec: VmSpec, wanted: VmSpec): readonly (keyof VmSpec)[] {
+  const fields = new Set(differingSettings(spec, wanted).flatMap((name) => vmSettings[name].fields));
+  return spec.boot === undefined || wanted.boot !== undefined ? [...fields] : [...fields, "boot"];
+}

@@ -1,0 +1,47 @@
+/**
+ * Compares the disks that the log gives a VM with those of its image in Ceph. A recovered log may be older than the
+ * image. No range is given to another disk (`vm-disks.ts`), so a layout shows all layouts from which it has grown.
+ */
+
+import type { VmDisk } from "../records.ts";
+import { disksOf, relocationsOf, type Volume } from "./volume-layout.ts";
+
+/** Returns whether resizes, additions and deletions of disks lead from `earlier` to `later`. */
+export function continuesLayout(earlier: Volume, later: Volume): boolean {
+  const endMib = earlier.diskMib;
+  const known = new Set(footprintsOf(earlier, endMib));
+  const nvramMib = later.nvram?.offsetMib ?? Infinity;
+  const keepsNvram = earlier.nvram === undefined ? nvramMib >= endMib : nvramMib === earlier.nvram.offsetMib;
+  return later.diskMib >= endMib && keepsNvram && footprintsOf(later, endMib).every((one) => known.has(one));
+}
+
+/** Returns whether `later`, which continues `earlier`, lacks one of its disks. */
+export function lacksDisk(earlier: Volume, later: Volume): boolean {
+  return footprintsOf(later, earlier.diskMib).length < disksOf(earlier).length;
+}
+
+/**
+ * Returns whether a volume of this size can have these disks. The size says which relocations are complete, so the
+ * next one must not find more than its own interrupted copy in its target.
+ */
+export function fitsSize(volume: Volume, sizeMib: number): boolean {
+  const [next] = relocationsOf(volume, sizeMib);
+  return sizeMib <= (next === undefined ? volume.diskMib : next.toMib + next.diskMib);
+}
+
+/** Returns a text for each disk that begins before `endMib`, with its name and all its ranges up to there. */
+function footprintsOf(volume: Volume, endMib: number): readonly string[] {
+  return disksOf(volume).flatMap((disk) => {
+    const ranges = rangesBefore(disk, endMib);
+    return ranges.length === 0 ? [] : [`${disk.name} ${ranges.join(" ")}`];
+  });
+}
+
+/** The size at which a relocation is complete counts if its target is included. */
+function rangesBefore({ former = [], ...last }: VmDisk, endMib: number): readonly string[] {
+  const ranges = [...former, last].filter(({ offsetMib }) => offsetMib < endMib);
+  return ranges.map(({ offsetMib, diskMib }, index) => {
+    const untilMib = index < ranges.length - 1 ? former[index]?.untilMib : "";
+    return `${offsetMib}-${Math.min(offsetMib + diskMib, endMib)}/${untilMib}`;
+  });
+}

@@ -1,0 +1,238 @@
+/** Schedules of backups, and the progress of their runs (row D10). */
+
+import {
+  type Check,
+  isBoolean,
+  isCount,
+  isIdentifier,
+  isListOf,
+  isMessage,
+  isName,
+  isOneOf,
+  isSetOf,
+  isShape,
+  isTrue,
+  shape,
+  type Shape,
+} from "../check-value.ts";
+import type { Name, NodeId } from "../records.ts";
+import type { Text } from "../../texts/phrase.ts";
+
+/** Limits of schedules of backups, which the state machine and the commands share. */
+export const scheduleLimits = { defaultParallel: 8, mostParallel: 1_000, mostBandwidthMib: 100 * 1024 } as const;
+
+/** Numbers of backups to keep: the latest ones, and the newest of so many periods. An empty rule keeps all. */
+export type KeepRule = { readonly [Period in "latest" | "days" | "weeks" | "months" | "years"]?: number };
+
+export interface S3Access {
+  readonly endpoint: string;
+  readonly region: string;
+  readonly accessKey: string;
+  readonly secretKey: string;
+}
+
+export interface ScheduleSettings {
+  /** Whether it is for all VMs. Otherwise it is for `vms`, and for the VMs of `project`. */
+  readonly all: boolean;
+  readonly vms?: readonly string[];
+  readonly project?: string;
+  /** Whether it includes the state of the cluster. */
+  readonly cluster: boolean;
+  /** Times of the day, in minutes since midnight. */
+  readonly minutes: readonly number[];
+  readonly zone: string;
+  /** An absolute path, or `s3://BUCKET/PREFIX`. The files are in a folder with the name of the schedule. */
+  readonly to: string;
+  /** The directory may be on a disk of the worker. */
+  readonly local: boolean;
+  readonly s3?: S3Access;
+  readonly keep: KeepRule;
+  /** Most backups of this schedule at a time in the cluster. */
+  readonly parallel?: number;
+  /** MiB per second between each worker and the target. */
+  readonly bandwidthMib?: number;
+  /** How often a copy of each VM is booted from its backup. */
+  readonly test?: "weekly";
+}
+
+/** It is no setting, so no change of the settings can drop it. */
+export interface ScheduleEncryption {
+  readonly keyId: string;
+  /** The recovery key. Absent in a backup in clear, and so in a cluster that was restored from one. */
+  readonly key?: string;
+  /** The schedule has written in clear until this time; 0 if it never has. */
+  readonly sinceMs: number;
+}
+
+/** A key for a schedule. Unless a user has chosen it, it counts only if the schedule is not encrypted yet. */
+export interface OfferedKey {
+  readonly keyId: string;
+  readonly key: string;
+  readonly isChosen?: true;
+}
+
+/** The VM that a name in a schedule stands for, or has stood for last (`decisions/backups/scheduled-vms.ts`). */
+export interface NameHolder {
+  readonly vm: string;
+  readonly uuid: string;
+  /** "" if it is in no project. */
+  readonly projectId: string;
+}
+
+export interface ScheduleRecord {
+  /** Stands in each file that the schedule writes. It deletes no others. */
+  readonly id: string;
+  readonly settings: ScheduleSettings;
+  /** Runs that were due up to this time have begun. */
+  readonly sinceMs: number;
+  /** Time of the latest run, also of one that a user has asked for; 0 before the first. */
+  readonly runMs: number;
+  /** Set when a backup has been written to this target. From then on its folder must exist. */
+  readonly isUsed?: true;
+  readonly encryption?: ScheduleEncryption;
+  /** From level 8 on: for those of `settings.vms` that a VM has had. Absent if there is none. */
+  readonly holders?: readonly NameHolder[];
+}
+
+export interface BackupFile {
+  readonly file: string;
+  readonly takenMs: number;
+  readonly bytes: number;
+  /** Time of the latest backup, up to this one, that was read with all files on which it builds. */
+  readonly verifiedMs?: number;
+  /** Time of the latest backup, up to this one, from which the schedule has booted a copy. */
+  readonly testedMs?: number;
+}
+
+/** What a turn has cost. */
+export interface BackupEffort {
+  readonly durationMs: number;
+  readonly diskReadBytes: number;
+  readonly targetReadBytes: number;
+}
+
+/** The backups of one VM, or of the state of the cluster, by one schedule. */
+export interface BackupRecord {
+  readonly schedule: string;
+  /** Name of the VM when the run began; "" for the state of the cluster. */
+  readonly vm: string;
+  /** "" for the state of the cluster, and for a VM that the schedule names but that does not exist. */
+  readonly uuid: string;
+  /** The run to which `state` refers. */
+  readonly runMs: number;
+  /** That run is for this VM alone. */
+  readonly isAlone?: true;
+  readonly state: "waiting" | "running" | "done" | "failed";
+  /** Number of failures in this run. */
+  readonly failures: number;
+  /** While it runs: the worker, and the index of the entry that chose it. */
+  readonly turn?: { readonly node: NodeId; readonly index: number };
+  /** After a failure: the time of the next attempt. */
+  readonly retryMs?: number;
+  /** Stays until a backup succeeds. */
+  readonly problem?: { readonly kind: "failed" | "missing"; readonly text: Text };
+  readonly good?: BackupFile;
+  /** Of the latest turn that has ended. Absent if its process was killed. */
+  readonly effort?: BackupEffort & { readonly endedMs: number };
+}
+
+/** `subject` is the uuid of the VM, `vm:NAME` for one that does not exist, or `cluster`. */
+export function backupKey(schedule: string, subject: string): string {
+  return `${schedule}/${subject}`;
+}
+
+export type BackupCommand =
+  | {
+      readonly kind: "backup-schedule";
+      readonly name: Name;
+      readonly id: string;
+      readonly settings: ScheduleSettings;
+      readonly encryption?: OfferedKey;
+    }
+  | { readonly kind: "backup-remove"; readonly name: Name }
+  /** Without `due`, a user asks for a run. `due.sinceMs` is the value from which the leader has computed it. */
+  | {
+      readonly kind: "backup-run";
+      readonly name: Name;
+      /** The user asks for a backup of this VM alone. */
+      readonly vm?: Name;
+      readonly due?: { readonly sinceMs: number; readonly dueMs: number; readonly hasMissed: boolean };
+    }
+  /** Takes and gives turns; see `backup-turns.ts`. */
+  | { readonly kind: "backup-advance" }
+  | {
+      readonly kind: "backup-report";
+      readonly row: string;
+      readonly turn: number;
+      readonly good?: BackupFile;
+      readonly failure?: string;
+      readonly note?: string;
+      readonly effort?: BackupEffort;
+    };
+
+export function isBackupCommand(command: { readonly kind: string }): command is BackupCommand {
+  return backupShapes.has(command.kind);
+}
+
+/** No message contains the value, which may be secret. */
+function matches(pattern: RegExp, what: string): Check {
+  return (value) => (typeof value === "string" && pattern.test(value) ? null : `must be ${what}`);
+}
+
+const isTarget = matches(
+  /^(?=.{1,512}$)(?!.*\/\.\.?(?:\/|$))(?:(?:\/[^/\p{C}]+)+|s3:\/\/[a-z0-9][a-z0-9.-]{1,62}(?:\/[\w.-]+)*)$/u,
+  "an absolute path, or s3://BUCKET/PREFIX of letters, digits, '.', '_' and '-'",
+);
+const isKeyPart = matches(/^[!-~]{1,256}$/, "1 to 256 printable characters without blanks");
+const s3Shape = shape({
+  endpoint: matches(/^https?:\/\/[\w.:[\]-]{1,255}$/, "a URL without a path, such as https://s3.example.org"),
+  region: matches(/^[\w-]{1,64}$/, "the name of a region"),
+  accessKey: isKeyPart,
+  secretKey: isKeyPart,
+});
+const isKept = isCount(1, 1_000);
+const isSettings = isShape(
+  shape(
+    {
+      all: isBoolean,
+      cluster: isBoolean,
+      local: isBoolean,
+      to: isTarget,
+      minutes: isListOf(isCount(0, 1_439), 24),
+      zone: matches(/^[\w/+-]{1,64}$/, "the name of a time zone"),
+      keep: isShape(shape({}, { latest: isKept, days: isKept, weeks: isKept, months: isKept, years: isKept })),
+    },
+    {
+      vms: (value) => isListOf(isName, 1_000)(value) ?? isSetOf(isName)(value),
+      project: isName,
+      s3: isShape(s3Shape),
+      parallel: isCount(1, scheduleLimits.mostParallel),
+      bandwidthMib: isCount(1, scheduleLimits.mostBandwidthMib),
+      test: isOneOf("weekly"),
+    },
+  ),
+);
+const isTime = isCount(0);
+const isDue = isShape(shape({ sinceMs: isTime, dueMs: isTime, hasMissed: isBoolean }));
+const isFile = isShape(
+  shape({ file: isMessage, takenMs: isTime, bytes: isCount(0) }, { verifiedMs: isTime, testedMs: isTime }),
+);
+const isEffort = isShape(shape({ durationMs: isCount(0), diskReadBytes: isCount(0), targetReadBytes: isCount(0) }));
+const isOffer = isShape(shape({ keyId: isKeyPart, key: isKeyPart }, { isChosen: isTrue }));
+
+export const backupShapes: ReadonlyMap<string, Shape> = new Map([
+  [
+    "backup-schedule",
+    shape({ kind: isMessage, name: isName, id: isIdentifier, settings: isSettings }, { encryption: isOffer }),
+  ],
+  ["backup-remove", shape({ kind: isMessage, name: isName })],
+  ["backup-run", shape({ kind: isMessage, name: isName }, { due: isDue, vm: isName })],
+  ["backup-advance", shape({ kind: isMessage })],
+  [
+    "backup-report",
+    shape(
+      { kind: isMessage, row: isMessage, turn: isCount(1) },
+      { good: isFile, failure: isMessage, note: isMessage, effort: isEffort },
+    ),
+  ],
+]);

@@ -1,0 +1,46 @@
+/** The process that writes one backup beside the daemon, which so neither compresses nor waits for a target. */
+
+import type { BackupJob, BackupOutcome } from "../../../schedule/job.ts";
+import { ChildProgram } from "../../host/child-program.ts";
+
+const textLimit = 1_000;
+
+export class BackupProcess {
+  /** Null while the process works. */
+  outcome: BackupOutcome | null = null;
+  readonly #child: ChildProgram;
+
+  /** The process has failed if it reports no progress for `silenceMs`, as with a share that hangs. */
+  constructor(command: readonly string[], job: BackupJob, silenceMs: number) {
+    const failure = `it made no progress for ${Math.round(silenceMs / 60_000)} minutes; check the target`;
+    const silence = { ms: silenceMs, act: () => this.#end({ failure }) };
+    this.#child = new ChildProgram(command, { hasLowPriority: true, silence });
+    this.#child.send(job);
+    void this.#child
+      .answer<BackupOutcome>()
+      .then(({ value, how }) => this.#end(value ? storableOutcome(value) : { failure: `its process ${how}` }));
+  }
+
+  kill(): void {
+    this.#child.kill();
+  }
+
+  #end(outcome: BackupOutcome): void {
+    this.outcome ??= outcome;
+    this.kill();
+  }
+}
+
+function storableOutcome({ good, failure, note, effort }: BackupOutcome): BackupOutcome {
+  return {
+    ...(good !== undefined && { good }),
+    ...(failure !== undefined && { failure: storable(failure) }),
+    ...(effort !== undefined && { effort }),
+    ...(note !== undefined && { note: storable(note) }),
+  };
+}
+
+/** The log refuses long texts, and halves of characters. */
+function storable(text: string): string {
+  return Buffer.from(text.slice(0, textLimit)).toString();
+}

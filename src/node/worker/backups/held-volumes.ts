@@ -1,0 +1,258 @@
+/**
+ * Volumes of VMs that clients read as they are at one point in time. A volume is held for as long as the client keeps
+ * its stream open, so nothing is left behind when the client ends in any way.
+ */
+
+import { randomUUID } from "node:crypto";
+import { dirname } from "node:path";
+import { atNode, UserError } from "../../../base/errors.ts";
+import { SerialQueue } from "../../../base/serial-queue.ts";
+import { mayHaveData } from "../../../machine/decisions/disks/local-volume.ts";
+import { lastingMarksLevel } from "../../../machine/model/level.ts";
+import type { VmRecord } from "../../../machine/model/records.ts";
+import type { Volume } from "../../../machine/model/disks/volume-layout.ts";
+import { hasVolume, isVolumeMade } from "../../../machine/model/disks/volume-record.ts";
+import type { HeldDisk, HeldDiskRequest, HoldDiskRequest, VmDiskPiece } from "../../../transport/messages.generated.ts";
+import type { Init } from "../../../transport/wire.ts";
+import type { Grant } from "../../../shell/job-grants.ts";
+import { FileVolume } from "../../../vm/volumes/file-volume.ts";
+import type { Freeze } from "../../../vm/guests/freeze-result.ts";
+import { guidedByMarks, withoutDeletedDisks } from "../../../vm/snapshots/held-reading.ts";
+import type { HeldVolume, WriteTracking } from "../../../vm/snapshots/held-volume.ts";
+import { canShare } from "../../../vm/snapshots/shared-file.ts";
+import { volumeOf } from "../../../vm/volumes/volume-choice.ts";
+import type { VolumeStore } from "../../../vm/volumes/volume-store.ts";
+import { titleOf } from "../../../base/workload-name.ts";
+import { readChunk, sectionOf } from "../../../vm/volumes/volume-transfer.ts";
+import type { ExecutorOptions } from "../executor-options.ts";
+import { heartbeat } from "./heartbeat.ts";
+import type { JobClient, LocalVms, VmGrant } from "../local-vms.ts";
+import { withNextSettings } from "../../../machine/model/vms/vm-size.ts";
+
+const leavingText = ", because the machine of its worker shuts down";
+const mebibyte = 2 ** 20;
+/** The changes of 8 TiB. More would not fit into a message. */
+const mostChangedBytes = 1024 * 1024;
+
+type Series = Pick<HoldDiskRequest, "series" | "since">;
+
+type Reader = JobClient & { readonly signal: AbortSignal };
+
+interface Held {
+  readonly volume: HeldVolume;
+  /** A volume has one buffer, so reads run one after another. */
+  readonly reads: SerialQueue;
+}
+
+export class HeldVolumes {
+  readonly #options: Pick<ExecutorOptions, "self" | "runs">;
+  readonly #vms: LocalVms;
+  readonly #held = new Map<string, Held>();
+  /** The holds that the shutdown of the machine has ended. */
+  readonly #cancelled = new Set<string>();
+
+  constructor(options: Pick<ExecutorOptions, "self" | "runs">, vms: LocalVms) {
+    this.#options = options;
+    this.#vms = vms;
+  }
+
+  /** Holds the volume of a VM whose owner is this worker, until the client has gone. */
+  async *hold(
+    vm: VmRecord,
+    client: Reader,
+    { series, since }: Series = { series: "", since: "" },
+    level = 1,
+  ): AsyncGenerator<Init<HeldDisk>> {
+    const { self: nodeId } = this.#options;
+    const id = randomUUID();
+    const lasts = level >= lastingMarksLevel;
+    const described = { id, nodeId, uuid: vm.uuid, spec: JSON.stringify(withNextSettings(vm).spec), isSparse: lasts };
+    if (!hasVolumeHere(vm)) return yield { ...described, bytes: 0 };
+    if (!/^[\w-]{0,64}$/.test(series))
+      throw new UserError("INVALID_ARGUMENT", "a series of backups has at most 64 letters, digits, '_' and '-'");
+    const isRunning = (await this.#vms.consoleOf(vm.uuid)) !== undefined;
+    const grant = isRunning
+      ? await this.#vms.beginJob(vm.uuid, "backup", client)
+      : { ...(await this.#vms.beginJob(vm.uuid, "read", client)), handle: undefined };
+    try {
+      const tracking = series === "" ? undefined : { series, id, since, lasts };
+      const volume = await this.open(vm, grant, tracking);
+      const { changed } = volume;
+      const changes = changed !== undefined && changed.length <= mostChangedBytes && { since, changed };
+      const ends = AbortSignal.any([client.signal, grant.cancelled]);
+      yield* this.#serve(id, volume, { ...described, ...changes }, ends, grant);
+      if (grant.cancelled.aborted) throw atNode(nodeId, grant.cancelled.reason);
+    } finally {
+      grant.end();
+    }
+  }
+
+  /** Holds the copy of the volume of a VM that this worker keeps, while the VM is elsewhere. */
+  async *holdCopy(vm: VmRecord, client: Reader): AsyncGenerator<Init<HeldDisk>> {
+    const { self: nodeId, runs } = this.#options;
+    const id = randomUUID();
+    const described = { id, nodeId, uuid: vm.uuid, spec: JSON.stringify(withNextSettings(vm).spec) };
+    const grant = await this.#vms.beginJob(vm.uuid, "read", client);
+    try {
+      const copy = new FileVolume(runs.of(vm.uuid));
+      await this.#vms.disks.requireIntact(vm.uuid, copy);
+      const held = withoutDeletedDisks(await this.#holdAtRest(vm.uuid, copy), vm.spec);
+      yield* this.#serve(id, held, described, client.signal, grant);
+    } finally {
+      grant.end();
+    }
+  }
+
+  /** Holds a snapshot of `volume`. It never changes, so this is no job. `layout` has its disks. */
+  async *holdSnapshot(
+    vm: VmRecord,
+    volume: VolumeStore,
+    snapshot: string,
+    layout: Volume | undefined,
+    signal: AbortSignal,
+  ): AsyncGenerator<Init<HeldDisk>> {
+    const { self: nodeId } = this.#options;
+    const { spec } = withNextSettings(vm);
+    const { disks: _, ...withoutDisks } = spec;
+    // Firmware that came later needs the place that it has in the present layout.
+    const isUsable = layout !== undefined && (layout.nvram !== undefined || spec.nvram === undefined);
+    const id = randomUUID();
+    const described = {
+      id,
+      nodeId,
+      uuid: vm.uuid,
+      snapshot,
+      spec: JSON.stringify(isUsable ? { ...withoutDisks, ...layout } : spec),
+    };
+    const held = await volume.holdSnapshot(snapshot);
+    yield* this.#serve(id, isUsable ? withoutDeletedDisks(held, layout) : held, described, signal);
+  }
+
+  #holdAtRest(uuid: string, volume: VolumeStore, tracking?: WriteTracking): Promise<HeldVolume> {
+    const isInUse = (): boolean => this.#vms.hasJob(uuid, "run", "start", "delete", "restore", "resync");
+    return volume.hold(isInUse, tracking);
+  }
+
+  async *#serve(
+    id: string,
+    volume: HeldVolume & Partial<Freeze>,
+    described: Init<HeldDisk> & { readonly uuid: string },
+    signal: AbortSignal,
+    grant?: Grant,
+  ): AsyncGenerator<Init<HeldDisk>> {
+    const { frozen = false, warning = "" } = volume;
+    const reads = new SerialQueue();
+    this.#held.set(id, { volume, reads });
+    try {
+      yield {
+        ...described,
+        bytes: volume.bytes,
+        frozen,
+        warning,
+        shares: await this.#canShare(described.uuid, volume),
+      };
+      yield* heartbeat(signal);
+    } finally {
+      grant?.noteEnding();
+      if (grant?.cancelled.aborted === true) this.#cancelled.add(id);
+      this.#held.delete(id);
+      await reads.settled();
+      await volume.release();
+    }
+  }
+
+  async #canShare(uuid: string, volume: HeldVolume): Promise<boolean> {
+    const { runs } = this.#options;
+    return volume.shareTo !== undefined && canShare(dirname(runs.volumeOf(runs.of(uuid))));
+  }
+
+  /**
+   * Runs `work` with the volume that is held as `id`, or with undefined if there is none. The volume is not released
+   * before `work` has ended.
+   */
+  async use<T>(id: string, work: (volume: HeldVolume | undefined) => Promise<T>): Promise<T> {
+    const held = this.#held.get(id);
+    return held === undefined ? work(undefined) : held.reads.run(() => work(held.volume));
+  }
+
+  /** Holds the volume of a VM until the result is released. */
+  async open(vm: VmRecord, grant: VmGrant<"backup">, tracking?: WriteTracking): Promise<HeldVolume & Partial<Freeze>> {
+    const { disks } = this.#vms;
+    await disks.requireIntact(vm.uuid);
+    const volume = withoutDeletedDisks(guidedByMarks(await this.#openUnchecked(vm, grant, tracking)), vm.spec);
+    try {
+      // After a recovery, the VM may have got the newer disks of its image since the caller has read it.
+      await volumeOf(this.#options.runs.of(vm.uuid)).requireLayout?.(vm.spec);
+    } catch (error) {
+      await volume.release();
+      throw error;
+    }
+    return {
+      ...volume,
+      async read(place, total) {
+        grant.cancelled.throwIfAborted();
+        grant.noteProgress(place * mebibyte, total);
+        return readChunk(volume, place, total).catch(async (error: unknown) => {
+          await disks.noteReadError(vm.uuid, error);
+          throw error;
+        });
+      },
+      // A truncated file reads as zeros.
+      check: () => volume.check().then(() => disks.requireIntact(vm.uuid)),
+    };
+  }
+
+  async #openUnchecked({ uuid, spec }: VmRecord, { handle }: VmGrant<"backup">, tracking?: WriteTracking) {
+    const { self, runs } = this.#options;
+    // Only the driver `qemu` takes the marks of a volume at rest before it starts a guest.
+    if (handle === undefined)
+      return this.#holdAtRest(uuid, volumeOf(runs.of(uuid)), spec.driver === "qemu" ? tracking : undefined);
+    if (handle.holdVolume === undefined)
+      throw new UserError("WRONG_STATE", `${titleOf(spec.name)} runs, so its disk changes while it is read`, {
+        node: self,
+        next: `Stop it first: \`blixard vm stop ${spec.name}\`.`,
+      });
+    return handle.holdVolume(tracking);
+  }
+
+  /** Sends the chunks of a section that differ from those of the caller. */
+  async *read(request: HeldDiskRequest): AsyncGenerator<Init<VmDiskPiece>> {
+    const { id } = request;
+    const held = this.#held.get(id);
+    if (held === undefined)
+      throw new UserError("CONFLICT", `the hold on the disk has ended${this.#cancelled.has(id) ? leavingText : ""}`, {
+        node: this.#options.self,
+        next: "Run the command again.",
+      });
+    const end = await held.reads.takeTurn();
+    try {
+      for await (const piece of sectionOf(held.volume, held.volume.bytes, request)) {
+        if (piece.kind === "end") await held.volume.check();
+        yield piece;
+      }
+    } catch (error) {
+      throw atNode(this.#options.self, error);
+    } finally {
+      end();
+    }
+  }
+}
+
+/** False if the VM has no volume, or did not need it yet. Throws if its volume cannot be read here. */
+export function hasVolumeHere(vm: VmRecord): boolean {
+  const { spec, disk, owner } = vm;
+  if (spec.driver === "runner")
+    throw new UserError(
+      "WRONG_STATE",
+      `${titleOf(spec.name)} has files of its runner, which only the runner can read`,
+      {
+        next: "Stop the VM, and copy its directory on the worker.",
+      },
+    );
+  if (disk === "given-up")
+    throw new UserError(
+      "WRONG_STATE",
+      `the disk of ${titleOf(spec.name)} is on worker ${owner}, which does not answer`,
+    );
+  return hasVolume(spec) && (isVolumeMade(vm) || mayHaveData(vm));
+}

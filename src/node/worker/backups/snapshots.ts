@@ -1,0 +1,237 @@
+/**
+ * Snapshots that this worker answers for: its files beside a volume or a copy, and the snapshots of the shared volumes
+ * of its own VMs.
+ */
+
+import { assert } from "../../../base/assert.ts";
+import { atNode, UserError } from "../../../base/errors.ts";
+import { briefMs, settlesWithin } from "../../../base/time-limits.ts";
+import type { VmRecord } from "../../../machine/model/records.ts";
+import { layoutOf } from "../../../machine/model/disks/snapshot-layout.ts";
+import type { Volume } from "../../../machine/model/disks/volume-layout.ts";
+import { getVmByUuid } from "../../../machine/state/query.ts";
+import { sharedVolumeOf } from "../../../machine/state/shared-volumes.ts";
+import type { SectionRequest } from "../../../system/disk-section.ts";
+import { logUnexpected } from "../../../system/expected-errors.ts";
+import { FileVolume } from "../../../vm/volumes/file-volume.ts";
+import type { Freeze } from "../../../vm/guests/freeze-result.ts";
+import { setVolumeAside } from "../../../vm/snapshots/kept-volume.ts";
+import { volumeOf } from "../../../vm/volumes/volume-choice.ts";
+import { confirmHome } from "../../../vm/volumes/volume-directory.ts";
+import {
+  readSnapshot,
+  receiveSnapshot,
+  type SnapshotSource,
+  type VolumeSnapshot,
+} from "../../../vm/snapshots/volume-snapshots.ts";
+import type { ArrivedVolume, Replacement, VolumeStore } from "../../../vm/volumes/volume-store.ts";
+import type { VolumePiece } from "../../../vm/volumes/volume-transfer.ts";
+import { freeDeletedDisks } from "../disks/deleted-disks.ts";
+import type { ExecutorOptions } from "../executor-options.ts";
+import type { HeldVolumes } from "./held-volumes.ts";
+import type { JobClient, LocalVms, VmGrant } from "../local-vms.ts";
+import type { PlacedSnapshot, RemoteSnapshots } from "./remote-snapshots.ts";
+import { beginReplacement, type ReplacementOptions, requireOwnVolume } from "./volume-replacement.ts";
+
+export type OnBytes = (bytes: number, total: number) => void;
+
+export interface Rollback {
+  /** It may be on another worker, where it stays. */
+  readonly snapshot: PlacedSnapshot;
+  /** The disks of the snapshot. */
+  readonly saved: Volume;
+  /** The snapshot that gets the present content. */
+  readonly former: string;
+  readonly remote: RemoteSnapshots;
+  /** Gives the VM the disks that the snapshot needs. */
+  readonly addDisks: (vm: VmRecord) => Promise<void>;
+  readonly onBytes: OnBytes;
+  readonly client: JobClient & { readonly signal: AbortSignal };
+}
+
+interface Restore extends Pick<Rollback, "former" | "onBytes"> {
+  readonly user: string;
+  /** Runs first, when the VM cannot start. */
+  readonly prepare: () => Promise<VmRecord>;
+}
+
+type Options = ReplacementOptions & Pick<ExecutorOptions, "runs" | "cephPools" | "log">;
+
+/** A full pool still lists its snapshots. One that is down must be named before the caller gives up. */
+const troubledPoolMs = 2_000;
+
+export class Snapshots {
+  readonly #self: ExecutorOptions["self"];
+  readonly #runs: ExecutorOptions["runs"];
+  readonly #options: Options;
+  readonly #vms: LocalVms;
+  readonly #held: HeldVolumes;
+  readonly #onChange: (uuid: string) => Promise<void>;
+
+  constructor(
+    options: Options,
+    vms: LocalVms,
+    held: HeldVolumes,
+    onChange: (uuid: string) => Promise<void> = () => Promise.resolve(),
+  ) {
+    this.#onChange = onChange;
+    this.#options = options;
+    this.#self = options.self;
+    this.#runs = options.runs;
+    this.#vms = vms;
+    this.#held = held;
+  }
+
+  /** A snapshot of a shared volume hides a file of the same name, which is from the time before the volume moved. */
+  async list(uuid: string): Promise<readonly VolumeSnapshot[]> {
+    // The caller may know already that this worker has become the owner.
+    if (volumeOf(this.#runs.of(uuid)).isShared) await this.#options.requests.linearize(briefMs);
+    const shared = await this.#listShared(uuid);
+    const files = await this.listFiles(uuid);
+    return [...shared, ...files.filter((file) => !shared.some(({ name }) => name === file.name))];
+  }
+
+  async #listShared(uuid: string): Promise<readonly VolumeSnapshot[]> {
+    const { machine, cephPools } = this.#options;
+    const listing = this.#ownSharedVolume(uuid)?.listSnapshots();
+    if (listing === undefined) return [];
+    const pool = sharedVolumeOf(machine(), getVmByUuid(machine(), uuid))?.pool;
+    const problem = pool === undefined ? null : cephPools.problem(pool);
+    if (problem === null || (await settlesWithin(troubledPoolMs, listing))) return listing;
+    throw new UserError("POOL_UNAVAILABLE", `pool ${pool} ${problem}`, {
+      node: this.#self,
+      next: "Run the command again when `blixard pool list` shows the pool as available.",
+    });
+  }
+
+  /** Returns the snapshots that take room on this worker. */
+  listFiles(uuid: string): Promise<readonly VolumeSnapshot[]> {
+    return new FileVolume(this.#runs.of(uuid)).listSnapshots();
+  }
+
+  /** Returns the store that has a snapshot of `list`. */
+  async storeOf(uuid: string, name: string): Promise<VolumeStore> {
+    const shared = this.#ownSharedVolume(uuid);
+    const isShared = shared !== null && (await shared.listSnapshots()).some((one) => one.name === name);
+    return isShared ? shared : new FileVolume(this.#runs.of(uuid));
+  }
+
+  #ownSharedVolume(uuid: string): VolumeStore | null {
+    const volume = volumeOf(this.#runs.of(uuid));
+    return volume.isShared && getVmByUuid(this.#options.machine(), uuid)?.owner === this.#self ? volume : null;
+  }
+
+  /** Also while the VM runs. The copy ends when the client has gone. */
+  create(vm: VmRecord, name: string, onBytes: OnBytes, client: JobClient): Promise<Partial<Freeze>> {
+    return this.#change(vm.uuid, "snapshot", client, async (grant, signal) => {
+      const volume = volumeOf(this.#runs.of(vm.uuid));
+      // A snapshot of a shared volume is no copy, so it would keep what the hold hides.
+      if (volume.isShared && grant.handle === undefined) await freeDeletedDisks(this.#options, this.#vms, vm);
+      const held = await this.#held.open(vm, grant);
+      try {
+        await volume.createSnapshot(name, held, { layout: layoutOf(vm.spec), onBytes, signal });
+        return held;
+      } finally {
+        await held.release();
+      }
+    });
+  }
+
+  /** The VM must not run. Returns the names of the newer disks that may lack data, because the volume was damaged. */
+  revert(vm: VmRecord, rollback: Rollback): Promise<readonly string[]> {
+    const { snapshot, saved, former, remote, client } = rollback;
+    return this.#change(vm.uuid, "restore", client, async (grant, signal) => {
+      const onBytes: OnBytes = (bytes, total) => {
+        grant.noteProgress(bytes, total);
+        rollback.onBytes(bytes, total);
+      };
+      const replacement = await this.#beginReplacement(vm, former, "a snapshot is restored");
+      await rollback.addDisks(vm);
+      const volume = volumeOf(this.#runs.of(vm.uuid));
+      // Files from the time before a volume became shared are read like those of another worker.
+      const isOwn =
+        snapshot.node === this.#self && (await this.storeOf(vm.uuid, snapshot.name)).isShared === volume.isShared;
+      const lend = <T>(use: (source: SnapshotSource) => Promise<T>): Promise<T> => remote.read(snapshot, signal, use);
+      const source = isOwn ? snapshot.name : lend;
+      const incomplete = await volume.rollBack({ ...replacement, snapshot: source, saved, onBytes, signal });
+      await this.#vms.disks.noteReplaced(vm.uuid);
+      return incomplete;
+    });
+  }
+
+  async #beginReplacement(vm: VmRecord, former: string, reason: string): Promise<Replacement> {
+    assert(this.#vms.hasJob(vm.uuid, "restore"), "a volume is replaced within its job");
+    const announce = await beginReplacement(this.#options, vm, reason);
+    await this.#vms.disks.beforeReplacement(vm.uuid);
+    // The present content becomes a snapshot. Its damage must not prevent the replacement.
+    await freeDeletedDisks(this.#options, this.#vms, vm).catch(logUnexpected);
+    return { former, layout: layoutOf(vm.spec), present: () => requireOwnVolume(this.#options, vm).spec, announce };
+  }
+
+  /** Copies a snapshot from another worker, and returns its name here. */
+  fetch(placed: PlacedSnapshot, remote: RemoteSnapshots, stopped: AbortSignal): Promise<string> {
+    const { uuid, name } = placed;
+    return this.#change(uuid, "fetch", { user: "", signal: stopped }, (_grant, signal) =>
+      remote.read(placed, signal, (source) => receiveSnapshot(this.#runs.of(uuid), name, source)),
+    );
+  }
+
+  /** Sends a section of a snapshot to another worker. */
+  read(uuid: string, name: string, createdMs: number, section: SectionRequest): AsyncGenerator<VolumePiece> {
+    return readSnapshot(this.#runs.of(uuid), name, createdMs, section);
+  }
+
+  /** Like `revert`, with content that a client has sent. */
+  replace(uuid: string, arrived: ArrivedVolume, { former, user, prepare, onBytes }: Restore): Promise<void> {
+    return this.#change(uuid, "restore", { user }, async (grant) => {
+      const vm = await prepare();
+      const volume = volumeOf(this.#runs.of(uuid));
+      if (volume.isShared === (arrived.kind === "file"))
+        throw new UserError("CONFLICT", `VM ${vm.spec.name} has moved to another pool while its disks were sent`, {
+          next: "Its disks were not replaced. Run the command again.",
+        });
+      const replacement = await this.#beginReplacement(vm, former, "a backup is restored");
+      await volume.replace(arrived, replacement, (bytes, total) => {
+        grant.noteProgress(bytes, total);
+        onBytes(bytes, total);
+      });
+      await this.#vms.disks.noteReplaced(uuid);
+    });
+  }
+
+  /** Runs a job that changes the snapshots. Each begins with the removal of incomplete ones. */
+  async #change<Kind extends "snapshot" | "restore" | "fetch", T>(
+    uuid: string,
+    kind: Kind,
+    client: JobClient,
+    work: (grant: VmGrant<Kind>, signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    const ends = client.signal === undefined ? [] : [client.signal];
+    const run = (grant: VmGrant<Kind>): Promise<T> => work(grant, AbortSignal.any([grant.cancelled, ...ends]));
+    try {
+      const result = await this.#vms.asJob(uuid, kind, run, client);
+      await this.#onChange(uuid);
+      return result;
+    } catch (error) {
+      throw atNode(this.#self, error);
+    }
+  }
+
+  /** Makes the copy here a snapshot, once for each start that has passed it over. Returns the name, or null. */
+  async setAside({ uuid, spec }: VmRecord, index: number): Promise<string | null> {
+    const name = await setVolumeAside(this.#runs.of(uuid), index, layoutOf(spec));
+    if (name !== null) await this.#onChange(uuid);
+    return name;
+  }
+
+  /** With `createdMs`, a snapshot of another time is not deleted. */
+  async remove(uuid: string, name: string, createdMs?: number): Promise<void> {
+    const store = await this.storeOf(uuid, name);
+    await store.removeSnapshot(name, createdMs).catch(async (error: unknown) => {
+      // A pool that is read-only explains the error.
+      if (!store.isShared && !(error instanceof UserError)) await confirmHome(this.#runs.of(uuid));
+      throw error;
+    });
+    await this.#onChange(uuid);
+  }
+}

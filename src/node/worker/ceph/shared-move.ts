@@ -1,0 +1,134 @@
+/**
+ * Moves the volume of a VM and its snapshots into a shared pool, out of one, or between two. The owner does that while
+ * no guest runs.
+ *
+ *     copy to a draft ─► sync ─► an entry makes the draft the volume ─► the worker deletes the former one
+ *
+ * The entry alone says which of the two counts. It is refused if the source may have changed since the copy began, so
+ * it does no harm if it arrives long after its daemon has died.
+ */
+
+import { UserError } from "../../../base/errors.ts";
+import { briefMs } from "../../../base/time-limits.ts";
+import { ownCopyRefusal } from "../../../machine/decisions/ceph/shared-volume.ts";
+import { levelOf } from "../../../machine/model/level.ts";
+import type { Name, VmRecord } from "../../../machine/model/records.ts";
+import type { SharedVolumeRecord } from "../../../machine/model/disks/shared-volume-record.ts";
+import { layoutOf } from "../../../machine/model/disks/snapshot-layout.ts";
+import { getVmByUuid, workerName } from "../../../machine/state/query.ts";
+import { sharedVolumeOf } from "../../../machine/state/shared-volumes.ts";
+import { textOf } from "../../../machine/texts/wording.ts";
+import type { Turn } from "../../../shell/volume-writers.ts";
+import { ignore, logUnexpected } from "../../../system/expected-errors.ts";
+import { FileVolume } from "../../../vm/volumes/file-volume.ts";
+import { hasDraftMark, removeDraftMark, setDraftMark } from "../../../vm/pools/draft-mark.ts";
+import type { CopyOptions } from "../../../vm/snapshots/volume-snapshots.ts";
+import type { VolumeStore } from "../../../vm/volumes/volume-store.ts";
+import type { ExecutorOptions } from "../executor-options.ts";
+
+export type SharedMoveOptions = Pick<
+  ExecutorOptions,
+  "self" | "runs" | "machine" | "requests" | "sharedVolumes" | "log"
+>;
+
+export class SharedMove {
+  readonly #options: SharedMoveOptions;
+
+  constructor(options: SharedMoveOptions) {
+    this.#options = options;
+  }
+
+  /** If this fails, the volume stays where it is. */
+  async move(vm: VmRecord, pool: Name, copying: CopyOptions): Promise<void> {
+    const { machine, runs, sharedVolumes } = this.#options;
+    const present = sharedVolumeOf(machine(), vm);
+    if (present === undefined) return this.#toImage(vm, new FileVolume(runs.of(vm.uuid)), pool, copying);
+    const copy = (source: VolumeStore, turn: Turn): Promise<void> =>
+      machine().sharedPools.has(pool)
+        ? this.#toImage(vm, source, pool, copying, turn.volume)
+        : this.#toFiles(vm, source, pool, copying, turn);
+    return sharedVolumes.inTurn(present, copy, copying.signal);
+  }
+
+  /** `former` is the row of the source in the turn of this move, if the source is an image. */
+  async #toImage(vm: VmRecord, source: VolumeStore, pool: Name, copying: CopyOptions, former?: SharedVolumeRecord) {
+    const { sharedVolumes } = this.#options;
+    const draft = await sharedVolumes.draft(vm.uuid, pool, vm.spec.diskMib);
+    const fill = async (target: VolumeStore, turn: Turn): Promise<void> => {
+      await this.#copy(vm, source, target, copying);
+      await turn.commit({ kind: "shared-use", ...(former && { formerTurn: former.turn }) });
+    };
+    try {
+      await sharedVolumes.inTurn(draft.row, fill, copying.signal);
+    } catch (error) {
+      await draft.drop().catch(ignore("no-quorum")); // the worker also drops a draft that stays idle
+      throw error;
+    }
+  }
+
+  async #toFiles(vm: VmRecord, source: VolumeStore, pool: Name, copying: CopyOptions, turn: Turn): Promise<void> {
+    const dir = this.#options.runs.of(vm.uuid, pool);
+    const target = new FileVolume(dir);
+    await this.#requireNoFiles(vm, target);
+    await setDraftMark(dir);
+    try {
+      await this.#copy(vm, source, target, copying);
+    } catch (error) {
+      await this.#deleteDraft(vm.uuid).catch(logUnexpected); // the mark stays, so `settle` tries again
+      throw error;
+    }
+    await turn.commit({ kind: "shared-leave", pool });
+    await removeDraftMark(dir);
+  }
+
+  async #requireNoFiles(vm: VmRecord, files: VolumeStore): Promise<void> {
+    const { machine, self } = this.#options;
+    const refusal = ownCopyRefusal(machine(), vm);
+    if (refusal !== null) throw new UserError("FAILED", textOf(refusal.message, levelOf(machine())));
+    if (!(await files.exists()) && (await files.listSnapshots()).length === 0) return;
+    throw new UserError("FAILED", `worker ${workerName(machine(), self)} has other files of the VM`, {
+      next: "Migrate the VM to another worker first. `blixard volume list` then shows these files.",
+    });
+  }
+
+  async #copy({ uuid, spec }: VmRecord, source: VolumeStore, target: VolumeStore, copying: CopyOptions): Promise<void> {
+    await target.copyFrom(source, layoutOf(spec), copying);
+    // The deletion of a snapshot waits for no job.
+    const [kept, copied] = await Promise.all([source, target].map(snapshotStamps));
+    if (kept !== copied) throw new UserError("CONFLICT", "the snapshots changed while they were copied");
+    copying.signal?.throwIfAborted();
+    this.#options.log.info("the disks of a VM are copied for their move", { uuid });
+  }
+
+  /** Returns whether a move out of a shared pool runs, or has left its mark. */
+  isUnsettled(uuid: string): boolean {
+    return hasDraftMark(this.#options.runs.of(uuid));
+  }
+
+  /** Deletes the files of an interrupted move, unless they have become the volume. No move may run meanwhile. */
+  async settle(uuid: string): Promise<void> {
+    const { machine, runs, requests, self, sharedVolumes } = this.#options;
+    if (!this.isUnsettled(uuid)) return;
+    await requests.linearize(briefMs);
+    const vm = getVmByUuid(machine(), uuid);
+    const volume = sharedVolumeOf(machine(), vm);
+    // Files that a former owner has kept are a copy, which only an entry gives up.
+    if (vm?.owner !== self || volume === undefined || ownCopyRefusal(machine(), vm) !== null)
+      return removeDraftMark(runs.of(uuid));
+    // From this turn on, the entry of the interrupted move is refused.
+    await sharedVolumes.inTurn(volume, async (image) => {
+      if (getVmByUuid(machine(), uuid)?.sharedImage === volume.image && (await image.exists()))
+        await this.#deleteDraft(uuid);
+    });
+  }
+
+  async #deleteDraft(uuid: string): Promise<void> {
+    const dir = this.#options.runs.of(uuid);
+    await new FileVolume(dir).remove();
+    await removeDraftMark(dir);
+  }
+}
+
+async function snapshotStamps(volume: VolumeStore): Promise<string> {
+  return (await volume.listSnapshots()).map(({ name, createdMs }) => `${name} ${createdMs}`).join();
+}

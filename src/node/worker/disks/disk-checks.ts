@@ -1,0 +1,276 @@
+/**
+ * Checks volumes and their copies on this worker before they are used, and reports their damage.
+ * A damaged file is never filled up with zeros, and never copied over another one, unless an operator asks for that.
+ */
+
+import { randomUUID } from "node:crypto";
+import { stat } from "node:fs/promises";
+
+import { UserError, withAdvice } from "../../../base/errors.ts";
+import { datedName } from "../../../machine/model/disks/snapshot-name.ts";
+import { briefMs, hangMs } from "../../../base/time-limits.ts";
+import { type Damage, type DamageEffects, hasDamage } from "../../../machine/model/disks/damage-record.ts";
+import { damageLevel, levelOf } from "../../../machine/model/level.ts";
+import type { VmRecord, VmSpec } from "../../../machine/model/records.ts";
+import { clientOfNode } from "../../../machine/model/access/requester.ts";
+import { layoutOf } from "../../../machine/model/disks/snapshot-layout.ts";
+import { recordedStamp, type StampReport } from "../../../machine/model/disks/stamp-record.ts";
+import type { Volume } from "../../../machine/model/disks/volume-layout.ts";
+import { copyInSync, getVmByUuid } from "../../../machine/state/query.ts";
+import type { StampOccasion } from "../../../shell/own-stamps.ts";
+import { Stamps } from "../../../shell/stamps.ts";
+import { type Task, wait } from "../../../shell/task.ts";
+import { fallBack, ignore } from "../../../system/expected-errors.ts";
+import { isWrittenSinceMark, removeEqualMark } from "../../../vm/replicas/equal-mark.ts";
+import { giveUpVolume, keepVolume, separateVolume } from "../../../vm/snapshots/kept-volume.ts";
+import { volumeOf } from "../../../vm/volumes/volume-choice.ts";
+import {
+  hasSizeRecord,
+  inspectVolume,
+  mayRecordBeOutdated,
+  noteSize,
+  removeSizeRecord,
+  truncation,
+} from "../../../vm/volumes/volume-integrity.ts";
+import type { VolumeStore } from "../../../vm/volumes/volume-store.ts";
+import { tryCall } from "../../host/member-call.ts";
+import { promiseOf } from "../../host/task-promise.ts";
+import type { ExecutorOptions } from "../executor-options.ts";
+import { localStampPorts, type StampOptions } from "../replicas/local-stamps.ts";
+
+export type DiskCheckOptions = StampOptions & Pick<ExecutorOptions, "log">;
+
+export interface DiskUsers {
+  /** Whether a process here may write the volume. */
+  readonly isRunning: (uuid: string) => boolean;
+  readonly onSnapshot: (uuid: string) => void;
+  /** The two copies differ, so the volume may have changed without a write of its guest. */
+  readonly onDifference?: (uuid: string) => void;
+}
+
+export class DiskChecks {
+  readonly stamps: Stamps;
+  readonly #options: DiskCheckOptions;
+  readonly #users: DiskUsers;
+  /** The last damage in the log of the daemon, by uuid. */
+  readonly #logged = new Map<string, string>();
+
+  constructor(options: DiskCheckOptions, users: DiskUsers) {
+    this.#options = options;
+    this.#users = users;
+    const keep = async (uuid: string, prefix: string): Promise<unknown> => {
+      const vm = getVmByUuid(options.machine(), uuid);
+      return vm && this.keep(vm, prefix);
+    };
+    const report = (uuid: string, damage: Damage, effects: DamageEffects) => this.report(uuid, damage, effects);
+    this.stamps = new Stamps(localStampPorts(options, { isRunning: users.isRunning, keep, report }));
+  }
+
+  /**
+   * Returns the damage of a volume that must exist, after it is reported; otherwise null. The cluster records damage
+   * for each worker, so that of a shared volume is not reported.
+   */
+  async find(uuid: string, volume = this.#volumeOf(uuid)): Promise<Damage | null> {
+    const damage = await this.#inspect(uuid, volume);
+    const isWritten = !volume.isShared && this.#users.isRunning(uuid) && this.stamps.isOwner(uuid);
+    return damage ?? (isWritten ? promiseOf(this.stamps.own.check(uuid)) : null);
+  }
+
+  async #inspect(uuid: string, volume: VolumeStore): Promise<Damage | null> {
+    const damage = await volume.inspect(this.#users.isRunning(uuid));
+    if (damage !== null && !volume.isShared) await this.#handle(uuid, damage);
+    return damage;
+  }
+
+  /** Like `find`, for a copy. One that this release has never written may be absent. */
+  async findInCopy(uuid: string): Promise<Damage | null> {
+    const dir = this.#options.runs.of(uuid);
+    const damage = (await hasSizeRecord(dir)) ? await inspectVolume(dir, false) : null;
+    if (damage !== null) await this.#handle(uuid, damage);
+    return damage;
+  }
+
+  /** Like `findInCopy`, for a file whose content is about to count as that of the volume. */
+  async findInUsedCopy(uuid: string): Promise<Damage | null> {
+    const { own, copies } = this.stamps;
+    return (await this.findInCopy(uuid)) ?? promiseOf(this.stamps.isOwner(uuid) ? own.check(uuid) : copies.check(uuid));
+  }
+
+  /** Runs `change`, with which this worker itself writes a file that no guest may have open. */
+  whileChanging<T>(uuid: string, change: () => Promise<T>): Promise<T> {
+    function* task(): Task<T> {
+      return yield* wait(change());
+    }
+    return promiseOf(this.stamps.own.whileChanging(uuid, task()));
+  }
+
+  /** Protects the other copies if they may be newer than the file that an operator is about to replace. */
+  async beforeReplacement(uuid: string): Promise<void> {
+    await promiseOf(this.stamps.own.check(uuid));
+  }
+
+  /** Stamps a file that an operator has replaced or accepted. */
+  async noteReplaced(uuid: string): Promise<void> {
+    if (!this.#volumeOf(uuid).isShared) await promiseOf(this.stamps.own.renew(uuid, "placed"));
+  }
+
+  async requireIntact(uuid: string, volume = this.#volumeOf(uuid)): Promise<void> {
+    const damage = await (this.#users.isRunning(uuid) ? this.find(uuid, volume) : this.findBeforeUse(uuid, volume));
+    if (damage === null) return;
+    const name = getVmByUuid(this.#options.machine(), uuid)?.spec.name ?? "VM";
+    throw new UserError(damage.kind === "missing" ? "NOT_FOUND" : "DISK_FAILED", damage.detail, {
+      node: this.#options.self,
+      next: volume.isShared
+        ? "Check the storage of its pool. `blixard vm restore` creates a new VM from a backup."
+        : `\`blixard vm restart ${name} --wait\` starts the VM from its second copy, or says what is left.`,
+    });
+  }
+
+  /** Returns the disks of a VM by the latest entry of the log. Another worker may have applied that earlier. */
+  async latestLayout(uuid: string): Promise<Volume> {
+    await this.#options.requests.linearize(briefMs);
+    return getVmByUuid(this.#options.machine(), uuid)?.spec ?? { diskMib: 0 };
+  }
+
+  /** Reports a read that has failed somewhere in the file. */
+  async noteReadError(uuid: string, error: unknown): Promise<void> {
+    if (this.#volumeOf(uuid).isShared) return;
+    if (error instanceof UserError && error.code === "DISK_FAILED" && (await this.find(uuid)) === null)
+      await this.#tryReport(uuid, { kind: "unreadable", detail: error.message });
+  }
+
+  /** Prepares the volume for a guest, and stamps it. Returns its damage instead, and then leaves the file as it is. */
+  async prepare(uuid: string, spec: VmSpec, hasRun: boolean): Promise<Damage | StampReport | undefined> {
+    const { runs } = this.#options;
+    const dir = runs.of(uuid);
+    if (spec.diskMib === 0 || (!hasRun && !(await runs.hadVolume(dir)))) return undefined;
+    const damage = await this.findBeforeUse(uuid, this.#volumeOf(uuid), true);
+    if (damage !== null) return damage;
+    const stamps = await this.advanceStamp(uuid, "start");
+    await separateVolume(dir);
+    await runs.requireVolume(dir, spec);
+    // What this worker has just written must not look like the work of another program.
+    if (await this.#isWrittenAtRest(uuid)) await removeEqualMark(dir);
+    return stamps;
+  }
+
+  advanceStamp(uuid: string, occasion: StampOccasion, over?: AbortSignal): Promise<StampReport | undefined> {
+    return promiseOf(this.stamps.own.advance(uuid, occasion, () => over?.aborted === true));
+  }
+
+  /** Like `find`, for a stopped VM that is about to start or move, after which its second copy may be overwritten. */
+  async findBeforeUse(uuid: string, volume = this.#volumeOf(uuid), withCopy = false): Promise<Damage | null> {
+    if (volume.isShared) return this.find(uuid, volume);
+    const damage = (await this.#inspect(uuid, volume)) ?? (await this.#compareWithCopy(uuid));
+    if (damage !== null) return damage;
+    const { runs, machine, self } = this.#options;
+    const isStamped = recordedStamp(getVmByUuid(machine(), uuid), self) !== undefined;
+    // An operator may clone any file that is not the VM's own, whatever its stamp says.
+    if (isStamped) return this.stamps.isOwner(uuid) ? promiseOf(this.stamps.own.check(uuid, withCopy)) : null;
+    if (!(await this.#isWrittenAtRest(uuid))) return null;
+    const detail = `another program has changed the disk ${runs.volumeOf(runs.of(uuid))} while the VM was stopped; the second copy becomes a snapshot before its resync`;
+    await this.report(uuid, { kind: "changed", detail }, { keepsCopies: true });
+    await removeEqualMark(runs.of(uuid));
+    return null;
+  }
+
+  #volumeOf(uuid: string): VolumeStore {
+    return volumeOf(this.#options.runs.of(uuid));
+  }
+
+  async #isWrittenAtRest(uuid: string): Promise<boolean> {
+    const { runs, machine, self } = this.#options;
+    const { sinceIndex: since, node } = copyInSync(machine(), { uuid }) ?? {};
+    return since !== undefined && node !== self && isWrittenSinceMark(runs.of(uuid), since);
+  }
+
+  /** A short file without a record of its size may wait for growth. But then its copy in sync is short, too. */
+  async #compareWithCopy(uuid: string): Promise<Damage | null> {
+    const { runs, machine } = this.#options;
+    const path = runs.volumeOf(runs.of(uuid));
+    const { size } = await stat(path);
+    const isShort = size < (getVmByUuid(machine(), uuid)?.spec.diskMib ?? 0) * 2 ** 20;
+    if (!isShort || (await hasSizeRecord(runs.of(uuid)))) return null;
+    const copyBytes = (await this.sizeOfCopy(uuid)) ?? 0;
+    if (copyBytes <= size) return null;
+    const damage = truncation(path, size, copyBytes);
+    await this.#handle(uuid, damage);
+    return damage;
+  }
+
+  /** Returns the size of the second copy if it is in sync, and its worker finds it intact; otherwise null. */
+  async sizeOfCopy(uuid: string): Promise<number | null> {
+    const { machine, dialNode } = this.#options;
+    const copy = copyInSync(machine(), { uuid });
+    const peer = copy === undefined ? null : dialNode(copy.node, briefMs);
+    return (await tryCall(peer, ({ vm }) => vm.linkCopy({ step: "inspect", uuid })))?.bytes ?? null;
+  }
+
+  /**
+   * Completes an interrupted resync. Records the size of a file from an earlier release, if it is certain that the file
+   * does not wait for growth.
+   */
+  async adopt(uuid: string): Promise<void> {
+    const { runs, machine } = this.#options;
+    const dir = runs.of(uuid);
+    if (await mayRecordBeOutdated(dir).catch(fallBack(false, "POOL_UNAVAILABLE", "absent"))) {
+      await this.#options.requests.linearize(hangMs);
+      // Release 0.3.0 runs only below this level.
+      if (levelOf(machine()) < damageLevel) await removeSizeRecord(dir);
+    }
+    if (!this.#users.isRunning(uuid)) await inspectVolume(dir, false).catch(fallBack(null, "POOL_UNAVAILABLE")); // each use tries again
+    const diskMib = getVmByUuid(machine(), uuid)?.spec.diskMib ?? 0;
+    const found = diskMib === 0 ? undefined : await stat(runs.volumeOf(dir)).catch(ignore("absent"));
+    if (found !== undefined && found.size >= diskMib * 2 ** 20) await noteSize(dir);
+    await promiseOf(this.stamps.adopt(uuid));
+  }
+
+  /** Makes the file here a snapshot whose name begins with `prefix`. Returns the name, or null if there is no file. */
+  async keep({ uuid, spec }: VmRecord, prefix: string): Promise<string | null> {
+    const name = await keepVolume(this.#options.runs.of(uuid), datedName(prefix), layoutOf(spec));
+    this.#users.onSnapshot(uuid);
+    return name;
+  }
+
+  /** Deletes the copy here, and the snapshot that a scrub has made of it, if that gives room for `usedBytes`. */
+  async giveUp(uuid: string, usedBytes: number): Promise<boolean> {
+    const { runs, log } = this.#options;
+    const snapshots = await giveUpVolume(runs.of(uuid), "scrub-", usedBytes);
+    if (snapshots === null) return false;
+    log.warn("an acknowledged version of a disk is deleted for lack of room", { uuid, snapshots: snapshots.join() });
+    this.#users.onSnapshot(uuid);
+    return true;
+  }
+
+  /** Resolves when the log has the damage. Below level 7, only the log of the daemon gets it. */
+  async report(uuid: string, damage: Damage, effects: DamageEffects = {}): Promise<void> {
+    const { machine, self: node, requests, log } = this.#options;
+    const vm = getVmByUuid(machine(), uuid);
+    if (vm === undefined) return;
+    if (damage.kind === "differs") this.#users.onDifference?.(uuid);
+    if (this.#logged.get(uuid) !== damage.detail) log.error("a disk is damaged", { vm: vm.spec.name, ...damage });
+    this.#logged.set(uuid, damage.detail);
+    const hasEffects = Object.keys(effects).length > 0;
+    if (levelOf(machine()) < damageLevel || (!hasEffects && hasDamage(vm.damages, node, damage))) return;
+    const command = { kind: "volume-damage", name: vm.spec.name, uuid, node, damage, ...effects } as const;
+    await requests.execute({ client: clientOfNode(randomUUID()), sequence: 1, acknowledged: 1, command }, briefMs);
+  }
+
+  /** The VM will go on with its copy in sync, whose resync replaces the file here. So what is left of it is kept. */
+  async #handle(uuid: string, damage: Damage): Promise<void> {
+    const { machine, self, log } = this.#options;
+    const vm = getVmByUuid(machine(), uuid);
+    if (vm?.owner === self && damage.kind !== "missing" && copyInSync(machine(), vm) !== undefined)
+      await this.keep(vm, "damaged").catch((error: unknown) =>
+        log.warn("a damaged disk cannot be kept as a snapshot", { uuid, error: withAdvice(error) }),
+      );
+    await this.#tryReport(uuid, damage);
+  }
+
+  /** The caller must learn of the damage also if there is no quorum. The next check reports it again. */
+  async #tryReport(uuid: string, damage: Damage): Promise<void> {
+    await this.report(uuid, damage).catch((error: unknown) =>
+      this.#options.log.warn("the damage of a disk is not reported yet", { uuid, error: withAdvice(error) }),
+    );
+  }
+}

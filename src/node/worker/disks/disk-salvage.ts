@@ -1,0 +1,53 @@
+/** `vm start --accept-data-loss` for a VM whose file is damaged: it goes on with what is left. */
+
+import { UserError } from "../../../base/errors.ts";
+import { damageAdvice } from "../../../machine/decisions/disks/damage-advice.ts";
+import type { Damage } from "../../../machine/model/disks/damage-record.ts";
+import { damageLevel, levelOf } from "../../../machine/model/level.ts";
+import type { VmRecord } from "../../../machine/model/records.ts";
+import { holdsData } from "../../../machine/model/disks/volume-record.ts";
+import { listCopies } from "../../../machine/state/query.ts";
+import type { MachineState } from "../../../machine/state/state.ts";
+import { acceptVolume } from "../../../vm/volumes/volume-integrity.ts";
+import type { ExecutorOptions } from "../executor-options.ts";
+import type { LocalVms } from "../local-vms.ts";
+import { beginReplacement, type ReplacementOptions } from "../backups/volume-replacement.ts";
+
+/** Returns a sentence about the data with which the VM starts; "" if its file is intact. */
+export function salvageVolume(
+  options: ReplacementOptions & Pick<ExecutorOptions, "runs">,
+  vms: LocalVms,
+  vm: VmRecord,
+): Promise<string> {
+  const { uuid, spec } = vm;
+  return vms.asJob(uuid, "restore", async () => {
+    const damage = await vms.disks.findBeforeUse(uuid);
+    if (damage === null) return "";
+    if ((await vms.disks.sizeOfCopy(uuid)) !== null)
+      return `VM ${spec.name} loses nothing: ${damage.detail}, but its second copy is in sync`;
+    requireSalvageable(options.machine(), vm, damage);
+    // The exclusion follows the report, so no worker accepts a resync before it knows that it must keep its copy.
+    await vms.disks.report(uuid, damage, { keepsCopies: true });
+    const announce = await beginReplacement(options, vm, "the VM starts with a damaged disk");
+    // An earlier moment of the disk is whole, and the guest only goes on from it.
+    const kept = damage.kind === "outdated" ? null : await vms.disks.keep(vm, "damaged");
+    announce();
+    await acceptVolume(options.runs.of(uuid));
+    await vms.disks.noteReplaced(uuid);
+    if (damage.kind === "outdated") return `VM ${spec.name} starts with an earlier state: ${damage.detail}`;
+    if (damage.kind === "foreign")
+      return `VM ${spec.name} starts with the file that is there: ${damage.detail}; snapshot ${kept} keeps that file`;
+    return kept === null
+      ? `VM ${spec.name} starts with an empty disk: ${damage.detail}`
+      : `VM ${spec.name} starts with zeros in place of the lost data: ${damage.detail}; snapshot ${kept} keeps that file`;
+  });
+}
+
+function requireSalvageable(machine: MachineState, vm: VmRecord, damage: Damage): void {
+  if (damage.kind === "unreadable")
+    throw new UserError("DISK_FAILED", damage.detail, { next: damageAdvice(machine, vm, damage) });
+  if (levelOf(machine) >= damageLevel || !listCopies(machine, vm.uuid).some(holdsData)) return;
+  throw new UserError("WRONG_STATE", `below level ${damageLevel}, a resync could overwrite a better copy of the disk`, {
+    next: `Use that copy with \`blixard vm clone ${vm.spec.name} NEW-NAME --from WORKER\`. Or raise the level: \`blixard cluster upgrade\` says how.`,
+  });
+}

@@ -1,0 +1,123 @@
+/** Regular work on a link to a second copy: old changes are forgotten, and the two files are compared. */
+
+import { UserError, withAdvice } from "../../../base/errors.ts";
+import { sleep } from "../../../system/expected-errors.ts";
+import type { Connection } from "../../../transport/client.ts";
+import type { LinkCopyRequest, LinkCopyResponse } from "../../../transport/messages.generated.ts";
+import type { Init } from "../../../transport/wire.ts";
+import type { VmLink } from "../../../vm/driver.ts";
+import { noteScrubProgress, readScrubProgress } from "../../../vm/replicas/scrub-progress.ts";
+import { findDamage } from "../../../vm/replicas/volume-scrub.ts";
+import { wallClock } from "../../host/clocks.ts";
+import type { DiskChecks } from "../disks/disk-checks.ts";
+import type { ExecutorOptions } from "../executor-options.ts";
+
+/** A repair also sends the writes of the last one or two such periods before the failure. */
+const syncEveryMs = 60_000;
+/** The guest stands still for at most this time. */
+const stillMs = 2_000;
+/** After a comparison that has failed, the next one begins after this part of their interval. */
+const retryPart = 1 / 50;
+
+export interface LinkedCopy {
+  readonly uuid: string;
+  /** The name of the link. */
+  readonly name: string;
+  readonly link: VmLink;
+  readonly peer: Connection;
+}
+
+type Options = Pick<ExecutorOptions, "runs" | "log" | "scrubEveryMs">;
+
+/** Returns why the copy must be excluded, or null when `signal` aborts. */
+export async function keepUp(
+  options: Options,
+  disks: DiskChecks,
+  copy: LinkedCopy,
+  signal: AbortSignal,
+): Promise<string | null> {
+  const { uuid, name, link, peer } = copy;
+  const { scrubEveryMs, log, runs } = options;
+  let failedMs = 0;
+  while (await sleep(Math.min(syncEveryMs, scrubEveryMs), { signal, ref: false })) {
+    // After another error, the changes only stay known for longer.
+    const failure = await link
+      .forgetDurable(() => peer.vm.linkCopy({ step: "sync", uuid, link: name }))
+      .then(() => null, failureOfCopy);
+    const hasBegun = readScrubProgress(runs.of(uuid)).nextMib > 0;
+    const isDue = hasBegun || Math.abs(wallClock() - (await link.comparedMs())) >= scrubEveryMs;
+    if (failure === null && (!isDue || wallClock() - failedMs < scrubEveryMs * retryPart)) continue;
+    try {
+      const reason = failure ?? (await scrub(options, disks, copy, signal));
+      if (reason !== null) return await link.distrust().then(() => reason);
+    } catch (error) {
+      failedMs = wallClock();
+      if (!signal.aborted) log.warn("a disk could not be compared with its copy", { uuid, error: withAdvice(error) });
+    }
+  }
+  return null;
+}
+
+function failureOfCopy(error: unknown): string | null {
+  return error instanceof UserError && error.code === "DISK_FAILED" ? error.message : null;
+}
+
+/** Returns why the copy must be excluded, or null. An own file that cannot be read is no reason to give it up. */
+async function scrub(options: Options, disks: DiskChecks, copy: LinkedCopy, signal: AbortSignal) {
+  const { runs, log } = options;
+  const { uuid, name, link, peer } = copy;
+  const dir = runs.of(uuid);
+  let failure: string | null = null;
+  let isReadable = true;
+  const askCopy = async (request: Init<LinkCopyRequest>, isUrgent = false): Promise<LinkCopyResponse> => {
+    try {
+      const step = { step: "hash", uuid, link: name, ...request };
+      return await peer.vm.linkCopy(step, isUrgent ? { timeoutMs: stillMs } : {});
+    } catch (error) {
+      failure = failureOfCopy(error);
+      throw error;
+    }
+  };
+  const onUnreadable = async ({ message: detail }: Error): Promise<void> => {
+    if (isReadable) await disks.report(uuid, { kind: "unreadable", detail });
+    isReadable = false;
+  };
+  try {
+    const place = await findDamage({
+      path: runs.volumeOf(dir),
+      link,
+      hashesOfCopy: async (places, isUrgent) => (await askCopy({ places }, isUrgent)).hashes,
+      async dataOfCopy(first) {
+        const { dataPlaces: places, dataUntil: until } = await askCopy({ listsData: true, first });
+        return { places, until };
+      },
+      signal,
+      first: readScrubProgress(dir).nextMib,
+      onProgress: (nextMib) => noteScrubProgress(dir, { nextMib }),
+      onUnreadable,
+      latestLayout: () => disks.latestLayout(uuid),
+    });
+    // A truncated disk differs from its copy, too, or ends before it. Then the copy must take over.
+    await disks.requireIntact(uuid);
+    if (place !== null) return await keepBothVersions(options, disks, copy, place);
+  } catch (error) {
+    if (failure === null) throw error;
+    return failure;
+  }
+  await noteScrubProgress(dir, { nextMib: 0, completedMs: wallClock() });
+  await link.noteCompared();
+  if (isReadable) log.info("a disk is equal to its second copy", { uuid });
+  return null;
+}
+
+/** The exclusion starts a resync from this worker, so the other version must be safe first. */
+async function keepBothVersions({ runs }: Options, disks: DiskChecks, copy: LinkedCopy, place: number) {
+  const { uuid, name, peer } = copy;
+  const { snapshot } = await peer.vm.linkCopy({ step: "keep", uuid, link: name });
+  const kept = `snapshot ${snapshot} keeps the version of the second copy`;
+  const detail = `a scrub has found that the two copies differ at ${place} MiB; ${kept}`;
+  await disks.report(uuid, { kind: "differs", detail });
+  // The resync compares everything.
+  await noteScrubProgress(runs.of(uuid), { nextMib: 0 });
+  return `it differs from the disk at ${place} MiB, so one of them is damaged; ${kept}`;
+}

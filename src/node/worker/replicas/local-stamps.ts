@@ -1,0 +1,159 @@
+/** Connects the stamps of volumes (`shell/stamps.ts`) to the files here, to other workers, and to the log. */
+
+import { stat } from "node:fs/promises";
+
+import { UserError } from "../../../base/errors.ts";
+import { briefMs, hangMs } from "../../../base/time-limits.ts";
+import { isOneOf, isTrue, shape, shapeProblem } from "../../../machine/model/check-value.ts";
+import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
+import { isMismatch, type StampedFile, stampVerdict } from "../../../machine/model/disks/stamp-note.ts";
+import { isStamp, recordedStamp, type StampReport } from "../../../machine/model/disks/stamp-record.ts";
+import type { CopyRecord } from "../../../machine/model/disks/volume-record.ts";
+import { getVmByUuid } from "../../../machine/state/query.ts";
+import type { GivenStamp, StampAnswer, StampPorts, StampQuestion } from "../../../shell/stamp-ports.ts";
+import type { Connection } from "../../../transport/client.ts";
+import type { RunDir } from "../../../vm/driver.ts";
+import { renewEqualMark } from "../../../vm/replicas/equal-mark.ts";
+import { readStamped, writeStampNote } from "../../../vm/replicas/stamp-file.ts";
+import { digestOfData } from "../../../vm/replicas/volume-digest.ts";
+import { unlessStalled } from "../../../vm/volumes/volume-directory.ts";
+import { inspectVolume } from "../../../vm/volumes/volume-integrity.ts";
+import { isFileError, listDataAt, syncVolume } from "../../../vm/volumes/volume-transfer.ts";
+import { callAndClose } from "../../host/member-call.ts";
+import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
+import type { ExecutorOptions } from "../executor-options.ts";
+
+export type StampOptions = Pick<
+  ExecutorOptions,
+  "self" | "runs" | "machine" | "requests" | "dialNode" | "restoredIndex" | "lastingIndex"
+>;
+type Users = Pick<StampPorts, "keep" | "report"> & { readonly isRunning: (uuid: string) => boolean };
+
+/** A start or a stop waits this long for the worker of the copy. */
+const askMs = 2_000;
+
+const questionShape = shape(
+  { kind: isOneOf("show", "take", "distrust", "verify") },
+  { stamp: isStamp, confirmed: isStamp, seals: isTrue, isCompared: isTrue },
+);
+
+export function encodeGiven(given: GivenStamp | undefined): string {
+  return given === undefined ? "" : JSON.stringify({ kind: "take", ...given });
+}
+
+/** Returns undefined if the owner gives no stamp, as below level 8. */
+export function parseGiven(text: string): GivenStamp | undefined {
+  const question = text === "" ? undefined : parseQuestion(text);
+  return question?.kind === "take" ? question : undefined;
+}
+
+export function parseQuestion(text: string): StampQuestion {
+  try {
+    const question = JSON.parse(text) as StampQuestion;
+    if (shapeProblem(question, questionShape) === null && (question.kind !== "take" || "stamp" in question))
+      return question;
+  } catch {
+    // The error follows.
+  }
+  throw new UserError("INVALID_ARGUMENT", "the request about the stamp of a disk is malformed");
+}
+
+export function localStampPorts(options: StampOptions, { isRunning, keep, report }: Users): StampPorts {
+  const { self, runs, machine, restoredIndex, lastingIndex } = options;
+  const explain = (error: unknown): never => {
+    if (!isFileError(error)) throw error;
+    throw new UserError("DISK_FAILED", `the disk cannot be checked against its stamp: ${error.message}`, {
+      node: self,
+      next: "Check the file system of the disk, and its free space.",
+    });
+  };
+  const onFiles = <T>(uuid: string, work: () => Promise<T>): Promise<T> =>
+    unlessStalled(runs.of(uuid), work).catch(explain);
+  const settle = async (uuid: string): Promise<void> => {
+    await runs.copyServer(runs.of(uuid)).end();
+    await syncVolume(runs.volumeOf(runs.of(uuid)));
+  };
+  return {
+    self,
+    machine,
+    restoredIndex,
+    lastingIndex,
+    report,
+    keep: (uuid, prefix) => onFiles(uuid, async () => keep(uuid, prefix)),
+    pathOf: (uuid) => runs.volumeOf(runs.of(uuid)),
+    read: (uuid) => onFiles(uuid, () => readFile(options, uuid, isRunning(uuid))),
+    write: (uuid, note) => onFiles(uuid, () => writeStampNote(runs.of(uuid), note)),
+    settle: (uuid) => settle(uuid).catch(explain),
+    forgetBase: (uuid) => runs.copyServer(runs.of(uuid)).forgetBase(),
+    isEqual: (copy) => isEqual(options, copy).catch(explain),
+    ask: (node, uuid, question) => ask(options, node, uuid, question),
+    record: (uuid, stamps) => record(options, uuid, stamps),
+    catchUp: () => options.requests.linearize(briefMs),
+  };
+}
+
+/** Returns whether the file that this node has brought from `former` is provably not the one that the log knows. */
+export async function isMismatchOf(dir: RunDir, vm: VmRecord, former: NodeId): Promise<boolean> {
+  const file = await readStamped(dir);
+  return file !== null && isMismatch(stampVerdict(vm.uuid, recordedStamp(vm, former), { ...file, isOpen: false }));
+}
+
+async function readFile({ runs }: StampOptions, uuid: string, isRunning: boolean): Promise<StampedFile | null> {
+  const dir = runs.of(uuid);
+  const isOpen = isRunning || (await runs.copyServer(dir).isServing());
+  if (!isOpen && (await inspectVolume(dir, false)) !== null) return null;
+  const file = await readStamped(dir);
+  return file && { ...file, isOpen };
+}
+
+async function record({ self: node, requests }: StampOptions, uuid: string, stamps: StampReport): Promise<void> {
+  await requests.execute(oneTimeEnvelope({ kind: "volume-stamp", uuid, node, stamps }), hangMs);
+}
+
+function ask(options: StampOptions, node: NodeId, uuid: string, question: StampQuestion): Promise<StampAnswer> {
+  const timeoutMs = { show: askMs, take: askMs, distrust: hangMs, verify: Infinity }[question.kind];
+  return withPeer(options, node, async (peer) => {
+    const request = { step: "stamp", uuid, owner: options.self, stamp: JSON.stringify(question) };
+    return JSON.parse((await peer.vm.linkCopy(request, { timeoutMs })).stamp) as StampAnswer;
+  });
+}
+
+/** Files that were equal at the end of their guest keep that mark, so the start does not compare them again. */
+function isEqual(options: StampOptions, { uuid, node, sinceIndex }: CopyRecord): Promise<boolean> {
+  const { runs } = options;
+  return withPeer(options, node, async (peer) => {
+    const path = runs.volumeOf(runs.of(uuid));
+    const { size } = await stat(path);
+    if ((await peer.vm.linkCopy({ step: "inspect", uuid })).bytes !== size) return false;
+    for (let first = 0; first * 2 ** 20 < size;) {
+      // Each request covers one section of data, and any holes.
+      const listed = peer.vm.linkCopy({ step: "hash", uuid, listsData: true, first });
+      const [data, { dataUntil }] = await Promise.all([listDataAt(path, first), listed]);
+      const until = Math.min(data.until, dataUntil);
+      if (until <= first) return false;
+      const asked = peer.vm.linkCopy({ step: "digest", uuid, places: [first, until] });
+      const [own, { hashes }] = await Promise.all([digestFrom(options, uuid, [first, until]), asked]);
+      if (!own.equals(hashes)) return false;
+      first = until;
+    }
+    await renewEqualMark(runs.of(uuid), sinceIndex);
+    return true;
+  });
+}
+
+/** Returns one hash of a part of the durable file. Each worker frees the ranges of deleted disks at its own time. */
+export async function digestFrom(
+  { runs, machine }: Pick<StampOptions, "runs" | "machine">,
+  uuid: string,
+  [first = 0, until = 0]: readonly number[],
+) {
+  const path = runs.volumeOf(runs.of(uuid));
+  if (first === 0) await syncVolume(path);
+  return digestOfData(path, getVmByUuid(machine(), uuid)?.spec ?? { diskMib: 0 }, first, until);
+}
+
+async function withPeer<T>({ dialNode }: StampOptions, node: NodeId, use: (peer: Connection) => Promise<T>) {
+  const peer = dialNode(node, hangMs);
+  if (peer === null) throw new UserError("UNREACHABLE", `node ${node} is no member of the cluster`);
+  return callAndClose(peer, use);
+}

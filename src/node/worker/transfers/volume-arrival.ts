@@ -1,0 +1,76 @@
+/** The volume of a VM that comes to this worker by a live migration, before its memory. */
+
+import type { Duplex } from "node:stream";
+
+import { UserError } from "../../../base/errors.ts";
+import { sleep } from "../../../system/expected-errors.ts";
+import type { RunDir, VmMemory } from "../../../vm/driver.ts";
+import { connectBoth } from "../../../vm/qemu/disks/disk-mirror.ts";
+import type { RunDirectories } from "../../host/run-directories.ts";
+
+/** Data is synced this often, so that little is left to sync while the guest is suspended. */
+const syncEveryMs = 1_000;
+/** Disk space that must stay free, because the log needs it. */
+const sparedBytes = 64 * 1024 * 1024;
+
+export class VolumeArrival {
+  readonly #dir: RunDir;
+  readonly #files: RunDirectories["arriving"];
+  readonly #source: Duplex;
+  readonly #stopped = new AbortController();
+  #syncing: Promise<void> = Promise.resolve();
+  #failure: Error | null = null;
+
+  private constructor(dir: RunDir, files: RunDirectories["arriving"], source: Duplex) {
+    this.#dir = dir;
+    this.#files = files;
+    this.#source = source;
+  }
+
+  /** Connects the VM, which waits for its memory, with the worker that has its volume. */
+  static async begin(
+    { of, arriving }: RunDirectories,
+    uuid: string,
+    memory: VmMemory,
+    dial: () => Duplex,
+  ): Promise<VolumeArrival> {
+    const volume = await memory.acceptVolume();
+    const source = dial();
+    connectBoth(volume, source);
+    const arrival = new VolumeArrival(of(uuid), arriving, source);
+    arrival.#syncing = arrival.#syncRepeatedly().catch((error: Error) => {
+      arrival.#failure = error;
+      source.destroy(error);
+    });
+    return arrival;
+  }
+
+  /** Puts the volume in its place. The source has sent all of it, and its guest is suspended. */
+  async complete(signal: AbortSignal): Promise<void> {
+    this.#stopped.abort();
+    await this.#syncing;
+    if (this.#failure !== null) throw this.#failure;
+    await this.#files.sync(this.#dir);
+    // If the move is over, the copy must not replace an older one, of which the cluster knows.
+    signal.throwIfAborted();
+    await this.#files.place(this.#dir);
+  }
+
+  /** Returns why the volume could not come, if that is known here. */
+  async abandon(): Promise<Error | null> {
+    this.#stopped.abort();
+    this.#source.destroy();
+    await this.#syncing;
+    await this.#files.remove(this.#dir);
+    return this.#failure;
+  }
+
+  async #syncRepeatedly(): Promise<void> {
+    const { signal } = this.#stopped;
+    while (!signal.aborted) {
+      if ((await this.#files.sync(this.#dir)) < sparedBytes)
+        throw new UserError("DISK_FULL", "the disk of the VM does not fit on this worker");
+      await sleep(syncEveryMs, { signal });
+    }
+  }
+}

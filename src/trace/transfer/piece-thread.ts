@@ -1,0 +1,7 @@
+/** Thread that reads pieces of the trace of a node; see `piece-reader.ts`. */
+
+import { workerData } from "node:worker_threads";
+import { serveSteps } from "../thread-steps.ts";
+import { type TracePlace, tracePieces } from "./trace-pieces.ts";
+
+serveSteps((from: TracePlace) => tracePieces(workerData as string, from));

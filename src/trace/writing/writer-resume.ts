@@ -1,0 +1,82 @@
+/** Finds the point at which a node's trace continues after a restart, and repairs the last file. */
+
+import { existsSync, fstatSync, ftruncateSync, readdirSync, unlinkSync } from "node:fs";
+import { join } from "node:path";
+import { withFileSync } from "../../system/open-file.ts";
+import { writeWholeSync } from "../../system/whole-file.ts";
+import type { TraceLine } from "../event.ts";
+import { lineBefore, lineBreakBefore } from "../reading/last-line.ts";
+import { parseLine } from "../reading/parse-line.ts";
+import { compressedSuffix, TraceBytes } from "../reading/trace-bytes.ts";
+import {
+  isBefore,
+  parseTraceFileName,
+  traceFileName,
+  type TraceFileName,
+  unfinishedSuffix,
+} from "../trace-file-name.ts";
+import { fullerForm } from "../reading/trace-forms.ts";
+
+const chunkBytes = 64 * 1024;
+
+/** The last complete line of the trace. If there is none, `node` is undefined and all numbers are 0. */
+export interface TraceTail extends TraceFileName {
+  readonly node: string | undefined;
+  readonly seq: number;
+  readonly clock: number;
+  /** True if something incomplete followed it. After a power cut, whole lines may be lost with it. */
+  readonly wasTorn: boolean;
+}
+
+/**
+ * Finds the last complete line in `directory`, and removes what follows it: a line that was cut off, or the NUL bytes
+ * that a power cut leaves in place of data.
+ */
+export function repairTail(directory: string): TraceTail {
+  const files = new Map<string, TraceFileName>();
+  for (const name of readdirSync(directory)) {
+    if (name.endsWith(unfinishedSuffix)) unlinkSync(join(directory, name));
+    const file = parseTraceFileName(name);
+    if (file !== undefined) files.set(join(directory, traceFileName(file)), file);
+  }
+  let wasTorn = false;
+  for (const [path, { incarnation, part }] of [...files].sort(([, a], [, b]) => (isBefore(b, a) ? -1 : 1))) {
+    decompress(path);
+    const { last, isTorn } = repairFile(path);
+    wasTorn ||= isTorn;
+    if (last !== undefined) return { incarnation, part, node: last.node, seq: last.seq, clock: last.clock, wasTorn };
+    unlinkSync(path);
+  }
+  return { incarnation: 0, part: 0, node: undefined, seq: 0, clock: 0, wasTorn };
+}
+
+/** Restores the plain form of a file and deletes the compressed one. A user may have compressed the newest file. */
+function decompress(path: string): void {
+  const compressed = path + compressedSuffix;
+  if (!existsSync(compressed)) return;
+  const source = existsSync(path) ? fullerForm(path, compressed) : compressed;
+  writeWholeSync(path, (append) => readAll(source, append));
+  unlinkSync(compressed);
+}
+
+function readAll(path: string, onBytes: (bytes: Buffer) => void): void {
+  const file = new TraceBytes(path);
+  const buffer = Buffer.allocUnsafe(chunkBytes);
+  try {
+    for (let piece = file.fill(buffer); piece.length > 0; piece = file.fill(buffer)) onBytes(piece);
+  } finally {
+    file.close();
+  }
+}
+
+/** Truncates `path` after its last complete line, and returns this line if there is one. */
+function repairFile(path: string): { readonly last?: TraceLine; readonly isTorn: boolean } {
+  return withFileSync(path, "r+", (descriptor) => {
+    const size = fstatSync(descriptor).size;
+    let end = lineBreakBefore(descriptor, size) + 1;
+    while (end > 0 && lineBefore(descriptor, end - 1).includes("\0")) end = lineBreakBefore(descriptor, end - 1) + 1;
+    if (end < size) ftruncateSync(descriptor, end);
+    if (end === 0) return { isTorn: true };
+    return { last: parseLine(lineBefore(descriptor, end - 1), path, 0, false), isTorn: end < size };
+  });
+}

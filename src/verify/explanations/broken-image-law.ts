@@ -1,0 +1,45 @@
+/** Names the law behind a condition of `Images.tla`. */
+
+import type { TraceLine } from "../../trace/event.ts";
+import type { BrokenLaw } from "../verdict.ts";
+
+/** By the name that `Broken` in the specification gives to the condition. */
+const ofEntries: Readonly<Record<string, readonly [law: string, does: string]>> = {
+  life: ["ImageHasEntry", "creates, uses or gives up an image in a way that its command may not"],
+  doubt: ["OneWriter", "uses an image of a recovered cluster without the writers in its metadata"],
+  fence: ["OneWriter", "stops counting a writer that Ceph has not blocked, and that has not closed the image"],
+  admission: ["OneWriter", "admits a process that has started before all other writers were fenced"],
+  replacement: ["NoMixtureStarts", "uses an image whose replacement is open, or misstates whether it is"],
+};
+
+/** `conjunct` is the false conjunct before which the most others were true. */
+export function brokenImageLaw(line: TraceLine, conjunct: string): BrokenLaw | undefined {
+  if (line.event === "Apply") {
+    const entry = `an entry up to ${line.index}`;
+    if (conjunct.includes("ImagesAgree"))
+      return { law: "VmsAgree", facts: `${line.node} and another node differ in what ${entry} does in Ceph` };
+    const [law, does] = ofEntries[/"(\w+)" \\notin outcome\.broken/.exec(conjunct)?.[1] ?? ""] ?? [];
+    return law === undefined ? undefined : { law, facts: `${entry} ${does}` };
+  }
+  if (!("vm" in line)) return undefined;
+  const { node } = line;
+  const image = `the image of \`${line.vm}\``;
+  if (conjunct.includes("GuestIsAdmitted"))
+    return { law: "OneWriter", facts: `${node} lets a guest write ${image} without a committed address` };
+  if (/IsNoMixture|UsesImage/.test(conjunct))
+    return { law: "NoMixtureStarts", facts: `${node} starts a guest from ${image}, whose replacement is open` };
+  if (!("image" in line)) return undefined;
+  if (conjunct.includes("PoolIsConfirmed"))
+    return { law: "UnconfirmedPoolRests", facts: `${node} acts on ${image}, and no entry has confirmed its pool` };
+  if (conjunct.includes("IsOutOfDoubt"))
+    return { law: "OneWriter", facts: `${node} opens ${image} before the log has the writers in its metadata` };
+  if (conjunct.includes("AddressIsCommitted"))
+    return { law: "OneWriter", facts: `${node} lets a process write ${image} without a committed address` };
+  if (conjunct.includes("HasClosedImage"))
+    return { law: "OneWriter", facts: `${node} says that a guest has closed ${image}, although it runs or was killed` };
+  if (conjunct.includes("MayFence"))
+    return { law: "OwnerIsNotFenced", facts: `${node} blocks a writer of ${image}, and no entry gives it that right` };
+  if (/EntryAllows|HasRow/.test(conjunct))
+    return { law: "ImageHasEntry", facts: `${node} acts on ${image}, and no entry allows that` };
+  return undefined;
+}

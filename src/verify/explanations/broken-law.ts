@@ -1,0 +1,178 @@
+import type { State } from "../../tla/search/state.ts";
+import { FunctionValue, type Value } from "../../tla/values/value-kinds.ts";
+import type { TracedConsensus, TraceLine, TraceStamp } from "../../trace/event.ts";
+import { isShard } from "../../trace/group-names.ts";
+import type { BrokenLaw } from "../verdict.ts";
+import { brokenAgreement } from "./broken-agreement.ts";
+import { brokenDiskLaw } from "./broken-disk-law.ts";
+import { brokenGuard } from "./broken-guard.ts";
+import { brokenImageLaw } from "./broken-image-law.ts";
+import { brokenMembership } from "./broken-membership.ts";
+import { Facts, field } from "./state-facts.ts";
+
+/**
+ * Returns the invariant or property of `spec/` that a rejected line violates, with the facts that show it. The facts
+ * contain names of VMs and ids of nodes. Returns undefined if the state shows no violation; then the false conjunct
+ * alone must explain the rejection. `state` is the state before the line, or after it if an invariant is violated.
+ * `conjunct` is the false conjunct before which the most others were true.
+ */
+export function brokenLaw(line: TraceLine, state: State, conjunct = ""): BrokenLaw | undefined {
+  const ofGuard =
+    brokenMembership(line, conjunct) ??
+    brokenImageLaw(line, conjunct) ??
+    brokenDiskLaw(line, conjunct) ??
+    brokenGuard(line, new Facts(state), conjunct);
+  // The state of a shard counts indexes from its founding, so its facts do not fit those of the line.
+  if (ofGuard !== undefined || isShard(line.group)) return ofGuard;
+  const noQuorum = conjunct.includes("IsQuorum(");
+  const facts = new Facts(state);
+  const disagreement = brokenAgreement(line, facts, conjunct);
+  if (disagreement !== undefined) return disagreement;
+  switch (line.event) {
+    case "LaunchVm":
+      return owners(line, facts) ?? startedAgain(line, facts, conjunct);
+    case "AdoptVm":
+    case "ContinueVm":
+    case "VmReady":
+    case "PauseVm":
+    case "SuspendVm":
+      return owners(line, facts);
+    case "ReportVm":
+      return ["starting", "running", "paused"].includes(line.observed) ? owners(line, facts) : undefined;
+    case "EndSurvivor":
+      return law(
+        "AssertionsWereTrue",
+        `${line.node} still ran \`${line.vm}\`, although an operator had asserted that it was off: ${JSON.stringify(line.asserted)}`,
+      );
+    case "Restart":
+      return forgotten(line, facts);
+    case "Apply":
+      return applied(line, facts);
+    case "ServeRead": {
+      if (!noQuorum) return undefined;
+      const { node, round } = line;
+      const isIn = (ack: Value | undefined): boolean => Number(field(ack, "number")) >= round;
+      const known = list(new Set([node, ...facts.keys("readAcks", node, isIn)]));
+      return law("ReadsAreFresh", `${node} answers a read, and only ${known} can be known to take it for the leader`);
+    }
+    case "BecomeLeader":
+      return leads(line, facts, noQuorum);
+    case "HandleRequestVoteRequest": {
+      const { node, from, messageTerm } = line;
+      const before = facts.at("currentTerm", node) === messageTerm ? facts.at("votedFor", node) : undefined;
+      if (!line.granted || typeof before !== "string" || before === "" || before === from) return undefined;
+      return law("OneLeaderPerTerm", `in term ${messageTerm} ${node} votes for ${before} and for ${from}`);
+    }
+    case "AdvanceCommitIndex":
+      return commits(line, facts, noQuorum);
+    case "ExpireLease": {
+      const needed = Math.ceil((line.leaseMs * (1000 + line.driftPermille)) / 1000) + line.killBudgetMs;
+      if (line.asserted !== "" || line.silentMs >= Math.max(needed, line.failoverAfterMs)) return undefined;
+      const waited = `${line.node} calls the lease of ${line.worker} expired after ${line.silentMs} ms`;
+      return law(
+        "AtMostOneOwnerRunning",
+        `${waited}, and its VMs may run for ${Math.max(needed, line.failoverAfterMs)} ms`,
+      );
+    }
+    default:
+      return undefined;
+  }
+}
+
+function owners(line: TraceLine & { readonly vm: string; readonly uuid: string }, facts: Facts): BrokenLaw | undefined {
+  const { node, vm, uuid } = line;
+  const others = facts.runners(uuid).filter((server) => server !== node);
+  if (others.length > 0) return law("AtMostOneOwnerRunning", `${list(new Set([node, ...others]))} run \`${vm}\``);
+  const owner = facts.ownerOf(node, vm);
+  if (owner !== undefined && owner !== node)
+    return law("AtMostOneOwnerRunning", `\`${vm}\` belongs to ${owner === "" ? "nobody" : owner}, and ${node} runs it`);
+  const lease = facts.at("ownLease", node);
+  const isOver = Number(field(lease, "epoch")) > 0 && field(lease, "held") === false;
+  if (facts.at("holding", node) !== 0 && !isOver) return undefined;
+  return law("AtMostOneOwnerRunning", `${node} runs \`${vm}\` and holds no lease`);
+}
+
+type Step<Event extends string> = Extract<TraceLine, { readonly event: Event }>;
+
+function startedAgain(
+  { node, vm, uuid, generation }: Step<"LaunchVm">,
+  facts: Facts,
+  conjunct: string,
+): BrokenLaw | undefined {
+  if (facts.hasBegun(uuid, generation))
+    return law(
+      "AttemptRunsOnce",
+      `${node} starts \`${vm}\` again in generation ${generation}, an attempt that has run`,
+    );
+  if (!/finished|\.seen # generation/.test(conjunct)) return undefined;
+  return law("NoVmChangeWithoutCommit", `${node} starts \`${vm}\` again in generation ${generation}, without an entry`);
+}
+
+function leads({ node, term }: TraceStamp & TracedConsensus, facts: Facts, noQuorum: boolean): BrokenLaw | undefined {
+  const others = facts.leadersOf(term).filter((server) => server !== node);
+  if (others.length > 0) return law("OneLeaderPerTerm", `${list(new Set([node, ...others]))} lead term ${term}`);
+  if (!noQuorum) return undefined;
+  const votes = new Set([...facts.nodes("votes", node), node]);
+  return law("OneLeaderPerTerm", `${node} leads term ${term} with the votes of ${list(votes)} only`);
+}
+
+function commits(line: TraceStamp & TracedConsensus, facts: Facts, noQuorum: boolean): BrokenLaw | undefined {
+  const { node, commitIndex } = line;
+  const log = facts.at("log", node);
+  if (log instanceof FunctionValue && log.size < commitIndex)
+    return law("CommittedAgrees", `${node} commits entry ${commitIndex}, and its log ends with entry ${log.size}`);
+  if (!noQuorum) return undefined;
+  const holders = list(new Set([node, ...facts.keys("matchIndex", node, (index) => Number(index) >= commitIndex)]));
+  return law("LeaderHasCommitted", `${node} commits entry ${commitIndex}, which only ${holders} can be known to have`);
+}
+
+/** Describes persistent data that is missing after a restart. */
+function forgotten(line: Step<"Restart">, facts: Facts): BrokenLaw | undefined {
+  const { node, term, votedFor, lastLogIndex } = line;
+  const disk = facts.at("durable", node);
+  const oldTerm = field(disk, "term");
+  const vote = field(disk, "votedFor");
+  const log = field(disk, "log");
+  if (Number(oldTerm) > term)
+    return law("DurableTermNeverFalls", `${node} had term ${String(oldTerm)}, and has ${term}`);
+  if (oldTerm === term && typeof vote === "string" && vote !== "" && vote !== votedFor) {
+    const now = votedFor === "" ? "nobody" : votedFor;
+    return law(
+      "DurableVoteIsKept",
+      `in term ${term} ${node} had voted for ${vote}, and has voted for ${now} after a restart`,
+    );
+  }
+  if (!(log instanceof FunctionValue) || log.size <= lastLogIndex) return undefined;
+  return law("CommittedAgrees", `${node} had ${log.size} entries on its disk, and has ${lastLogIndex} after a restart`);
+}
+
+function applied(line: Step<"Apply">, facts: Facts): BrokenLaw | undefined {
+  const { node, index, digests, vmChanges } = line;
+  const committed = Number(facts.at("commitIndex", node));
+  if (index > committed)
+    return law(
+      "NoVmChangeWithoutCommit",
+      `${node} applies entry ${index}, and knows of ${committed} that are committed`,
+    );
+  for (const { index: at, digest } of digests) {
+    const first = facts.of("digests", at);
+    if (first !== undefined && first !== digest)
+      return law("VmsAgree", `at entry ${at} the state of ${node} is not that of the nodes which applied it before`);
+  }
+  for (const { index: at, vm, toDesired, toObserved } of vmChanges) {
+    const entry = facts.entry(node, at);
+    if (entry !== undefined && field(entry, "kind") !== "vm")
+      return law("NoVmChangeWithoutCommit", `${node} changes \`${vm}\` at entry ${at}, which is not about a VM`);
+    const op = field(field(entry, "command"), "op");
+    if (op === "vm-create" && toObserved !== "pending")
+      return law(
+        "NoVmChangeWithoutCommit",
+        `entry ${at} creates \`${vm}\`, and ${node} makes it ${toDesired} and ${toObserved}`,
+      );
+  }
+  return undefined;
+}
+
+const law = (name: string, facts: string): BrokenLaw => ({ law: name, facts });
+
+const list = (nodes: ReadonlySet<string>): string => [...nodes].join(" and ");

@@ -1,0 +1,227 @@
+/**
+ * Knows which MiB of a volume the guest has written since a backup, so that the next backup reads only those.
+ *
+ *     add bitmap B ──► hold the volume as backup B ──► read bitmap A
+ *
+ * QEMU marks a write in all bitmaps on `top` when the write ends. Bitmap B is older than the point in time of backup B,
+ * and is read after that of the next backup. So it has every write between them, and a few more. It is never cleared,
+ * and its name has the random id of its backup: it cannot be taken for that of another one. Whatever changes the volume
+ * without passing `top` must call `forget` before, while no backup runs.
+ *
+ * Bitmaps end with their QEMU. After an orderly stop or a live migration, the next one inherits their content:
+ *
+ *     the guest stands still for good ──► read the bitmaps ──► next QEMU: add bitmap S ──► its guest writes
+ *
+ * The inherited marks are in a file, whose anchor is the random name of S. Together with S, they have every write since
+ * their backup. So they are void in any other QEMU, and after `forget`.
+ */
+
+import { randomUUID } from "node:crypto";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+
+import { SerialQueue } from "../../../base/serial-queue.ts";
+import { fallBack, ignore } from "../../../system/expected-errors.ts";
+import { within } from "../../../base/time-limits.ts";
+import {
+  type AnchoredMarks,
+  decodeMarks,
+  encodeMarks,
+  holdName,
+  isOutdatedBy,
+  type Marks,
+  mostHolds,
+  presentStamp,
+  readMarks,
+  saveRestingMarks,
+  settledStamp,
+  withWrites,
+  writeMarks,
+} from "../../snapshots/backup-marks.ts";
+import { chunkBytes } from "../../volumes/chunk-reader.ts";
+import type { RunDir } from "../../driver.ts";
+import type { HeldVolume, BackupMarks, WriteTracking } from "../../snapshots/held-volume.ts";
+import { BitmapExport } from "./bitmap-export.ts";
+import { blockNodes } from "./block-nodes.ts";
+import { bitmapsOf } from "../replicas/changed-blocks.ts";
+import { volumeNode } from "../qemu-arguments.ts";
+import { isQmpError, type Qmp, QmpError } from "../qmp-commands.ts";
+import { bypassNodes } from "./growing-volume.ts";
+
+/** That of a hold is named `backup:SERIES:ID`. The names for a second copy have a slash (`changed-blocks.ts`). */
+const prefix = "backup:";
+/** No series has a dot in its name. */
+const startPrefix = `${prefix}.start-`;
+const movePrefix = `${prefix}.move-`;
+/** It exists, possibly without marks, if the marks are to outlive this QEMU. */
+const inheritedFile = "inherited-marks.json";
+const noMarks: AnchoredMarks = { anchor: "", bytes: 0, holds: new Map() };
+/** Longest waits of a live migration for the marks: before the memory is sent, and while the guest is suspended. */
+const moveMs = { running: 30_000, suspended: 2_000 } as const;
+/** More would not fit into a message. */
+const mostMovedBytes = 3 * 1024 * 1024;
+
+export class BackupBitmaps implements BackupMarks {
+  readonly #dir: RunDir;
+  readonly #qmp: Qmp;
+  readonly #export: BitmapExport;
+  readonly #queue = new SerialQueue();
+
+  constructor(dir: RunDir, qmp: Qmp) {
+    this.#dir = dir;
+    this.#qmp = qmp;
+    this.#export = new BitmapExport(dir, qmp);
+  }
+
+  /** Whether the marks are to outlive this QEMU. */
+  get areLasting(): boolean {
+    return existsSync(join(this.#dir.path, inheritedFile));
+  }
+
+  /** Resolves when the server of NBD is free for a hold. */
+  settled(): Promise<void> {
+    return this.#queue.settled();
+  }
+
+  /** Holds the volume by `hold`. If QEMU refuses anything, the changes are not known, and the backup reads all. */
+  async track(tracking: WriteTracking, hold: () => Promise<HeldVolume>): Promise<HeldVolume> {
+    const { series, since } = tracking;
+    await this.#queue
+      .run(() => this.#begin(tracking))
+      .catch((error: unknown) => {
+        if (!isQmpError(error, "refused")) throw error;
+      });
+    const held = await hold();
+    if (since === "") return held;
+    const read = () => this.#changesSince(holdName(series, since), held.bytes);
+    const changed = await this.#queue.run(read).catch(ignore(QmpError));
+    return changed === undefined ? held : { ...held, changed };
+  }
+
+  /** Throws unless all bitmaps are gone. */
+  forget(): Promise<void> {
+    return this.#queue.run(async () => {
+      for (const name of await this.#names()) await this.#remove(name);
+    });
+  }
+
+  /**
+   * Takes over the marks that the volume had at rest. The guest need not wait for that: if the stamp is unchanged after
+   * the bitmap was added, then nothing was written before. Never rejects.
+   */
+  inherit(marks: AnchoredMarks): Promise<void> {
+    const work = async (): Promise<void> => {
+      const anchor = await this.#add(startPrefix + randomUUID());
+      if ((await presentStamp(this.#dir)) !== marks.anchor) await this.#remove(anchor);
+      else await writeMarks(this.#dir, inheritedFile, { ...marks, anchor });
+    };
+    return this.#queue.run(work).catch(ignore(QmpError, "disk-full"));
+  }
+
+  /** Saves the marks for the volume at rest. The guest must have shut down. Never rejects. */
+  save(hasEnded: () => boolean): Promise<void> {
+    const work = async (): Promise<void> => {
+      // The stamp is first, so that each write is in a bitmap or changes the stamp.
+      const anchor = await settledStamp(this.#dir);
+      await saveRestingMarks(this.#dir, { ...(await this.#collect()), anchor }, hasEnded);
+    };
+    return this.#queue.run(work).catch(ignore(QmpError, "disk-full"));
+  }
+
+  /** All bitmaps are read while the guest runs. So its pause lasts only for one more, which has the later writes. */
+  async depart(): Promise<() => Promise<Uint8Array>> {
+    const none = new Uint8Array();
+    const name = movePrefix + randomUUID();
+    const readAll = async (): Promise<Marks> => {
+      for (const former of await this.#names()) if (former.startsWith(movePrefix)) await this.#remove(former);
+      await this.#add(name);
+      return this.#collect();
+    };
+    const earlier = this.areLasting ? await this.#attempt(moveMs.running, readAll) : null;
+    if (earlier === null) return async () => none;
+    const complete = async (): Promise<Buffer> =>
+      encodeMarks({ ...withWrites(earlier, await this.#export.read(name, earlier.bytes)), anchor: "" });
+    return async () => {
+      const encoded = await this.#attempt(moveMs.suspended, complete);
+      return encoded !== null && encoded.length <= mostMovedBytes ? encoded : none;
+    };
+  }
+
+  arrive(encoded: Uint8Array): Promise<void> {
+    const work = async (): Promise<void> => {
+      const marks = await decodeMarks(encoded);
+      if (marks === null) return;
+      await writeMarks(this.#dir, inheritedFile, { ...marks, anchor: await this.#add(startPrefix + randomUUID()) });
+    };
+    return this.#queue.run(work).catch(ignore(QmpError, "disk-full"));
+  }
+
+  /** Returns null if the work fails or is late. */
+  #attempt<T>(limitMs: number, work: () => Promise<T>): Promise<T | null> {
+    const result = this.#queue.run(work).catch(fallBack(null, QmpError));
+    return within(limitMs, result, null);
+  }
+
+  async #begin(tracking: WriteTracking): Promise<void> {
+    const own = await this.#ownHolds();
+    const outdated = own.filter((name) => isOutdatedBy(tracking, name));
+    for (const name of outdated) await this.#remove(prefix + name);
+    if (tracking.lasts === true) await this.#prune(tracking);
+    const nodes = await blockNodes(this.#qmp);
+    if (!nodes.has(volumeNode) || bypassNodes.some((node) => nodes.has(node))) return;
+    if (own.length - outdated.length >= mostHolds) return;
+    await this.#add(prefix + holdName(tracking.series, tracking.id));
+  }
+
+  /** Outdated marks are still true, so the file need not be written. */
+  async #prune(tracking: WriteTracking): Promise<void> {
+    const inherited = await this.#inherited();
+    const holds = new Map([...inherited.holds].filter(([name]) => !isOutdatedBy(tracking, name)));
+    if (holds.size === 0 && inherited !== noMarks) await this.#remove(inherited.anchor);
+    await writeMarks(this.#dir, inheritedFile, { ...inherited, holds }).catch(ignore("disk-full"));
+  }
+
+  async #changesSince(hold: string, bytes: number): Promise<Uint8Array | undefined> {
+    if ((await this.#ownHolds()).includes(hold)) return this.#export.read(prefix + hold, bytes);
+    return (await this.#inheritedUntilNow(bytes)).get(hold);
+  }
+
+  /** Returns the marks of all holds. */
+  async #collect(): Promise<Marks> {
+    const bytes = (await blockNodes(this.#qmp)).get(volumeNode) ?? 0;
+    const holds = new Map(await this.#inheritedUntilNow(bytes));
+    for (const hold of await this.#ownHolds()) holds.set(hold, await this.#export.read(prefix + hold, bytes));
+    return { bytes, holds };
+  }
+
+  async #inheritedUntilNow(bytes: number): Promise<Marks["holds"]> {
+    const inherited = await this.#inherited();
+    if (inherited.holds.size === 0 || inherited.bytes !== bytes) return noMarks.holds;
+    return withWrites(inherited, await this.#export.read(inherited.anchor, bytes)).holds;
+  }
+
+  async #inherited(): Promise<AnchoredMarks> {
+    const marks = await readMarks(this.#dir, inheritedFile);
+    return marks !== null && (await this.#names()).includes(marks.anchor) ? marks : noMarks;
+  }
+
+  /** Returns the holds that have a bitmap in this QEMU. */
+  async #ownHolds(): Promise<readonly string[]> {
+    return (await this.#names()).map((name) => name.slice(prefix.length)).filter((name) => name.includes(":"));
+  }
+
+  async #names(): Promise<readonly string[]> {
+    const bitmaps = await bitmapsOf(this.#qmp, volumeNode);
+    return bitmaps.map(({ name = "" }) => name).filter((name) => name.startsWith(prefix));
+  }
+
+  /** Returns the name. */
+  async #add(name: string): Promise<string> {
+    await this.#qmp.must("block-dirty-bitmap-add", { node: volumeNode, name, granularity: chunkBytes });
+    return name;
+  }
+
+  #remove(name: string): Promise<unknown> {
+    return this.#qmp.must("block-dirty-bitmap-remove", { node: volumeNode, name });
+  }
+}

@@ -1,0 +1,94 @@
+/** Reads a dirty bitmap of the volume from QEMU, which offers its content only by NBD. */
+
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+
+import { emptyBits } from "../../snapshots/backup-marks.ts";
+import { chunkBytes } from "../../volumes/chunk-reader.ts";
+import { ownPath } from "../../confinement/confined-directory.ts";
+import type { RunDir } from "../../driver.ts";
+import { connectIn } from "../../run-directory.ts";
+import { bitmapsOf } from "../replicas/changed-blocks.ts";
+import { NbdClient } from "../../volumes/nbd-client.ts";
+import { volumeNode } from "../qemu-arguments.ts";
+import { heldSocket } from "./qemu-hold.ts";
+import type { Qmp } from "../qmp-commands.ts";
+
+/** QEMU exports only a bitmap that does not change. So a copy is exported, on a node without data of this name. */
+const shown = "backup-changes";
+
+export class BitmapExport {
+  readonly #dir: RunDir;
+  readonly #qmp: Qmp;
+
+  constructor(dir: RunDir, qmp: Qmp) {
+    this.#dir = dir;
+    this.#qmp = qmp;
+  }
+
+  /** Returns a bit for each chunk. Rejects if there is no such bitmap of this size. Calls must not overlap. */
+  async read(name: string, bytes: number): Promise<Buffer> {
+    await this.#hide(); // a former daemon may have left something
+    // The hold may have started this server already.
+    const address = { addr: { type: "unix", data: { path: ownPath(this.#dir, heldSocket) } } };
+    const isOwnServer = (await this.#qmp.withLimit(Infinity).attempt("nbd-server-start", address)) === null;
+    try {
+      await this.#qmp.must("blockdev-add", { driver: "null-co", "node-name": shown, size: bytes });
+      await this.#qmp.must("block-dirty-bitmap-add", {
+        node: shown,
+        name: shown,
+        granularity: chunkBytes,
+        disabled: true,
+      });
+      // QEMU refuses this if the sizes differ.
+      await this.#qmp.must("block-dirty-bitmap-merge", {
+        node: shown,
+        target: shown,
+        bitmaps: [{ node: volumeNode, name }],
+      });
+      await this.#qmp.must("block-export-add", {
+        type: "nbd",
+        id: shown,
+        "node-name": shown,
+        name: shown,
+        bitmaps: [shown],
+      });
+      return await this.#fetch(bytes);
+    } finally {
+      await this.#hide();
+      if (isOwnServer) await this.#stopServer();
+    }
+  }
+
+  async #fetch(bytes: number): Promise<Buffer> {
+    const socket = connectIn(this.#dir, heldSocket);
+    const bits = emptyBits(bytes);
+    let markedBytes = 0;
+    try {
+      const reader = await NbdClient.open(socket, shown, { context: `qemu:dirty-bitmap:${shown}` });
+      for await (const { position, length } of reader.markedRanges()) {
+        markedBytes += length;
+        for (let index = Math.floor(position / chunkBytes); index * chunkBytes < position + length; index += 1)
+          bits[index >> 3] = (bits[index >> 3] ?? 0) | (1 << (index & 7));
+      }
+    } finally {
+      socket.destroy();
+    }
+    // QEMU counts the marks, too. So no mistake in the transfer can lose one unnoticed.
+    const [bitmap] = await bitmapsOf(this.#qmp, shown);
+    if (bitmap?.count !== markedBytes) throw new Error("QEMU has sent other marks than it has counted");
+    return bits;
+  }
+
+  #hide(): Promise<void> {
+    return this.#qmp.cleanUp(async (qmp) => {
+      await qmp.attempt("block-export-del", { id: shown, mode: "hard" });
+      await qmp.attempt("blockdev-del", { "node-name": shown });
+    });
+  }
+
+  async #stopServer(): Promise<void> {
+    await this.#qmp.cleanUp((qmp) => qmp.attempt("nbd-server-stop"));
+    await rm(join(this.#dir.path, heldSocket), { force: true });
+  }
+}

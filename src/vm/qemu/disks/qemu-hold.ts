@@ -1,0 +1,210 @@
+/**
+ * Holds the volume of a running VM at one point in time, by a filter between the device and the volume: before the
+ * guest overwrites something, the filter copies it to a temporary file. The guest continues, and `disk.raw` always has
+ * all that it writes. If the worker gets too little room for the temporary file, the held volume is given up: the log
+ * of the daemon needs room, too.
+ *
+ *     device ── filter (copy-before-write) ── top (disk.raw)
+ *                  │                            │
+ *               held.raw ◄── held volume (snapshot-access) ── NBD
+ */
+
+import { type FileHandle, open, rm, stat } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+
+import { UserError } from "../../../base/errors.ts";
+import { ignore } from "../../../system/expected-errors.ts";
+import { commonHoles, findHoles, type FoundHoles, Holes } from "../../../system/holes.ts";
+import { chunkBytes, lengthOf, nextDataBy } from "../../volumes/chunk-reader.ts";
+import { freeAt, sparedBytes } from "../../volumes/volume-transfer.ts";
+import type { RunDir } from "../../driver.ts";
+import type { HeldVolume } from "../../snapshots/held-volume.ts";
+import { connectIn, volumeDirectory, volumeName, volumePath } from "../../run-directory.ts";
+import { blockNodes, rangesIn } from "./block-nodes.ts";
+import { NbdClient } from "../../volumes/nbd-client.ts";
+import { volumeNode, frontOf } from "../qemu-arguments.ts";
+import { isQmpError, type Qmp } from "../qmp-commands.ts";
+import { grant, ownPath } from "../../confinement/confined-directory.ts";
+
+/** Names of the block nodes. The volume and the device are on the command line. */
+const nodes = { volume: volumeNode, copies: "held-copies", filter: "held-filter", held: "held" } as const;
+const device = "/machine/peripheral/disk";
+/** Socket of the NBD server in the run directory. */
+export const heldSocket = "held.sock";
+const files = { copies: "held.raw", socket: heldSocket } as const;
+const roomCheckMs = 100;
+/** QEMU refuses to remove a node until the last request of its export has ended. */
+const removal = { attempts: 50, pauseMs: 100 } as const;
+/**
+ * The filter copies clusters of this size, and no request may read more than one. If a request begins with a cluster
+ * that was copied and goes on with one that was not, QEMU 7.2 answers with what the guest has written since.
+ */
+const clusterBytes = 64 * 1024;
+
+/** `atPoint` runs `hold` while the file systems in the guest are frozen, if possible. */
+export async function holdRunningVolume(
+  dir: RunDir,
+  qmp: Qmp,
+  atPoint: (hold: () => Promise<void>) => Promise<void>,
+): Promise<HeldVolume> {
+  const hold = new QemuHold(dir, qmp);
+  await hold.release(); // an attempt that failed may have left something
+  try {
+    await hold.prepare();
+    await atPoint(() => hold.start());
+    return await hold.open();
+  } catch (error) {
+    await hold.release();
+    throw error;
+  }
+}
+
+/** Releases a volume that a former daemon held. Otherwise the temporary file would grow for as long as the VM runs. */
+export async function releaseFormerHold(dir: RunDir, qmp: Qmp): Promise<void> {
+  if ((await blockNodes(qmp)).has(nodes.filter)) await new QemuHold(dir, qmp).release();
+}
+
+class QemuHold {
+  readonly #dir: RunDir;
+  readonly #qmp: Qmp;
+  /** The volume and the temporary file, in this order. They are open only for the search for holes. */
+  #files: FileHandle[] = [];
+
+  constructor(dir: RunDir, qmp: Qmp) {
+    this.#dir = dir;
+    this.#qmp = qmp;
+  }
+
+  /** Adds the filter beside the volume. */
+  async prepare(): Promise<void> {
+    if (!(await this.#hasRoom())) throw noRoom();
+    const { size } = await stat(volumePath(this.#dir));
+    const path = join(volumeDirectory(this.#dir), files.copies);
+    this.#files.push(await open(volumePath(this.#dir), "r"));
+    const file = await open(path, "w+", 0o600);
+    this.#files.push(file);
+    try {
+      await file.truncate(size);
+      await grant(this.#dir, path, "write");
+      const filename = volumeName(this.#dir, files.copies);
+      await this.#qmp.must("blockdev-add", { driver: "file", "node-name": nodes.copies, filename });
+    } finally {
+      // QEMU has it open. So the kernel frees its room when the hold ends, or QEMU and this daemon do.
+      await rm(path, { force: true });
+    }
+    await this.#qmp.must("blockdev-add", {
+      driver: "copy-before-write",
+      "node-name": nodes.filter,
+      file: nodes.volume,
+      target: nodes.copies,
+      "on-cbw-error": "break-snapshot",
+    });
+  }
+
+  /** From here on, the content is held. */
+  async start(): Promise<void> {
+    await attach(this.#qmp, nodes.filter);
+  }
+
+  async open(): Promise<HeldVolume> {
+    await this.#qmp.must("blockdev-add", { driver: "snapshot-access", "node-name": nodes.held, file: nodes.filter });
+    const path = ownPath(this.#dir, files.socket);
+    await this.#qmp.must("nbd-server-start", { addr: { type: "unix", data: { path } } });
+    await this.#qmp.must("block-export-add", {
+      type: "nbd",
+      id: nodes.held,
+      "node-name": nodes.held,
+      name: nodes.held,
+    });
+    const reader = await NbdClient.open(connectIn(this.#dir, files.socket), nodes.held);
+    let isGivenUp = false;
+    let released: Promise<void> | undefined;
+    const release = (): Promise<void> => {
+      clearInterval(timer);
+      reader.close();
+      released ??= this.release();
+      return released;
+    };
+    let isChecking = false;
+    const checkRoom = async (): Promise<void> => {
+      if (isChecking) return; // a pool may hang
+      isChecking = true;
+      if (await this.#hasRoom().finally(() => (isChecking = false))) return;
+      isGivenUp = true;
+      await release();
+    };
+    // If this fails, the reader learns it when it releases the volume.
+    const timer = setInterval(() => void checkRoom().catch(ignore("POOL_UNAVAILABLE")), roomCheckMs);
+    const explain = (error: unknown): never => {
+      throw isGivenUp ? noRoom() : error;
+    };
+    const nextData = nextDataBy(new Holes((from) => this.#findHoles(reader, from)));
+    return {
+      bytes: reader.size,
+      read: (place, total) => reader.read(place * chunkBytes, lengthOf(place, total), clusterBytes).catch(explain),
+      nextData: (place) => nextData(place).catch(explain),
+      check: () => Promise.resolve(), // QEMU refuses to read blocks that it could not copy
+      release,
+    };
+  }
+
+  /**
+   * Returns holes of the held content. A hole of the volume may be younger than the point in time, but then the filter
+   * has copied the former data before. So a range counts if it is a hole of the volume, and after that one of the
+   * temporary file, and the filter has not failed until then.
+   */
+  async #findHoles(reader: NbdClient, from: number): Promise<FoundHoles> {
+    const found: FoundHoles[] = [];
+    for (const file of this.#files) found.push(await findHoles(file, from));
+    await reader.read(0, 512, clusterBytes);
+    return found.reduce(commonHoles);
+  }
+
+  /** Removes everything, as far as it exists. Resolves when QEMU has confirmed that, or has ended. */
+  async release(): Promise<void> {
+    const opened = this.#files;
+    this.#files = [];
+    await Promise.all(opened.map((file) => file.close()));
+    await this.#qmp.cleanUp(removeNodes);
+    await rm(join(this.#dir.path, files.socket), { force: true });
+  }
+
+  async #hasRoom(): Promise<boolean> {
+    return (await freeAt(volumeDirectory(this.#dir))) >= sparedBytes;
+  }
+}
+
+/** Throws QEMU's refusal if the filter stays. */
+async function removeNodes(qmp: Qmp): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    await qmp.attempt("block-export-del", { id: nodes.held, mode: "hard" });
+    await qmp.attempt("nbd-server-stop");
+    await qmp.attempt("blockdev-del", { "node-name": nodes.held });
+    const stillAttached = await attach(qmp, nodes.volume).catch((error: unknown) => {
+      if (isQmpError(error, "refused")) return error;
+      throw error;
+    });
+    const refusal = await qmp.attempt("blockdev-del", { "node-name": nodes.filter });
+    await qmp.attempt("blockdev-del", { "node-name": nodes.copies });
+    if (refusal === null || !(await blockNodes(qmp)).has(nodes.filter)) return;
+    if (attempt === removal.attempts) throw stillAttached ?? refusal;
+    await delay(removal.pauseMs);
+  }
+}
+
+/**
+ * Lets the devices of the guest use `node`. Disks that are ranges have a common node above it. QEMU 7.2 aborts if a
+ * device uses `node` already.
+ */
+async function attach(qmp: Qmp, node: string): Promise<void> {
+  if (rangesIn(await blockNodes(qmp)) !== null) await qmp.must("blockdev-reopen", { options: [frontOf(node)] });
+  else if ((await qmp.must("qom-get", { path: device, property: "drive" })) !== node)
+    await qmp.must("qom-set", { path: device, property: "drive", value: node });
+}
+
+function noRoom(): UserError {
+  return new UserError("DRIVER_FAILED", "the worker has no room for what the VM overwrites while its disk is read", {
+    next: "Make room there, or stop the VM. Then give the command again.",
+  });
+}

@@ -1,0 +1,165 @@
+/**
+ * Tap devices, which connect VMs to bridges of this machine. Before a device is created, a record is written to the run
+ * directory of its VM, and the alias of the device contains the uuid of the VM. So devices that remain after a crash
+ * are found, and those of other programs are never changed.
+ */
+
+import { execFile } from "node:child_process";
+import { access, readFile, readdir, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { promisify } from "node:util";
+
+import { UserError } from "../../../base/errors.ts";
+import { fallBack, logUnexpected } from "../../../system/expected-errors.ts";
+import { hangMs } from "../../../base/time-limits.ts";
+import type { Nic } from "../../../machine/model/records.ts";
+import { macOf } from "../../../machine/model/networks/nic.ts";
+import type { RunDir } from "../../driver.ts";
+import { readJson, uuidOf, writeJson } from "../../run-directory.ts";
+
+const devices = "/sys/class/net";
+const recordFile = "tap.json";
+/** Of a tap device: 65,535 bytes without the Ethernet header. */
+const largestMtu = 65_521;
+
+/**
+ * Returns a possible name of a tap device of this VM. It has 15 characters, the longest possible name. Two daemons on
+ * this machine may run a VM for a moment while it moves between them, so the digit at the end is the first free one.
+ */
+function tapName(uuid: string, at: number): string {
+  return `blx${uuid.replaceAll("-", "").slice(0, 11)}${at.toString(16)}`;
+}
+
+export async function bridgesHere(): Promise<readonly string[]> {
+  const names = await readdir(devices).catch(fallBack([], "absent"));
+  const isBridge = await Promise.all(names.map((name) => isThere(`${devices}/${name}/bridge`)));
+  return names.filter((_, at) => isBridge[at] === true).sort();
+}
+
+/**
+ * Creates a tap device for each interface on a bridge, and adds it to the bridge. Returns an item for each interface.
+ * Throws `UserError` if the machine lacks something for this.
+ */
+export async function makeTaps(
+  dir: RunDir,
+  nics: readonly Nic[],
+  vm: string,
+): Promise<readonly { readonly tap?: string }[]> {
+  await removeTaps(dir);
+  const uuid = uuidOf(dir);
+  const free: string[] = [];
+  for (let at = 0; at < 16; at++) if (!(await isThere(`${devices}/${tapName(uuid, at)}`))) free.push(tapName(uuid, at));
+  const taps = nics.map(({ bridge }) => (bridge === undefined ? {} : { tap: free.shift() ?? tapName(uuid, 0) }));
+  const names = taps.flatMap(({ tap }) => tap ?? []);
+  if (names.length === 0) return taps;
+  const [{ bridge } = {}] = nics.filter((nic) => nic.bridge !== undefined);
+  await writeJson(dir, recordFile, { name: names[0], bridge, names });
+  try {
+    for (const [index, nic] of nics.entries()) {
+      const { tap } = taps[index] ?? {};
+      if (tap !== undefined) await connect(tap, { ...nic, mac: macOf(nic, index, uuid) }, uuid, vm);
+    }
+  } catch (error) {
+    await removeTaps(dir).catch(logUnexpected);
+    throw error;
+  }
+  return taps;
+}
+
+async function connect(name: string, { bridge = "", vlan, mac = "" }: Nic, uuid: string, vm: string): Promise<void> {
+  const refuse = (what: string, next: string): UserError =>
+    new UserError("DRIVER_UNAVAILABLE", `${vm} cannot be put on the bridge ${bridge}: ${what}`, { next });
+  if (!(await isThere("/dev/net/tun")))
+    throw refuse(
+      "this worker has no /dev/net/tun",
+      "Load it with `modprobe tun`, or use the network that is QEMU's own.",
+    );
+  const settings = `${devices}/${bridge}/bridge`;
+  if (!(await isThere(settings)))
+    throw refuse(
+      "this worker has no such bridge",
+      `Make it: ip link add ${bridge} type bridge && ip link set ${bridge} up`,
+    );
+  if (vlan !== undefined && (await readSetting(`${settings}/vlan_filtering`)) !== "1")
+    throw refuse(
+      `it does not separate VLANs, and the VM is for VLAN ${vlan}`,
+      `Run on this worker: ip link set ${bridge} type bridge vlan_filtering 1`,
+    );
+  try {
+    await run("ip", "tuntap", "add", "dev", name, "mode", "tap");
+    await run("ip", "link", "set", "dev", name, "alias", aliasOf(uuid));
+    // A bridge has the lowest address of its devices. With a high one, the address of the bridge does not change when a
+    // VM starts or ends, and others keep their connections to this machine.
+    await run("ip", "link", "set", "dev", name, "address", `fe${mac.slice(2)}`);
+    // A bridge also takes the lowest MTU of its devices, and drops frames that are too large for a device.
+    const mtu = Math.min(Number(await readSetting(`${devices}/${bridge}/mtu`)), largestMtu);
+    await run("ip", "link", "set", "dev", name, "mtu", String(mtu));
+    await run("ip", "link", "set", "dev", name, "master", bridge);
+    if (vlan !== undefined) {
+      const usual = await readSetting(`${settings}/default_pvid`);
+      if (usual !== "0") await run("bridge", "vlan", "del", "dev", name, "vid", usual);
+      await run("bridge", "vlan", "add", "dev", name, "vid", String(vlan), "pvid", "untagged");
+    }
+    await run("ip", "link", "set", "dev", name, "up");
+  } catch (error) {
+    throw refuse((error as Error).message, "Run the daemon as root, or give it CAP_NET_ADMIN, and install iproute2.");
+  }
+}
+
+/** Deletes the tap devices in the record of `dir` that belong to the VM. Does nothing if there is none. */
+export async function removeTaps(dir: RunDir): Promise<void> {
+  for (const tap of await tapsOf(dir)) await run("ip", "link", "delete", "dev", tap);
+  await rm(join(dir.path, recordFile), { force: true });
+}
+
+/** Returns the tap devices in the record of `dir` that exist and belong to the VM. */
+export async function tapsOf(dir: RunDir): Promise<readonly string[]> {
+  const record = await readJson(dir, recordFile);
+  if (record === null) return [];
+  const uuid = uuidOf(dir);
+  const taps: string[] = [];
+  // Version 0.1.0 wrote only one name.
+  const { name, names = [name] } = record as { readonly name?: unknown; readonly names?: readonly unknown[] };
+  for (const tap of names)
+    if (typeof tap === "string" && tap.startsWith(tapName(uuid, 0).slice(0, -1)) && (await isOurs(tap, uuid)))
+      taps.push(tap);
+  return taps;
+}
+
+/**
+ * True when the device was created for this VM. If it has no alias, the daemon died between creating it and setting the
+ * alias.
+ */
+async function isOurs(name: string, uuid: string): Promise<boolean> {
+  const alias = await readFile(`${devices}/${name}/ifalias`, "utf8").then(
+    (text) => text.trim(),
+    fallBack(null, "absent"),
+  );
+  return alias !== null && (alias === "" || alias === aliasOf(uuid));
+}
+
+function aliasOf(uuid: string): string {
+  return `blixard VM ${uuid}`;
+}
+
+/** Returns a setting of a bridge; empty if the kernel does not have it. */
+function readSetting(path: string): Promise<string> {
+  return readFile(path, "utf8").then(
+    (text) => text.trim(),
+    () => "",
+  );
+}
+
+async function run(program: "ip" | "bridge", ...args: readonly string[]): Promise<void> {
+  const PATH = `${process.env["PATH"] ?? ""}:/usr/sbin:/sbin`;
+  await promisify(execFile)(program, args, { timeout: hangMs, env: { PATH } }).catch(
+    (error: Error & { code?: unknown; stderr?: string }) => {
+      if (error.code === "ENOENT") throw new Error(`the program ${program} is not installed`);
+      throw new Error(`${program} ${args.join(" ")}: ${(error.stderr ?? "").trim().split("\n")[0] || error.message}`);
+    },
+  );
+}
+
+async function isThere(path: string): Promise<boolean> {
+  return access(path).then(() => true, fallBack(false, "absent"));
+}

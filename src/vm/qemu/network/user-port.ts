@@ -1,0 +1,97 @@
+/**
+ * Connects to a port of a guest on QEMU's user network, without a published port. QEMU takes connections only from a
+ * TCP listener. So one exists for a few milliseconds, at a loopback address that nftables closes to all other users.
+ */
+
+import { once } from "node:events";
+import { readFile } from "node:fs/promises";
+import { type Socket, connect } from "node:net";
+import { SerialQueue } from "../../../base/serial-queue.ts";
+import { logUnexpected } from "../../../system/expected-errors.ts";
+
+import { userAddress } from "../../../machine/model/networks/nic.ts";
+import { runTool } from "../../network/tools.ts";
+import type { Qmp } from "../qmp-commands.ts";
+import { missingCapabilities } from "./user-network.ts";
+
+export class UserPorts {
+  readonly #qmp: Qmp;
+  readonly #table: string;
+  /** Each QEMU has an address of its own. A pid has at most 22 bits. */
+  readonly #host: string;
+  readonly #queue = new SerialQueue();
+
+  constructor(qmp: Qmp, pid: number) {
+    this.#qmp = qmp;
+    this.#table = `inet blixard_port_${pid}`;
+    this.#host = `127.${128 + (pid >> 16)}.${(pid >> 8) & 255}.${pid & 255}`;
+  }
+
+  /** QEMU accepts the connection before it asks the guest, and closes it if the guest refuses. */
+  connect(port: number): Promise<Socket> {
+    return this.#queue.run(() => this.#whileGuarded(() => this.#connect(port)));
+  }
+
+  /** If the daemon dies meanwhile, listener and table stay together until the next connection. */
+  async #whileGuarded(work: () => Promise<Socket>): Promise<Socket> {
+    const guard = `table ${this.#table} {}
+delete table ${this.#table}
+table ${this.#table} {
+  chain out {
+    type filter hook output priority filter; policy accept;
+    ip daddr ${this.#host} meta skuid != ${process.geteuid?.() ?? 0} reject
+  }
+}
+`;
+    const mayFilter = !missingCapabilities(await readFile("/proc/self/status", "utf8")).includes("CAP_NET_ADMIN");
+    const isGuarded = mayFilter && (await runTool(["nft", "-f", "-"], guard).then(() => true, unlessAbsent));
+    let socket: Socket | undefined;
+    try {
+      socket = await work();
+      return socket;
+    } finally {
+      await this.#closeListeners().catch((error: unknown) => {
+        socket?.destroy();
+        throw error;
+      });
+      if (isGuarded) await runTool(["nft", "delete", "table", ...this.#table.split(" ")]).catch(logUnexpected);
+    }
+  }
+
+  async #connect(guestPort: number): Promise<Socket> {
+    const { network } = await this.#closeListeners();
+    if (network === undefined) throw new Error("the running guest has no interface on the user network");
+    const complaint = await this.#monitor(`hostfwd_add ${network} tcp:${this.#host}:0-${userAddress}:${guestPort}`);
+    const [port] = (await this.#listeners()).ports;
+    if (port === undefined) throw new Error(`QEMU opens no way to the guest: ${complaint.trim()}`);
+    const socket = connect({ host: this.#host, port, localAddress: "127.0.0.1", noDelay: true, allowHalfOpen: true });
+    await once(socket, "connect");
+    return socket.on("error", () => undefined);
+  }
+
+  /** QEMU has accepted a waiting connection by the time it answers the first of these commands. */
+  async #closeListeners(): Promise<{ readonly network: string | undefined }> {
+    const { network, ports } = await this.#listeners();
+    for (const port of ports) await this.#monitor(`hostfwd_remove ${network} tcp:${this.#host}:${port}`);
+    return { network };
+  }
+
+  async #listeners(): Promise<{ readonly network: string | undefined; readonly ports: readonly number[] }> {
+    const text = await this.#monitor("info usernet");
+    const forwards = [...text.matchAll(/^\s*TCP\[HOST_FORWARD\]\s+\d+\s+(\S+)\s+(\d+)\s/gm)];
+    return {
+      network: /^(?:Hub|VLAN) -?\d+ \((\w+)\):/m.exec(text)?.[1],
+      ports: forwards.flatMap(([, host, port]) => (host === this.#host ? Number(port) : [])),
+    };
+  }
+
+  /** QMP has no commands for these listeners. */
+  #monitor(line: string): Promise<string> {
+    return this.#qmp.must("human-monitor-command", { "command-line": line });
+  }
+}
+
+function unlessAbsent(error: Error): false {
+  if (error.message.endsWith("is not installed")) return false;
+  throw error;
+}

@@ -1,0 +1,117 @@
+/**
+ * Knows which blocks the second copy of a volume may lack, so that a repair sends only those (`spec/Replicas.tla`).
+ *
+ * QEMU marks each write in bitmaps on `top`, when both files have answered it. The oldest bitmap names all that was not
+ * durable in the copy, which a power cut may have taken from it. Their names are `BASE/NUMBER`: a new base begins
+ * whenever the whole volume is sent or compared. They last as long as QEMU.
+ */
+
+import { ignore } from "../../../system/expected-errors.ts";
+import { volumeNode } from "../qemu-arguments.ts";
+import { type Qmp, QmpError } from "../qmp-commands.ts";
+
+export const bitmapBytes = 65_536;
+/** One more than needed: if the copy could not make a write durable, QEMU may be the only one to hear of it. */
+const mostBitmaps = 3;
+
+interface Bitmap {
+  readonly name?: string;
+  /** Marked bytes. */
+  readonly count: number;
+}
+
+export async function bitmapsOf(qmp: Qmp, node: string): Promise<readonly Bitmap[]> {
+  type Node = { readonly "node-name": string; readonly "dirty-bitmaps"?: readonly Bitmap[] };
+  const all = await qmp.must<readonly Node[]>("query-named-block-nodes", { flat: true });
+  return all.find((one) => one["node-name"] === node)?.["dirty-bitmaps"] ?? [];
+}
+
+export class ChangedBlocks {
+  readonly #qmp: Qmp;
+
+  constructor(qmp: Qmp) {
+    this.#qmp = qmp;
+  }
+
+  /** Returns the base, or "" if nothing is known about any copy. */
+  async base(): Promise<string> {
+    return (await this.#all())[0]?.base ?? "";
+  }
+
+  /** Marks all later writes. The copy of this base must get all earlier ones in another way. */
+  async begin(base: string): Promise<void> {
+    await this.forget();
+    await this.#add(base, 0);
+  }
+
+  async forget(): Promise<void> {
+    // The oldest one goes last, because a later one alone would name too little.
+    for (const { name } of (await this.#all()).toReversed()) await this.#remove(name);
+  }
+
+  /** Marks in another bitmap what the copy of this base may lack. Returns false if that is not known. */
+  async markIn(node: string, target: string, base: string): Promise<boolean> {
+    const [oldest] = await this.#all();
+    if (oldest?.base !== base) return false;
+    await this.#qmp.must("block-dirty-bitmap-merge", {
+      node,
+      target,
+      bitmaps: [{ node: volumeNode, name: oldest.name }],
+    });
+    return true;
+  }
+
+  /** Forgets the oldest writes, if `makeDurable` resolves. May be called only while the guest writes the copy. */
+  async age(makeDurable: () => Promise<void>): Promise<void> {
+    const all = await this.#all();
+    const oldest = all[0];
+    const newest = all.at(-1);
+    if (oldest === undefined || newest === undefined) return;
+    if (all.length < mostBitmaps) await this.#add(newest.base, newest.number + 1);
+    await makeDurable();
+    if (all.length >= mostBitmaps - 1) await this.#remove(oldest.name);
+  }
+
+  /** Returns how much the copy may lack. */
+  async markedBytes(): Promise<number> {
+    const [oldest] = await this.#all();
+    return (await bitmapsOf(this.#qmp, volumeNode)).find(({ name }) => name === oldest?.name)?.count ?? 0;
+  }
+
+  /** Forgets all earlier writes if `send` resolves, which must make them durable in the copy of the base. */
+  async advance(send: () => Promise<unknown>): Promise<void> {
+    const all = await this.#all();
+    const newest = all.at(-1);
+    if (newest === undefined) return void (await send());
+    await this.#add(newest.base, newest.number + 1);
+    try {
+      await send();
+    } catch (error) {
+      await this.#remove(`${newest.base}/${newest.number + 1}`).catch(ignore(QmpError)); // it only takes memory
+      throw error;
+    }
+    for (const { name } of all) await this.#remove(name);
+  }
+
+  /** Returns the bitmaps, the oldest first. */
+  async #all(): Promise<readonly { readonly name: string; readonly base: string; readonly number: number }[]> {
+    return (await bitmapsOf(this.#qmp, volumeNode))
+      .flatMap(({ name = "" }) => {
+        const [base = "", number] = name.split("/");
+        return number === undefined ? [] : [{ name, base, number: Number(number) }];
+      })
+      .sort((one, other) => one.number - other.number);
+  }
+
+  #add(base: string, number: number): Promise<unknown> {
+    return this.#qmp.must("block-dirty-bitmap-add", {
+      node: volumeNode,
+      name: `${base}/${number}`,
+      granularity: bitmapBytes,
+    });
+  }
+
+  #remove(name: string): Promise<unknown> {
+    return this.#qmp.must("block-dirty-bitmap-remove", { node: volumeNode, name });
+  }
+}

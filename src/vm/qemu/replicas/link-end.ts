@@ -1,0 +1,38 @@
+/** Finds out whether a QEMU that has ended left its volume and the second copy equal. */
+
+import { rm } from "node:fs/promises";
+
+import type { RunDir } from "../../driver.ts";
+import { markEqual, markResting } from "../../replicas/equal-mark.ts";
+import { presentBoot } from "../../present-boot.ts";
+import { readExit, readIdentity, readJson } from "../../run-directory.ts";
+import { mayDiffer } from "./link-events.ts";
+import { usesSharedVolume } from "../disks/qemu-admission.ts";
+import { linkDirectory } from "./qemu-link.ts";
+import { endTpm } from "../tpm.ts";
+import { type LogTail, readTail } from "../../log-tail.ts";
+
+/**
+ * A QEMU whose guest ends it completes all requests and flushes both files. It records an event if any of this fails,
+ * also while no daemon runs. Only the first call after the end can mark the volume, which may change later.
+ */
+export async function endLink(dir: RunDir): Promise<void> {
+  const own = linkDirectory(dir);
+  const linked = (await readJson(own, "linked.json")) ?? {};
+  const { since } = linked;
+  await rm(own.path, { recursive: true, force: true });
+  const isOwn = async (): Promise<boolean> => !usesSharedVolume(dir) && (await eventsOfOrderlyEnd(dir)) !== null;
+  const hasChanged = await endTpm(dir, isOwn);
+  if (typeof since !== "number") return;
+  const events = hasChanged ? null : await eventsOfOrderlyEnd(dir);
+  const isEqual = events?.isWhole === true && !mayDiffer(events.text, linked);
+  await (isEqual ? markEqual(dir, since) : markResting(dir, since));
+}
+
+/** Returns the events of a QEMU whose guest has ended it; otherwise null. */
+async function eventsOfOrderlyEnd(dir: RunDir): Promise<LogTail | null> {
+  // A power cut may have taken the last events.
+  if ((await readExit(dir))?.code !== 0 || (await readIdentity(dir))?.boot !== presentBoot()) return null;
+  const events = await readTail(dir, "events.out");
+  return /"reason": ?"guest-(shutdown|reset)"/.test(events.text) ? events : null;
+}

@@ -1,0 +1,160 @@
+/** The block nodes of a link to a second copy (`qemu-link.ts` shows how they are connected). */
+
+import { lookup } from "node:dns/promises";
+import { stat } from "node:fs/promises";
+import { join } from "node:path";
+
+import { UserError } from "../../../base/errors.ts";
+import type { CopyTarget, RunDir } from "../../driver.ts";
+import { volumeName, volumePath } from "../../run-directory.ts";
+import { keyName } from "./link-key.ts";
+import { volumeNode } from "../qemu-arguments.ts";
+import type { Qmp, QmpArguments } from "../qmp-commands.ts";
+import { whileAllowed } from "../network/user-network.ts";
+import { grant } from "../../confinement/confined-directory.ts";
+
+/** In the run directory. It has the key. */
+export const linkDirectoryName = "link";
+export const nodes = {
+  both: "both",
+  mine: "mine",
+  copy: "copy",
+  none: "none",
+  alone: "alone",
+  source: "source",
+} as const;
+/** Without `directIo`: `mine` has no lock, so nothing would show that a write of a killed QEMU is still under way. */
+export function fileOptions(dir: RunDir): QmpArguments {
+  return { driver: "file", filename: volumeName(dir), discard: "unmap" };
+}
+
+const keyObject = "link-key";
+/** QEMU and its guest stand still until the server has greeted, and `cut` works only after that. */
+const greetingSeconds = 10;
+
+export interface QemuCommands {
+  readonly pid: number;
+  readonly qmp: Qmp;
+}
+
+interface Statistics {
+  readonly "node-name"?: string;
+  readonly parent?: Statistics;
+  readonly stats: { readonly wr_highest_offset: number };
+}
+
+export class LinkNodes {
+  readonly #dir: RunDir;
+  readonly #qemu: QemuCommands;
+
+  constructor(dir: RunDir, qemu: QemuCommands) {
+    this.#dir = dir;
+    this.#qemu = qemu;
+  }
+
+  async requireQuorum(): Promise<void> {
+    const trial = { driver: "quorum", "node-name": nodes.both, children: [{ driver: "null-co" }], "vote-threshold": 1 };
+    const refusal = await this.#qemu.qmp.attempt("blockdev-add", trial);
+    if (refusal !== null)
+      throw new UserError("DRIVER_UNAVAILABLE", `QEMU cannot use its block driver quorum: ${refusal.message}`, {
+        next: "Install a QEMU that has it, such as Debian's, on this worker, or set --replicas 1.",
+      });
+    await this.run("blockdev-del", { "node-name": nodes.both });
+  }
+
+  /** Connects to the server of the copy, with the key in the directory of the link. */
+  async connect({ link, host, port }: CopyTarget): Promise<void> {
+    const key = { "qom-type": "tls-creds-psk", id: keyObject, endpoint: "client", username: keyName };
+    await grant(this.#dir, join(this.#dir.path, linkDirectoryName), "enter");
+    await grant(this.#dir, join(this.#dir.path, linkDirectoryName, "keys.psk"), "read");
+    await this.run("object-add", { ...key, dir: linkDirectoryName });
+    const { address } = await lookup(host);
+    const server = { type: "inet", host: address, port: String(port) };
+    const copy = { driver: "nbd", server, export: link, "tls-creds": keyObject, "open-timeout": greetingSeconds };
+    await whileAllowed(this.#qemu.pid, address, port, () => this.add(nodes.copy, { ...copy, discard: "unmap" }));
+  }
+
+  /** Removes all nodes that the guest does not use. */
+  async disconnect(): Promise<void> {
+    for (const node of [nodes.both, nodes.none, nodes.mine, nodes.source, nodes.copy]) await this.remove(node);
+    await this.attempt("object-del", { id: keyObject });
+  }
+
+  /** While a copy hangs, most commands wait for it. This one does not. */
+  async cut(): Promise<void> {
+    const instances = [{ type: "block-node", "node-name": nodes.copy }];
+    await this.#qemu.qmp.ask("yank", { instances }, true); // refused if there is no connection
+  }
+
+  /** From QEMU 10 on, the nodes of a guest that has arrived stay inactive until it continues. */
+  async activate(): Promise<void> {
+    await this.attempt("blockdev-set-active", { active: true });
+  }
+
+  /** The guest must be stopped. */
+  async enterQuorum(): Promise<void> {
+    // `quorum` shares its children with no other node, so the file is opened again.
+    await this.add(nodes.mine, { ...fileOptions(this.#dir), locking: "off" });
+    const children = [nodes.mine, nodes.copy];
+    await this.add(nodes.both, { driver: "quorum", children, "vote-threshold": 2, "read-pattern": "fifo" });
+    await this.#putBelowTop(nodes.both);
+  }
+
+  /** The guest must be stopped. */
+  async leaveQuorum(): Promise<void> {
+    // QEMU flushes a node before it changes it. A child that accepts everything takes the vote of the failed copy.
+    const { size } = await stat(volumePath(this.#dir));
+    await this.attempt("blockdev-add", { driver: "null-co", "node-name": nodes.none, size, "read-zeroes": true });
+    await this.attempt("x-blockdev-change", { parent: nodes.both, node: nodes.none });
+    await this.leaveFlushed();
+  }
+
+  /** Like `leaveQuorum`, but fails unless both files can be flushed. */
+  async leaveFlushed(): Promise<void> {
+    await this.remove(nodes.alone);
+    await this.add(nodes.alone, fileOptions(this.#dir));
+    await this.#putBelowTop(nodes.alone);
+  }
+
+  async belowTop(): Promise<string> {
+    const below = (await this.#statisticsOf(volumeNode))?.parent?.["node-name"];
+    if (below === undefined) throw failure("QEMU has no such disk");
+    return below;
+  }
+
+  /** Returns the end of the highest write that the copy has answered. Writes of zeros count, too. */
+  async highestWriteToCopy(): Promise<number> {
+    return (await this.#statisticsOf(nodes.copy))?.stats.wr_highest_offset ?? 0;
+  }
+
+  async #statisticsOf(node: string): Promise<Statistics | undefined> {
+    const all = (await this.run("query-blockstats", { "query-nodes": true })) as readonly Statistics[];
+    return all.find((one) => one["node-name"] === node);
+  }
+
+  #putBelowTop(file: string): Promise<unknown> {
+    return this.run("blockdev-reopen", {
+      options: [{ driver: "raw", "node-name": volumeNode, discard: "unmap", file }],
+    });
+  }
+
+  add(node: string, options: QmpArguments): Promise<unknown> {
+    return this.run("blockdev-add", { "node-name": node, ...options });
+  }
+
+  remove(node: string): Promise<unknown> {
+    return this.attempt("blockdev-del", { "node-name": node });
+  }
+
+  attempt(command: string, args: QmpArguments): Promise<unknown> {
+    return this.#qemu.qmp.attempt(command, args);
+  }
+
+  run(command: string, args: QmpArguments = {}): Promise<unknown> {
+    return this.#qemu.qmp.must(command, args);
+  }
+}
+
+export function failure(why: string): UserError {
+  return new UserError("DRIVER_FAILED", why);
+}

@@ -1,0 +1,578 @@
+/**
+ * Links a running QEMU with the second copy of its volume, on another worker (`spec/Replicas.tla`). QEMU then answers a
+ * write or a flush when both files have it. After an error it pauses the guest and keeps the request.
+ *
+ *     top ─┬─ not linked: the file
+ *          └─ linked: both (quorum, 2 of 2) ─┬─ mine (the file, opened again)
+ *                                            └─ copy (NBD) ══ TLS ══ qemu-nbd (`copy-server.ts`)
+ *
+ * All of this is below `top`, so devices, ranges and holds of the volume do not notice it.
+ */
+
+import { randomUUID } from "node:crypto";
+import { existsSync } from "node:fs";
+import { mkdir, rm, stat, utimes, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+
+import { assert } from "../../../base/assert.ts";
+import { nextBackoffMs } from "../../../base/backoff.ts";
+import { UserError } from "../../../base/errors.ts";
+import { ignore, logUnexpected } from "../../../system/expected-errors.ts";
+import { SerialQueue } from "../../../base/serial-queue.ts";
+import { briefMs } from "../../../base/time-limits.ts";
+import type { CopyTarget, OnProgress, PatchReceiver, RunDir, VmLink, VolumeGrowth } from "../../driver.ts";
+import type { VmCommand } from "../../mechanism.ts";
+import { readJson, writeJson, volumePath } from "../../run-directory.ts";
+import { bitmapBytes, bitmapsOf, ChangedBlocks } from "./changed-blocks.ts";
+import { type GuestPause, hasMarker, pauseMarkers, removeMarker, writeMarker } from "../guest-pause.ts";
+import { hasCopyFailed, hasLostWrites, linkedMark } from "./link-events.ts";
+import { writeKey } from "./link-key.ts";
+import { failure, fileOptions, linkDirectoryName, LinkNodes, nodes, type QemuCommands } from "./link-nodes.ts";
+import { PacedJobs } from "./paced-jobs.ts";
+import { directIo, rangePrefix } from "../qemu-arguments.ts";
+import type { QmpEvent } from "../qmp-client.ts";
+import { type Qmp, type QmpArguments, QmpError } from "../qmp-commands.ts";
+import { isExiting } from "../recorded-state.ts";
+import { blockNodes, rangesIn, usesDirectIo } from "../disks/block-nodes.ts";
+import { chunkBytes } from "../../volumes/chunk-reader.ts";
+
+/** Its time is that of the last comparison. It outlives links and daemons. */
+const comparedFile = "copy-compared";
+const job = "fill";
+const jobPoll = { firstMs: 2, lastMs: 200, factor: 1.3 };
+const bitmap = "unsent";
+/** The guest is stopped for the last round of the fill when so little is left, or after the other rounds. */
+const lastRound = { bytes: 1024 * 1024, after: 8 };
+
+/** A QEMU that is killed breaks its link a moment before its process is gone. */
+const endingMs = 2_000;
+
+const stoppedStates: ReadonlySet<unknown> = new Set(["paused", "io-error", "prelaunch"]);
+
+export interface LinkedQemu extends QemuCommands {
+  /** Throws if QEMU accepts no connection for some seconds, as it does while it waits for a copy that hangs. */
+  requireConnection?(): Promise<void>;
+}
+
+type RunJob = (paced: QmpArguments) => Promise<void>;
+
+interface Statistics {
+  readonly stats: { readonly wr_operations: number };
+}
+
+interface Job {
+  readonly id: string;
+  readonly status: string;
+  readonly error?: string;
+  readonly "current-progress": number;
+  readonly "total-progress": number;
+}
+
+export function linkDirectory(dir: RunDir): RunDir {
+  return { path: join(dir.path, linkDirectoryName) };
+}
+
+/** Returns the command for a guest that does not run before it is linked with the copy of this row, or unlinked. */
+export async function awaitingLink(
+  command: VmCommand,
+  dir: RunDir,
+  since: number,
+  isArriving: boolean,
+): Promise<VmCommand> {
+  await mkdir(linkDirectory(dir).path, { mode: 0o700 });
+  await writeJson(dir, pauseMarkers["awaits-link"], { since });
+  if (!isArriving) return { ...command, argv: [...command.argv, "-S"] };
+  await writeMarker(dir, "arriving");
+  return command;
+}
+
+export class QemuLink implements VmLink {
+  readonly #dir: RunDir;
+  readonly #qemu: LinkedQemu;
+  readonly #pause: GuestPause;
+  readonly #own: RunDir;
+  readonly #nodes: LinkNodes;
+  readonly #changes: ChangedBlocks;
+  readonly #queue = new SerialQueue();
+  #isFilling = false;
+  /** Earlier events are not about the present link. */
+  #beganMs = 0;
+  #keepsFailedWrite = false;
+  #paced: { readonly pace: CopyTarget["pace"]; readonly jobs: PacedJobs } | undefined;
+  /** Changes whenever this class stops the guest or lets it go. */
+  stops = 0;
+  hasFailed = false;
+  sendsInBackground = false;
+  onFailure: () => void = () => undefined;
+  onGrowth: ((growth: VolumeGrowth) => Promise<boolean>) | null = null;
+
+  constructor(dir: RunDir, qemu: LinkedQemu, pause: GuestPause) {
+    this.#dir = dir;
+    this.#qemu = qemu;
+    this.#pause = pause;
+    this.#nodes = new LinkNodes(dir, qemu);
+    this.#changes = new ChangedBlocks(qemu.qmp);
+    this.#own = linkDirectory(dir);
+  }
+
+  get exists(): boolean {
+    return existsSync(this.#own.path);
+  }
+
+  async isAwaited(since: number): Promise<boolean> {
+    const awaited = await readJson(this.#dir, pauseMarkers["awaits-link"]);
+    return awaited?.["since"] === since && (await this.storedName()) === null;
+  }
+
+  async name(): Promise<string | null> {
+    // A former daemon has ended while it held the guest, which only `detach` continues.
+    if (hasMarker(this.#dir, "link-work") || this.#pause.has("awaits-link")) return null;
+    const link = await this.storedName();
+    if (link === null) return null;
+    await this.#qemu.requireConnection?.();
+    if ((await this.#nodes.belowTop()) !== nodes.both) return null;
+    return (await hasCopyFailed(this.#dir, this.#own)) ? null : link;
+  }
+
+  async storedName(): Promise<string | null> {
+    const { link } = (await readJson(this.#own, "link.json")) ?? {};
+    return typeof link === "string" ? link : null;
+  }
+
+  /** Must be called with every event of QEMU. It delays repeated events, so one may be about the former link. */
+  noteEvent({ event, data, timeMs }: QmpEvent): void {
+    if (event === "BLOCK_IO_ERROR" || event === "RESUME") this.#keepsFailedWrite = event !== "RESUME";
+    if (event === "QUORUM_REPORT_BAD" && data["node-name"] === nodes.mine && data["type"] === "flush")
+      this.#pause.add("lost-writes");
+    if (timeMs < this.#beganMs) return;
+    const isOfCopy = event === "QUORUM_REPORT_BAD" && data["node-name"] === nodes.copy;
+    if (this.exists && (isOfCopy || (event === "BLOCK_IO_ERROR" && this.#isFilling))) this.#fail();
+  }
+
+  /** Finds the failures that came before this daemon connected to QEMU. */
+  async readEvents(): Promise<void> {
+    if (!this.exists) return;
+    if (await hasLostWrites(this.#dir)) this.#pause.add("lost-writes");
+    if (await hasCopyFailed(this.#dir, this.#own)) this.#fail();
+  }
+
+  #fail(): void {
+    this.hasFailed = true;
+    this.#pause.add("copy-failed");
+    this.onFailure();
+  }
+
+  /**
+   * Runs `work`, which opens the file again or gives it this size. A second copy that is in sync grows with it, and
+   * stays in sync. Returns false, and does nothing, if the cluster cannot do that yet.
+   */
+  async enlarge(bytes: number, work: () => Promise<void>): Promise<boolean> {
+    const isDone = await this.#queue.run(async () => {
+      if (this.exists) return false;
+      // The marks do not outlive the node, and the copy has another size.
+      await this.#changes.forget();
+      await work();
+      return true;
+    });
+    if (isDone) return true;
+    if (this.onGrowth !== null) return this.onGrowth({ bytes, relink: (target) => this.#relink(target, work) });
+    throw new UserError("CONFLICT", "the second copy of the disk is being filled", {
+      next: "The VM gets its disks as soon as that has ended.",
+    });
+  }
+
+  /** NBD cannot change the size of a connection, so the link gets another one while the guest stands still. */
+  #relink(target: CopyTarget, work: () => Promise<void>): Promise<void> {
+    const relink = async (): Promise<void> => {
+      await writeJson(this.#dir, pauseMarkers["awaits-link"], { since: target.since });
+      this.#pause.add("awaits-link");
+      await this.#nodes.leaveFlushed();
+      await this.#changes.forget();
+      await this.#nodes.disconnect();
+      await work();
+      await writeKey(this.#own.path, target.key);
+      await this.#nodes.connect(target);
+      await writeJson(this.#own, "link.json", { link: target.link });
+      await this.#enterEqual(target.link);
+    };
+    return this.#queue.run(() => this.#stopEqualFor(relink));
+  }
+
+  /** The marker outlasts the pause. Without it, the next daemon would find a valid link, and leave the guest paused. */
+  async #stopEqualFor<T>(work: () => Promise<T>): Promise<T> {
+    await writeMarker(this.#dir, "link-work");
+    return this.#stopFor(() => this.#requireEqual().then(work)).finally(() => removeMarker(this.#dir, "link-work"));
+  }
+
+  /** Only one of the files may have a write that has failed. */
+  async #requireEqual(): Promise<void> {
+    const status = await this.#status();
+    if (status !== "paused" || this.hasFailed || this.#pause.has("lost-writes") || this.#keepsFailedWrite)
+      throw failure("a write of the guest has failed");
+  }
+
+  base(): Promise<{ readonly base: string; readonly isNew: boolean }> {
+    return this.#queue.run(async () => {
+      const known = await this.#changes.base();
+      if (known !== "") return { base: known, isNew: false };
+      const base = randomUUID();
+      await this.#changes.begin(base);
+      await this.noteCompared();
+      return { base, isNew: true };
+    });
+  }
+
+  forgetDurable(makeDurable: () => Promise<unknown>): Promise<void> {
+    return this.#changes.age(async () => {
+      await makeDurable();
+      if (this.hasFailed) throw failure("a write to the copy has failed");
+    });
+  }
+
+  distrust(): Promise<void> {
+    return this.#queue.run(() => this.#changes.forget());
+  }
+
+  async comparedMs(): Promise<number> {
+    return (await stat(join(this.#dir.path, comparedFile)).catch(ignore("absent")))?.mtimeMs ?? 0;
+  }
+
+  async noteCompared(atMs = Date.now()): Promise<void> {
+    const path = join(this.#dir.path, comparedFile);
+    await writeFile(path, "\n", { mode: 0o600 })
+      .then(() => utimes(path, atMs / 1_000, atMs / 1_000))
+      .catch(ignore("disk-full"));
+  }
+
+  async amongDisks(places: readonly number[]): Promise<readonly number[]> {
+    const sizes = await blockNodes(this.#qemu.qmp);
+    const isIn = (range: string, place: number): boolean => {
+      const offset = place - Number(range.slice(rangePrefix.length));
+      return offset >= 0 && offset * chunkBytes < (sizes.get(range) ?? 0);
+    };
+    const ranges = rangesIn(sizes);
+    return places.filter((place) => ranges?.some((range) => isIn(range, place)) ?? true);
+  }
+
+  async whileStill<T>(work: () => Promise<T>): Promise<T> {
+    const compare = async (): Promise<T> => {
+      const result = await work();
+      if ((await this.#status()) === "running") throw failure("the guest was resumed meanwhile");
+      return result;
+    };
+    return this.#queue.run(async () => {
+      if (this.#pause.has("leaving")) throw failure("the VM moves to another worker");
+      return this.#stopEqualFor(compare);
+    });
+  }
+
+  async attach(target: CopyTarget, onProgress: OnProgress): Promise<void> {
+    await this.#connect(target);
+    await this.#filling(() =>
+      target.isEqual === true ? this.#linkEqual(target) : this.#fillAndLink(target, onProgress),
+    );
+  }
+
+  async #connect(target: CopyTarget): Promise<void> {
+    if (this.#pause.has("lost-writes")) throw failure("the guest waits for its own disk");
+    this.#beganMs = Date.now();
+    await this.#queue.run(() => writeKey(this.#own.path, target.key));
+    await this.#queue.run(async () => {
+      // Until the directory was there, the volume could grow.
+      if ((await stat(volumePath(this.#dir))).size !== target.bytes) throw failure("the disk has just grown");
+      if ((await this.#status()) === "io-error") throw failure("the guest waits for its own disk");
+    });
+    await this.#nodes.requireQuorum();
+    await writeJson(this.#own, "link.json", { link: target.link });
+    await this.#nodes.connect(target);
+  }
+
+  #filling(work: () => Promise<void>): Promise<void> {
+    this.#isFilling = true;
+    return work().finally(() => (this.#isFilling = false));
+  }
+
+  changedBytes(): Promise<number> {
+    return this.#changes.markedBytes();
+  }
+
+  async sendPatch(target: CopyTarget, receiver: PatchReceiver<unknown>, onProgress: OnProgress): Promise<void> {
+    await receiver.watched(target, () => this.#connect(target));
+    const jobs = this.#jobsOf(target);
+    const file = await this.#nodes.belowTop();
+    const round = async (): Promise<void> => {
+      const paced = async (send: RunJob): Promise<void> => jobs.round(await this.#unsent(file), send);
+      const sentBytes = await this.#sendMarked(target, receiver, paced, onProgress);
+      await this.#run("block-dirty-bitmap-remove", { node: file, name: bitmap });
+      await receiver.apply(sentBytes);
+    };
+    await this.#filling(() => this.#changes.advance(round));
+  }
+
+  async sendLastPatch(target: CopyTarget, receiver: PatchReceiver<CopyTarget>): Promise<void> {
+    await receiver.watched(target, () => this.#connect(target));
+    const jobs = this.#jobsOf(target);
+    const file = await this.#nodes.belowTop();
+    const round = async (): Promise<void> => {
+      const next = await receiver.apply(await this.#sendMarked(target, receiver, (send) => jobs.lastRound(send)));
+      await writeKey(this.#own.path, next.key);
+      await writeJson(this.#own, "link.json", { link: next.link });
+      await receiver.watched(next, async () => {
+        await this.#nodes.connect(next);
+        if ((await this.#unsent(file)) !== 0) throw failure("the disk was written while the guest stood still");
+        await this.#run("block-dirty-bitmap-remove", { node: file, name: bitmap });
+        await this.#changes.begin(next.link);
+        await this.#enterQuorum(next);
+      });
+    };
+    await this.#filling(() => this.#whileStopped(round));
+  }
+
+  /** The rounds of one resync share their pace. */
+  #jobsOf({ pace }: CopyTarget): PacedJobs {
+    const run = (command: string, args: QmpArguments): Promise<unknown> => this.#nodes.run(command, args);
+    if (this.#paced === undefined || this.#paced.pace !== pace)
+      this.#paced = { pace, jobs: new PacedJobs(job, run, pace) };
+    return this.#paced.jobs;
+  }
+
+  /**
+   * Sends the marked blocks to a patch, and disconnects from its server. A backup job sends them as they are at its
+   * start, so the patch makes the copy the volume of that moment. Returns the number of sent bytes.
+   */
+  async #sendMarked(
+    target: CopyTarget,
+    receiver: PatchReceiver<unknown>,
+    paced: (send: RunJob) => Promise<void>,
+    onProgress?: OnProgress,
+  ): Promise<number> {
+    let sentBytes = 0;
+    const noteProgress: OnProgress = (progress) => {
+      sentBytes = progress.total;
+      onProgress?.(progress);
+    };
+    await receiver.watched(target, async () => {
+      const file = await this.#nodes.belowTop();
+      await this.#run("block-dirty-bitmap-add", { node: file, name: bitmap, granularity: bitmapBytes });
+      if (!(await this.#changes.markIn(file, bitmap, target.base))) throw failure("the disk has just changed");
+      await paced((pace) => this.#sendUnsent(file, pace, noteProgress));
+      // The server writes its tables only now. If that fails, the patch is refused.
+      await this.#run("human-monitor-command", { "command-line": `qemu-io ${nodes.copy} flush` });
+    });
+    await this.cut();
+    await this.#nodes.disconnect();
+    if (this.hasFailed) throw failure("a write of the guest has failed");
+    return sentBytes;
+  }
+
+  #sendUnsent(file: string, paced: QmpArguments, onProgress?: OnProgress): Promise<void> {
+    return this.#send("blockdev-backup", { device: file, sync: "incremental", bitmap, ...paced }, onProgress);
+  }
+
+  /** Links the stopped guest with a copy that is equal to its volume. */
+  async #enterQuorum(target: CopyTarget): Promise<void> {
+    assert(this.#pause.has("link-work"), "no guest writes between the last round and the link");
+    const mark = await linkedMark(this.#dir, target);
+    await this.#nodes.enterQuorum();
+    await writeJson(this.#own, "linked.json", mark).catch(ignore("disk-full")); // for `endLink`
+  }
+
+  async join(target: CopyTarget): Promise<void> {
+    await writeKey(this.#own.path, target.key);
+    await this.#nodes.requireQuorum();
+    await this.#nodes.connect(target);
+    await writeJson(this.#own, "link.json", { link: target.link });
+    // Only a guest that has run can end in order, and it runs only with this link, or after `detach`.
+    await writeJson(this.#own, "linked.json", { since: target.since });
+  }
+
+  /** Links a guest that has arrived. Both files were flushed when the source suspended it. */
+  async completeJoin(): Promise<void> {
+    if (!this.#pause.has("arriving")) return;
+    await this.#queue.run(async () => {
+      await this.#nodes.activate();
+      const link = await this.storedName();
+      if (link !== null) await this.#enterEqual(link).catch(logUnexpected); // the guest waits for `detach`
+      await this.#pause.endMarked("arrive");
+    });
+  }
+
+  /** Calls `begin` at a moment in which this class does not hold the guest. It stops the guest no more after that. */
+  beginMove(linkedSince: number | undefined, begin: () => void): Promise<void> {
+    return this.#queue.run(async () => {
+      if (this.#pause.isHeldByLink || this.hasFailed) throw failure("the guest waits for its disk");
+      if (linkedSince !== undefined && (await this.name())?.startsWith(`${linkedSince}-`) !== true)
+        throw failure("the link to its second copy was interrupted");
+      begin();
+    });
+  }
+
+  /** Runs `write` while the guest could write, too, and no link changes. Returns false if the guest cannot. */
+  asGuest(write: (qmp: Qmp) => Promise<void>): Promise<boolean> {
+    return this.#queue.run(async () => {
+      if (this.#pause.isHeldByLink || this.hasFailed || this.#pause.has("leaving")) return false;
+      // The last state of a TPM may come after the shutdown of its guest.
+      if (!["running", "shutdown"].includes(await this.#status())) return false;
+      await write(this.#qemu.qmp);
+      return true;
+    });
+  }
+
+  /** Sends what the copy lacks, then in rounds what the guest has written meanwhile. */
+  async #fillAndLink(target: CopyTarget, onProgress: OnProgress): Promise<void> {
+    const { link, base, pace } = target;
+    const jobs = new PacedJobs(job, (command, args) => this.#nodes.run(command, args), pace);
+    const file = await this.#nodes.belowTop();
+    await this.#run("block-dirty-bitmap-add", { node: file, name: bitmap, granularity: bitmapBytes });
+    if (base === "") await jobs.mirror((paced) => this.#sendAll(paced, onProgress));
+    else if (!(await this.#changes.markIn(file, bitmap, base))) throw failure("the disk has just changed");
+    const rest = (paced: QmpArguments, shown?: OnProgress): Promise<void> => this.#sendUnsent(file, paced, shown);
+    for (let round = 0; round < lastRound.after; round++) {
+      const bytes = await this.#unsent(file);
+      if (bytes <= lastRound.bytes) break;
+      await jobs.round(bytes, (paced) => rest(paced, round === 0 && base !== "" ? onProgress : undefined));
+    }
+    await this.#whileStopped(async () => {
+      await jobs.lastRound(rest);
+      if (base === "") await this.#changes.begin(link);
+      await this.#run("block-dirty-bitmap-remove", { node: file, name: bitmap });
+      await this.#enterQuorum(target);
+    });
+  }
+
+  #linkEqual({ link, since }: CopyTarget): Promise<void> {
+    return this.#whileStopped(async () => {
+      if ((await this.#status()) !== "prelaunch") throw failure("the guest has run without it");
+      await this.#enterEqual(link);
+      await writeJson(this.#own, "linked.json", { since }).catch(ignore("disk-full")); // for `endLink`
+    });
+  }
+
+  /** Releases a guest that awaits its link with a copy that is equal and durable. */
+  async #enterEqual(link: string): Promise<void> {
+    assert(!this.#pause.mayResume, "no guest writes before its copy in sync is linked");
+    await this.#changes.begin(link);
+    await this.#nodes.enterQuorum();
+    await this.#pause.endMarked("link");
+  }
+
+  /** Only a mirror job keeps holes. It reads a node of its own, so the guest does not wait for it. */
+  async #sendAll(paced: QmpArguments, onProgress: OnProgress): Promise<void> {
+    const access = (await usesDirectIo(this.#qemu.qmp)) ? directIo : {};
+    await this.#nodes.add(nodes.source, { ...fileOptions(this.#dir), ...access, "read-only": true, locking: "off" });
+    this.sendsInBackground = true;
+    try {
+      await this.#send("blockdev-mirror", { device: nodes.source, sync: "full", ...paced }, onProgress);
+    } finally {
+      this.sendsInBackground = false;
+    }
+    await this.#nodes.remove(nodes.source);
+  }
+
+  async #send(command: string, what: QmpArguments, onProgress?: OnProgress): Promise<void> {
+    await this.#run(command, { "job-id": job, target: nodes.copy, "auto-dismiss": false, ...what });
+    const ended = await this.#endOfJob(onProgress);
+    if (ended === undefined) throw failure("the job that fills the second copy is gone");
+    if (ended.error !== undefined) throw failure(ended.error);
+  }
+
+  /** Waits until the job, if there is one, has ended, and returns it. `detach` may have dismissed it meanwhile. */
+  async #endOfJob(onProgress?: OnProgress): Promise<Job | undefined> {
+    for (let pauseMs = jobPoll.firstMs; ; await delay(pauseMs), pauseMs = nextBackoffMs(jobPoll, pauseMs)) {
+      const found = await this.#job();
+      if (found === undefined) return undefined;
+      onProgress?.({ bytes: found["current-progress"], total: found["total-progress"] });
+      // This completes a mirror job that has sent everything.
+      if (found.status === "ready") await this.#nodes.attempt("block-job-cancel", { device: job });
+      if (found.status !== "concluded") continue;
+      await this.#run("job-dismiss", { id: job });
+      return found;
+    }
+  }
+
+  async #job(): Promise<Job | undefined> {
+    return ((await this.#run("query-jobs")) as readonly Job[]).find(({ id }) => id === job);
+  }
+
+  async #unsent(file: string): Promise<number> {
+    const bitmaps = await bitmapsOf(this.#qemu.qmp, file);
+    return bitmaps.find(({ name }) => name === bitmap)?.count ?? 0;
+  }
+
+  async progress(): Promise<number> {
+    // A job counts no progress while it zeroes the copy.
+    if (this.#isFilling)
+      return ((await this.#job())?.["current-progress"] ?? 0) + (await this.#nodes.highestWriteToCopy());
+    const devices = (await this.#run("query-blockstats")) as readonly Statistics[];
+    return devices.reduce((sum, { stats }) => sum + stats.wr_operations, 0);
+  }
+
+  /** QMP has no command that reads from a node. This one returns also after an error. */
+  async probe(): Promise<void> {
+    await this.#run("human-monitor-command", { "command-line": `qemu-io ${nodes.copy} "read -q 0 512"` });
+  }
+
+  async ping(): Promise<void> {
+    const answer = await this.#qemu.qmp.withLimit(briefMs).ask("query-yank", {}, true);
+    if (answer.kind === "ended" || answer.kind === "late") throw new QmpError("query-yank", answer);
+  }
+
+  async hasEnded(): Promise<boolean> {
+    const { kind } = await this.#qemu.qmp.withLimit(endingMs).ask("query-status");
+    return kind === "ended" || (kind === "late" && (await isExiting(this.#dir)));
+  }
+
+  cut(): Promise<void> {
+    return this.#nodes.cut();
+  }
+
+  /** Each step may have been done already, or never have been needed. */
+  async detach(): Promise<void> {
+    if (!this.exists) return;
+    await this.#qemu.requireConnection?.();
+    await this.cut();
+    if (this.#pause.has("lost-writes")) return;
+    await this.#nodes.attempt("job-cancel", { id: job });
+    await this.#endOfJob();
+    await this.#whileStopped(async () => {
+      if ((await this.#nodes.belowTop()) === nodes.both) await this.#nodes.leaveQuorum();
+      await this.#nodes.attempt("block-dirty-bitmap-remove", { node: await this.#nodes.belowTop(), name: bitmap });
+      await this.#pause.endMarked("unlink");
+      this.hasFailed = false;
+      this.#beganMs = Infinity;
+    });
+    await this.#nodes.disconnect();
+    await rm(this.#own.path, { recursive: true, force: true });
+    this.#pause.end("unlink"); // a resize may have begun to link it again
+  }
+
+  /** The guest continues afterwards, also if an error or a former daemon has stopped it, unless a reason is left. */
+  #whileStopped<T>(work: () => Promise<T>): Promise<T> {
+    return this.#queue.run(() => this.#stopFor(work));
+  }
+
+  async #stopFor<T>(work: () => Promise<T>): Promise<T> {
+    this.#pause.add("link-work");
+    this.stops += 1;
+    try {
+      await this.#run("stop");
+      if ((await this.#status()) === "running") throw failure("the guest was resumed meanwhile");
+      return await work();
+    } finally {
+      // A late `stop` still stops the guest, so this waits for as long as QEMU lives.
+      const qmp = this.#qemu.qmp.withLimit(Infinity);
+      const status = await qmp.runState().finally(() => this.#pause.end("finish-link-work"));
+      this.stops += 1;
+      if (stoppedStates.has(status)) await this.#pause.resumeIfFree((command) => qmp.must(command));
+    }
+  }
+
+  #status(): Promise<string> {
+    return this.#qemu.qmp.runState();
+  }
+
+  #run(command: string, args: QmpArguments = {}): Promise<unknown> {
+    return this.#nodes.run(command, args);
+  }
+}

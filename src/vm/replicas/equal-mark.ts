@@ -1,0 +1,74 @@
+/**
+ * Marks that a volume at rest is equal to its second copy, so that the next start needs no comparison. The mark names
+ * the row of the copy (`since`), and is void when the file has changed. A mark that is lost costs only the comparison.
+ */
+
+import type { BigIntStats } from "node:fs";
+import { open, rm, stat } from "node:fs/promises";
+import { join } from "node:path";
+
+import { ignore, isError, logUnexpected } from "../../system/expected-errors.ts";
+import { syncDirectory } from "../../system/own-directory.ts";
+import type { RunDir } from "../driver.ts";
+import { readJson, writeJson, volumePath } from "../run-directory.ts";
+
+const file = "equal.json";
+
+/** Makes the volume durable. Marks it if `makeEqual` resolves, which must leave the copy equal and durable. */
+export async function markEqual(dir: RunDir, since: number, makeEqual?: () => Promise<unknown>): Promise<void> {
+  const stamp = await stampOf(dir);
+  await makeEqual?.();
+  await writeJson(dir, file, { since, stamp }).catch(ignore("disk-full"));
+}
+
+/** A comparison has shown that the volume, which was copied since its mark, is still equal to the copy. */
+export async function renewEqualMark(dir: RunDir, since: number): Promise<void> {
+  if ((await readJson(dir, file))?.["since"] === since) await markEqual(dir, since);
+}
+
+/** Returns whether the mark holds for this row. It is removed durably, because a guest is about to write. */
+export async function takeEqualMark(dir: RunDir, since: number): Promise<boolean> {
+  try {
+    const mark = await readJson(dir, file);
+    if (mark === null) return false;
+    await rm(join(dir.path, file));
+    await syncDirectory(dir.path);
+    return mark["since"] === since && mark["stamp"] === (await stampOf(dir));
+  } catch (error) {
+    if (!isError(error, "absent")) logUnexpected(error);
+    return false;
+  }
+}
+
+/** Marks only that no guest writes the volume any more. The copy of the row `since` has all that it has flushed. */
+export async function markResting(dir: RunDir, since: number): Promise<void> {
+  const stamp = await stat(volumePath(dir), { bigint: true }).then(stampText, () => null);
+  if (stamp !== null) await writeJson(dir, file, { restingSince: since, stamp }).catch(ignore("disk-full"));
+}
+
+/** Returns whether the very file that was marked for this row has been written since. */
+export async function isWrittenSinceMark(dir: RunDir, since: number): Promise<boolean> {
+  const mark = await readJson(dir, file);
+  if (mark === null || (mark["since"] ?? mark["restingSince"]) !== since) return false;
+  const [markedIno, markedSize, markedMtime] = String(mark["stamp"]).split(" ");
+  const { ino, size, mtimeNs } = await stat(volumePath(dir), { bigint: true });
+  return markedIno === String(ino) && markedSize === String(size) && markedMtime !== String(mtimeNs);
+}
+
+export async function removeEqualMark(dir: RunDir): Promise<void> {
+  await rm(join(dir.path, file), { force: true });
+}
+
+async function stampOf(dir: RunDir): Promise<string> {
+  const volume = await open(volumePath(dir), "r");
+  try {
+    await volume.sync();
+    return stampText(await volume.stat({ bigint: true }));
+  } finally {
+    await volume.close();
+  }
+}
+
+function stampText({ ino, size, mtimeNs, ctimeNs }: BigIntStats): string {
+  return `${ino} ${size} ${mtimeNs} ${ctimeNs}`;
+}

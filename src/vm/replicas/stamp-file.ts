@@ -1,0 +1,102 @@
+/**
+ * The note with the stamp of a volume (`machine/model/disks/stamp-note.ts`). It lies beside the volume, in the same pool.
+ *
+ * It changes each second while a guest writes two copies. So it is one sector that is overwritten in its place, which
+ * is atomic, needs no journal, and on most file systems works also when they are full.
+ */
+
+import { constants } from "node:fs";
+import { open, readFile, stat } from "node:fs/promises";
+import { join } from "node:path";
+
+import { assert } from "../../base/assert.ts";
+import { ignore } from "../../system/expected-errors.ts";
+import { SerialQueues } from "../../base/serial-queue.ts";
+import type { FileFacts, StampedFile, StampNote } from "../../machine/model/disks/stamp-note.ts";
+import { writeWhole } from "../../system/whole-file.ts";
+import type { RunDir } from "../driver.ts";
+import { bootDateMs, presentBoot } from "../present-boot.ts";
+import { confirmPool, volumeDirectory, volumeFile } from "../volumes/volume-directory.ts";
+
+export const stampFile = `${volumeFile}.stamp.json`;
+const sectorBytes = 512;
+/** Errors that the file or its disk cause. */
+const lostCodes = new Set(["ENOENT", "EIO", "EISDIR", "EBADMSG", "EUCLEAN"]);
+/** A reader must not meet a note and a file of two moments. The keys are paths of run directories. */
+const queues = new SerialQueues<string>();
+
+const notePath = (dir: RunDir): string => join(volumeDirectory(dir), stampFile);
+
+/** Returns null if the volume is missing. */
+export function readStamped(dir: RunDir): Promise<Omit<StampedFile, "isOpen"> | null> {
+  return queues.run(dir.path, async () => {
+    const note = await readNote(dir);
+    const facts = await factsOf(dir).catch((error: unknown) => ifLost(dir, error));
+    return facts === null ? null : { note, facts, bootedMs: bootDateMs() };
+  });
+}
+
+export function writeStampNote(dir: RunDir, note: StampNote): Promise<void> {
+  return queues.run(dir.path, () => writeNote(dir, note));
+}
+
+/** Runs `replace`, which puts another file in the place of the volume. That file gets the present stamp. */
+export function keepingStamp(dir: RunDir, replace: () => Promise<void>): Promise<void> {
+  return queues.run(dir.path, async () => {
+    const note = await readNote(dir);
+    if (note === null) return replace();
+    const { file: _, isSealed: __, ...withoutFile } = note;
+    await writeNote(dir, withoutFile);
+    await replace();
+    // Until the next stamp, a failure costs only the check of the file.
+    await factsOf(dir)
+      .then((file) => writeNote(dir, { ...withoutFile, file }))
+      .catch(ignore("disk-full"));
+  });
+}
+
+async function factsOf(dir: RunDir): Promise<FileFacts> {
+  const path = join(volumeDirectory(dir), volumeFile);
+  const { ino, size, birthtimeNs, ctimeNs, mtimeMs } = await stat(path, { bigint: true });
+  // Where the time of creation is unknown, Node.js gives 0, or the time of the last change.
+  const birth = birthtimeNs === 0n || birthtimeNs === ctimeNs ? "" : String(birthtimeNs);
+  return { inode: String(ino), birth, modifiedMs: Number(mtimeMs), bytes: Number(size), boot: presentBoot() };
+}
+
+async function readNote(dir: RunDir): Promise<StampNote | null> {
+  const text = await readFile(notePath(dir), "utf8").catch((error: unknown) => ifLost(dir, error));
+  return text === null ? null : parseNote(text);
+}
+
+async function ifLost(dir: RunDir, error: unknown): Promise<null> {
+  if (!lostCodes.has((error as NodeJS.ErrnoException).code ?? "")) throw error;
+  await confirmPool(dir);
+  return null;
+}
+
+/** A damaged note counts as a missing one. */
+function parseNote(text: string): StampNote | null {
+  try {
+    const note = JSON.parse(text) as StampNote;
+    const isWhole = [note.stamp, note.shared ?? note.stamp].every(
+      ({ run, tick }) => Number.isSafeInteger(run) && run >= 1 && Number.isSafeInteger(tick) && tick >= 0,
+    );
+    return isWhole && typeof note.uuid === "string" && note.file !== null ? note : null;
+  } catch {
+    return null;
+  }
+}
+
+async function writeNote(dir: RunDir, note: StampNote): Promise<void> {
+  const sector = Buffer.from(`${JSON.stringify(note).padEnd(sectorBytes - 1)}\n`);
+  assert(sector.length === sectorBytes, "a note fits into one sector");
+  const path = notePath(dir);
+  if ((await stat(path).catch(ignore("absent")))?.size !== sectorBytes) return writeWhole(path, sector, "durable");
+  const file = await open(path, constants.O_WRONLY);
+  try {
+    await file.write(sector, 0, sectorBytes, 0);
+    await file.datasync();
+  } finally {
+    await file.close();
+  }
+}

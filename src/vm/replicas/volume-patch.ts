@@ -1,0 +1,280 @@
+/**
+ * Changes the file of a second copy in its place, as one atomic step (`spec/Resync.tla`). A patch has all that turns
+ * the copy into the volume of one later moment. Applying it again does no harm.
+ *
+ *     receive ─► sync the patch ─► write the mark ─► apply ─► sync the copy ─► remove the mark ─► delete the patch
+ *     └──── the copy is unchanged ─────────────┘ └─ the copy may be a mixture ─┘
+ *
+ *     disk.raw.patch/chunks, blocks.qcow2    the content (`patch-files.ts`); the blocks are newer than the chunks
+ *     disk.raw.patch/complete.json           the mark; without it, the directory is only a draft (`patch-draft.ts`)
+ *
+ * So all that reads, names or replaces the file calls `completePatch` first, mostly through `inspectVolume`.
+ */
+
+import { execFile } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { type FileHandle, open, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { promisify } from "node:util";
+
+import { UserError } from "../../base/errors.ts";
+import { SerialQueues } from "../../base/serial-queue.ts";
+import { syncDirectory } from "../../system/own-directory.ts";
+import { writeWhole } from "../../system/whole-file.ts";
+import { writeAll } from "../../system/write-all.ts";
+import { chunkBytes, zeros } from "../volumes/chunk-reader.ts";
+import { blockExtents, chunkExtents, damagedPatch, type Extent, readExactly } from "./patch-files.ts";
+import { freeAt, isDiskFull, sparedBytes } from "../volumes/volume-transfer.ts";
+
+export const patchFiles = { chunks: "chunks", blocks: "blocks.qcow2" } as const;
+const markFile = "complete.json";
+const permitPrefix = "permit-";
+/** Amount of data after which the copy is synced, so that the log of the daemon never waits long for the disk. */
+const syncEveryBytes = 64 * chunkBytes;
+
+export interface PatchMark {
+  /** The size of the copy before and after the patch. */
+  readonly formerBytes: number;
+  readonly bytes: number;
+  /** The numbers of extents in the two files. */
+  readonly chunks: number;
+  readonly blocks: number;
+}
+
+/** The keys are paths of copies. */
+const queues = new SerialQueues<string>();
+const progress = new Map<string, number>();
+
+export function patchDirectory(volume: string): string {
+  return `${volume}.patch`;
+}
+
+/** Returns a number that grows while a patch of this file is checked or applied. */
+export function patchProgress(volume: string): number {
+  return progress.get(volume) ?? 0;
+}
+
+/** Resolves when the file is no mixture. Throws `DISK_FULL`, `DISK_FAILED` or an error of the file system otherwise. */
+export function completePatch(volume: string): Promise<void> {
+  return inTurn(volume, () => complete(volume));
+}
+
+/** Runs `work` while the file is no mixture, and no patch is committed. */
+export function whileWhole<T>(volume: string, work: () => Promise<T>): Promise<T> {
+  return inTurn(volume, () => complete(volume).then(work));
+}
+
+/** Runs `replace`, which replaces or deletes the file. A mixture that cannot be completed is deleted before. */
+export function replacingVolume<T>(volume: string, replace: () => Promise<T>): Promise<T> {
+  return inTurn(volume, async () => {
+    await complete(volume).catch(async (error: unknown) => {
+      if (!(await hasMark(volume))) throw error;
+      // After a crash, the mixture must not be without its mark, and the mark must not meet the next file.
+      await rm(volume, { force: true });
+      await syncDirectory(dirname(volume));
+      await removePatch(volume);
+    });
+    return replace();
+  });
+}
+
+/** Deletes a patch that is not committed. */
+export function removeDraft(volume: string): Promise<void> {
+  return inTurn(volume, async () => {
+    if (!(await hasMark(volume))) await removePatch(volume);
+  });
+}
+
+/**
+ * Commits and applies the patch, whose files must be durable. `requireOwnFile` runs when no other user can give the
+ * file a second name any more.
+ */
+export function commitPatch(volume: string, mark: PatchMark, requireOwnFile: () => Promise<void>): Promise<void> {
+  return inTurn(volume, async () => {
+    await requireOwnFile();
+    const writtenBytes = await measure(volume, mark);
+    if (mark.chunks + mark.blocks === 0 && mark.formerBytes === mark.bytes) return;
+    // Each write may need a new block, in a hole or on a file system that never overwrites.
+    await requirePatchRoom(volume, writtenBytes);
+    await writeWhole(join(patchDirectory(volume), markFile), JSON.stringify(mark), "durable");
+    await apply(volume, mark);
+  });
+}
+
+export async function requirePatchRoom(volume: string, bytes: number): Promise<void> {
+  if ((await freeAt(dirname(volume))) >= bytes + sparedBytes) return;
+  const mib = Math.ceil((bytes + sparedBytes) / chunkBytes);
+  throw new UserError(
+    "DISK_FULL",
+    `${dirname(volume)} has no room for ${mib} MiB, which the changes of the disk need`,
+    {
+      next: "Make room on this worker.",
+    },
+  );
+}
+
+function inTurn<T>(volume: string, work: () => Promise<T>): Promise<T> {
+  return queues.run(volume, () => work().finally(() => progress.delete(volume)));
+}
+
+/** The answer is durable: a daemon may have ended right after it wrote or removed the mark. */
+async function hasMark(volume: string): Promise<boolean> {
+  const names = await readdir(patchDirectory(volume)).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === "ENOENT" || error.code === "ENOTDIR") return null;
+    throw error;
+  });
+  if (names === null) return false;
+  await syncDirectory(patchDirectory(volume));
+  return names.includes(markFile);
+}
+
+async function complete(volume: string): Promise<void> {
+  if (!(await hasMark(volume))) return;
+  await revokePermits(volume);
+  const mark = parseMark(await readFile(join(patchDirectory(volume), markFile), "utf8"));
+  const { size } = await stat(volume);
+  if (size !== mark.formerBytes && size !== mark.bytes) throw damagedPatch("they are for a file of another size");
+  await measure(volume, mark);
+  await apply(volume, mark);
+}
+
+function parseMark(text: string): PatchMark {
+  try {
+    const mark = JSON.parse(text) as PatchMark;
+    if ([mark.formerBytes, mark.bytes, mark.chunks, mark.blocks].every(Number.isSafeInteger)) return mark;
+  } catch {
+    // The error follows.
+  }
+  throw damagedPatch(`${markFile} is malformed`);
+}
+
+type LayerWork = (file: FileHandle, extents: AsyncIterable<Extent>) => Promise<void>;
+
+/** Calls `work` for each file of the patch, the older one first. */
+async function forEachLayer(volume: string, mark: PatchMark, work: LayerWork): Promise<void> {
+  const layers = [
+    { name: patchFiles.chunks, extentsOf: chunkExtents, count: mark.chunks },
+    { name: patchFiles.blocks, extentsOf: blockExtents, count: mark.blocks },
+  ];
+  for (const { name, extentsOf, count } of layers) {
+    const file = await open(join(patchDirectory(volume), name), "r").catch((error: NodeJS.ErrnoException) => {
+      throw error.code === "ENOENT" ? damagedPatch(`${name} is missing`) : error;
+    });
+    await work(file, joined(volume, extentsOf(file, mark.bytes), count)).finally(() => file.close());
+  }
+}
+
+/** Joins neighbours, data up to one chunk. Throws at the end unless there were `count` extents. */
+async function* joined(volume: string, extents: AsyncIterable<Extent>, count: number): AsyncGenerator<Extent> {
+  let run: Extent | undefined;
+  let found = 0;
+  for await (const extent of extents) {
+    found += 1;
+    progress.set(volume, patchProgress(volume) + 1);
+    if (run !== undefined && continues(run, extent)) {
+      run = { ...run, length: run.length + extent.length };
+      continue;
+    }
+    if (run !== undefined) yield run;
+    run = extent;
+  }
+  if (found !== count) throw damagedPatch(`${found} of ${count} ranges are there`);
+  if (run !== undefined) yield run;
+}
+
+function continues(run: Extent, next: Extent): boolean {
+  if (next.position !== run.position + run.length) return false;
+  if (run.offset === null) return next.offset === null;
+  return next.offset === run.offset + run.length && run.length + next.length <= chunkBytes;
+}
+
+/** A shorter range of zeros is written, because a hole takes a process. */
+function becomesHole({ offset, length }: Extent): boolean {
+  return offset === null && length >= chunkBytes;
+}
+
+/** Returns how many bytes the patch writes. Throws unless it is whole. */
+async function measure(volume: string, mark: PatchMark): Promise<number> {
+  let bytes = 0;
+  await forEachLayer(volume, mark, async (_file, extents) => {
+    for await (const extent of extents) if (!becomesHole(extent)) bytes += extent.length;
+  });
+  return bytes;
+}
+
+async function apply(volume: string, mark: PatchMark): Promise<void> {
+  const copy = await open(volume, "r+");
+  try {
+    if ((await copy.stat()).size < mark.bytes) await copy.truncate(mark.bytes);
+    await forEachLayer(volume, mark, (file, extents) => writeExtents(volume, copy, file, extents));
+    await copy.sync();
+  } catch (error) {
+    if (!isDiskFull(error)) throw error;
+    throw new UserError("DISK_FULL", `${dirname(volume)} has no room to complete the resync of ${volume}`, {
+      next: "Make room on this worker. The resync is completed before the disk is used.",
+    });
+  } finally {
+    await copy.close();
+  }
+  await removePatch(volume);
+}
+
+async function writeExtents(volume: string, copy: FileHandle, file: FileHandle, extents: AsyncIterable<Extent>) {
+  const buffer = Buffer.allocUnsafe(chunkBytes);
+  const permit = join(patchDirectory(volume), `${permitPrefix}${randomUUID()}`);
+  let unsyncedBytes = 0;
+  for await (const extent of extents) {
+    if (becomesHole(extent) && (await punchHole(volume, permit, extent))) continue;
+    for (let done = 0; done < extent.length; done += chunkBytes) {
+      const length = Math.min(chunkBytes, extent.length - done);
+      const data = (extent.offset === null ? zeros : buffer).subarray(0, length);
+      if (extent.offset !== null) await readExactly(file, data, extent.offset + done);
+      await writeAll(copy, data, extent.position + done);
+      progress.set(volume, patchProgress(volume) + 1);
+      unsyncedBytes += length;
+      if (unsyncedBytes < syncEveryBytes) continue;
+      await copy.datasync();
+      unsyncedBytes = 0;
+    }
+  }
+}
+
+/**
+ * Returns false if the file system cannot do that. The program may outlive a killed daemon. So it holds a lock on the
+ * patch, and does nothing once its permit is revoked.
+ */
+async function punchHole(volume: string, permit: string, { position, length }: Extent): Promise<boolean> {
+  const script = 'test -e "$1" && exec fallocate --punch-hole --offset "$2" --length "$3" -- "$4"';
+  try {
+    await writeFile(permit, "", { mode: 0o600 });
+    await whileLocked(volume, ["sh", "-c", script, "sh", permit, String(position), String(length), volume]);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Afterwards, no program of an earlier attempt changes the copy. */
+async function revokePermits(volume: string): Promise<void> {
+  const directory = patchDirectory(volume);
+  for (const name of await readdir(directory))
+    if (name.startsWith(permitPrefix)) await whileLocked(volume, ["rm", "-f", "--", join(directory, name)]);
+}
+
+function whileLocked(volume: string, command: readonly string[]): Promise<unknown> {
+  return promisify(execFile)("flock", [join(patchDirectory(volume), patchFiles.chunks), ...command]);
+}
+
+/** The mark goes first, and durably, because a part of a patch would make the copy a mixture. */
+async function removePatch(volume: string): Promise<void> {
+  const directory = patchDirectory(volume);
+  const hadMark = await rm(join(directory, markFile)).then(
+    () => true,
+    (error: NodeJS.ErrnoException) => {
+      if (error.code === "ENOENT" || error.code === "ENOTDIR") return false;
+      throw error;
+    },
+  );
+  if (hadMark) await syncDirectory(directory);
+  await rm(directory, { recursive: true, force: true });
+}

@@ -1,0 +1,160 @@
+/**
+ * Keeps which MiB of a volume its backups lack, while no QEMU knows it (`qemu/disks/backup-bitmaps.ts`). Marks are complete
+ * up to their *anchor*, and void without it. Marks that are lost, damaged or void cost only a comparison of hashes.
+ *
+ * At rest, the anchor is the stamp of the volume's file, which each write, resize or replacement changes. Only a power
+ * cut can keep a write and lose its stamp. So these marks are removed durably before a guest or a copy server writes.
+ * The stamp of an image in Ceph names the last admission of a writer.
+ */
+
+import type { BigIntStats } from "node:fs";
+import { open, stat, unlink } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { promisify } from "node:util";
+import { gunzip, gzip } from "node:zlib";
+
+import { SerialQueues } from "../../base/serial-queue.ts";
+import { ignore, logUnexpected } from "../../system/expected-errors.ts";
+import { syncDirectory } from "../../system/own-directory.ts";
+import { chunkBytes } from "../volumes/chunk-reader.ts";
+import type { RunDir } from "../driver.ts";
+import type { HeldVolume, WriteTracking } from "./held-volume.ts";
+import { readJson, volumePath, writeJson } from "../run-directory.ts";
+
+export interface Marks {
+  /** Size of the volume. */
+  readonly bytes: number;
+  /** By `holdName`, the oldest first: a bit for each chunk that may have been written since this hold. */
+  readonly holds: ReadonlyMap<string, Uint8Array>;
+}
+
+export interface AnchoredMarks extends Marks {
+  readonly anchor: string;
+}
+
+/** Two for each schedule that a cluster can have, and for `vm backup`. */
+export const mostHolds = 66;
+
+const restingFile = "resting-marks.json";
+/** The steps in which file systems count the time of a file: ticks of the kernel, or whole seconds. */
+const timeStepMs = { fine: 20, coarse: 2_000 } as const;
+/** The changes of the file at rest, by run directory. */
+const queues = new SerialQueues<string>();
+
+export function holdName(series: string, id: string): string {
+  return `${series}:${id}`;
+}
+
+/** A new hold replaces the others of its series. That of its base stays, because the new backup may fail. */
+export function isOutdatedBy({ series, since }: WriteTracking, name: string): boolean {
+  return name.startsWith(holdName(series, "")) && name !== holdName(series, since);
+}
+
+export function emptyBits(bytes: number): Buffer {
+  return Buffer.alloc(Math.ceil(bytes / chunkBytes / 8));
+}
+
+/** Returns the marks of each hold together with later writes. */
+export function withWrites({ bytes, holds }: Marks, written: Uint8Array): Marks {
+  const joined = [...holds].map(([name, bits]) => [name, bits.map((byte, at) => byte | (written[at] ?? 0))] as const);
+  return { bytes, holds: new Map(joined) };
+}
+
+/** The checksum of gzip protects the result. */
+export function encodeMarks({ anchor, bytes, holds }: AnchoredMarks): Promise<Buffer> {
+  const texts = [...holds].slice(-mostHolds).map(([name, bits]) => [name, Buffer.from(bits).toString("base64")]);
+  return promisify(gzip)(JSON.stringify({ anchor, bytes, holds: texts }), { level: 1 });
+}
+
+/** Returns null if the marks are damaged. */
+export async function decodeMarks(encoded: Uint8Array): Promise<AnchoredMarks | null> {
+  type Stored = Omit<AnchoredMarks, "holds"> & { readonly holds: readonly (readonly [string, string])[] };
+  try {
+    const { anchor, bytes, holds: texts } = JSON.parse(String(await promisify(gunzip)(encoded))) as Stored;
+    const holds = new Map(texts.map(([name, text]) => [name, Buffer.from(text, "base64")]));
+    const { length } = emptyBits(bytes);
+    return [...holds.values()].every((bits) => bits.length === length) ? { anchor, bytes, holds } : null;
+  } catch {
+    return null;
+  }
+}
+
+export async function readMarks(dir: RunDir, file: string): Promise<AnchoredMarks | null> {
+  const { marks } = (await readJson(dir, file)) ?? {};
+  return typeof marks === "string" ? decodeMarks(Buffer.from(marks, "base64")) : null;
+}
+
+export async function writeMarks(dir: RunDir, file: string, marks: AnchoredMarks): Promise<void> {
+  await writeJson(dir, file, { marks: (await encodeMarks(marks)).toString("base64") });
+}
+
+/** Makes the volume durable, and returns its stamp. Each write after the end of this call changes the stamp. */
+export async function settledStamp(dir: RunDir): Promise<string> {
+  const volume = await open(volumePath(dir), "r");
+  const found = await volume
+    .sync()
+    .then(() => volume.stat({ bigint: true }))
+    .finally(() => volume.close());
+  await delay(timeStepMs[found.mtimeNs % 1_000_000_000n === 0n ? "coarse" : "fine"]);
+  return stampText(found);
+}
+
+export async function presentStamp(dir: RunDir): Promise<string> {
+  return stampText(await stat(volumePath(dir), { bigint: true }));
+}
+
+function stampText({ ino, size, mtimeNs }: BigIntStats): string {
+  return `${ino} ${size} ${mtimeNs}`;
+}
+
+/** Stores marks whose anchor is a stamp, unless the volume may have got another writer meanwhile. */
+export function saveRestingMarks(dir: RunDir, marks: AnchoredMarks, isInUse: () => boolean): Promise<void> {
+  return queues.run(dir.path, async () => {
+    if (!isInUse()) await writeMarks(dir, restingFile, marks);
+  });
+}
+
+/** Removes the marks durably, and returns them. The caller must compare their anchor. */
+export function takeRestingMarks(dir: RunDir): Promise<AnchoredMarks | null> {
+  return queues.run(dir.path, async () => {
+    const marks = await readMarks(dir, restingFile);
+    try {
+      await unlink(join(dir.path, restingFile));
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
+      throw error;
+    }
+    await syncDirectory(dir.path);
+    return marks;
+  });
+}
+
+/** Must precede writes to the volume by anything but its guest. */
+export async function dropRestingMarks(dir: RunDir): Promise<void> {
+  await takeRestingMarks(dir);
+}
+
+/** Adds to the hold of a volume at rest what was written since an earlier hold, if that is known. Never rejects. */
+export async function trackRestingVolume(
+  dir: RunDir,
+  held: HeldVolume,
+  tracking: WriteTracking,
+  isInUse: () => boolean,
+  anchorOf = (): Promise<string> => settledStamp(dir),
+): Promise<HeldVolume> {
+  const { series, id, since } = tracking;
+  const { bytes } = held;
+  const track = async (): Promise<Uint8Array | undefined> => {
+    const anchor = await anchorOf();
+    await held.check(); // so the stamp is that of the held content
+    const stored = await readMarks(dir, restingFile);
+    const known = stored?.anchor === anchor && stored.bytes === bytes ? [...stored.holds] : [];
+    const holds = new Map(known.filter(([name]) => !isOutdatedBy(tracking, name)));
+    holds.set(holdName(series, id), emptyBits(bytes));
+    if (!isInUse()) await writeMarks(dir, restingFile, { anchor, bytes, holds }).catch(ignore("disk-full"));
+    return holds.get(holdName(series, since));
+  };
+  const changed = await queues.run(dir.path, track).catch(logUnexpected);
+  return changed === undefined ? held : { ...held, changed };
+}

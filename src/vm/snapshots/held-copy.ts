@@ -1,0 +1,68 @@
+/**
+ * Copies a held volume to a file of the same worker: snapshots and clones are such copies. The file shares its blocks
+ * with the volume if the file system can do this. Otherwise it gets all data, but no holes.
+ */
+
+import { open } from "node:fs/promises";
+
+import { writeAll } from "../../system/write-all.ts";
+import { chunkBytes, nextDataIn } from "../volumes/chunk-reader.ts";
+import { isZero, readChunk } from "../volumes/volume-transfer.ts";
+import type { HeldVolume } from "./held-volume.ts";
+
+/** Amount of data after which the file is synced and the free space is checked. */
+const sectionBytes = 64 * chunkBytes;
+
+/** Called with the number of copied bytes. */
+export type OnBytes = (bytes: number, total: number) => void;
+
+export interface HeldCopyOptions {
+  readonly onBytes: OnBytes;
+  /** Throws if a file system has no room for `bytes` more. */
+  readonly requireRoom: (bytes: number) => Promise<void>;
+  /** Ends the copy with an error. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * Creates the file `path`. Resolves when it is durable and has the content that the volume had when it was held. If
+ * this fails, the caller deletes the file.
+ */
+export async function copyHeldVolume(volume: HeldVolume, path: string, options: HeldCopyOptions): Promise<void> {
+  const isShared = (await volume.shareTo?.(path)) === true;
+  const file = await open(path, isShared ? "r+" : "wx", 0o600);
+  try {
+    if (!isShared) await copyData(volume, file, options);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+  await volume.check();
+}
+
+async function copyData(
+  volume: HeldVolume,
+  file: Awaited<ReturnType<typeof open>>,
+  { onBytes, requireRoom, signal }: HeldCopyOptions,
+): Promise<void> {
+  const { bytes } = volume;
+  await file.truncate(bytes);
+  let unsyncedBytes = sectionBytes;
+  const chunks = Math.ceil(bytes / chunkBytes);
+  const next = (place: number): Promise<number> => nextDataIn(volume, place, chunks);
+  for (let index = await next(0); index < chunks; index = await next(index + 1)) {
+    signal?.throwIfAborted();
+    const data = await readChunk(volume, index, bytes);
+    if (!isZero(data)) {
+      if (unsyncedBytes >= sectionBytes) {
+        await file.datasync();
+        await requireRoom(Math.min(bytes - index * chunkBytes, sectionBytes));
+        unsyncedBytes = 0;
+      }
+      await writeAll(file, data, index * chunkBytes);
+      unsyncedBytes += data.length;
+    }
+    onBytes(Math.min(bytes, (index + 1) * chunkBytes), bytes);
+  }
+  onBytes(bytes, bytes);
+}

@@ -1,0 +1,57 @@
+/** Limits what backups, snapshots and clones read of a held volume. */
+
+import { rm } from "node:fs/promises";
+
+import { gapsOf, type Volume } from "../../machine/model/disks/volume-layout.ts";
+import { chunkBytes, lengthOf, zeros } from "../volumes/chunk-reader.ts";
+import type { HeldVolume } from "./held-volume.ts";
+import { punchGaps } from "../volumes/volume-fitting.ts";
+import { isZero } from "../volumes/volume-transfer.ts";
+
+/** So many chunks of zeros are read sooner than they are found. */
+const toleratedZeroChunks = 64;
+
+/** Shows the ranges of deleted disks as holes, also if their worker has not freed them yet. */
+export function withoutDeletedDisks<Held extends HeldVolume>(held: Held, layout: Volume): Held {
+  const gaps = gapsOf(layout, held.bytes / chunkBytes);
+  if (gaps.length === 0) return held;
+  const endOfGap = (place: number): number | undefined => {
+    const gap = gaps.find(({ offsetMib, diskMib }) => offsetMib <= place && place < offsetMib + diskMib);
+    return gap && gap.offsetMib + gap.diskMib;
+  };
+  const read: HeldVolume["read"] = async (place, total) =>
+    endOfGap(place) === undefined ? held.read(place, total) : zeros.subarray(0, lengthOf(place, total));
+  const nextData = async (from: number): Promise<number> => {
+    const place = endOfGap(from) ?? from;
+    const found = (await held.nextData?.(place)) ?? place;
+    return endOfGap(found) === undefined ? found : nextData(found);
+  };
+  const shareTo = async (path: string): Promise<boolean> => {
+    if ((await held.shareTo?.(path)) !== true) return false;
+    if (await punchGaps(path, gaps)) return true;
+    await rm(path);
+    return false;
+  };
+  return { ...held, read, nextData, ...(held.shareTo && { shareTo }) };
+}
+
+/**
+ * Reads the chunks that QEMU has marked as changed without a search for holes, which is dear while a guest writes
+ * (`system/holes.ts`). A discard marks chunks, too, such as all free space after `fstrim`. So the search is used while
+ * most of the chunks that were read are zeros.
+ */
+export function guidedByMarks<Held extends HeldVolume>(held: Held): Held {
+  const { changed, nextData } = held;
+  if (changed === undefined || nextData === undefined) return held;
+  const isMarked = (place: number): boolean => ((changed[place >> 3] ?? 0) & (1 << (place & 7))) !== 0;
+  let surplusOfZeros = 0;
+  return {
+    ...held,
+    async read(place, total) {
+      const chunk = await held.read(place, total);
+      surplusOfZeros += isZero(chunk) ? 1 : -1;
+      return chunk;
+    },
+    nextData: async (place) => (isMarked(place) && surplusOfZeros < toleratedZeroChunks ? place : nextData(place)),
+  } satisfies HeldVolume;
+}

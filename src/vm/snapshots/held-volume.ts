@@ -1,0 +1,115 @@
+/**
+ * The volume of a VM as it is at one point in time. It can be read until it is released, while the VM continues. For a
+ * VM that does not run, this is its file; every read checks that it has not changed. For a VM that runs, it is a copy
+ * that shares its blocks with the volume, or what the driver holds.
+ */
+
+import { open, rm, stat } from "node:fs/promises";
+import { dirname, join } from "node:path";
+
+import { UserError } from "../../base/errors.ts";
+import { chunkBytes, ChunkReader } from "../volumes/chunk-reader.ts";
+import { completePatch } from "../replicas/volume-patch.ts";
+import { type ChunkSource, syncVolume } from "../volumes/volume-transfer.ts";
+import type { SnapshotDescription } from "./snapshot-description.ts";
+import { canShare, shareFile } from "./shared-file.ts";
+
+/** Asks the driver to know what the guest writes between the holds of a series of backups. */
+export interface WriteTracking {
+  readonly series: string;
+  /** Of this hold. No other has it. */
+  readonly id: string;
+  /** Id of the earlier hold on whose backup this one builds, or "". */
+  readonly since: string;
+  /** Whether this knowledge is kept through an orderly stop and a live migration. */
+  readonly lasts?: boolean;
+}
+
+/** What the guest has written since the holds of its backups. A live migration takes it along. */
+export interface BackupMarks {
+  /** The next backups compare hashes. */
+  forget(): Promise<void>;
+  /** At the source, before `send`. After `send`, the result returns the marks, or no bytes. Neither rejects. */
+  depart(): Promise<() => Promise<Uint8Array>>;
+  /** At the target, after `receive`. The guest must not continue before this has resolved. */
+  arrive(marks: Uint8Array): Promise<void>;
+}
+
+export interface HeldVolume extends ChunkSource {
+  readonly bytes: number;
+  /** A bit for each chunk, which is set if the chunk may differ from the hold `since`. Absent if that is not known. */
+  readonly changed?: Uint8Array;
+  /** Throws if the content has changed since the point in time. */
+  check(): Promise<void>;
+  /**
+   * Creates a file with this content that shares its blocks. Returns false and creates nothing if that is impossible.
+   */
+  shareTo?(path: string): Promise<boolean>;
+  /** Makes this content a snapshot of its volume without a copy. Only the store that holds the volume calls it. */
+  keepAs?(name: string, description: SnapshotDescription): Promise<void>;
+  release(): Promise<void>;
+}
+
+/** Runs `hold` while the file systems in the guest are frozen, if possible. */
+export type AtPoint = (hold: () => Promise<void>) => Promise<void>;
+
+/** Holds the volume of a VM that does not run. `isInUse` returns whether it runs now. */
+export async function holdStillVolume(path: string, isInUse: () => boolean): Promise<HeldVolume> {
+  await completePatch(path);
+  await syncVolume(path);
+  const before = await stat(path, { bigint: true });
+  const reader = await ChunkReader.open(path);
+  return {
+    bytes: Number(before.size),
+    read: (place, total) => reader.read(place, total),
+    nextData: reader.nextData,
+    async check() {
+      // A resync may have failed halfway just before the hold. Its completion changes the time of the file.
+      await completePatch(path);
+      const now = await stat(path, { bigint: true });
+      if (!isInUse() && now.ino === before.ino && now.mtimeNs === before.mtimeNs && now.size === before.size) return;
+      throw startedMeanwhile();
+    },
+    shareTo: (to) => shareFile(path, to),
+    release: () => reader.close(),
+  };
+}
+
+export function startedMeanwhile(): UserError {
+  return new UserError("CONFLICT", "the VM was started while its disk was read", { next: "Run the command again." });
+}
+
+/**
+ * Holds the volume of a running VM by a copy that shares its blocks. `atPoint` runs `hold` while the file systems in
+ * the guest are frozen, if possible. Returns null if the file system cannot share the blocks of this file.
+ */
+export async function holdSharedVolume(path: string, atPoint: AtPoint): Promise<HeldVolume | null> {
+  if (!(await canShare(dirname(path)))) return null;
+  const copy = join(dirname(path), "held.copy");
+  await rm(copy, { force: true }); // a former daemon may have left it
+  // Before the file system copies the file, it writes what is in memory, and the guest waits. So little must be left.
+  await syncVolume(path);
+  try {
+    let isShared = false;
+    await atPoint(async () => void (isShared = await shareFile(path, copy)));
+    if (!isShared) return null;
+    const file = await open(copy, "r");
+    // The open file has no name, so nothing is left of it when this process ends.
+    const content = `/proc/self/fd/${file.fd}`;
+    // A backup may want only single chunks.
+    const reader = await ChunkReader.open(content, chunkBytes);
+    return {
+      bytes: (await file.stat()).size,
+      read: (place, total) => reader.read(place, total),
+      nextData: reader.nextData,
+      check: () => Promise.resolve(),
+      shareTo: (to) => shareFile(content, to),
+      async release() {
+        await reader.close();
+        await file.close();
+      },
+    };
+  } finally {
+    await rm(copy, { force: true });
+  }
+}

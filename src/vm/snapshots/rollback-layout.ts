@@ -1,0 +1,58 @@
+/** Gives the copy of a snapshot the present disks of its VM (`machine/model/disks/snapshot-layout.ts`). */
+
+import { type FileHandle, open } from "node:fs/promises";
+
+import { type DiskTransfer, rangeIn, transfersOf } from "../../machine/model/disks/snapshot-layout.ts";
+import type { Volume } from "../../machine/model/disks/volume-layout.ts";
+import { fileDevice } from "../volumes/block-device.ts";
+import type { RunDir } from "../driver.ts";
+import { volumePath } from "../run-directory.ts";
+import { copyRange, fitVolume } from "../volumes/volume-fitting.ts";
+import { inspectVolume } from "../volumes/volume-integrity.ts";
+
+const mebibyte = 1024 * 1024;
+
+/**
+ * `path` has the disks `saved`, and is durable with the disks `present` afterwards. Returns the names of newer disks
+ * that the volume could not supply, because it is damaged. This must not prevent the rollback.
+ */
+export async function arrangeDisks(dir: RunDir, path: string, saved: Volume, present: Volume): Promise<string[]> {
+  const transfers = transfersOf(present, saved);
+  if (transfers.length === 0) return [];
+  const incomplete: string[] = [];
+  const copy = await open(path, "r+");
+  try {
+    const savedMib = (await copy.stat()).size / mebibyte;
+    await fitVolume(fileDevice(copy), present);
+    for (const transfer of transfers) {
+      if (transfer.source === "snapshot") await transferDisk(copy, savedMib, copy, transfer);
+      else if (!(await takeFromVolume(dir, copy, transfer))) incomplete.push(transfer.disk.name);
+    }
+    await copy.sync();
+  } finally {
+    await copy.close();
+  }
+  return incomplete;
+}
+
+/** Returns false if the disk may be incomplete. */
+async function takeFromVolume(dir: RunDir, copy: FileHandle, transfer: DiskTransfer): Promise<boolean> {
+  const damage = await inspectVolume(dir);
+  if (damage !== null && damage.kind !== "truncated") return false;
+  const volume = await open(volumePath(dir), "r");
+  try {
+    await transferDisk(volume, (await volume.stat()).size / mebibyte, copy, transfer);
+    return damage === null;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).syscall !== "read") throw error;
+    return false;
+  } finally {
+    await volume.close();
+  }
+}
+
+/** The target is a range that did not exist at the time of the snapshot, so it has only zeros. */
+function transferDisk(from: FileHandle, fromSizeMib: number, to: FileHandle, { disk, toMib }: DiskTransfer) {
+  const { offsetMib: fromMib, diskMib } = rangeIn(disk, fromSizeMib);
+  return copyRange(fileDevice(from), fileDevice(to), { fromMib, toMib, diskMib }, 0);
+}

@@ -1,0 +1,44 @@
+/** What `snapshots/NAME.json` says about a snapshot. Snapshots of earlier releases have no such file. */
+
+import { UserError } from "../../base/errors.ts";
+import { disksOf, rangesOf, type Volume } from "../../machine/model/disks/volume-layout.ts";
+
+export interface SnapshotDescription {
+  /** The disks of the VM at that time. */
+  readonly layout: Volume;
+  /** Size of the file. Absent for a file that was set aside as it was. */
+  readonly bytes?: number;
+}
+
+/** Throws a TypeError if a part is missing. */
+function isPlausible({ layout, bytes = 0 }: SnapshotDescription): boolean {
+  const ranges = [...rangesOf(layout), ...disksOf(layout).flatMap(({ former = [] }) => former)];
+  const numbers = [bytes, layout.diskMib, ...ranges.flatMap(({ offsetMib, diskMib }) => [offsetMib, diskMib])];
+  return (
+    numbers.every((number) => Number.isSafeInteger(number) && number >= 0) &&
+    disksOf(layout).every(({ name }) => typeof name === "string")
+  );
+}
+
+/** Returns undefined for a text that is empty or damaged. The snapshot is then restored like a former one. */
+export function parseDescription(text: string): SnapshotDescription | undefined {
+  try {
+    const description = JSON.parse(text) as SnapshotDescription;
+    return isPlausible(description) ? description : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Throws if the file of a snapshot has lost its end. */
+export function requireWholeSnapshot(snapshot: {
+  readonly name: string;
+  readonly bytes: number;
+  readonly description?: SnapshotDescription | undefined;
+}): void {
+  const { name, bytes, description } = snapshot;
+  if (bytes >= (description?.bytes ?? 0)) return;
+  throw new UserError("DISK_FAILED", `snapshot ${name} is truncated: it has ${bytes} of ${description?.bytes} bytes`, {
+    next: "Nothing was changed. Use another snapshot, or a backup.",
+  });
+}

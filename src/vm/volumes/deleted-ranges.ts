@@ -1,0 +1,32 @@
+/** Frees the ranges of deleted disks in a file that no guest of this worker has open: a volume at rest, or a copy. */
+
+import { stat } from "node:fs/promises";
+
+import type { Volume } from "../../machine/model/disks/volume-layout.ts";
+import { dropRestingMarks } from "../snapshots/backup-marks.ts";
+import type { RunDir } from "../driver.ts";
+import { removeEqualMark } from "../replicas/equal-mark.ts";
+import { volumePath } from "../run-directory.ts";
+import { gapsWithData, punchGaps } from "./volume-fitting.ts";
+import { whileWhole } from "../replicas/volume-patch.ts";
+
+/** `deferred`: the file is being read, or is also a snapshot. `impossible`: its file system cannot make holes. */
+export type Freeing = "freed" | "deferred" | "impossible";
+
+export async function hasDeletedData(dir: RunDir, layout: Volume): Promise<boolean> {
+  return (await gapsWithData(volumePath(dir), layout)).length > 0;
+}
+
+/** A reader fails if the file changes. One that begins after the call of `isRead` waits for the end of this. */
+export function freeDeletedRanges(dir: RunDir, layout: Volume, isRead: () => boolean): Promise<Freeing> {
+  const path = volumePath(dir);
+  return whileWhole(path, async () => {
+    if (isRead() || (await stat(path)).nlink !== 1) return "deferred";
+    const gaps = await gapsWithData(path, layout);
+    if (gaps.length === 0) return "freed";
+    // These marks depend on the time of the file.
+    await removeEqualMark(dir);
+    await dropRestingMarks(dir);
+    return (await punchGaps(path, gaps)) ? "freed" : "impossible";
+  });
+}

@@ -1,0 +1,198 @@
+/** A volume and its snapshots as files of this worker (`volume-directory.ts`). */
+
+import { access, open, rm, stat } from "node:fs/promises";
+
+import { assert } from "../../base/assert.ts";
+import { recover } from "../../system/expected-errors.ts";
+import type { Damage } from "../../machine/model/disks/damage-record.ts";
+import type { PcSettings } from "../../machine/model/vms/pc-settings.ts";
+import { gapsOf, imageOffsetMib, type Volume } from "../../machine/model/disks/volume-layout.ts";
+import { syncDirectory } from "../../system/own-directory.ts";
+import { dropRestingMarks, trackRestingVolume } from "../snapshots/backup-marks.ts";
+import { type BlockDevice, fileDevice } from "./block-device.ts";
+import { grant } from "../confinement/confined-directory.ts";
+import type { RunDir } from "../driver.ts";
+import { removeEqualMark } from "../replicas/equal-mark.ts";
+import {
+  type AtPoint,
+  type HeldVolume,
+  holdSharedVolume,
+  holdStillVolume,
+  type WriteTracking,
+} from "../snapshots/held-volume.ts";
+import { provideDisk } from "../images/spare-disk.ts";
+import { IncomingVolume, type NewVolume } from "./incoming-volume.ts";
+import { arrangeDisks } from "../snapshots/rollback-layout.ts";
+import { makeRunDirectory, runDirectoryExists, volumeName, volumePath } from "../run-directory.ts";
+import { deleteLinked, linkTarget, unlessStalled, volumeDirectory } from "./volume-directory.ts";
+import { ensureVolume, volumeExists } from "./volume-file.ts";
+import { freeGaps, punchGaps } from "./volume-fitting.ts";
+import { inspectVolume, placeVolume, removeSizeRecord, removeVolume } from "./volume-integrity.ts";
+import { forEachVersion } from "../snapshots/volume-versions.ts";
+import {
+  completeCopy,
+  copyForVolume,
+  type CopyOptions,
+  copySnapshot,
+  createSnapshot,
+  fetchSnapshot,
+  holdSnapshot,
+  listSnapshots,
+  placeSnapshot,
+  removeSnapshot,
+  replaceVolume,
+  snapshotFolder,
+  type VolumeSnapshot,
+} from "../snapshots/volume-snapshots.ts";
+import type { ArrivedVolume, ImageDisk, Replacement, Rollback, VolumeDraft, VolumeStore } from "./volume-store.ts";
+
+const mebibyte = 1024 * 1024;
+
+export class FileVolume implements VolumeStore {
+  readonly isShared = false;
+  readonly #dir: RunDir;
+
+  constructor(dir: RunDir) {
+    this.#dir = dir;
+  }
+
+  exists(): Promise<boolean> {
+    return unlessStalled(this.#dir, () => volumeExists(this.#dir));
+  }
+
+  async size(): Promise<number> {
+    return (await stat(volumePath(this.#dir))).size;
+  }
+
+  inspect(isWritten = false): Promise<Damage | null> {
+    return inspectVolume(this.#dir, isWritten);
+  }
+
+  async makeFromImage(layout: Volume, { path, sha256 }: ImageDisk): Promise<void> {
+    const own = volumePath(this.#dir);
+    // The image would replace a volume that only cannot be read.
+    const isThere = await access(own).then(() => true, recover(false, "absent"));
+    if (!isThere) await provideDisk(path, own, sha256, imageOffsetMib(layout) * mebibyte);
+  }
+
+  fit(layout: Volume & PcSettings): Promise<void> {
+    return ensureVolume(this.#dir, layout);
+  }
+
+  async read(position: number, length: number): Promise<Buffer> {
+    const data = Buffer.alloc(length);
+    await this.#use("r", (device) => device.read(data, position));
+    return data;
+  }
+
+  write(position: number, data: Uint8Array): Promise<void> {
+    return this.#use("r+", (device) => device.write(data, position).then(() => device.flush()));
+  }
+
+  grow(bytes: number): Promise<void> {
+    return this.#use("r+", (device) => device.grow(bytes));
+  }
+
+  /** It does not search for holes, because a guest writes the file. */
+  async freeUnused(layout: Volume, beforeChange: () => Promise<void>): Promise<void> {
+    await beforeChange();
+    await punchGaps(volumePath(this.#dir), gapsOf(layout, (await this.size()) / mebibyte));
+  }
+
+  async #use<T>(flags: "r" | "r+", work: (device: BlockDevice) => Promise<T>): Promise<T> {
+    const file = await open(volumePath(this.#dir), flags);
+    return work(fileDevice(file)).finally(() => file.close());
+  }
+
+  async remove(): Promise<void> {
+    const dir = this.#dir;
+    if (!(await runDirectoryExists(dir))) return;
+    // These marks name the inode of the volume, which a later file may have by chance.
+    await removeEqualMark(dir);
+    await dropRestingMarks(dir);
+    await removeSizeRecord(dir);
+    if (linkTarget(dir) !== null) return deleteLinked(dir);
+    await rm(snapshotFolder(dir), { recursive: true, force: true });
+    await removeVolume(dir);
+  }
+
+  grantAccess(): Promise<void> {
+    return grant(this.#dir, volumePath(this.#dir), "write");
+  }
+
+  blockNode(): object {
+    return { driver: "file", filename: volumeName(this.#dir), discard: "unmap" };
+  }
+
+  async hold(isInUse: () => boolean, tracking?: WriteTracking): Promise<HeldVolume> {
+    const held = await holdStillVolume(volumePath(this.#dir), isInUse);
+    return tracking?.lasts === true ? trackRestingVolume(this.#dir, held, tracking, isInUse) : held;
+  }
+
+  holdRunning(atPoint: AtPoint): Promise<HeldVolume | null> {
+    return holdSharedVolume(volumePath(this.#dir), atPoint);
+  }
+
+  /** The file of a hold has no name, so the kernel frees it when its daemon ends. */
+  async releaseFormerHolds(): Promise<void> {}
+
+  listSnapshots(): Promise<readonly VolumeSnapshot[]> {
+    return unlessStalled(this.#dir, () => listSnapshots(this.#dir));
+  }
+
+  createSnapshot(name: string, held: HeldVolume, options: CopyOptions & { readonly layout: Volume }): Promise<void> {
+    return createSnapshot(this.#dir, name, held, options);
+  }
+
+  holdSnapshot(name: string): Promise<HeldVolume> {
+    return holdSnapshot(this.#dir, name);
+  }
+
+  removeSnapshot(name: string, createdMs?: number): Promise<void> {
+    return removeSnapshot(this.#dir, name, createdMs);
+  }
+
+  async rollBack(rollback: Rollback): Promise<readonly string[]> {
+    const { snapshot, saved, onBytes, signal } = rollback;
+    const dir = this.#dir;
+    const path = await (typeof snapshot === "string"
+      ? copySnapshot(dir, snapshot, { onBytes, signal })
+      : snapshot((source) => fetchSnapshot(dir, source, onBytes)));
+    return completeCopy(path, async () => {
+      const present = rollback.present();
+      const incomplete = saved === undefined ? [] : await arrangeDisks(dir, path, saved, present);
+      await freeGaps(path, present);
+      await this.replace({ kind: "file", path }, rollback);
+      return incomplete;
+    });
+  }
+
+  async receive(wanted: NewVolume): Promise<VolumeDraft> {
+    const incoming = await IncomingVolume.open(this.#dir, wanted);
+    return {
+      bytes: incoming.bytes,
+      isFilled: incoming.isFilled,
+      write: (chunk) => incoming.write(chunk),
+      complete: (chunks) => incoming.complete(chunks),
+      handOver: (chunks, take) => incoming.handOver(chunks, (path) => take({ kind: "file", path })),
+      withdraw: () => incoming.withdraw(),
+      close: () => incoming.close(),
+    };
+  }
+
+  async replace(arrived: ArrivedVolume, { former, layout, announce }: Replacement): Promise<void> {
+    assert(arrived.kind === "file", "the new content of a volume arrives in its own pool");
+    announce();
+    await replaceVolume(this.#dir, arrived.path, former, layout);
+  }
+
+  async copyFrom(source: VolumeStore, _layout: Volume, options: CopyOptions): Promise<void> {
+    const dir = this.#dir;
+    await makeRunDirectory(dir);
+    await forEachVersion(source, options, async (held, snapshot, copying) => {
+      const copy = await copyForVolume(dir, held, copying);
+      await completeCopy(copy, () => (snapshot === null ? placeVolume(dir, copy) : placeSnapshot(dir, copy, snapshot)));
+    });
+    for (const folder of [snapshotFolder(dir), volumeDirectory(dir)]) await syncDirectory(folder);
+  }
+}

@@ -1,0 +1,121 @@
+/**
+ * The volume of a VM, a file in its run directory. It is created once, before the guest first runs. If it is missing
+ * later, the start fails, because a new empty volume would hide the loss.
+ */
+
+import { constants, existsSync, readdirSync } from "node:fs";
+import { open, rm, stat, statfs } from "node:fs/promises";
+import { dirname, join } from "node:path";
+
+import { UserError } from "../../base/errors.ts";
+import { ignore, isError, logUnexpected } from "../../system/expected-errors.ts";
+import { syncDirectory } from "../../system/own-directory.ts";
+import type { PcSettings } from "../../machine/model/vms/pc-settings.ts";
+import type { VmSpec } from "../../machine/model/records.ts";
+import type { Volume } from "../../machine/model/disks/volume-layout.ts";
+import { fileDevice } from "./block-device.ts";
+import type { RunDir } from "../driver.ts";
+import { prepareVariables } from "./uefi-variables.ts";
+import { isRunFile, readIdentity, volumeFile, volumePath } from "../run-directory.ts";
+import { fitVolume, freeGaps } from "./volume-fitting.ts";
+import { noteSize, placeVolume, requireIntactVolume } from "./volume-integrity.ts";
+import { confirmPool, linkTarget, unlessStalled, volumeDirectory } from "./volume-directory.ts";
+
+/** A copy that is not complete. No VM starts from it. */
+export const arrivingVolume = `${volumeFile}.part`;
+const arrivingPath = (dir: RunDir): string => join(volumeDirectory(dir), arrivingVolume);
+
+/** True when the run directory contains data of the VM: its volume, or the files that a runner created. */
+export function holdsData(dir: RunDir, { driver }: Pick<VmSpec, "driver">): boolean {
+  if (driver !== "runner") return existsSync(join(dir.path, volumeFile));
+  try {
+    return readdirSync(dir.path, { withFileTypes: true }).some((file) => file.isFile() && !isRunFile(file.name));
+  } catch (error) {
+    if (!isError(error, "absent")) logUnexpected(error);
+    return false;
+  }
+}
+
+/** Like `holdsData`, but looks into the pool. Throws if that is unavailable. */
+export async function findData(dir: RunDir, spec: Pick<VmSpec, "driver">): Promise<boolean> {
+  return linkTarget(dir) === null ? holdsData(dir, spec) : unlessStalled(dir, () => volumeExists(dir));
+}
+
+export async function volumeExists(dir: RunDir): Promise<boolean> {
+  if ((await stat(volumePath(dir)).catch(ignore("absent"))) !== undefined) return true;
+  await confirmPool(dir);
+  return false;
+}
+
+/** True if the VM has a volume here, or ran here and therefore had one. */
+export async function hadVolume(dir: RunDir): Promise<boolean> {
+  return (await readIdentity(dir)) !== null || volumeExists(dir);
+}
+
+/**
+ * Throws if the volume is damaged, or missing although the VM ran here. A disk that became larger gets its place in the
+ * volume, which can take long.
+ */
+export async function requireVolume(dir: RunDir, volume: Volume & PcSettings): Promise<void> {
+  if (volume.diskMib === 0 || !(await hadVolume(dir))) return;
+  await requireIntactVolume(dir);
+  if (volume.disks !== undefined) await ensureVolume(dir, volume);
+}
+
+/** Throws unless the second copy here has the size of the volume. Another worker writes it, so it is not changed. */
+export async function requireWholeCopy(dir: RunDir, { diskMib }: Volume): Promise<void> {
+  await requireIntactVolume(dir);
+  if ((await stat(volumePath(dir))).size < diskMib * 1024 * 1024)
+    throw new UserError("DRIVER_FAILED", "the guest does not have its changed disks yet; `vm status` says why");
+}
+
+/** Creates an empty file for the volume that a VM brings along in a live migration. */
+export async function makeArrivingVolume(dir: RunDir, diskMib: number): Promise<void> {
+  if (diskMib === 0) return;
+  const file = await open(arrivingPath(dir), "w", 0o600);
+  try {
+    await file.truncate(diskMib * 1024 * 1024);
+  } finally {
+    await file.close();
+  }
+}
+
+/** Makes what has arrived so far durable. Returns the free space beside it. */
+export async function syncArrivingVolume(dir: RunDir): Promise<number> {
+  const file = await open(arrivingPath(dir), "r+");
+  try {
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+  const { bavail, bsize } = await statfs(volumeDirectory(dir));
+  return bavail * bsize;
+}
+
+/** Puts the complete volume in its place. An older copy is replaced. The process of the VM keeps the file open. */
+export async function placeArrivedVolume(dir: RunDir): Promise<void> {
+  await placeVolume(dir, arrivingPath(dir));
+}
+
+export async function removeArrivingVolume(dir: RunDir): Promise<void> {
+  await rm(arrivingPath(dir), { force: true });
+}
+
+/**
+ * Creates the sparse volume unless it exists, and gives it the disks of the specification. The file and its directory
+ * entry are synced, so that data that the guest flushes survives a power failure.
+ */
+export async function ensureVolume(dir: RunDir, volume: Volume & PcSettings): Promise<void> {
+  if (volume.diskMib === 0) return;
+  const file = await open(volumePath(dir), constants.O_RDWR | constants.O_CREAT, 0o600);
+  try {
+    await fitVolume(fileDevice(file), volume);
+    await prepareVariables(fileDevice(file), volume);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+  for (const directory of [volumeDirectory(dir), dirname(dir.path)]) await syncDirectory(directory);
+  await noteSize(dir);
+  await freeGaps(volumePath(dir), volume);
+}

@@ -1,0 +1,167 @@
+/**
+ * Compares the file of a volume with what is known about it. `disk.json` has the size that this worker has last given
+ * the file. A file that is shorter than that is truncated. One that is only shorter than its VM's disks waits for
+ * growth. A file of an earlier release has no record until it is first used.
+ *
+ * The record never says more than is durable: it grows after the file, and shrinks before a smaller file replaces it.
+ */
+
+import { constants } from "node:fs";
+import { open, rename, rm, stat } from "node:fs/promises";
+import { dirname, join } from "node:path";
+
+import { assert } from "../../base/assert.ts";
+import { UserError } from "../../base/errors.ts";
+import { fallBack, ignore, isError, logUnexpected } from "../../system/expected-errors.ts";
+import type { Damage } from "../../machine/model/disks/damage-record.ts";
+import { syncDirectory } from "../../system/own-directory.ts";
+import type { RunDir } from "../driver.ts";
+import { isKeptByFormerRelease, isSmallerSuccessor, type RecordedSize } from "./outdated-record.ts";
+import { makeRunDirectory, readJson, volumePath, writeJson } from "../run-directory.ts";
+import { keepingStamp } from "../replicas/stamp-file.ts";
+import { confirmPool, volumeDirectory } from "./volume-directory.ts";
+import { completePatch, replacingVolume } from "../replicas/volume-patch.ts";
+
+const recordFile = "disk.json";
+const mebibyte = 1024 * 1024;
+/** Errors that the file or its disk cause. Others, such as a lack of memory, say nothing about it. */
+const unreadableCodes = new Set(["EIO", "EISDIR", "EACCES", "EPERM", "ELOOP", "ENXIO", "EBADMSG", "EUCLEAN"]);
+
+interface SizeRecord {
+  readonly bytes: number;
+  /** A guest has used this file while it was truncated. Its writes may have restored the size, but not the data. */
+  readonly cut?: { readonly ino: string; readonly bytes: number };
+}
+
+async function readRecord(dir: RunDir): Promise<SizeRecord | null> {
+  const record = await readJson(dir, recordFile);
+  return typeof record?.["bytes"] === "number" ? (record as unknown as SizeRecord) : null;
+}
+
+export async function hasSizeRecord(dir: RunDir): Promise<boolean> {
+  return (await readRecord(dir)) !== null;
+}
+
+/**
+ * Returns what is wrong with a file that should exist, or null. It first completes an interrupted resync, so it must
+ * precede each use of the file. `isWritten`: a guest may write it at this moment.
+ */
+export async function inspectVolume(dir: RunDir, isWritten = false): Promise<Damage | null> {
+  const path = volumePath(dir);
+  try {
+    if (!isWritten) await completePatch(path);
+    // The record is read first, because the file may grow meanwhile.
+    const record = await readRecord(dir);
+    const { size, ino } = await (isWritten ? stat(path, { bigint: true }) : probe(path));
+    if (record === null) return null;
+    if (record.cut?.ino === String(ino)) return truncation(path, record.cut.bytes, record.bytes);
+    if (size >= record.bytes) return null;
+    if (!isWritten && (await isRolledBackByFormerRelease(dir))) return await removeSizeRecord(dir).then(() => null);
+    const cut = { ino: String(ino), bytes: Number(size) };
+    if (isWritten) await writeJson(dir, recordFile, { ...record, cut }, "durable").catch(ignore("disk-full"));
+    return truncation(path, cut.bytes, record.bytes);
+  } catch (error) {
+    await confirmPool(dir);
+    if (error instanceof UserError && error.code === "DISK_FAILED")
+      return { kind: "unreadable", detail: `the resync of the disk ${path} cannot be completed: ${error.message}` };
+    const { code = "" } = error as NodeJS.ErrnoException;
+    if (code === "ENOENT") return { kind: "missing", detail: `the disk ${path} is missing` };
+    if (!unreadableCodes.has(code)) throw error;
+    return { kind: "unreadable", detail: `the disk ${path} cannot be read: ${code}` };
+  }
+}
+
+/** Returns whether a release without such records may have replaced the file (`outdated-record.ts`). */
+export async function mayRecordBeOutdated(dir: RunDir): Promise<boolean> {
+  const record = await recordedSize(dir);
+  return record !== null && isSmallerSuccessor(volumePath(dir), record);
+}
+
+async function isRolledBackByFormerRelease(dir: RunDir): Promise<boolean> {
+  const record = await recordedSize(dir);
+  const path = volumePath(dir);
+  return record !== null && (await isSmallerSuccessor(path, record)) && isKeptByFormerRelease(path, record);
+}
+
+async function recordedSize(dir: RunDir): Promise<RecordedSize | null> {
+  const record = await readRecord(dir);
+  const file = await stat(join(dir.path, recordFile)).catch(fallBack(null, "absent"));
+  return record && file && { bytes: record.bytes, writtenMs: file.mtimeMs };
+}
+
+async function probe(path: string): Promise<{ readonly size: bigint; readonly ino: bigint }> {
+  const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  try {
+    await file.read(Buffer.alloc(1), 0, 1, 0);
+    return await file.stat({ bigint: true });
+  } finally {
+    await file.close();
+  }
+}
+
+export function truncation(path: string, bytes: number, wholeBytes: number): Damage {
+  const [has, had] = [bytes, wholeBytes].map((size) =>
+    size % mebibyte === 0 ? `${size / mebibyte} MiB` : `${size} B`,
+  );
+  return { kind: "truncated", detail: `the disk ${path} is truncated from ${had} to ${has}` };
+}
+
+/** Throws if the file is damaged, so that it is neither copied nor filled up with zeros. */
+export async function requireIntactVolume(dir: RunDir, isWritten = false): Promise<void> {
+  const damage = await inspectVolume(dir, isWritten);
+  if (damage !== null) throw new UserError("DISK_FAILED", damage.detail);
+}
+
+/** Records that the file has grown. A failure costs only the check, so it does not stop a VM on a full disk. */
+export async function noteSize(dir: RunDir): Promise<void> {
+  try {
+    const record = await readRecord(dir);
+    const file = await open(volumePath(dir), "r");
+    try {
+      const { size } = await file.stat();
+      if (size <= (record?.bytes ?? -1)) return;
+      await file.sync();
+      await writeJson(dir, recordFile, { ...record, bytes: size });
+    } finally {
+      await file.close();
+    }
+  } catch (error) {
+    if (!isError(error, "absent", "disk-full", "POOL_UNAVAILABLE")) logUnexpected(error); // the next use tries again
+  }
+}
+
+/** Takes the file as it is, or an empty one if it is missing. An operator has accepted the damage. */
+export async function acceptVolume(dir: RunDir): Promise<void> {
+  await makeRunDirectory(dir);
+  const path = volumePath(dir);
+  const file = await replacingVolume(path, () => open(path, "a", 0o600));
+  const { size } = await file.stat().finally(() => file.close());
+  await writeJson(dir, recordFile, { bytes: size }, "durable");
+}
+
+/** Deletes the record first, so that the file never counts as missing. */
+export async function removeVolume(dir: RunDir): Promise<void> {
+  await removeSizeRecord(dir);
+  await replacingVolume(volumePath(dir), () => removeDurably(volumePath(dir)));
+}
+
+export function removeSizeRecord(dir: RunDir): Promise<void> {
+  return removeDurably(join(dir.path, recordFile));
+}
+
+async function removeDurably(path: string): Promise<void> {
+  await rm(path, { force: true });
+  await syncDirectory(dirname(path));
+}
+
+/** Makes the complete and durable `file` the volume. Every replacement of a volume ends here. */
+export async function placeVolume(dir: RunDir, file: string): Promise<void> {
+  assert(file !== volumePath(dir), "the new content of a volume is in another file until it is complete");
+  const [record, { size }] = await Promise.all([readRecord(dir), stat(file)]);
+  if (record !== null && size < record.bytes) await writeJson(dir, recordFile, { ...record, bytes: size }, "durable");
+  await keepingStamp(dir, async () => {
+    await replacingVolume(volumePath(dir), () => rename(file, volumePath(dir)));
+    await syncDirectory(volumeDirectory(dir));
+  });
+  await writeJson(dir, recordFile, { bytes: size }).catch(ignore("disk-full"));
+}
