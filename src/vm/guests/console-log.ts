@@ -5,6 +5,7 @@
 import { copyFile, open, stat, truncate } from "node:fs/promises";
 import { join } from "node:path";
 
+import { fallBack } from "../../system/expected-errors.ts";
 import type { RunDir } from "../driver.ts";
 
 /** The guest prints this line when it has booted. A running process alone does not prove that. */
@@ -141,10 +142,7 @@ function lastLines(bytes: Buffer, count: number): Buffer {
 const newline = 0x0a;
 
 async function consoleSize(dir: RunDir): Promise<number> {
-  return stat(consolePath(dir)).then(
-    (it) => it.size,
-    () => 0,
-  );
+  return stat(consolePath(dir)).then((it) => it.size, fallBack(0, "absent"));
 }
 
 /** Reads up to `length` bytes of a file, beginning at `start`. */

@@ -7,7 +7,7 @@ import type { BigIntStats } from "node:fs";
 import { open, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 
-import { ignore, isError, logUnexpected } from "../../system/expected-errors.ts";
+import { fallBack, ignore, isError, logUnexpected } from "../../system/expected-errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import type { RunDir } from "../driver.ts";
 import { readJson, writeJson, volumePath } from "../run-directory.ts";
@@ -42,7 +42,7 @@ export async function takeEqualMark(dir: RunDir, since: number): Promise<boolean
 
 /** Marks only that no guest writes the volume any more. The copy of the row `since` has all that it has flushed. */
 export async function markResting(dir: RunDir, since: number): Promise<void> {
-  const stamp = await stat(volumePath(dir), { bigint: true }).then(stampText, () => null);
+  const stamp = await stat(volumePath(dir), { bigint: true }).then(stampText, fallBack(null, "absent"));
   if (stamp !== null) await writeJson(dir, file, { restingSince: since, stamp }).catch(ignore("disk-full"));
 }
 

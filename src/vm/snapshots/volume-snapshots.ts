@@ -66,7 +66,8 @@ export const snapshotPath = (dir: RunDir, name: string): string => join(snapshot
 const descriptionPath = (dir: RunDir, name: string): string => join(snapshotFolder(dir), `${name}.json`);
 
 export async function listSnapshots(dir: RunDir): Promise<readonly VolumeSnapshot[]> {
-  const names = (await readdir(snapshotFolder(dir)).catch(ignore("absent"))) ?? (await confirmPool(dir).then(() => []));
+  const names = await readdir(snapshotFolder(dir)).catch(ignore("absent"));
+  if (names === undefined) return confirmPool(dir).then(() => []);
   const found = names.filter((file) => file.endsWith(ending)).map((file) => file.slice(0, -ending.length));
   const snapshots = await Promise.all(
     found.sort().map(async (name) => {
