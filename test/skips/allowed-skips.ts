@@ -34,7 +34,7 @@ export const allowedSkips: readonly AllowedSkip[] = [
     reason: "Newer releases of the package ovmf lack this firmware.",
   },
   {
-    file: "test/unit/vm/qemu/software-raid.test.ts",
+    file: "test/unit/vm/qemu/disks/software-raid.test.ts",
     title: "a disk on software RAID gets the page cache",
     reason: directIo,
   },

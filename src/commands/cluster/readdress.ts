@@ -3,7 +3,7 @@ import { Flags } from "@oclif/core";
 import { UserError } from "../../base/errors.ts";
 import { DaemonCommand, readAddress } from "../../cli/session/command.ts";
 import { defaultWaitMs } from "../../client/session/daemon-session.ts";
-import { readdressed } from "../../cli/views/address-view.ts";
+import { readdressed } from "../../cli/views/cluster/address-view.ts";
 
 export default class ClusterReaddress extends DaemonCommand {
   static override summary = "Change the address of members.";

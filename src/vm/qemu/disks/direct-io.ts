@@ -15,7 +15,7 @@ import type { VmSpec } from "../../../machine/model/records.ts";
 import type { RunDir, Waits } from "../../driver.ts";
 import { volumeDirectory, volumeName, volumePath } from "../../run-directory.ts";
 import { volumeBlockdev } from "../qemu-arguments.ts";
-import { isOnSoftwareRaid } from "../software-raid.ts";
+import { isOnSoftwareRaid } from "./software-raid.ts";
 import { launched, type Rights, withRights } from "../../confinement/confined-command.ts";
 import { confinedUser, grant } from "../../confinement/confined-directory.ts";
 import { inheritedVolume } from "../../volumes/volume-directory.ts";

@@ -14,7 +14,7 @@ import { fallBack, ignore, logUnexpected } from "../../../system/expected-errors
 import { hangMs } from "../../../base/time-limits.ts";
 import { guardSupport } from "../../guard.ts";
 import { cephMark, type CephPassage, cephRules, markObstacle, marksCeph } from "./ceph-connections.ts";
-import { reachesLoopback } from "../filter-trial.ts";
+import { reachesLoopback } from "./filter-trial.ts";
 import { ToolError } from "../../network/tools.ts";
 
 /** Group of QEMU. It needs no entry in `/etc/group`. Neither Debian nor systemd gives this number to anybody. */

@@ -1,7 +1,7 @@
 /** The answer of `cluster readdress`. */
 
-import type { ChangedAddress } from "../../transport/messages.generated.ts";
-import type { Answer } from "../terminal/answer.ts";
+import type { ChangedAddress } from "../../../transport/messages.generated.ts";
+import type { Answer } from "../../terminal/answer.ts";
 
 /** `configurationIndex` is null if the addresses are only stored in a data directory. */
 export function readdressed(changed: readonly ChangedAddress[], configurationIndex: number | null): Answer {

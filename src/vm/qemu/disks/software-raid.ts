@@ -6,7 +6,7 @@
 import { readFile, readdir, realpath } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 
-import { fallBack } from "../../system/expected-errors.ts";
+import { fallBack } from "../../../system/expected-errors.ts";
 
 /** These levels of md store each block once. */
 const withoutRedundancy = ["raid0", "linear"];

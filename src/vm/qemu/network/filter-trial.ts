@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { promisify } from "node:util";
 
-import { hangMs } from "../../base/time-limits.ts";
+import { hangMs } from "../../../base/time-limits.ts";
 
 const client = `
   const answer = (word) => () => process.stdout.write(word, () => process.exit());

@@ -6,10 +6,10 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 
-import type { VmSpec } from "../../../../src/machine/model/records.ts";
-import { prepareDirectIo } from "../../../../src/vm/qemu/disks/direct-io.ts";
-import { isOnSoftwareRaid } from "../../../../src/vm/qemu/software-raid.ts";
-import { runDirectory } from "../../../../src/vm/run-directory.ts";
+import type { VmSpec } from "../../../../../src/machine/model/records.ts";
+import { prepareDirectIo } from "../../../../../src/vm/qemu/disks/direct-io.ts";
+import { isOnSoftwareRaid } from "../../../../../src/vm/qemu/disks/software-raid.ts";
+import { runDirectory } from "../../../../../src/vm/run-directory.ts";
 
 const root = mkdtempSync(join(tmpdir(), "blixard-raid-"));
 afterAll(() => rmSync(root, { recursive: true }));
