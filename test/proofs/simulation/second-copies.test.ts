@@ -11,8 +11,8 @@ import { copyMistakes, endangersData, moveMistakes } from "./copy-mistakes.ts";
 import { expectValidResult, verifyResult } from "./valid-result.ts";
 import { copiesBySeed as bySeed, CopyOperator, name, uuid } from "./second-copies.ts";
 
-/** Runs these steps to their end, beginning with a VM whose copy is in sync. */
-function play(steps: (ops: CopyOperator) => Steps, nodes = 3, seconds = 60) {
+/** Runs these steps to their end or to the expected problems, beginning with a VM whose copy is in sync. */
+function play(steps: (ops: CopyOperator) => Steps, nodes = 3, seconds = 60, problems: readonly unknown[] = []) {
   let isOver = false;
   const script = (parts: SimulationParts): void => {
     const ops = new CopyOperator(parts);
@@ -33,7 +33,7 @@ function play(steps: (ops: CopyOperator) => Steps, nodes = 3, seconds = 60) {
     script,
     isOver: () => isOver,
   });
-  expect([isOver, result.problems]).toEqual([true, []]);
+  expect([isOver, result.problems]).toEqual([problems.length === 0, problems]);
   return result;
 }
 
@@ -196,21 +196,17 @@ test("a VM moves to its copy in sync, and nothing is copied", async () => {
 test.for([false, true])("a resume loses data only if it ignores that the copy has failed: %s", (ignoresReasons) => {
   if (ignoresReasons) vi.spyOn(PauseReasons.prototype, "mayResume", "get").mockReturnValue(true);
   onTestFinished(() => void vi.restoreAllMocks());
-  let lostRecords = -1;
-  play(function* (ops) {
+  function* steps(ops: CopyOperator): Steps {
     const owner = ops.ownerOf(name)!;
-    const { host, replica } = ops.keeper!;
+    ops.keeper!.host.links.endServer(uuid);
     owner.crash("kept");
-    host.links.endServer(uuid);
     owner.host.pause(uuid);
     owner.host.resume(uuid);
     yield 200;
-    owner.host.volumes.advance(uuid);
-    expect(copyInSync(replica!.machine, { uuid })).toBeDefined();
-    lostRecords = owner.host.volumes.fileOf(uuid)!.records - host.volumes.fileOf(uuid)!.records;
+    expect(owner.host.pauseOf(uuid)?.isStopped).toBe(true);
     owner.start();
     yield 5_000;
     expect(owner.host.pauseOf(uuid)?.isStopped).toBe(false);
-  });
-  expect(Math.sign(lostRecords)).toBe(ignoresReasons ? 1 : 0);
+  }
+  play(steps, 3, 60, ignoresReasons ? [expect.stringContaining("the copy in sync has lost data")] : []);
 });
