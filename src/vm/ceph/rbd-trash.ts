@@ -22,7 +22,7 @@ export class ProtectedInTrash extends UserError {
   }
 }
 
-/** Leaves an image without the mark alone. Throws `ProtectedInTrash` until the time that the admin has set has passed. */
+/** Leaves an image without the mark alone. Throws `ProtectedInTrash` before the time that the admin has set. */
 export async function removeFromTrash(
   ceph: CephRunner,
   { namespace, image }: ImageName,
@@ -44,7 +44,7 @@ export async function removeFromTrash(
   }
 }
 
-/** `rbd image-meta` opens no image in the trash, so this reads its header. An interrupted removal may have left none. */
+/** `rbd image-meta` opens no image in the trash, so this reads its header. An interrupted removal leaves none. */
 async function isForeign(ceph: CephRunner, place: readonly string[], id: string, mark: OwnerMark): Promise<boolean> {
   const header = `rbd_header.${id}`;
   const key = `metadata_${mark.key}`;
