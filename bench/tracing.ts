@@ -46,7 +46,7 @@ function programThatRests(directory: string): string {
   const parts = ["bin", "spec", "src", "traces", "package.json", ...configurations];
   for (const part of parts) cpSync(join(programRoot, part), join(root, part), { recursive: true });
   symlinkSync(join(programRoot, "node_modules"), join(root, "node_modules"));
-  const [writer, own] = ["writer.ts", "own-writer.ts"].map((name) => join(root, "src", "trace", name)) as [
+  const [writer, own] = ["writer.ts", "own-writer.ts"].map((name) => join(root, "src/trace/writing", name)) as [
     string,
     string,
   ];
@@ -54,7 +54,7 @@ function programThatRests(directory: string): string {
   const rests = readFileSync(fileURLToPath(new URL("trace-writer-that-rests.ts", import.meta.url)), "utf8");
   writeFileSync(
     writer,
-    rests.replaceAll("../src/trace/writing/writer.ts", "./own-writer.ts").replaceAll("../src/trace/", "./"),
+    rests.replaceAll("../src/trace/writing/writer.ts", "./own-writer.ts").replaceAll("../src/trace/", "../"),
   );
   execFileSync(process.execPath, [join(root, "bin", "build.js")], { stdio: ["ignore", "ignore", "inherit"] });
   return root;

@@ -37,10 +37,7 @@ async function isDenied(swtpm: string, directory: string): Promise<boolean> {
   const child = spawn(swtpm, args, { cwd, env: vmEnvironment, timeout: hangMs, stdio: ["ignore", "ignore", "pipe"] });
   let errors = "";
   child.stderr.setEncoding("utf8").on("data", (text: string) => (errors += text));
-  const ended = once(child, "close").then(
-    () => true,
-    () => true,
-  );
+  const ended = once(child, "close").then(() => true, fallBack(true, "absent", "denied"));
   while (!existsSync(join(cwd, "probe.sock"))) if (await within(20, ended, false)) break;
   child.kill("SIGKILL");
   await ended;

@@ -144,10 +144,7 @@ function aliasOf(uuid: string): string {
 
 /** Returns a setting of a bridge; empty if the kernel does not have it. */
 function readSetting(path: string): Promise<string> {
-  return readFile(path, "utf8").then(
-    (text) => text.trim(),
-    () => "",
-  );
+  return readFile(path, "utf8").then((text) => text.trim(), fallBack("", "absent"));
 }
 
 async function run(program: "ip" | "bridge", ...args: readonly string[]): Promise<void> {
