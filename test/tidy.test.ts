@@ -174,14 +174,14 @@ describe("folders", () => {
     expect(folders.filter((folder) => folderRules[folder] === undefined)).toEqual([]);
   });
 
-  test("the rules allow no cycle of folders, not even for types", () => {
-    const targetsOf = (folder: string) => Object.values(folderRules[folder]!).flat();
-    const reachesItself = (folder: string): boolean => {
-      const reached = new Set(targetsOf(folder));
-      for (const other of reached) for (const target of targetsOf(other)) reached.add(target);
-      return reached.has(folder);
-    };
-    expect(Object.keys(folderRules).filter(reachesItself)).toEqual([]);
+  test("the diagram has every folder before those that it may import, so folders form no cycle", () => {
+    const [, diagram] = /```text\n([^`]*)/.exec(readFileSync(join(root, "docs/internals/architecture.md"), "utf8"))!;
+    const order: string[] = diagram!.replaceAll(/^.*? {2}/gm, "").match(/[a-z]+/g)!;
+    expect(order.toSorted()).toEqual(Object.keys(folderRules).sort());
+    const upwards = Object.entries(folderRules).flatMap(([folder, { uses, types }]) =>
+      [...uses, ...types].filter((to) => order.indexOf(to) < order.indexOf(folder)).map((to) => `${folder} → ${to}`),
+    );
+    expect(upwards).toEqual([]);
   });
 
   test("no folder has more than 50 modules side by side", () => {
