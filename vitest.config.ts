@@ -18,6 +18,7 @@ const isolated = [
   "test/unit/vm/qemu/disks/qemu-hold.test.ts",
   "test/unit/node/host/v8-flags.test.ts",
   "test/unit/node/notifier.test.ts",
+  "test/unit/vm/snapshots/unexamined-volume.test.ts",
   "test/unit/node/mail-recipients.test.ts",
 ];
 

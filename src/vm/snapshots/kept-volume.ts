@@ -7,7 +7,7 @@ import { link, lstat } from "node:fs/promises";
 
 import { assert } from "../../base/assert.ts";
 import type { Volume } from "../../machine/model/disks/volume-layout.ts";
-import { ignore } from "../../system/expected-errors.ts";
+import { ignore, recover } from "../../system/expected-errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import type { RunDir } from "../driver.ts";
 import { holdStillVolume } from "./held-volume.ts";
@@ -29,7 +29,7 @@ const asideFile = "set-aside.json";
 
 /** Returns the name of the snapshot: `wanted`, unless the file is kept already. Null if there is no file. */
 export async function keepVolume(dir: RunDir, wanted: string, layout: Volume): Promise<string | null> {
-  if ((await lstat(volumePath(dir)).catch(ignore("absent")))?.isFile() !== true) return null;
+  if ((await lstat(volumePath(dir)).catch(recover(null, "absent")))?.isFile() !== true) return null;
   const [kept] = await otherNamesOfVolume(dir);
   const taken = new Set((await listSnapshots(dir)).map((one) => one.name));
   let name = kept ?? wanted;

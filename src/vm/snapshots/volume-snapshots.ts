@@ -12,7 +12,7 @@ import { link, lstat, mkdir, open, readdir, readFile, rename, rm, stat, writeFil
 import { dirname, join } from "node:path";
 
 import { assert } from "../../base/assert.ts";
-import { fallBack, ignore } from "../../system/expected-errors.ts";
+import { fallBack, ignore, recover } from "../../system/expected-errors.ts";
 import { UserError } from "../../base/errors.ts";
 import type { Volume } from "../../machine/model/disks/volume-layout.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
@@ -192,7 +192,7 @@ export async function replaceVolume(dir: RunDir, copy: string, former: string, l
   await refuseExisting(dir, former);
   // This completes an interrupted resync. The volume may be damaged or lost.
   await inspectVolume(dir);
-  const present = await lstat(volumePath(dir)).catch(ignore("absent"));
+  const present = await lstat(volumePath(dir)).catch(recover(null, "absent"));
   try {
     if (present?.isFile() === true) {
       await describeSnapshot(dir, former, { layout, bytes: present.size });

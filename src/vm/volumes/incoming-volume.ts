@@ -110,6 +110,7 @@ export class IncomingVolume {
       // How much will come is not always known before.
       if (this.#unsyncedBytes === 0)
         requireRoom(await this.#freeBytes(volumeDirectory(this.#draft)), Math.min(this.bytes, syncEveryBytes));
+      if (this.#completion !== null) throw new UserError("WRONG_STATE", "the disk is complete, and takes no more data");
       await writeAll(this.#file, data, place * chunkBytes);
       this.#unsyncedBytes += data.length;
       if (this.#unsyncedBytes >= syncEveryBytes) await this.#sync();

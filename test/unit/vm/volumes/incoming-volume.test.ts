@@ -2,7 +2,7 @@
 
 import { randomBytes, randomUUID } from "node:crypto";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { open } from "node:fs/promises";
+import { open, rename } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
@@ -34,6 +34,16 @@ test("a disk that is being completed when its client disconnects stays complete"
   });
   onTestFinished(() => slow.mockRestore());
   await Promise.all([disk.complete(1), disk.close()]);
+  expect(readFileSync(file).equals(data)).toBe(true);
+});
+
+test("a late chunk does not reach the disk of the VM", async () => {
+  const { root, disk } = await received();
+  const file = join(root, "restored.raw");
+  const other = randomBytes(data.length);
+  await disk.handOver(1, (draft) => rename(draft, file));
+  await expect(disk.write({ place: 0, sha256: await hashOf(other), data: other })).rejects.toThrow("is complete");
+  await disk.close();
   expect(readFileSync(file).equals(data)).toBe(true);
 });
 
