@@ -15,7 +15,8 @@ import { readBoundedFile } from "../system/bounded-file.ts";
 import { writtenText } from "../system/text-file.ts";
 import { isUnlimited, mostFileMib, mostObjects, mostTokens, sizeAdvice } from "./file-limits.ts";
 import { readSecret, type Secret } from "./secret-reference.ts";
-import { nothingChanged } from "./planned-change.ts";
+
+export const nothingChanged = "Nothing was changed.";
 
 type Flags = Interfaces.FlagInput;
 

@@ -5,9 +5,9 @@
 
 import { UserError } from "../base/errors.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { nothingChanged, type ShownChange, titled, titleOfItem } from "./planned-change.ts";
+import { type ShownChange, titled, titleOfItem } from "./planned-change.ts";
 import { type Change, changesFor, makeChange, type Wanted } from "./workload-changes.ts";
-import type { WantedItem } from "./cluster-file.ts";
+import { nothingChanged, type WantedItem } from "./cluster-file.ts";
 import { installerWarnings } from "../client/vms/installer-disks.ts";
 import { type CatalogueVm, catalogueVms, prepareVm } from "../importers/catalogue-vm.ts";
 import { refusal, type ResourceChange } from "./resource.ts";

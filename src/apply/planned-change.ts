@@ -31,8 +31,6 @@ export function titled(title: string, message: string): string {
   return message.startsWith(title) ? message : `${title}: ${message}`;
 }
 
-export const nothingChanged = "Nothing was changed.";
-
 /** Returns the value of a setting in a file for people. */
 export function wordText(word: unknown): string {
   return word === null ? "none" : word === true ? "yes" : Array.isArray(word) ? word.join(" ") : String(word);

@@ -4,8 +4,8 @@ import type { Interfaces } from "@oclif/core";
 import { type ErrorCode, UserError } from "../base/errors.ts";
 import type { Words } from "../forms/setting-forms.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { nothingChanged, type ShownChange, type ShownDifference, titleOfItem } from "./planned-change.ts";
-import type { WantedItem } from "./cluster-file.ts";
+import { type ShownChange, type ShownDifference, titleOfItem } from "./planned-change.ts";
+import { nothingChanged, type WantedItem } from "./cluster-file.ts";
 
 export interface ResourceKind {
   /** The settings of an object in a file. */
