@@ -14,12 +14,13 @@ test("health warns when a day of traces shows that the budget will not hold the 
   const warnings = async (): Promise<string> => (await node.json(["cluster", "health"])).warnings.join("\n");
   await node.restart();
   for (let at = 0; at < 50; at++) await node.json(["kv", "put", "/key", String(at)]);
-  expect(await warnings()).not.toContain("--trace-budget");
+  expect(await warnings()).not.toContain("trace-budget");
 
   await node.stop();
   const yesterday = new Date(Date.now() - 25 * 3_600_000);
   for (const name of readdirSync(node.traces)) utimesSync(join(node.traces, name), yesterday, yesterday);
   await node.start();
-  const expected = /node n1 can keep its own traces for only \d+ of the 36500 days .*; raise --trace-budget by /;
+  const expected =
+    /node n1 can keep its own traces for only \d+ of the 36500 days .*; raise the setting trace-budget by /;
   await eventually(async () => expected.test(await warnings()), 60_000, "health warns about the budget");
 });

@@ -23,24 +23,24 @@ export function retentionWarnings(nodes: readonly ReachedNode[]): readonly strin
     .filter(({ memberRole, archiveBytes }) => memberRole === "voter" && archiveBytes > 0)
     .map((one) => ({ ...one, bytes: one.archiveBytes, bytesPerDay: allPerDay - one.bytesPerDay }));
   return [
-    ...shortfall(own, "its own traces", "--trace-budget"),
-    ...shortfall(archives, "the traces of the other members", "--trace-archive-budget"),
+    ...shortfall(own, "its own traces", "trace-budget"),
+    ...shortfall(archives, "the traces of the other members", "trace-archive-budget"),
   ];
 }
 
 const daysHeld = ({ bytes, bytesPerDay }: Budget): number => bytes / bytesPerDay;
 
 /** Returns one warning for all nodes, which names the one whose budget is used up first. */
-function shortfall(budgets: readonly Budget[], what: string, flag: string): readonly string[] {
+function shortfall(budgets: readonly Budget[], what: string, setting: string): readonly string[] {
   const [worst, ...others] = budgets
     .filter((budget) => daysHeld(budget) < budget.retentionMs / dayMs)
     .sort((one, other) => daysHeld(one) - daysHeld(other));
   if (worst === undefined) return [];
   const retentionDays = worst.retentionMs / dayMs;
-  const held = `${Math.floor(daysHeld(worst))} of the ${Math.ceil(retentionDays)} days of --audit-retention`;
+  const held = `${Math.floor(daysHeld(worst))} of the ${Math.ceil(retentionDays)} days of its audit-retention`;
   const more = others.length === 0 ? "" : `, and the budget is also too small on ${others.length} more`;
   const missing = formatBytes(Math.ceil(worst.bytesPerDay * retentionDays - worst.bytes));
   return [
-    `at ${formatBytes(worst.bytesPerDay)} a day, node ${worst.name} can keep ${what} for only ${held}${more}; raise ${flag} by ${missing}, or export the traces in time`,
+    `at ${formatBytes(worst.bytesPerDay)} a day, node ${worst.name} can keep ${what} for only ${held}${more}; raise the setting ${setting} by ${missing}, or export the traces in time`,
   ];
 }

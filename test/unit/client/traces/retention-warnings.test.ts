@@ -14,14 +14,18 @@ test("budgets that just hold the retention cause no warning, nor do members with
 
 test("one warning names the node whose budget is used up first", () => {
   expect(retentionWarnings([node("a", "learner", 20e6), node("b", "learner", 40e6)])).toEqual([
-    expect.stringMatching(/node b can keep its own traces for only 100 of the 400 days.* 1 more; raise --trace-budget/),
+    expect.stringMatching(
+      /node b can keep its own traces for only 100 of the 400 days.* 1 more; raise the setting trace-budget/,
+    ),
   ]);
 });
 
 test("the archive of a voter must hold what all other members write", () => {
   const learners = Array.from({ length: 20 }, (_, at) => node(`l${at}`, "learner", 1e6));
   expect(retentionWarnings([node("a", "voter", 5e6), ...learners])).toEqual([
-    expect.stringMatching(/node a .* other members for only 200 of .*retention; raise --trace-archive-budget/),
+    expect.stringMatching(
+      /node a .* other members for only 200 of .*retention; raise the setting trace-archive-budget/,
+    ),
   ]);
 });
 
