@@ -14,6 +14,7 @@ export const benchmarks: ReadonlyMap<string, Benchmark> = new Map([
   ["growth", { file: "growth.ts", about: "writes with more nodes, larger values, more keys and more groups" }],
   ["draw-growth", { file: "draw-growth.ts", about: "draws the charts of `growth` from its stored results" }],
   ["learners", { file: "learners.ts", about: "what learners cost the leader" }],
+  ["fleet", { file: "fleet.ts", about: "50 daemons beside 10: at rest, with VMs, and when a quarter of them dies" }],
   ["regions", { file: "regions.ts", about: "reads at a distant learner" }],
   ["shards", { file: "shards.ts", about: "moves of keys, and writes with several shards" }],
   ["tls", { file: "tls.ts", about: "what TLS costs" }],

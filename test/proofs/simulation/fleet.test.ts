@@ -41,26 +41,30 @@ test.each([1, 2, 3])("renewals that share their rounds are safe under random fau
   });
 });
 
-test.each([1, 2, 3])("all VMs return after a rack is lost during an overload, seed %i", async (seed) => {
-  const vms = 60;
-  let fewest = vms;
-  const run = fleetRun({ seed, workers: 12, vms }, function* (fleet) {
-    const { scheduler, chance } = fleet.world;
-    const stalls = chance.stream("stalls");
-    const endMs = scheduler.nowMs + 180_000;
-    const living = fleet.loseRack();
-    // Each daemon runs only for moments, so that elections fail, leases end, and starts are interrupted.
-    const stall = (node: SimulatedNode): void => {
-      if (scheduler.nowMs >= endMs) return;
-      const forMs = Math.min(stalls.exponential(3_000 * seed), endMs - scheduler.nowMs);
-      node.pause();
-      scheduler.after(forMs, () => node.resume());
-      scheduler.after(forMs + stalls.exponential(3_000), () => stall(node));
-    };
-    for (const node of living) stall(node);
-    for (; scheduler.nowMs < endMs; yield 1_000) fewest = Math.min(fewest, fleet.guests.length);
-    yield* fleet.allRunWithin(60_000);
-  });
-  await expectValidResult(simulate({ ...run, slowVmsMs: 2_000 }));
-  expect(fewest, "living workers have lost VMs, too").toBeLessThan(0.75 * vms);
-});
+test.each([1, 2, 3])(
+  "all VMs return after a rack is lost during an overload, seed %i",
+  async (seed) => {
+    const vms = 60;
+    let fewest = vms;
+    const run = fleetRun({ seed, workers: 12, vms }, function* (fleet) {
+      const { scheduler, chance } = fleet.world;
+      const stalls = chance.stream("stalls");
+      const endMs = scheduler.nowMs + 180_000;
+      const living = fleet.loseRack();
+      // Each daemon runs only for moments, so that elections fail, leases end, and starts are interrupted.
+      const stall = (node: SimulatedNode): void => {
+        if (scheduler.nowMs >= endMs) return;
+        const forMs = Math.min(stalls.exponential(3_000 * seed), endMs - scheduler.nowMs);
+        node.pause();
+        scheduler.after(forMs, () => node.resume());
+        scheduler.after(forMs + stalls.exponential(3_000), () => stall(node));
+      };
+      for (const node of living) stall(node);
+      for (; scheduler.nowMs < endMs; yield 1_000) fewest = Math.min(fewest, fleet.guests.length);
+      yield* fleet.allRunWithin(60_000);
+    });
+    await expectValidResult(simulate({ ...run, slowVmsMs: 2_000 }));
+    expect(fewest, "living workers have lost VMs, too").toBeLessThan(0.75 * vms);
+  },
+  900_000,
+);

@@ -25,6 +25,8 @@ export function fleetRun(size: FleetSize, story: (fleet: Fleet) => Steps): Simul
   const { seed, workers, vms } = size;
   let isOver = false;
   function* steps(parts: SimulationParts): Steps {
+    // The check of a long run plays it a second time.
+    isOver = false;
     const fleet = new Fleet(parts.world, vms);
     yield* fleet.startVms();
     yield* story(fleet);
