@@ -127,6 +127,8 @@ const reads: ReadonlySet<AnyMethod> = new Set<AnyMethod>([
   clusterMethods.awaitTraceEnd,
   clusterMethods.readCheckpoint,
   clusterMethods.readScheduleKey,
+  clusterMethods.getValidation,
+  clusterMethods.probeNode,
   kvMethods.get,
   kvMethods.list,
   kvMethods.watch,
