@@ -8,7 +8,7 @@ import { createFromArchive } from "../backup/vm-restore.ts";
 import { UserError, exitStatus } from "../base/errors.ts";
 import { hangMs } from "../base/time-limits.ts";
 import { notify, print } from "../cli/terminal/output.ts";
-import { validationAnswer, validationProgress } from "../cli/views/cluster/validation-view.ts";
+import { eraseProgress, validationAnswer, validationProgress } from "../cli/views/cluster/validation-view.ts";
 import { DaemonSession } from "../client/session/daemon-session.ts";
 import { detailOf } from "../client/session/user-error.ts";
 import type { TemporaryBackup } from "../client/validation/restore-checks.ts";
@@ -66,7 +66,7 @@ async function validateAndReport(
   const { timeMs: fromMs } = await daemon.read((asked, call) => asked.cluster.probeNode({}, call));
   const checkTraces = () => checkRecentTraces({ ...options, fromMs, signal: run.signal });
   const backup = backupIn(daemon, join(scratch, "backup"));
-  const error = await attempt(validate(run, { ...options, backup, checkTraces }));
+  const error = await attempt(validate(run, { ...options, backup, checkTraces })).finally(eraseProgress);
   const answer = validationAnswer(run.results, Math.round(performance.now() - startMs));
   // A cluster that cannot even be validated needs the report most.
   if (options.report !== undefined) {

@@ -98,7 +98,7 @@ export class ValidationRun {
 
   /** Returns why the worker can take no test guest, or null. */
   refusalOn({ nodeId }: Worker): Promise<UserError | null> {
-    return placeRefusal(this.daemon, this.#specOf(this.#prefix, {}), nodeId);
+    return attempt(placeRefusal(this.daemon, this.#specOf(this.#prefix, {}), nodeId));
   }
 
   /** Creates a test guest, and waits until it runs. */

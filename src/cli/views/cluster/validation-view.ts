@@ -21,6 +21,10 @@ export function validationProgress(): RunObserver {
   };
 }
 
+export function eraseProgress(): void {
+  notify("", true);
+}
+
 /** Problems come last, where they stay on the screen. */
 export function validationAnswer(checks: readonly CheckResult[], tookMs: number): Answer {
   const outcome = overallOutcome(checks);
@@ -37,8 +41,6 @@ export function validationAnswer(checks: readonly CheckResult[], tookMs: number)
   );
   return {
     json: { ok: outcome !== "failed", outcome, tookMs, checks },
-    // The empty note erases the line of the progress.
-    notes: process.stderr.isTTY ? [""] : [],
     text: (paint) => [...sorted.flatMap((check) => linesOf(check, paint)), "", conclusion].join("\n"),
   };
 }
