@@ -90,13 +90,13 @@ groups:
           summary: "{{ $value }} scheduled backups are in the state {{ $labels.state }}."
           next: "Run `blixard backup list`: it says why. Then `blixard backup run` tries again."
       - alert: BlixardNoSpareCapacity
-        expr: max without (instance) (blixard_cluster_spare_memory_bytes) < 0
+        expr: max without (instance) (blixard_cluster_failover_blocked) > 0
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: If the largest worker failed, {{ $value | humanize1024 }}B of memory would be missing for its VMs.
-          next: Add a worker, or stop what is not needed. `blixard worker list` shows the reserved memory.
+          summary: If a worker failed, the others could not take over all of its VMs.
+          next: Add a worker, or stop what is not needed. `blixard cluster health` names the worker and the VMs.
       - alert: BlixardDiskFull
         expr: predict_linear(blixard_disk_free_bytes[6h], 86400) < 0 and blixard_disk_free_bytes < 0.25 * blixard_disk_size_bytes
         for: 30m

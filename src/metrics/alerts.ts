@@ -115,10 +115,10 @@ export const alerts: readonly Alert[] = [
   {
     name: "BlixardNoSpareCapacity",
     severity: "warning",
-    expression: `${ofCluster("blixard_cluster_spare_memory_bytes")} < 0`,
+    expression: `${ofCluster("blixard_cluster_failover_blocked")} > 0`,
     for: "10m",
-    summary: "If the largest worker failed, {{ $value | humanize1024 }}B of memory would be missing for its VMs.",
-    next: "Add a worker, or stop what is not needed. `blixard worker list` shows the reserved memory.",
+    summary: "If a worker failed, the others could not take over all of its VMs.",
+    next: "Add a worker, or stop what is not needed. `blixard cluster health` names the worker and the VMs.",
   },
   {
     name: "BlixardDiskFull",

@@ -244,7 +244,13 @@ export const sections = {
       type: "gauge",
       from: "cluster",
       labels: {},
-      help: "Memory that would be left if the worker with the largest VMs in total failed. Negative: its VMs would not fit. Only with two workers or more.",
+      help: "Memory of all workers but the largest, minus the reserved memory. This sum does not say whether each VM would find a place. Only with two workers or more.",
+    },
+    blixard_cluster_failover_blocked: {
+      type: "gauge",
+      from: "leader",
+      labels: {},
+      help: "1 if the failure of some worker would leave VMs down that are meant to fail over. Computed at most once a minute. Only with two workers or more, and not during a round of maintenance or a shutdown.",
     },
     blixard_cluster_volume_copies: {
       type: "gauge",

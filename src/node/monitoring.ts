@@ -22,9 +22,10 @@ import type { Requests } from "./requests/requests.ts";
 import { monitoringPages } from "./services/monitoring/monitoring-pages.ts";
 import { type ReportParts, reportState } from "./services/monitoring/state-report.ts";
 import { WaitingVms } from "./services/vms/waiting-vms.ts";
+import { BlockedFailoverSurveys } from "./services/workers/blocked-failovers.ts";
 import type { UsageKeeper } from "./worker/usage-keeper.ts";
 
-interface StartParts extends Omit<ReportParts, "waiting"> {
+interface StartParts extends Omit<ReportParts, "waiting" | "failovers"> {
   readonly inForce: InForce;
   readonly usage: UsageKeeper;
 }
@@ -83,7 +84,7 @@ export class Monitoring {
 
   /** Must be called when the daemon runs. From then on, the metrics include its state. */
   start(parts: StartParts, isEnding: () => boolean): void {
-    const all = { ...parts, waiting: new WaitingVms(this.#clock) };
+    const all = { ...parts, waiting: new WaitingVms(this.#clock), failovers: new BlockedFailoverSurveys(this.#clock) };
     this.#registry.addSource((report) => reportState(all, report));
     this.#registry.addSource(reportProcess);
     this.#registry.addSource((report) => {

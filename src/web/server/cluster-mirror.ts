@@ -74,6 +74,10 @@ export class ClusterMirror implements ClusterState {
     return this.healthMirror.warnings;
   }
 
+  get hasFailoverCapacity(): boolean {
+    return this.healthMirror.hasFailoverCapacity;
+  }
+
   get isRead(): boolean {
     return this.workloadMirror.isRead && this.#polledMs > 0;
   }

@@ -9,6 +9,7 @@ const pollMs = 5_000;
 
 export class HealthMirror {
   warnings: readonly HealthWarning[] = [];
+  hasFailoverCapacity = false;
   readonly #poller = new Repeater();
   #seenMs = 0;
 
@@ -21,6 +22,8 @@ export class HealthMirror {
         daemon.cluster.clusterStatus({ withCopies: true }, options),
       );
       this.warnings = await healthWarnings(link.session, { ...status, nodes: reachedNodes(state) }, null);
+      const blocked = status.blockedFailovers;
+      this.hasFailoverCapacity = blocked?.isPending === false && blocked.first.length === 0;
       changed();
     };
     this.#poller.start(poll, () => pollMs, signal);

@@ -26,6 +26,8 @@ export interface ClusterState {
   readonly isCheckOn: boolean;
   readonly shards?: readonly ShardStatus[];
   readonly warnings?: readonly HealthWarning[];
+  /** The daemon has found a place for the VMs of each worker. False also while that is unknown. */
+  readonly hasFailoverCapacity?: boolean;
   /** How many members should vote. 0: all. */
   readonly wantedVoters?: number;
   /** The lists have been read once. */

@@ -1,7 +1,6 @@
 /** The first page: whether all is well, and what to do if not. */
 
 import { formatMebibytes } from "../../client/values/size.ts";
-import { spareAfterLoss } from "../../usage/spare-capacity.ts";
 import type { Need, OverviewPage } from "../page-data.ts";
 import { asSentence, bold, counted, digits, hrefOf, listed, say } from "../sentence.ts";
 import { eventRows } from "../timeline/event-rows.ts";
@@ -98,16 +97,9 @@ function riskText(state: ClusterState): string {
   const silent = silentMembers(state).filter(votes).length;
   if ((voters - silent - 1) * 2 <= voters)
     return `If ${silent > 0 ? "one more" : "a"} node fails, nothing can be changed until it is back.`;
-  // The daemon knows more than the sums below, and its warnings name the VMs.
-  if (state.warnings?.some(({ topic }) => topic === "failover") === true) return "";
+  // If capacity is missing, the warnings name the VMs.
+  if (state.hasFailoverCapacity !== true) return "";
   const ready = readyWorkers(state);
-  const movable = (node: string) => state.workloads.vm.loadOf(node).movable;
-  const spares = [
-    spareAfterLoss(ready.map(({ nodeId, freeCpus: free }) => ({ free, needs: movable(nodeId).cpus }))),
-    spareAfterLoss(ready.map(({ nodeId, freeMemoryMib: free }) => ({ free, needs: movable(nodeId).memoryMib }))),
-  ];
-  const tooFull = ready.map(({ name }) => name).filter((_, at) => spares.some((spare) => (spare[at] ?? 0) < 0));
-  if (tooFull.length > 0) return `If ${listed(tooFull, "or")} fails, the others lack room for its VMs.`;
   if (ready.length < 2) return "";
   return `If one of the ${ready.length} workers fails, the others have memory and CPUs for its VMs without a disk.`;
 }

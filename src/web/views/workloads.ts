@@ -44,8 +44,6 @@ export interface Workload extends Pick<VmView, "name" | "cpus" | "memoryMib" | "
 export interface Load {
   /** Those that run or should, the largest first. */
   readonly reserving: readonly Workload[];
-  /** The sum of those among them that have no disk. */
-  readonly movable: { readonly cpus: number; readonly memoryMib: number };
   /** The names of those that no lease ends. */
   readonly bound: readonly string[];
 }
@@ -133,13 +131,8 @@ export function hasLocalDisk({ diskMib, details }: Workload): boolean {
 
 function loadOf(owned: readonly Workload[]): Load {
   const reserving = owned.filter(({ group }) => group !== "failed");
-  const movable = { cpus: 0, memoryMib: 0 };
-  for (const { cpus, memoryMib } of reserving.filter((one) => !hasLocalDisk(one))) {
-    movable.cpus += cpus;
-    movable.memoryMib += memoryMib;
-  }
   reserving.sort((a, b) => b.memoryMib - a.memoryMib || (a.name < b.name ? -1 : 1));
-  return { reserving, movable, bound: owned.filter(({ isBound }) => isBound).map(({ name }) => name) };
+  return { reserving, bound: owned.filter(({ isBound }) => isBound).map(({ name }) => name) };
 }
 
 function needsUser(workload: Workload): boolean {

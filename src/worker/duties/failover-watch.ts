@@ -32,8 +32,7 @@ export class FailoverWatch {
       if (step.done === true) this.#complete(step.value, nowMs);
       else cost += step.value;
     }
-    // Machines are away on purpose.
-    if (runningRound(machine) !== undefined || shutdownOf(machine) !== undefined) return [];
+    if (isPlannedOutage(machine)) return [];
     const lasting = [...(this.#findings?.values() ?? [])].filter(({ firstMs, lastMs }) => lastMs - firstMs >= graceMs);
     return lasting.flatMap(({ worker: { node, name }, vms }) =>
       machine.workers.has(node)
@@ -59,4 +58,9 @@ export class FailoverWatch {
     this.#findings = new Map([...recent, ...present]);
     this.#survey = null;
   }
+}
+
+/** Machines are away on purpose, so a lack of capacity is neither an incident nor an alert. */
+export function isPlannedOutage(machine: MachineState): boolean {
+  return runningRound(machine) !== undefined || shutdownOf(machine) !== undefined;
 }

@@ -113,10 +113,9 @@ const causes: Readonly<Record<string, Omit<Case, "fired"> & Fired>> = {
     summary: "2 scheduled backups are in the state missing.",
   },
   BlixardNoSpareCapacity: {
-    series: { 'blixard_cluster_spare_memory_bytes{instance="a"}': "-1073741824x60" },
+    series: { 'blixard_cluster_failover_blocked{instance="a"}': "1x60" },
     at: "12m",
     labels: {},
-    summary: "If the largest worker failed, -1GiB of memory would be missing for its VMs.",
   },
   BlixardDiskFull: {
     interval: "5m",
@@ -181,7 +180,7 @@ const silent: Readonly<Record<string, Series>> = {
   "a drain": {
     'blixard_cluster_vm_wait_seconds{instance="a",kind="vm"}': "0 15 30 45 60 0 15 30 45 60 0 15 30 45 60 0x33",
     'blixard_workers{instance="a",health="healthy",admin="draining"}': "1x48",
-    'blixard_cluster_spare_memory_bytes{instance="a"}': "1073741824x48",
+    'blixard_cluster_failover_blocked{instance="a"}': "1x15 0x33",
     'blixard_cluster_volume_copies{instance="a",state="copying"}': "1x15 0x33",
   },
   "the disconnect of a client": {

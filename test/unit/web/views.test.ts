@@ -35,13 +35,16 @@ test.each<[string, readonly VmView[], Partial<ClusterState>]>([
   expect(overviewPage(stateOf(vms, more)).headline).toBe(headline);
 });
 
-test("the overview names a worker whose VMs would find no room, and a second copy that is behind", () => {
-  const vms = [
-    vmOf("big", { memoryMib: 9000 }),
-    vmOf("db", { diskMib: 1 }, { secondCopy: { worker: "n2", state: "behind" } }),
-  ];
-  const { lead, needs } = overviewPage(stateOf(vms));
-  expect(lead).toBe("If n1 fails, the others lack room for its VMs.");
+test("the overview promises capacity for a failover by the plan of the daemon, whatever the sums say", () => {
+  expect(overviewPage(stateOf([vmOf("small")])).lead).toBe("");
+  const big = [vmOf("big", { memoryMib: 9000 })];
+  expect(overviewPage(stateOf(big)).lead).toBe("");
+  expect(overviewPage(stateOf(big, { hasFailoverCapacity: true })).lead).toContain("the others have memory");
+});
+
+test("the overview names a second copy that is behind", () => {
+  const vms = [vmOf("db", { diskMib: 1 }, { secondCopy: { worker: "n2", state: "behind" } })];
+  const { needs } = overviewPage(stateOf(vms));
   expect(needs.map(({ text }) => plainText(text))).toEqual(["db runs without a second copy in sync"]);
 });
 

@@ -16,7 +16,7 @@ import type { Storage } from "../../../storage/storage.ts";
 import type { RunningServer } from "../../../transport/server.ts";
 import type { NodeKeys } from "../../../transport/tls/node-keys.ts";
 import { kindOf } from "../../../base/workload-name.ts";
-import { spareAfterLoss } from "../../../usage/spare-capacity.ts";
+import { isPlannedOutage } from "../../../worker/duties/failover-watch.ts";
 import { build } from "../../host/build.ts";
 import type { DaemonConfig } from "../../host/config.ts";
 import { traceBytes } from "../../host/node-traces.ts";
@@ -29,6 +29,7 @@ import { stateInWords, treeSizeOf } from "../views.ts";
 import { lagOf } from "../../requests/freshness.ts";
 import { isProtected } from "../../../machine/decisions/failover/takeover.ts";
 import { methodLabel } from "../../metrics/method-label.ts";
+import type { BlockedFailoverSurveys } from "../workers/blocked-failovers.ts";
 
 export interface ReportParts {
   readonly config: DaemonConfig;
@@ -41,6 +42,7 @@ export interface ReportParts {
   /** Health of a worker, as the leader assesses it. */
   readonly health: (node: string) => { readonly health: string; readonly silentMs: number };
   readonly waiting: WaitingVms;
+  readonly failovers: BlockedFailoverSurveys;
 }
 
 const mib = 2 ** 20;
@@ -60,7 +62,9 @@ export function reportState(parts: ReportParts, report: Report): void {
   for (const shard of shards.values()) reportGroup(shard, report);
   reportShards(replica.machine, report);
   reportCluster(replica.machine, parts.waiting, report);
-  if (replica.raft.role === "Leader") reportWorkers(parts, report);
+  if (replica.raft.role !== "Leader") return;
+  reportWorkers(parts, report);
+  reportFailovers(replica.machine, parts.failovers, report);
 }
 
 function reportGroup(replica: Replica, report: Report): void {
@@ -184,8 +188,14 @@ export function reportRoom(workers: readonly WorkerRoom[], report: Report): void
     sum(({ usage }) => usage.cpus),
   );
   if (workers.length < 2) return;
-  const loads = workers.map(({ worker, usage: { memoryMib: needs } }) => ({ free: worker.memoryMib - needs, needs }));
-  report("blixard_cluster_spare_memory_bytes", {}, Math.min(...spareAfterLoss(loads)) * mib);
+  const largest = Math.max(...workers.map(({ worker }) => worker.memoryMib));
+  report("blixard_cluster_spare_memory_bytes", {}, (memory - largest - reserved) * mib);
+}
+
+export function reportFailovers(machine: MachineState, surveys: BlockedFailoverSurveys, report: Report): void {
+  if (machine.workers.size < 2 || isPlannedOutage(machine)) return;
+  const { first, isPending } = surveys.latest(machine);
+  if (!isPending) report("blixard_cluster_failover_blocked", {}, Number(first.length > 0));
 }
 
 function reportWorkers({ replica, health }: ReportParts, report: Report): void {

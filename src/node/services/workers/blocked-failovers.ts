@@ -1,11 +1,13 @@
 /**
- * The failovers that would leave VMs down, for the health of the cluster. With thousands of VMs on full workers, the
- * survey takes seconds. Then it must neither delay the answer nor keep the daemon busy while an overview is open.
+ * The failovers that would leave VMs down, for the health of the cluster and its metrics. With thousands of VMs on full
+ * workers, the survey takes seconds. Then it must neither delay the answer nor keep the daemon busy.
  */
 
+import { within } from "../../../base/time-limits.ts";
 import { mostBlockedNames } from "../../../machine/texts/blocked-failover-text.ts";
 import { surveyFailovers } from "../../../machine/decisions/failover/failover-survey.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
+import { logUnexpected } from "../../../system/expected-errors.ts";
 import type { BlockedFailovers } from "../../../transport/messages.generated.ts";
 import { inSlices } from "./failover-plans.ts";
 
@@ -14,12 +16,14 @@ const listedWorkers = 10;
 const cheapSurveyMs = 200;
 const reuseFactor = 10;
 const longestWaitMs = 2_000;
+/** Scrapes reuse every result for at least this time. */
+const scrapeReuseMs = 60_000;
 const pending: BlockedFailovers = { first: [], hasMore: false, isPending: true };
 
 export class BlockedFailoverSurveys {
   readonly #clock: () => number;
   #running: Promise<BlockedFailovers> | null = null;
-  #last = { view: pending, endedMs: 0, reusedMs: 0 };
+  #last = { view: pending, endedMs: -Infinity, reusedMs: 0 };
 
   constructor(clock = () => performance.now()) {
     this.#clock = clock;
@@ -30,11 +34,18 @@ export class BlockedFailoverSurveys {
     const { view, endedMs, reusedMs } = this.#last;
     const ageMs = this.#clock() - endedMs;
     if (ageMs < reusedMs) return view;
-    const running = (this.#running ??= this.#survey(machine).finally(() => (this.#running = null)));
-    return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => resolve(ageMs < 2 * reusedMs ? view : pending), waitMs);
-      void running.then(resolve, reject).finally(() => clearTimeout(timer));
-    });
+    return within(waitMs, this.#ensureSurvey(machine), ageMs < 2 * reusedMs ? view : pending);
+  }
+
+  /** Returns the last result without waiting. If that is old, a survey begins for a later call. */
+  latest(machine: MachineState): BlockedFailovers {
+    const { view, endedMs, reusedMs } = this.#last;
+    if (this.#clock() - endedMs >= Math.max(reusedMs, scrapeReuseMs)) this.#ensureSurvey(machine).catch(logUnexpected);
+    return view;
+  }
+
+  #ensureSurvey(machine: MachineState): Promise<BlockedFailovers> {
+    return (this.#running ??= this.#survey(machine).finally(() => (this.#running = null)));
   }
 
   async #survey(machine: MachineState): Promise<BlockedFailovers> {

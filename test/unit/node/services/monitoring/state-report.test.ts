@@ -1,11 +1,15 @@
 /** Metrics for which a cluster of several nodes or a check of traces is needed. */
 
+import { setImmediate } from "node:timers/promises";
 import { expect, test } from "vitest";
+import { listWorkers } from "../../../../../src/machine/state/query.ts";
 import { reportCheck } from "../../../../../src/metrics/check-report.ts";
 import { Registry } from "../../../../../src/metrics/registry.ts";
-import { reportRoom, spareVoters } from "../../../../../src/node/services/monitoring/state-report.ts";
+import { reportFailovers, reportRoom, spareVoters } from "../../../../../src/node/services/monitoring/state-report.ts";
+import { BlockedFailoverSurveys } from "../../../../../src/node/services/workers/blocked-failovers.ts";
 import { defaultRaftOptions } from "../../../../../src/raft/state.ts";
 import { newProgress } from "../../../../../src/raft/progress.ts";
+import { FailoverCluster } from "../../../machine/decisions/failover-cluster.ts";
 
 /** Returns the lines without comments. */
 function linesOf(source: Parameters<Registry["addSource"]>[0]): readonly string[] {
@@ -73,4 +77,39 @@ test.each([
   expect(linesOf((report) => reportRoom(workers, report))).toContain(
     `blixard_cluster_spare_memory_bytes ${spare * 2 ** 20}`,
   );
+});
+
+/** Each call is a scrape at the given time. It resolves when a survey that it has begun is complete. */
+function scraper({ log: { state } }: FailoverCluster): (atMs: number) => Promise<readonly string[]> {
+  let nowMs = 0;
+  const surveys = new BlockedFailoverSurveys(() => nowMs);
+  return async (atMs) => {
+    nowMs = atMs;
+    const lines = linesOf((report) => {
+      reportRoom(listWorkers(state), report);
+      reportFailovers(state, surveys, report);
+    });
+    await setImmediate();
+    return lines.filter((line) => /spare|blocked/.test(line));
+  };
+}
+
+const spareLine = (mib: number): string => `blixard_cluster_spare_memory_bytes ${mib * 2 ** 20}`;
+
+test("a failover is blocked if the spare memory is in pieces, and scrapes reuse the survey for a minute", async () => {
+  const cluster = new FailoverCluster([100, 100, 100]);
+  for (const node of ["n1", "n2", "n3"]) cluster.run(`on-${node}`, 60, { node });
+  const scrape = scraper(cluster);
+  expect(await scrape(0)).toEqual([spareLine(20)]);
+  cluster.offer("n4", 100);
+  for (const atMs of [1, 59_999, 60_000]) expect(await scrape(atMs)).toContain("blixard_cluster_failover_blocked 1");
+  expect(await scrape(60_001)).toContain("blixard_cluster_failover_blocked 0");
+});
+
+test("no failover is blocked if memory is missing only for VMs that stay with their disks", async () => {
+  const cluster = new FailoverCluster([100, 100]);
+  for (const node of ["n1", "n2"]) cluster.run(`on-${node}`, 80, { node, driver: "qemu", diskMib: 10 });
+  const scrape = scraper(cluster);
+  await scrape(0);
+  expect(await scrape(1)).toEqual([spareLine(-60), "blixard_cluster_failover_blocked 0"]);
 });
