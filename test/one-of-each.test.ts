@@ -76,10 +76,10 @@ const rules: readonly Rule[] = [
     except: ["base/serial-queue.ts"],
   },
   {
-    rule: "an event finds the life of its VM by history/life-index.ts",
+    rule: "an event finds the life of its VM by machine/model/vms/life-index.ts",
     pattern: /new Map<string[^>]*Life\b/,
     samples: ["readonly #byName = new Map<string, VmLife>();"],
-    except: ["history/life-index.ts"],
+    except: ["machine/model/vms/life-index.ts"],
   },
 ];
 

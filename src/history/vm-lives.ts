@@ -5,7 +5,7 @@
 
 import { workloadOf } from "../machine/state/event-subject.ts";
 import type { ShownEvent } from "../machine/state/events.ts";
-import { LifeIndex } from "./life-index.ts";
+import { LifeIndex } from "../machine/model/vms/life-index.ts";
 import { formerNameIn } from "./search-keys.ts";
 
 export interface NameSpan {

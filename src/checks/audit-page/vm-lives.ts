@@ -4,7 +4,7 @@
  */
 
 import { kindOf, shortName, type WorkloadKind } from "../../base/workload-name.ts";
-import { LifeIndex } from "../../history/life-index.ts";
+import { LifeIndex } from "../../machine/model/vms/life-index.ts";
 import type { ExportEvent } from "../../audit/records.ts";
 import { Latest } from "./latest.ts";
 import type { TracedWorkload } from "./traced-workloads.ts";
