@@ -81,6 +81,12 @@ const rules: readonly Rule[] = [
     samples: ["readonly #byName = new Map<string, VmLife>();"],
     except: ["machine/model/vms/life-index.ts"],
   },
+  {
+    rule: "the former name of a VM is read by `renamedFrom`",
+    pattern: /matchText\([\w.]+, "vm-renamed"/,
+    samples: ['matchText(event.text, "vm-renamed")?.[1]'],
+    except: ["machine/texts/former-texts.ts"],
+  },
 ];
 
 describe.each(rules)("$rule", ({ pattern, samples, except }) => {

@@ -5,7 +5,7 @@ import type { TraceLine } from "../trace/event.ts";
 import { LineRedactor, Pseudonyms } from "../trace/exports/redaction.ts";
 import type { ClusterHead, ExportAcknowledgement, ExportEvent, ExportRole } from "./records.ts";
 import { refusalText } from "../machine/texts/credential-wording.ts";
-import { causeIn, matchText, refusalsIn, subjectValue } from "../machine/texts/former-texts.ts";
+import { causeIn, matchText, refusalsIn, renamedFrom, subjectValue } from "../machine/texts/former-texts.ts";
 import { phrase, textOf } from "../machine/texts/wording.ts";
 
 export const redactedText = "redacted";
@@ -102,7 +102,7 @@ export class RecordRedaction {
   #text({ kind, what, text }: ExportEvent): string {
     const owner = what === "moved" ? matchText(text, "vm-moved")?.[1] : undefined;
     if (owner !== undefined && isUuid.test(owner)) return textOf(phrase("vm-moved", owner, null));
-    const name = what === "renamed" ? matchText(text, "vm-renamed")?.[1] : undefined;
+    const name = renamedFrom({ what, text });
     if (name !== undefined && (kind === "vm" || kind === "service" || kind === "task"))
       return textOf(phrase("vm-renamed", this.#lines.vms.of(fullName(kind, shortName(name)))));
     const refusals = refusalsIn({ kind, text });

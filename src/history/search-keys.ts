@@ -4,7 +4,7 @@ import { shortName } from "../base/workload-name.ts";
 import { workloadOf } from "../machine/state/event-subject.ts";
 import type { ShownEvent } from "../machine/state/events.ts";
 import { hashOfKey } from "./key-filter.ts";
-import { matchText } from "../machine/texts/former-texts.ts";
+import { renamedFrom } from "../machine/texts/former-texts.ts";
 
 export interface SearchKey {
   /** Its form in the filter of a file. */
@@ -31,7 +31,7 @@ export function isNaming({ kind, what }: ShownEvent): boolean {
 
 /** Returns the full name that the workload had before a naming event. */
 export function formerNameIn(event: ShownEvent): string {
-  return (event.what === "renamed" ? matchText(event.text, "vm-renamed")?.[1] : workloadOf(event)) ?? "";
+  return (event.what === "renamed" ? renamedFrom(event) : workloadOf(event)) ?? "";
 }
 
 /** Finds the events with this uuid, or those without a uuid that are about this full name. */

@@ -61,7 +61,7 @@ class Lives {
     const life = this.find(vmUuid, formerNameIn(event), index);
     if (what === "renamed") return this.#name(life, name, index);
     life.deleted = event;
-    this.#index.rename(life, { former: life.spans.at(-1)?.name });
+    this.#index.setName(life, null);
     endLastSpan(life, index);
   }
 
@@ -85,7 +85,7 @@ class Lives {
   }
 
   #name(life: Life, name: string, first: number): void {
-    this.#index.rename(life, { former: life.spans.at(-1)?.name, next: name });
+    this.#index.setName(life, name);
     const former = this.#spans.get(name);
     if (former?.last === Infinity) former.last = first - 1;
     endLastSpan(life, first - 1);

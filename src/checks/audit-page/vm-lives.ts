@@ -8,7 +8,7 @@ import { LifeIndex } from "../../machine/model/vms/life-index.ts";
 import type { ExportEvent } from "../../audit/records.ts";
 import { Latest } from "./latest.ts";
 import type { TracedWorkload } from "./traced-workloads.ts";
-import { matchText } from "../../machine/texts/former-texts.ts";
+import { renamedFrom } from "../../machine/texts/former-texts.ts";
 
 export interface LifeLimits {
   /** Each kind has its own limit, so that many short tasks cannot displace the VMs. */
@@ -165,13 +165,13 @@ export class VmLives {
     };
     this.#lives.push(life);
     this.#index.add(life);
-    this.#index.rename(life, { next: nameKey(kind, name) });
+    this.#index.setName(life, nameKey(kind, name));
     return life;
   }
 
   #rename(life: VmLife, name: string): void {
     if (life.name === name) return;
-    this.#index.rename(life, { former: nameKey(life.kind, life.name), next: nameKey(life.kind, name) });
+    this.#index.setName(life, nameKey(life.kind, name));
     life.formerNames.add(life.name);
     life.name = name;
   }
@@ -207,7 +207,7 @@ export class VmLives {
     else if (event.what === "delete-asked" && life.deleteRequest === undefined) life.deleteRequest = event;
     else if (event.what === "deleted") {
       life.deleted = event;
-      this.#index.rename(life, { former: nameKey(life.kind, life.name) });
+      this.#index.setName(life, null);
     } else if (event.what.endsWith("-asked") || (event.by !== "" && !reports.has(event.what)))
       this.#addRequest(life, event);
   }
@@ -261,6 +261,6 @@ function nameKey(kind: string, name: string): string {
 /** Returns the key of the name that the workload had before the event. */
 function nameKeyOf({ kind, what, subject, text }: ExportEvent): string {
   if (kind === "access") return nameKey(kindOf(subject), shortName(subject));
-  const former = what === "renamed" ? matchText(text, "vm-renamed")?.[1] : undefined;
+  const former = renamedFrom({ what, text });
   return nameKey(kind, former === undefined ? subject : shortName(former));
 }

@@ -66,6 +66,11 @@ export function causeIn(text: string): Cause | undefined {
   return (Object.keys(causeTexts) as Cause[]).find((cause) => textOf(phrase("asked-for", cause)) === text);
 }
 
+/** Returns the full name that a workload had before this event, if the event renames it. */
+export function renamedFrom({ what, text }: { readonly what: string; readonly text: string }): string | undefined {
+  return what === "renamed" ? matchText(text, "vm-renamed")?.[1] : undefined;
+}
+
 /** Returns the number of refused requests that an event counts, or 0. */
 export function refusalsIn({ kind, text }: { readonly kind: string; readonly text: string }): number {
   if (kind !== "access") return 0;
