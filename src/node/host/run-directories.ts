@@ -4,35 +4,22 @@ import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { defaultPool } from "../../machine/model/disks/pool-record.ts";
-import type { Name, VmSpec } from "../../machine/model/records.ts";
+import type { Name } from "../../machine/model/records.ts";
 import { fallBack } from "../../system/expected-errors.ts";
 import type { RunDir } from "../../vm/driver.ts";
-import { markEqual, takeEqualMark } from "../../vm/replicas/equal-mark.ts";
 import { removeIncomingVolumes } from "../../vm/volumes/incoming-volume.ts";
 import { MountOrder } from "../../vm/mount-order.ts";
 import { MachinePools } from "../../vm/pools/machine-pools.ts";
 import { CopyServer } from "../../vm/qemu/replicas/copy-server.ts";
 import {
   clearRunDirectory,
-  isUp,
   listRunDirectories,
   makeRunDirectory,
-  readIsolation,
-  readUnconfined,
   runDirectory,
-  uuidOf,
   volumePath,
 } from "../../vm/run-directory.ts";
 import type { VolumeHome } from "../../vm/volumes/volume-choice.ts";
 import { linkedPools } from "../../vm/volumes/volume-directory.ts";
-import {
-  findData,
-  hadVolume,
-  placeArrivedVolume,
-  removeArrivingVolume,
-  requireVolume,
-  syncArrivingVolume,
-} from "../../vm/volumes/volume-file.ts";
 import { undoReplacements } from "../../vm/snapshots/volume-snapshots.ts";
 import type { VolumeStore } from "../../vm/volumes/volume-store.ts";
 import { hasNoDeadline } from "../../vm/watchdog.ts";
@@ -47,40 +34,14 @@ export interface RunDirectories {
   /** Returns the VMs that have a link into the pool with this directory, also those that are being created. */
   readonly linkedTo: (pool: string) => Promise<readonly string[]>;
   readonly list: () => Promise<readonly RunDir[]>;
-  readonly uuidOf: (dir: RunDir) => string;
-  /** Returns true if the directory contains data that the VM has written. Throws if its pool is unavailable. */
-  readonly findData: (dir: RunDir, spec: VmSpec) => Promise<boolean>;
-  /** Returns true if the VM has a volume here, or ran here and therefore had one. */
-  readonly hadVolume: (dir: RunDir) => Promise<boolean>;
-  /** Path of the volume of a VM. */
-  readonly volumeOf: (dir: RunDir) => string;
   /** Creates the directory for a new volume, and returns the path of the volume. */
   readonly newVolume: (dir: RunDir) => Promise<string>;
-  /** The volume that comes with a live migration, until it is in its place. */
-  readonly arriving: {
-    /** Makes durable what has come so far. Returns the free space beside it. */
-    readonly sync: (dir: RunDir) => Promise<number>;
-    readonly place: (dir: RunDir) => Promise<void>;
-    readonly remove: (dir: RunDir) => Promise<void>;
-  };
-  /** Receives the second copy of the volume of a VM that runs elsewhere. */
-  readonly copyServer: (dir: RunDir) => CopyServer;
-  readonly markEqual: typeof markEqual;
-  readonly takeEqualMark: typeof takeEqualMark;
-  /** Returns true if the guest of the latest process has reported that it is up. */
-  readonly isUp: (dir: RunDir) => boolean;
   /** Returns true if the latest process has no deadline. */
   readonly isFree: (dir: RunDir) => Promise<boolean>;
-  /** Returns why the guest reaches no other machine, or null. */
-  readonly isolation: (dir: RunDir) => string | null;
-  /** Returns why the running VM has the rights of the daemon, or null. */
-  readonly unconfined: (dir: RunDir) => string | null;
   /** Deletes the volumes that clients sent to an earlier daemon for VMs that were not created. */
   readonly removeIncoming: () => Promise<void>;
   /** Ends the server of a second copy, and deletes all that describes earlier runs. The VM must have ended. */
   readonly forgetRuns: (dir: RunDir) => Promise<void>;
-  /** Prepares the disks of a VM for its start. Throws if they are damaged. */
-  readonly requireVolume: (dir: RunDir, spec: VmSpec) => Promise<void>;
 }
 
 export function openMountOrder({ dataDir }: Pick<DaemonConfig, "dataDir">, pools: MachinePools, log: Log): MountOrder {
@@ -127,24 +88,12 @@ export function openRunDirectories({ dataDir }: Pick<DaemonConfig, "dataDir">, s
         linkedPools({ path: join(parent, name) }).includes(pool),
       ),
     list: () => listRunDirectories(parent),
-    uuidOf,
-    findData,
-    hadVolume,
-    volumeOf: volumePath,
     newVolume: async (dir) => {
       await makeRunDirectory(dir);
       return volumePath(dir);
     },
-    arriving: { sync: syncArrivingVolume, place: placeArrivedVolume, remove: removeArrivingVolume },
-    copyServer: (dir) => new CopyServer(dir),
-    markEqual,
-    takeEqualMark,
-    isUp,
     isFree: hasNoDeadline,
-    isolation: readIsolation,
-    unconfined: readUnconfined,
     removeIncoming: () => removeRemains(parent, null),
     forgetRuns: (dir) => new CopyServer(dir).breakLink().then(() => clearRunDirectory(dir)),
-    requireVolume,
   };
 }

@@ -13,6 +13,7 @@ import { getVmByUuid, listImages, listVms, listWorkers } from "../../machine/sta
 import { lockDirectory } from "../../storage/disk/directory.ts";
 import { makeOwnDirectory, syncDirectory } from "../../system/own-directory.ts";
 import { writeWhole } from "../../system/whole-file.ts";
+import { uuidOf, volumePath } from "../../vm/run-directory.ts";
 import { poolOf } from "../../vm/volumes/volume-directory.ts";
 import { type Brought, broughtName, readBrought, writeBrought } from "./brought-file.ts";
 import { type EndedVm, endLocalVms } from "./end-vms.ts";
@@ -67,9 +68,9 @@ async function describe({ dataDir, identity, recoverable }: OwnDirectory): Promi
   const runs = openRunDirectories({ dataDir });
   const earlier = (await readBrought(dataDir))?.vms ?? [];
   const vms = (await runs.list()).flatMap((dir) => {
-    const uuid = runs.uuidOf(dir);
+    const uuid = uuidOf(dir);
     const vm = getVmByUuid(machine, uuid) ?? earlier.find((one) => one.uuid === uuid);
-    return vm !== undefined && (poolOf(dir) !== null || existsSync(runs.volumeOf(dir)))
+    return vm !== undefined && (poolOf(dir) !== null || existsSync(volumePath(dir)))
       ? [{ uuid, spec: vm.spec, generation: vm.generation }]
       : [];
   });

@@ -14,10 +14,14 @@ import { fallBack, ignore } from "../../system/expected-errors.ts";
 import { endOfConsole } from "../../vm/guests/console-log.ts";
 import { endReason } from "../../vm/end-reason.ts";
 import { markReported, readUnreported } from "../../vm/last-sighting.ts";
+import { CopyServer } from "../../vm/qemu/replicas/copy-server.ts";
+import { takeEqualMark } from "../../vm/replicas/equal-mark.ts";
 import { readScrubProgress } from "../../vm/replicas/scrub-progress.ts";
+import { isUp, readIsolation, readUnconfined, uuidOf } from "../../vm/run-directory.ts";
 import { startedMs } from "../../vm/vm-process.ts";
 import { confirmHome, poolOf } from "../../vm/volumes/volume-directory.ts";
 import { listSnapshots } from "../../vm/snapshots/volume-snapshots.ts";
+import { findData, hadVolume } from "../../vm/volumes/volume-file.ts";
 import type { JobKind } from "../../worker/vms/job-table.ts";
 import type { VmDriver, VmHandle } from "../../vm/driver.ts";
 import { probeOf, type ProbeOnce, type Reach } from "../../vm/guests/health-probe.ts";
@@ -127,7 +131,7 @@ export class LocalVms {
   /** Returns the uuids of the VMs that have a directory here. */
   async directories(): Promise<readonly string[]> {
     const { runs } = this.#options;
-    return (await runs.list()).map((dir) => runs.uuidOf(dir));
+    return (await runs.list()).map((dir) => uuidOf(dir));
   }
 
   /** A VM without a handle may still run while its adoption is pending. */
@@ -196,16 +200,14 @@ export class LocalVms {
     const dir = runs.of(uuid);
     if (vm === undefined) return {};
     // A volume that cannot be seen does not count, so that its last copy is not given up for it.
-    const hasData = await within(dataLookMs, runs.findData(dir, vm.spec), false).catch(
-      fallBack(false, "POOL_UNAVAILABLE"),
-    );
+    const hasData = await within(dataLookMs, findData(dir, vm.spec), false).catch(fallBack(false, "POOL_UNAVAILABLE"));
     const isRunning = this.#handles.has(uuid);
-    const isolated = isRunning ? (runs.isolation(dir) ?? this.#bridges.obstacleOf(vm.spec)) : null;
+    const isolated = isRunning ? (readIsolation(dir) ?? this.#bridges.obstacleOf(vm.spec)) : null;
     const bridgeWarnings = isRunning ? await this.#bridges.warningsOf(vm.spec) : [];
-    const unconfined = isRunning && vm.spec.driver !== "process" ? runs.unconfined(dir) : null;
+    const unconfined = isRunning && vm.spec.driver !== "process" ? readUnconfined(dir) : null;
     return {
       hasData,
-      isUp: isRunning && runs.isUp(dir),
+      isUp: isRunning && isUp(dir),
       ...(isolated === null ? {} : { isolated }),
       ...(bridgeWarnings.length === 0 ? {} : { bridgeWarnings }),
       ...(unconfined === null ? {} : { unconfined }),
@@ -235,7 +237,7 @@ export class LocalVms {
     // A guest on a shared volume has no link, and is first resumed within such a job.
     if (request.kind === "resume") {
       if (this.#handles.get(request.uuid)?.admission === undefined) await this.endCopyServer(request.uuid);
-    } else if (usesVolume(request)) await runs.copyServer(runs.of(request.uuid)).end();
+    } else if (usesVolume(request)) await new CopyServer(runs.of(request.uuid)).end();
     switch (request.kind) {
       case "list-directories":
         return this.directories();
@@ -252,16 +254,16 @@ export class LocalVms {
         await this.#driver(request.spec.driver).makeVolume(request.spec, runs.of(request.uuid));
         return this.disks.advanceStamp(request.uuid, "start");
       case "take-equal-mark":
-        return runs.takeEqualMark(runs.of(request.uuid), request.since);
+        return takeEqualMark(runs.of(request.uuid), request.since);
       case "find-volume":
-        return runs.hadVolume(runs.of(request.uuid));
+        return hadVolume(runs.of(request.uuid));
       case "delete-copy":
         // The driver that ran the VM here is unknown, so all of them are asked. Each refuses while its process runs.
         for (const driver of this.#options.drivers.values()) await driver.remove(runs.of(request.uuid));
         return undefined;
       case "check-data":
         return (
-          (await runs.findData(runs.of(request.uuid), request.spec)) ||
+          (await findData(runs.of(request.uuid), request.spec)) ||
           (await listSnapshots(runs.of(request.uuid))).length > 0
         );
       case "remove-directory":
@@ -278,7 +280,7 @@ export class LocalVms {
   /** Ends the link over which the owner of a VM, or a former one, writes its second copy here. */
   endCopyServer(uuid: string): Promise<void> {
     const { runs } = this.#options;
-    return this.asJob(uuid, "link", () => runs.copyServer(runs.of(uuid)).end());
+    return this.asJob(uuid, "link", () => new CopyServer(runs.of(uuid)).end());
   }
 
   /** Sends a request to the process of a VM. */
@@ -347,13 +349,13 @@ export class LocalVms {
   async #launch(request: Extract<Request, { kind: "launch" }>): Promise<{ readonly launchedMs: number }> {
     const { uuid, spec, generation, leaseUntilMs, waits, linkedSince } = request;
     assert(!this.#isLaunched(uuid), "a VM is launched only while it has no process here");
-    const { runs, networks } = this.#options;
+    const { networks } = this.#options;
     const dir = this.#directoryFor(request);
     const isInNetwork = portNic(spec) !== undefined;
     const launch = { driver: this.#driver(spec.driver), untilMs: leaseUntilMs };
     this.#launches.set(uuid, launch);
     try {
-      if (usesVolume(request)) await runs.copyServer(dir).end();
+      if (usesVolume(request)) await new CopyServer(dir).end();
       if (isInNetwork) await networks.prepare(spec, uuid);
       const handle = await launch.driver.start(spec, uuid, generation, dir, launch.untilMs, waits, linkedSince);
       if (isInNetwork) networks.connect(spec, uuid);
@@ -390,7 +392,7 @@ export class LocalVms {
       if (found.kind === "ended") {
         const last = await readUnreported(dir);
         if (last !== null) this.#sighted.push({ uuid, pid: last.pid });
-        return { ...found, wasUp: runs.isUp(dir), sighting: last?.sighting };
+        return { ...found, wasUp: isUp(dir), sighting: last?.sighting };
       }
       if (found.kind !== "running") continue;
       const { name, generation, pid } = found.handle.identity;
@@ -426,7 +428,7 @@ export class LocalVms {
         if (this.#handles.get(uuid) !== handle) return;
         this.#handles.delete(uuid);
         const lostGuard = handle.lostGuard === true;
-        const wasUp = runs.isUp(runs.of(uuid));
+        const wasUp = isUp(runs.of(uuid));
         this.#worker().handle({ kind: "ended", uuid, exit, wasUp, lostGuard, aliveMs: handle.aliveMs });
         this.#markReported(uuid, pid);
       },

@@ -5,6 +5,7 @@ import { briefMs, within } from "../../base/time-limits.ts";
 import { isMigratingLive } from "../../machine/decisions/migrations/live-migration.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { Executor } from "../../shell/executor.ts";
+import { CopyServer } from "../../vm/qemu/replicas/copy-server.ts";
 import { noteStopTimeout } from "../../vm/run-directory.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms, VmGrant, WatchedVm } from "./local-vms.ts";
@@ -103,6 +104,6 @@ export class VmShutdown {
     const { self, machine, runs } = this.#options;
     if (!this.#worker().isEnding) return;
     const own = [...machine().secondCopies].filter(([, node]) => node === self);
-    await Promise.allSettled(own.map(([uuid]) => runs.copyServer(runs.of(uuid)).breakLink()));
+    await Promise.allSettled(own.map(([uuid]) => new CopyServer(runs.of(uuid)).breakLink()));
   }
 }

@@ -21,6 +21,7 @@ import type { DialNode } from "../../../src/node/host/connections.ts";
 import { makeLog } from "../../../src/node/host/log.ts";
 import { openRunDirectories, type RunDirectories } from "../../../src/node/host/run-directories.ts";
 import { VolumeTransfers } from "../../../src/node/worker/transfers/volume-transfers.ts";
+import { volumePath } from "../../../src/vm/run-directory.ts";
 import { jobWorker } from "../../unit/node/worker/job-worker.ts";
 import type { VmDiskPiece, VmDiskRequest } from "../../../src/transport/messages.generated.ts";
 import type { Init } from "../../../src/transport/wire.ts";
@@ -45,7 +46,7 @@ beforeEach(() => {
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
 const runsOf = (node: string): RunDirectories => openRunDirectories({ dataDir: join(root, node) } as DaemonConfig);
-const diskOn = (node: string): string => runsOf(node).volumeOf(runsOf(node).of(uuid));
+const diskOn = (node: string): string => volumePath(runsOf(node).of(uuid));
 const vm = (): VmRecord => getVm(run.log.state, db)!;
 const vmReport = (observed: "running" | "stopped"): Command => ({
   kind: "vm-report",

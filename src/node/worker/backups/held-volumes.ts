@@ -15,6 +15,7 @@ import { hasVolume, isVolumeMade } from "../../../machine/model/disks/volume-rec
 import type { HeldDisk, HeldDiskRequest, HoldDiskRequest, VmDiskPiece } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";
 import type { Grant } from "../../../shell/job-grants.ts";
+import { volumePath } from "../../../vm/run-directory.ts";
 import { FileVolume } from "../../../vm/volumes/file-volume.ts";
 import type { Freeze } from "../../../vm/guests/freeze-result.ts";
 import { guidedByMarks, withoutDeletedDisks } from "../../../vm/snapshots/held-reading.ts";
@@ -163,7 +164,7 @@ export class HeldVolumes {
 
   async #canShare(uuid: string, volume: HeldVolume): Promise<boolean> {
     const { runs } = this.#options;
-    return volume.shareTo !== undefined && canShare(dirname(runs.volumeOf(runs.of(uuid))));
+    return volume.shareTo !== undefined && canShare(dirname(volumePath(runs.of(uuid))));
   }
 
   /**

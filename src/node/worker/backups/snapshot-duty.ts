@@ -11,6 +11,7 @@ import { isName } from "../../../machine/model/names.ts";
 import { isSameSnapshots, type ReportedSnapshot, summaryOf } from "../../../machine/model/disks/snapshot-record.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
 import { OwnSession } from "../../../shell/own-session.ts";
+import { uuidOf } from "../../../vm/run-directory.ts";
 import { monotonicClock } from "../../host/clocks.ts";
 import { promiseOf } from "../../host/task-promise.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
@@ -96,7 +97,7 @@ export class SnapshotDuty {
     if (changed !== undefined) this.#uuids.add(changed);
     if (!this.#isActive()) return;
     if (monotonicClock() >= this.#searchAtMs) {
-      for (const dir of await runs.list()) this.#uuids.add(runs.uuidOf(dir));
+      for (const dir of await runs.list()) this.#uuids.add(uuidOf(dir));
       this.#searchAtMs = monotonicClock() + searchEveryMs;
     }
     const snapshots = summaryOf(await this.#listAll());

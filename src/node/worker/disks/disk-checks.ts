@@ -22,8 +22,10 @@ import { Stamps } from "../../../shell/stamps.ts";
 import { type Task, wait } from "../../../shell/task.ts";
 import { fallBack, ignore } from "../../../system/expected-errors.ts";
 import { isWrittenSinceMark, removeEqualMark } from "../../../vm/replicas/equal-mark.ts";
+import { volumePath } from "../../../vm/run-directory.ts";
 import { giveUpVolume, keepVolume, separateVolume } from "../../../vm/snapshots/kept-volume.ts";
 import { volumeOf } from "../../../vm/volumes/volume-choice.ts";
+import { hadVolume, requireVolume } from "../../../vm/volumes/volume-file.ts";
 import {
   hasSizeRecord,
   inspectVolume,
@@ -143,12 +145,12 @@ export class DiskChecks {
   async prepare(uuid: string, spec: VmSpec, hasRun: boolean): Promise<Damage | StampReport | undefined> {
     const { runs } = this.#options;
     const dir = runs.of(uuid);
-    if (spec.diskMib === 0 || (!hasRun && !(await runs.hadVolume(dir)))) return undefined;
+    if (spec.diskMib === 0 || (!hasRun && !(await hadVolume(dir)))) return undefined;
     const damage = await this.findBeforeUse(uuid, this.#volumeOf(uuid), true);
     if (damage !== null) return damage;
     const stamps = await this.advanceStamp(uuid, "start");
     await separateVolume(dir);
-    await runs.requireVolume(dir, spec);
+    await requireVolume(dir, spec);
     // What this worker has just written must not look like the work of another program.
     if (await this.#isWrittenAtRest(uuid)) await removeEqualMark(dir);
     return stamps;
@@ -168,7 +170,7 @@ export class DiskChecks {
     // An operator may clone any file that is not the VM's own, whatever its stamp says.
     if (isStamped) return this.stamps.isOwner(uuid) ? promiseOf(this.stamps.own.check(uuid, withCopy)) : null;
     if (!(await this.#isWrittenAtRest(uuid))) return null;
-    const detail = `another program has changed the disk ${runs.volumeOf(runs.of(uuid))} while the VM was stopped; the second copy becomes a snapshot before its resync`;
+    const detail = `another program has changed the disk ${volumePath(runs.of(uuid))} while the VM was stopped; the second copy becomes a snapshot before its resync`;
     await this.report(uuid, { kind: "changed", detail }, { keepsCopies: true });
     await removeEqualMark(runs.of(uuid));
     return null;
@@ -187,7 +189,7 @@ export class DiskChecks {
   /** A short file without a record of its size may wait for growth. But then its copy in sync is short, too. */
   async #compareWithCopy(uuid: string): Promise<Damage | null> {
     const { runs, machine } = this.#options;
-    const path = runs.volumeOf(runs.of(uuid));
+    const path = volumePath(runs.of(uuid));
     const { size } = await stat(path);
     const isShort = size < (getVmByUuid(machine(), uuid)?.spec.diskMib ?? 0) * 2 ** 20;
     if (!isShort || (await hasSizeRecord(runs.of(uuid)))) return null;
@@ -220,7 +222,7 @@ export class DiskChecks {
     }
     if (!this.#users.isRunning(uuid)) await inspectVolume(dir, false).catch(fallBack(null, "POOL_UNAVAILABLE")); // each use tries again
     const diskMib = getVmByUuid(machine(), uuid)?.spec.diskMib ?? 0;
-    const found = diskMib === 0 ? undefined : await stat(runs.volumeOf(dir)).catch(ignore("absent"));
+    const found = diskMib === 0 ? undefined : await stat(volumePath(dir)).catch(ignore("absent"));
     if (found !== undefined && found.size >= diskMib * 2 ** 20) await noteSize(dir);
     await promiseOf(this.stamps.adopt(uuid));
   }

@@ -7,6 +7,7 @@ import { copyKey } from "../../../machine/model/disks/volume-record.ts";
 import { takeDisk } from "../../../vm/pools/disk-takeover.ts";
 import type { MachinePool } from "../../../vm/pools/machine-pools.ts";
 import { type NodeDirectory, type StoredDisk, userOfDirectory } from "../../../vm/pools/node-directories.ts";
+import { uuidOf } from "../../../vm/run-directory.ts";
 import { linkTarget } from "../../../vm/volumes/volume-directory.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 
@@ -77,7 +78,7 @@ export class LeftDisks {
   async keepsUuid(disk: LeftDisk): Promise<boolean> {
     const { machine, runs } = this.#options;
     if (machine().vmUuids.has(disk.uuid)) return false;
-    return this.#isLinked(disk) || !(await runs.list()).some((dir) => runs.uuidOf(dir) === disk.uuid);
+    return this.#isLinked(disk) || !(await runs.list()).some((dir) => uuidOf(dir) === disk.uuid);
   }
 
   #ofOtherNode(parent: NodeDirectory, { clusterId, isMember }: Members): readonly LeftDisk[] {

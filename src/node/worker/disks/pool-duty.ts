@@ -24,6 +24,7 @@ import { listSharedPools } from "../../../machine/state/shared-volumes.ts";
 import { fallBack } from "../../../system/expected-errors.ts";
 import type { AddedPool, MachinePool, NewPool } from "../../../vm/pools/machine-pools.ts";
 import { type PoolSpace, spaceAt } from "../../../vm/pools/pool-directory.ts";
+import { uuidOf } from "../../../vm/run-directory.ts";
 import { isUuid } from "../../../vm/vm-name.ts";
 import { poolOf } from "../../../vm/volumes/volume-directory.ts";
 import { monotonicClock } from "../../host/clocks.ts";
@@ -178,7 +179,7 @@ export class PoolDuty {
     const { runs } = this.#options;
     this.#mover.maintainShared();
     const stored: StoredVolume[] = [];
-    const uuids = (this.#hasPools() ? await runs.list() : []).map(runs.uuidOf);
+    const uuids = (this.#hasPools() ? await runs.list() : []).map(uuidOf);
     void this.descriptions.review(uuids);
     for (const [at, uuid] of uuids.entries()) {
       if (at % directoriesInTurn === 0) await nextTurn();

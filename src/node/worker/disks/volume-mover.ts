@@ -13,6 +13,7 @@ import { hasVolume, isVolumeAtRest } from "../../../machine/model/disks/volume-r
 import { getVmByUuid, listVms, secondCopyOf } from "../../../machine/state/query.ts";
 import { wantsSharedPool } from "../../../machine/state/shared-volumes.ts";
 import { endRelocation, isRelocating, relocateVolume } from "../../../vm/pools/volume-relocation.ts";
+import { CopyServer } from "../../../vm/qemu/replicas/copy-server.ts";
 import { confirmHome, hasOwnVolume, poolOf } from "../../../vm/volumes/volume-directory.ts";
 import { monotonicClock } from "../../host/clocks.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
@@ -211,7 +212,7 @@ export class VolumeMover {
     try {
       if (this.#targetOf(uuid) !== pool) return;
       this.#failures.delete(uuid);
-      await runs.copyServer(dir).end();
+      await new CopyServer(dir).end();
       // A copy would hide the damage of a file.
       const vm = getVmByUuid(machine(), uuid);
       if (vm?.owner === self && vm.disk === "made") await this.#vms.disks.requireIntact(uuid);

@@ -12,6 +12,8 @@ import { getVmByUuid, secondCopyOf } from "../../../machine/state/query.ts";
 import { logUnexpected } from "../../../system/expected-errors.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";
+import { CopyServer } from "../../../vm/qemu/replicas/copy-server.ts";
+import { volumePath } from "../../../vm/run-directory.ts";
 import { dropRestingMarks } from "../../../vm/snapshots/backup-marks.ts";
 import { scrubChunks } from "../../../vm/replicas/volume-scrub.ts";
 import {
@@ -64,9 +66,9 @@ export class CopyKeeper {
     const { step, uuid, since, bytes, base } = request;
     const vm = getVmByUuid(this.#options.machine(), uuid);
     if (vm === undefined) throw this.#refusal();
-    const server = runs.copyServer(runs.of(uuid));
+    const server = new CopyServer(runs.of(uuid));
     if (usingSteps.has(step)) await this.#requireIntact(uuid);
-    if (step === "inspect") return { bytes: (await stat(runs.volumeOf(runs.of(uuid)))).size };
+    if (step === "inspect") return { bytes: (await stat(volumePath(runs.of(uuid)))).size };
     if (step === "stamp") return this.#answer(request);
     if (step === "digest") return { hashes: await digestFrom(this.#options, uuid, request.places) };
     if (step === "keep") {
@@ -77,7 +79,7 @@ export class CopyKeeper {
     if (step === "sync") return server.sync(request.link).then(() => ({}));
     if (step === "break") return server.breakLink(request.link).then(() => ({}));
     if (step === "hash" && request.listsData) {
-      const { places, until } = await listDataAt(runs.volumeOf(runs.of(uuid)), request.first);
+      const { places, until } = await listDataAt(volumePath(runs.of(uuid)), request.first);
       return { dataPlaces: places, dataUntil: until };
     }
     if (step === "hash" && request.places.length <= scrubChunks.running)
@@ -143,7 +145,7 @@ export class CopyKeeper {
   async #fill(request: LinkCopyRequest, fetch: ReceiveOptions["ask"]): Answer {
     const { runs } = this.#options;
     const { uuid, bytes, usedBytes } = request;
-    const server = runs.copyServer(runs.of(uuid));
+    const server = new CopyServer(runs.of(uuid));
     const order = { bytes, usedBytes, changedBytes: 0, compare: fetch };
     await this.#withRoom(request, async () => {
       if (!this.#mayPatch(request) || !(await server.fillByPatch(order))) await server.fill(fetch);
@@ -155,7 +157,7 @@ export class CopyKeeper {
   async #open(request: LinkCopyRequest, link: string, fetch: ReceiveOptions["ask"], over: AbortSignal): Answer {
     const { runs, copyPlace, log } = this.#options;
     const { uuid, base, bytes, usedBytes, changedBytes, isNew } = request;
-    const server = runs.copyServer(runs.of(uuid));
+    const server = new CopyServer(runs.of(uuid));
     const order = { link, base, compare: isNew ? fetch : undefined, bytes, usedBytes, changedBytes, ...copyPlace };
     const patch = this.#mayPatch(request) ? await this.#withRoom(request, () => server.startPatch(order)) : null;
     if (patch === "compare") return { needsComparison: true };
@@ -181,7 +183,7 @@ export class CopyKeeper {
         });
       if (!isGivenUp(machine(), uuid, self)) throw error;
       // An incomplete file takes room, too.
-      await runs.copyServer(runs.of(uuid)).end();
+      await new CopyServer(runs.of(uuid)).end();
       if (!(await this.#vms.disks.giveUp(uuid, usedBytes))) throw error;
       return fill();
     }
@@ -190,7 +192,7 @@ export class CopyKeeper {
   async #hashes({ uuid, link, places }: LinkCopyRequest): Promise<Uint8Array> {
     const { runs } = this.#options;
     try {
-      return await runs.copyServer(runs.of(uuid)).hashes(link, places);
+      return await new CopyServer(runs.of(uuid)).hashes(link, places);
     } catch (error) {
       await this.#vms.disks.noteReadError(uuid, error);
       throw error;
@@ -213,9 +215,9 @@ export class CopyKeeper {
     return this.#vms.asJob(request.uuid, "link", async () => {
       const vm = joinedVm(machine(), self, request);
       if (vm === undefined) throw this.#refusal();
-      const { size: bytes } = await stat(runs.volumeOf(dir));
+      const { size: bytes } = await stat(volumePath(dir));
       const present = vm.owner === self ? null : `${vm.migration.copy?.since}-`;
-      const served = await runs.copyServer(dir).prepareNext({ link, bytes, ...copyPlace }, present);
+      const served = await new CopyServer(dir).prepareNext({ link, bytes, ...copyPlace }, present);
       this.#endAfterAbort(request, link);
       return { link, ...served };
     });
@@ -228,7 +230,7 @@ export class CopyKeeper {
       if (joinedVm(machine(), self, request) !== undefined) return;
       clearInterval(timer);
       if (secondCopyOf(machine(), request.uuid)?.sinceIndex === request.since) return;
-      const server = runs.copyServer(runs.of(request.uuid));
+      const server = new CopyServer(runs.of(request.uuid));
       server.breakLink(link).catch(logUnexpected); // the next link ends it
     }, moveCheckMs).unref();
   }

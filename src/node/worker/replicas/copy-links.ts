@@ -22,6 +22,8 @@ import { knock } from "../../../transport/knock.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";
 import type { CopyTarget, OnProgress, VmLink, VolumeGrowth } from "../../../vm/driver.ts";
+import { markEqual } from "../../../vm/replicas/equal-mark.ts";
+import { volumePath } from "../../../vm/run-directory.ts";
 import { unlessStalled } from "../../../vm/volumes/volume-directory.ts";
 import type { CopyFilled, Request, VmEvent } from "../../../worker/vms/event.ts";
 import { tryCall } from "../../host/member-call.ts";
@@ -113,7 +115,7 @@ export class CopyLinks {
     signal.addEventListener("abort", () => peer.close(), { once: true });
     try {
       await this.#vms.disks.requireIntact(uuid);
-      const { size: bytes, blocks } = await stat(runs.volumeOf(runs.of(uuid)));
+      const { size: bytes, blocks } = await stat(volumePath(runs.of(uuid)));
       const stamp = encodeGiven(await this.#offer(uuid, false));
       const step = {
         step: "fill",
@@ -126,11 +128,7 @@ export class CopyLinks {
         stamp,
       };
       let found: CopyFilled["found"];
-      await runs.markEqual(
-        runs.of(uuid),
-        since,
-        async () => (found = foundBy(await longStep(peer, step, signal), true)),
-      );
+      await markEqual(runs.of(uuid), since, async () => (found = foundBy(await longStep(peer, step, signal), true)));
       return { found, stamps: await this.#vms.disks.advanceStamp(uuid, "filled", signal) };
     } finally {
       peer.close();
@@ -172,7 +170,7 @@ export class CopyLinks {
     await pacer.resync(request.to, async (pace) => {
       for (const rounds: number[] = []; ;) {
         await disks.requireIntact(uuid);
-        const { size: bytes, blocks } = await stat(runs.volumeOf(runs.of(uuid)));
+        const { size: bytes, blocks } = await stat(volumePath(runs.of(uuid)));
         const known = { ...(await link.base()), changedBytes: await link.changedBytes() };
         const given = await this.#offer(uuid, true);
         const asked = { uuid, owner, since, bytes, stamp: encodeGiven(given) };
@@ -222,7 +220,7 @@ export class CopyLinks {
   /** Links a guest that has not run yet with a copy that is equal to its volume. */
   async #reopen(link: VmLink, peer: Connection, { uuid, since }: LinkRequest, signal: AbortSignal): Promise<void> {
     const { runs, self: owner } = this.#options;
-    const { size: bytes } = await stat(runs.volumeOf(runs.of(uuid)));
+    const { size: bytes } = await stat(volumePath(runs.of(uuid)));
     const reopen = { step: "reopen", uuid, owner, since, bytes, stamp: encodeGiven(await this.#offer(uuid, false)) };
     const { link: name, port, key, base } = await peer.vm.linkCopy(reopen, { timeoutMs: reopenMs });
     const server = { link: name, port, key, bytes, base, since, isEqual: true };

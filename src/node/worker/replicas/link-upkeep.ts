@@ -8,6 +8,7 @@ import type { Init } from "../../../transport/wire.ts";
 import type { VmLink } from "../../../vm/driver.ts";
 import { noteScrubProgress, readScrubProgress } from "../../../vm/replicas/scrub-progress.ts";
 import { findDamage } from "../../../vm/replicas/volume-scrub.ts";
+import { volumePath } from "../../../vm/run-directory.ts";
 import { wallClock } from "../../host/clocks.ts";
 import type { DiskChecks } from "../disks/disk-checks.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
@@ -84,7 +85,7 @@ async function scrub(options: Options, disks: DiskChecks, copy: LinkedCopy, sign
   };
   try {
     const place = await findDamage({
-      path: runs.volumeOf(dir),
+      path: volumePath(dir),
       link,
       hashesOfCopy: async (places, isUrgent) => (await askCopy({ places }, isUrgent)).hashes,
       async dataOfCopy(first) {

@@ -13,9 +13,11 @@ import { getVmByUuid } from "../../../machine/state/query.ts";
 import type { GivenStamp, StampAnswer, StampPorts, StampQuestion } from "../../../shell/stamp-ports.ts";
 import type { Connection } from "../../../transport/client.ts";
 import type { RunDir } from "../../../vm/driver.ts";
+import { CopyServer } from "../../../vm/qemu/replicas/copy-server.ts";
 import { renewEqualMark } from "../../../vm/replicas/equal-mark.ts";
 import { readStamped, writeStampNote } from "../../../vm/replicas/stamp-file.ts";
 import { digestOfData } from "../../../vm/replicas/volume-digest.ts";
+import { volumePath } from "../../../vm/run-directory.ts";
 import { unlessStalled } from "../../../vm/volumes/volume-directory.ts";
 import { inspectVolume } from "../../../vm/volumes/volume-integrity.ts";
 import { isFileError, listDataAt, syncVolume } from "../../../vm/volumes/volume-transfer.ts";
@@ -70,8 +72,8 @@ export function localStampPorts(options: StampOptions, { isRunning, keep, report
   const onFiles = <T>(uuid: string, work: () => Promise<T>): Promise<T> =>
     unlessStalled(runs.of(uuid), work).catch(explain);
   const settle = async (uuid: string): Promise<void> => {
-    await runs.copyServer(runs.of(uuid)).end();
-    await syncVolume(runs.volumeOf(runs.of(uuid)));
+    await new CopyServer(runs.of(uuid)).end();
+    await syncVolume(volumePath(runs.of(uuid)));
   };
   return {
     self,
@@ -80,11 +82,11 @@ export function localStampPorts(options: StampOptions, { isRunning, keep, report
     lastingIndex,
     report,
     keep: (uuid, prefix) => onFiles(uuid, async () => keep(uuid, prefix)),
-    pathOf: (uuid) => runs.volumeOf(runs.of(uuid)),
+    pathOf: (uuid) => volumePath(runs.of(uuid)),
     read: (uuid) => onFiles(uuid, () => readFile(options, uuid, isRunning(uuid))),
     write: (uuid, note) => onFiles(uuid, () => writeStampNote(runs.of(uuid), note)),
     settle: (uuid) => settle(uuid).catch(explain),
-    forgetBase: (uuid) => runs.copyServer(runs.of(uuid)).forgetBase(),
+    forgetBase: (uuid) => new CopyServer(runs.of(uuid)).forgetBase(),
     isEqual: (copy) => isEqual(options, copy).catch(explain),
     ask: (node, uuid, question) => ask(options, node, uuid, question),
     record: (uuid, stamps) => record(options, uuid, stamps),
@@ -100,7 +102,7 @@ export async function isMismatchOf(dir: RunDir, vm: VmRecord, former: NodeId): P
 
 async function readFile({ runs }: StampOptions, uuid: string, isRunning: boolean): Promise<StampedFile | null> {
   const dir = runs.of(uuid);
-  const isOpen = isRunning || (await runs.copyServer(dir).isServing());
+  const isOpen = isRunning || (await new CopyServer(dir).isServing());
   if (!isOpen && (await inspectVolume(dir, false)) !== null) return null;
   const file = await readStamped(dir);
   return file && { ...file, isOpen };
@@ -122,7 +124,7 @@ function ask(options: StampOptions, node: NodeId, uuid: string, question: StampQ
 function isEqual(options: StampOptions, { uuid, node, sinceIndex }: CopyRecord): Promise<boolean> {
   const { runs } = options;
   return withPeer(options, node, async (peer) => {
-    const path = runs.volumeOf(runs.of(uuid));
+    const path = volumePath(runs.of(uuid));
     const { size } = await stat(path);
     if ((await peer.vm.linkCopy({ step: "inspect", uuid })).bytes !== size) return false;
     for (let first = 0; first * 2 ** 20 < size;) {
@@ -147,7 +149,7 @@ export async function digestFrom(
   uuid: string,
   [first = 0, until = 0]: readonly number[],
 ) {
-  const path = runs.volumeOf(runs.of(uuid));
+  const path = volumePath(runs.of(uuid));
   if (first === 0) await syncVolume(path);
   return digestOfData(path, getVmByUuid(machine(), uuid)?.spec ?? { diskMib: 0 }, first, until);
 }

@@ -107,7 +107,7 @@ export class MemoryTransfers {
     const openDisk = (): Duplex => source.openDisk({ ...question, clock: trace.clock });
     let arrival: VolumeArrival | null = null;
     try {
-      if (diskMib > 0) arrival = await VolumeArrival.begin(runs, question.uuid, memory, openDisk);
+      if (diskMib > 0) arrival = await VolumeArrival.begin(runs.of(question.uuid), memory, openDisk);
       await memory.receive(pieces());
       if (stillSinceMs === null) throw new UserError("DRIVER_FAILED", "the source did not send all of the memory");
       if (marks.length > 0) await handle?.backupMarks?.arrive(marks);

@@ -6,7 +6,7 @@ import { UserError } from "../../../base/errors.ts";
 import { sleep } from "../../../system/expected-errors.ts";
 import type { RunDir, VmMemory } from "../../../vm/driver.ts";
 import { connectBoth } from "../../../vm/qemu/disks/disk-mirror.ts";
-import type { RunDirectories } from "../../host/run-directories.ts";
+import { placeArrivedVolume, removeArrivingVolume, syncArrivingVolume } from "../../../vm/volumes/volume-file.ts";
 
 /** Data is synced this often, so that little is left to sync while the guest is suspended. */
 const syncEveryMs = 1_000;
@@ -15,29 +15,22 @@ const sparedBytes = 64 * 1024 * 1024;
 
 export class VolumeArrival {
   readonly #dir: RunDir;
-  readonly #files: RunDirectories["arriving"];
   readonly #source: Duplex;
   readonly #stopped = new AbortController();
   #syncing: Promise<void> = Promise.resolve();
   #failure: Error | null = null;
 
-  private constructor(dir: RunDir, files: RunDirectories["arriving"], source: Duplex) {
+  private constructor(dir: RunDir, source: Duplex) {
     this.#dir = dir;
-    this.#files = files;
     this.#source = source;
   }
 
   /** Connects the VM, which waits for its memory, with the worker that has its volume. */
-  static async begin(
-    { of, arriving }: RunDirectories,
-    uuid: string,
-    memory: VmMemory,
-    dial: () => Duplex,
-  ): Promise<VolumeArrival> {
+  static async begin(dir: RunDir, memory: VmMemory, dial: () => Duplex): Promise<VolumeArrival> {
     const volume = await memory.acceptVolume();
     const source = dial();
     connectBoth(volume, source);
-    const arrival = new VolumeArrival(of(uuid), arriving, source);
+    const arrival = new VolumeArrival(dir, source);
     arrival.#syncing = arrival.#syncRepeatedly().catch((error: Error) => {
       arrival.#failure = error;
       source.destroy(error);
@@ -50,10 +43,10 @@ export class VolumeArrival {
     this.#stopped.abort();
     await this.#syncing;
     if (this.#failure !== null) throw this.#failure;
-    await this.#files.sync(this.#dir);
+    await syncArrivingVolume(this.#dir);
     // If the move is over, the copy must not replace an older one, of which the cluster knows.
     signal.throwIfAborted();
-    await this.#files.place(this.#dir);
+    await placeArrivedVolume(this.#dir);
   }
 
   /** Returns why the volume could not come, if that is known here. */
@@ -61,14 +54,14 @@ export class VolumeArrival {
     this.#stopped.abort();
     this.#source.destroy();
     await this.#syncing;
-    await this.#files.remove(this.#dir);
+    await removeArrivingVolume(this.#dir);
     return this.#failure;
   }
 
   async #syncRepeatedly(): Promise<void> {
     const { signal } = this.#stopped;
     while (!signal.aborted) {
-      if ((await this.#files.sync(this.#dir)) < sparedBytes)
+      if ((await syncArrivingVolume(this.#dir)) < sparedBytes)
         throw new UserError("DISK_FULL", "the disk of the VM does not fit on this worker");
       await sleep(syncEveryMs, { signal });
     }

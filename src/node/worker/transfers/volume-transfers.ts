@@ -7,6 +7,7 @@ import { succeeds } from "../../../system/expected-errors.ts";
 import type { VmDiskPiece, VmDiskRequest } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { titleOf } from "../../../base/workload-name.ts";
+import { volumePath } from "../../../vm/run-directory.ts";
 import { placeVolume } from "../../../vm/volumes/volume-integrity.ts";
 import { readSection, receiveVolume, syncVolume, type VolumeProgress } from "../../../vm/volumes/volume-transfer.ts";
 import type { VolumeReceived, Request } from "../../../worker/vms/event.ts";
@@ -104,7 +105,7 @@ export class VolumeTransfers {
     const { runs } = this.#options;
     await this.#vms.endCopyServer(uuid);
     if ((await this.#vms.disks.find(uuid)) !== null) return false;
-    return succeeds(syncVolume(runs.volumeOf(runs.of(uuid))), "NOT_FOUND");
+    return succeeds(syncVolume(volumePath(runs.of(uuid))), "NOT_FOUND");
   }
 
   /**
@@ -146,7 +147,7 @@ export class VolumeTransfers {
     const { disks } = this.#vms;
     if (asksForSize(section)) await disks.requireIntact(uuid);
     try {
-      yield* readSection(runs.volumeOf(runs.of(uuid)), section);
+      yield* readSection(volumePath(runs.of(uuid)), section);
     } catch (error) {
       await disks.noteReadError(uuid, error);
       throw error;

@@ -28,7 +28,7 @@ async function recordedVolume() {
   /** What a daemon does with each directory when it starts. */
   const adoptAt = (level: number): Promise<void> => {
     const { state } = MachineLog.started(level);
-    const runs = { of: () => dir, volumeOf: () => path };
+    const runs = { of: () => dir };
     const options = { runs, machine: () => state, requests: { linearize: async () => undefined } };
     return new DiskChecks(options as never, { isRunning: () => false, onSnapshot: () => undefined }).adopt("uuid");
   };

@@ -58,7 +58,7 @@ test("a file that was truncated under a guest stays damaged when it grows again,
 });
 
 test("a scrub continues where an earlier link or daemon has stopped", async () => {
-  const { dir, path } = await volumeOf(200);
+  const { dir } = await volumeOf(200);
   const asked: number[] = [];
   const scrubUntil = async (lastMib: number): Promise<void> => {
     const over = new AbortController();
@@ -71,7 +71,7 @@ test("a scrub continues where an earlier link or daemon has stopped", async () =
     // A restart of the VM makes the next scrub wait, but not one that has begun.
     const comparedMs = async () => (asked.length === 0 ? 0 : Date.now());
     const link = { forgetDurable: async () => {}, comparedMs, noteCompared: async () => over.abort() };
-    const options = { runs: { of: () => dir, volumeOf: () => path }, log: { info() {} }, scrubEveryMs: 10 };
+    const options = { runs: { of: () => dir }, log: { info() {} }, scrubEveryMs: 10 };
     const copy = { uuid: "u", name: "link", link, peer: { vm: { linkCopy } } };
     // The timers of the upkeep do not keep a process alive.
     const timer = setInterval(() => {}, 1_000);

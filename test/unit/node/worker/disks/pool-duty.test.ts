@@ -18,7 +18,7 @@ test("the last report about a pool stands until a new daemon has checked it", as
     const options = {
       self: "n1",
       pools: machine.pools,
-      runs: { list: async () => [], uuidOf: String },
+      runs: { list: async () => [] },
       machine: () => log.state,
       requests: { execute: async ({ command }: { command: Command }) => log.accept(command) },
     };
