@@ -43,7 +43,7 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 import { basename, dirname, join } from "node:path";
 
 import { assert } from "../base/assert.ts";
-import { fallBack, isError, logUnexpected } from "../system/expected-errors.ts";
+import { fallBack, isError, logUnexpected, recover } from "../system/expected-errors.ts";
 import type { VmExit } from "../machine/model/records.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 import { writeWhole } from "../system/whole-file.ts";
@@ -179,7 +179,9 @@ export async function clearRunDirectory(dir: RunDir): Promise<void> {
   await releaseDirectory(dir);
   await chmod(dir.path, 0o700);
   for (const file of staleFiles) await rm(join(dir.path, file), { force: true, recursive: true });
-  await rename(join(dir.path, "console.log"), join(dir.path, "console.previous.log")).catch(ignoreAbsent);
+  await rename(join(dir.path, "console.log"), join(dir.path, "console.previous.log")).catch(
+    recover(undefined, "ENOENT"),
+  );
 }
 
 /** True when the guest of the last started process has reported that it is ready. */
@@ -381,10 +383,6 @@ export function closeIn(dir: RunDir, socketName: string, server: Server): void {
     if (!isError(error, "absent")) logUnexpected(error);
     // The next server removes it.
   }
-}
-
-function ignoreAbsent(error: NodeJS.ErrnoException): void {
-  if (error.code !== "ENOENT") throw error;
 }
 
 const file = "stop-timeout.json";

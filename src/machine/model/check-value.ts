@@ -207,3 +207,8 @@ export function pathsOf(fields: Shape): readonly string[] {
 export function isObject(value: unknown): value is object {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
+
+/** The message never contains the value, which may be secret. */
+export function matches(pattern: RegExp, what: string): Check {
+  return (value) => (typeof value === "string" && pattern.test(value) ? null : `must be ${what}`);
+}

@@ -112,3 +112,8 @@ export function refuse<N extends WordingName>(
 ): Refused {
   return { accepted: false, code, message: message as readonly Value[] as Phrase };
 }
+
+/** Accepts a command, and answers whether it has changed anything. */
+export function written(...writes: readonly Write[]): Accepted {
+  return accept({ changed: writes.length > 0 }, ...writes);
+}

@@ -2,6 +2,7 @@
 
 import { UserError } from "../../base/errors.ts";
 import { hungDaemonMs, responseReserveMs } from "../../base/time-limits.ts";
+import { isObject } from "../../machine/model/check-value.ts";
 import type { Command, Envelope } from "../../machine/model/commands.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import { hashRequest } from "../../machine/tables/request-hash.ts";
@@ -116,10 +117,6 @@ export async function readAs(
  */
 function messageText(message: object): string {
   return JSON.stringify(message, (_name, value: unknown) => (isObject(value) ? setFields(value) : value));
-}
-
-function isObject(value: unknown): value is object {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function setFields(message: object): object {

@@ -223,42 +223,50 @@ export class FunctionSet extends DescribedSet {
   }
 }
 
-/** The set of records `[a : S, b : T]`. */
-export class RecordSet extends DescribedSet {
-  readonly #names: readonly string[];
-  readonly #sets: readonly SetValue[];
+/** A set whose elements combine one element of each of `sets`. */
+abstract class CombinationSet extends DescribedSet {
+  protected readonly sets: readonly SetValue[];
 
-  /** `names` must be sorted. */
-  constructor(names: readonly string[], sets: readonly SetValue[]) {
+  constructor(sets: readonly SetValue[]) {
     super();
-    this.#names = names;
-    this.#sets = sets;
+    this.sets = sets;
   }
 
   override get finite(): boolean {
-    return this.#sets.every((set) => set.finite);
+    return this.sets.every((set) => set.finite);
   }
 
   override get size(): number {
-    return this.#sets.reduce((product, set) => product * set.size, 1);
+    return this.sets.reduce((product, set) => product * set.size, 1);
   }
 
   override get bound(): number {
-    return this.#sets.reduce((product, set) => product * boundOf(set), 1);
+    return this.sets.reduce((product, set) => product * boundOf(set), 1);
+  }
+}
+
+/** The set of records `[a : S, b : T]`. */
+export class RecordSet extends CombinationSet {
+  readonly #names: readonly string[];
+
+  /** `names` must be sorted. */
+  constructor(names: readonly string[], sets: readonly SetValue[]) {
+    super(sets);
+    this.#names = names;
   }
 
   override contains(value: Value): boolean {
     if (!(value instanceof FunctionValue) || value.size !== this.#names.length) return false;
     return this.#names.every((name, index) => {
       const field = value.get(name);
-      return field !== undefined && this.#sets[index]!.contains(field);
+      return field !== undefined && this.sets[index]!.contains(field);
     });
   }
 
   override draw(chance: Chance): Value {
     return functionOf(
       this.#names,
-      this.#sets.map((set) => drawFrom(set, chance)),
+      this.sets.map((set) => drawFrom(set, chance)),
     );
   }
 
@@ -267,39 +275,20 @@ export class RecordSet extends DescribedSet {
   }
 
   protected override *generate(): Iterable<Value> {
-    for (const values of combinations(this.#sets)) yield functionOf(this.#names, values);
+    for (const values of combinations(this.sets)) yield functionOf(this.#names, values);
   }
 }
 
 /** The Cartesian product `S \X T \X U`. */
-export class ProductSet extends DescribedSet {
-  readonly #sets: readonly SetValue[];
-
-  constructor(sets: readonly SetValue[]) {
-    super();
-    this.#sets = sets;
-  }
-
-  override get finite(): boolean {
-    return this.#sets.every((set) => set.finite);
-  }
-
-  override get size(): number {
-    return this.#sets.reduce((product, set) => product * set.size, 1);
-  }
-
-  override get bound(): number {
-    return this.#sets.reduce((product, set) => product * boundOf(set), 1);
-  }
-
+export class ProductSet extends CombinationSet {
   override contains(value: Value): boolean {
     const whole = settled(value);
-    if (!(whole instanceof Sequence) || whole.size !== this.#sets.length) return false;
-    return this.#sets.every((set, index) => set.contains(whole.at(index)));
+    if (!(whole instanceof Sequence) || whole.size !== this.sets.length) return false;
+    return this.sets.every((set, index) => set.contains(whole.at(index)));
   }
 
   override draw(chance: Chance): Value {
-    return Sequence.of(this.#sets.map((set) => drawFrom(set, chance)));
+    return Sequence.of(this.sets.map((set) => drawFrom(set, chance)));
   }
 
   override describe(): string {
@@ -307,6 +296,6 @@ export class ProductSet extends DescribedSet {
   }
 
   protected override *generate(): Iterable<Value> {
-    for (const values of combinations(this.#sets)) yield Sequence.of(values);
+    for (const values of combinations(this.sets)) yield Sequence.of(values);
   }
 }

@@ -11,9 +11,9 @@ import { ValuesLeft } from "./linear-values.ts";
 import { PlacedSet, Visited } from "./linear-visited.ts";
 
 export interface SearchBounds {
-  /** Maximum number of operations that are tried for one key, over all orders. */
+  /** Maximum number of operations that are tried for one key or object, over all orders. */
   readonly stepsBound: number;
-  /** Maximum size in bytes of the cache of visited configurations, for one key. */
+  /** Maximum size in bytes of the cache of visited configurations, for one key or object. */
   readonly memoryBound: number;
 }
 
@@ -56,7 +56,7 @@ interface Place {
  * steps after which the next round begins. Without this limit, a search in a wrong direction would try all sets of
  * these operations before it goes back, although more than one is rarely needed.
  */
-const rounds = [
+export const rounds = [
   { mostInRow: 1, share: 0.2 },
   { mostInRow: 3, share: 0.5 },
   { mostInRow: Number.POSITIVE_INFINITY, share: 1 },

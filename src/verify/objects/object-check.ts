@@ -3,10 +3,11 @@
  * Wing 1990, theorem 1).
  */
 
+import type { SearchBounds } from "../history/linear-search.ts";
 import type { ObjectHistory } from "./object-history.ts";
 import type { ObjectModel } from "./object-models.ts";
 import type { ObjectOperation } from "./object-operation.ts";
-import { type ObjectBounds, type ObjectOutcome, type Pause, searchObject } from "./object-search.ts";
+import { type ObjectOutcome, type Pause, searchObject } from "./object-search.ts";
 
 export interface ObjectVerdict {
   readonly kind: ObjectOutcome["kind"] | "stopped";
@@ -45,12 +46,12 @@ export interface ObjectViolation {
 }
 
 /** These limits allow some seconds and 256 MiB for each object. */
-const defaultBounds: ObjectBounds = { stepsBound: 4_000_000, memoryBound: 256 * 1024 * 1024 };
+const defaultBounds: SearchBounds = { stepsBound: 4_000_000, memoryBound: 256 * 1024 * 1024 };
 const stepsOfExplanation = 200_000;
 const msBetweenPauses = 50;
 
 export interface ObjectCheckOptions {
-  readonly bounds?: Partial<ObjectBounds>;
+  readonly bounds?: Partial<SearchBounds>;
   /** Stops the check. The verdict then covers only the objects before. */
   readonly signal?: AbortSignal;
 }
@@ -118,7 +119,7 @@ function pauses(signal: AbortSignal | undefined): Pause {
 async function explained(
   operations: readonly ObjectOperation[],
   model: ObjectModel,
-  bounds: ObjectBounds,
+  bounds: SearchBounds,
   pause: Pause,
 ): Promise<Pick<CheckedObject, "order" | "after" | "violation">> {
   const returned = operations.filter(({ returnedAt }) => returnedAt !== null);

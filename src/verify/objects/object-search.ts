@@ -5,18 +5,12 @@
  */
 
 import { present } from "../../base/assert.ts";
+import { rounds, type SearchBounds } from "../history/linear-search.ts";
 import { Timeline } from "../history/linear-timeline.ts";
 import { PlacedSet } from "../history/linear-visited.ts";
 import { dataText } from "./data.ts";
 import type { ObjectModel, ObjectState, ObjectStep } from "./object-models.ts";
 import type { ObjectOperation } from "./object-operation.ts";
-
-export interface ObjectBounds {
-  /** Maximum number of operations that are tried for one object, over all orders. */
-  readonly stepsBound: number;
-  /** Maximum size in bytes of the cache of visited configurations, for one object. */
-  readonly memoryBound: number;
-}
 
 export interface ObjectOutcome {
   readonly kind: "linearizable" | "violated" | "undecided";
@@ -30,22 +24,13 @@ export interface ObjectOutcome {
 /** Called now and then. Its promise may be rejected to stop the search. */
 export type Pause = () => Promise<void>;
 
-/**
- * Rounds of the search. Each limits the number of consecutive operations with an unknown outcome, and the share of the
- * steps after which the next round begins. More than one such operation in a row is rarely needed.
- */
-const rounds = [
-  { mostInRow: 1, share: 0.2 },
-  { mostInRow: 3, share: 0.5 },
-  { mostInRow: Number.POSITIVE_INFINITY, share: 1 },
-] as const;
 const stepsBetweenPauses = 20_000;
 
 /** Decides whether the operations on one object are linearizable, or gives up at a limit. */
 export async function searchObject(
   operations: readonly ObjectOperation[],
   model: ObjectModel,
-  { stepsBound, memoryBound }: ObjectBounds,
+  { stepsBound, memoryBound }: SearchBounds,
   pause: Pause,
 ): Promise<ObjectOutcome> {
   let steps = 0;
@@ -120,7 +105,7 @@ class Search {
   }
 
   /** Continues the search. Returns undefined if it needs more time. */
-  run({ stepsBound, memoryBound }: ObjectBounds): ObjectOutcome | undefined {
+  run({ stepsBound, memoryBound }: SearchBounds): ObjectOutcome | undefined {
     const pauseAt = this.#steps + stepsBetweenPauses;
     while (this.#steps < pauseAt) {
       const here = this.#here;

@@ -12,7 +12,7 @@ import { copyFile, mkdir, open, readdir, rm, stat, symlink, writeFile } from "no
 import { basename, dirname, join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
-import { ignore } from "../../system/expected-errors.ts";
+import { ignore, recover } from "../../system/expected-errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { dropRestingMarks } from "../snapshots/backup-marks.ts";
 import type { RunDir } from "../driver.ts";
@@ -86,11 +86,11 @@ export async function endRelocation(dir: RunDir): Promise<void> {
 /** Returns the volume with its stamp, and the snapshots with their descriptions. All other files are drafts. */
 async function filesOf(dir: RunDir): Promise<readonly MovedFile[]> {
   const directory = volumeDirectory(dir);
-  const snapshots = (await readdir(join(directory, snapshotFolderName)).catch(ifAbsent)) ?? [];
+  const snapshots = (await readdir(join(directory, snapshotFolderName)).catch(recover(undefined, "ENOENT"))) ?? [];
   const names = snapshots.filter((name) => /\.(raw|json)$/.test(name)).map((name) => join(snapshotFolderName, name));
   const files: MovedFile[] = [];
   for (const name of [volumeFile, stampFile, ...names.sort()]) {
-    const found = await stat(join(directory, name)).catch(ifAbsent);
+    const found = await stat(join(directory, name)).catch(recover(undefined, "ENOENT"));
     if (found === undefined) continue;
     files.push({ name, ino: found.ino, bytes: found.size, usedBytes: found.blocks * 512, mtimeMs: found.mtimeMs });
   }
@@ -160,10 +160,6 @@ async function switchLink(dir: RunDir, pool: string | null, copied: readonly Mov
   signal.throwIfAborted();
   if (pool === null) renameSync(at(poolLink), at(formerLink));
   else renameSync(at(nextLink), at(poolLink));
-}
-
-function ifAbsent(error: NodeJS.ErrnoException): undefined {
-  if (error.code !== "ENOENT") throw error;
 }
 
 function noRoom(directory: string): UserError {

@@ -9,6 +9,7 @@ import type { NameKind } from "../../../forms/completes.ts";
 import { onlyLocalDaemon } from "../../../transport/local-daemons.ts";
 import { defaultAddress } from "../../session/command.ts";
 import { listContexts, readContext } from "../../../client/logins/context.ts";
+import type { GivenDaemon } from "../../terminal/completion.ts";
 
 const requestTimeoutMs = 1_000;
 const keyLimit = 200;
@@ -16,14 +17,8 @@ const local = { read: { consistent: false } };
 /** The first page of VMs, services or tasks. */
 const firstPage = { ...local, after: "" };
 
-/** What the command line and the environment say about the daemon. Null: nothing. */
-export interface Choice {
-  readonly address: string | null;
-  readonly context: string | null;
-}
-
 /** Names that begin with `prefix`; empty if the daemon does not answer in time. */
-export async function namesFrom(choice: Choice, kind: NameKind, prefix: string): Promise<readonly string[]> {
+export async function namesFrom(choice: GivenDaemon, kind: NameKind, prefix: string): Promise<readonly string[]> {
   if (kind === "context") return listContexts();
   let daemon: Connection | null = null;
   try {
@@ -37,7 +32,7 @@ export async function namesFrom(choice: Choice, kind: NameKind, prefix: string):
 }
 
 /** Chooses the daemon as commands do. */
-async function connect({ address, context: name }: Choice): Promise<Connection> {
+async function connect({ address, context: name }: GivenDaemon): Promise<Connection> {
   if (name === null)
     return connectCommand(address ?? onlyLocalDaemon() ?? defaultAddress, { timeoutMs: requestTimeoutMs });
   const { security, addresses } = await readContext(name);

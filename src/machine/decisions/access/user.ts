@@ -1,10 +1,11 @@
 /** Decisions about users and their keys. */
 
-import type { LoginToken, TokenIssued, UserCommand, UserRecord } from "../../model/access/credential-record.ts";
+import type { LoginToken, TokenIssued, UserCommand } from "../../model/access/credential-record.ts";
 import { userSubject } from "../../model/access/credential-record.ts";
 import { accept, refuse, type Decision, type Write } from "../../model/decision.ts";
 import type { LoginRecord } from "../../model/access/web-record.ts";
 import { listLogins } from "../../state/logins.ts";
+import type { User } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import type { Moment } from "../../model/moment.ts";
 import { decideApiToken } from "./api-token.ts";
@@ -16,12 +17,6 @@ const userLimit = 1_000;
 const keyLimit = 16;
 
 type Command<K extends UserCommand["kind"]> = Extract<UserCommand, { kind: K }>;
-
-interface KnownUser {
-  readonly name: string;
-  readonly keys: readonly string[];
-  readonly user: UserRecord;
-}
 
 export function decideUser(state: MachineState, command: UserCommand, moment: Moment): Decision {
   const { name } = command;
@@ -67,7 +62,7 @@ export function fullRefusal(state: MachineState): Decision | null {
 }
 
 /** Returns null if `sha256` is the hash of the valid token of the user. */
-export function tokenRefusal({ name, user: { token } }: KnownUser, sha256: string, { nowMs }: Moment): Decision | null {
+export function tokenRefusal({ name, user: { token } }: User, sha256: string, { nowMs }: Moment): Decision | null {
   if (token === null) return refuse("WRONG_STATE", "login-token-used", name);
   if (token.sha256 !== sha256) return refuse("CONFLICT", "login-secret-wrong", name);
   return nowMs >= token.expiresAtMs ? refuse("WRONG_STATE", "login-token-expired", name) : null;
@@ -80,7 +75,7 @@ function decideAdd(state: MachineState, command: Command<"user-add">, moment: Mo
   return refusal ?? accept(issued(command, moment), userWrite({ name, keys: [], user }));
 }
 
-function decideRole(state: MachineState, known: KnownUser, command: Command<"user-role">): Decision {
+function decideRole(state: MachineState, known: User, command: Command<"user-role">): Decision {
   const { role } = command;
   const { projects: before, ...others } = known.user;
   const projects = command.projects === null ? undefined : (command.projects ?? before);
@@ -90,7 +85,7 @@ function decideRole(state: MachineState, known: KnownUser, command: Command<"use
 }
 
 /** A login may be repeated with the same key, because the reply may have been lost. */
-function decideLogin(known: KnownUser, { sha256, publicKey }: Command<"user-login">, moment: Moment): Decision {
+function decideLogin(known: User, { sha256, publicKey }: Command<"user-login">, moment: Moment): Decision {
   const { name, keys, user } = known;
   if (keys.includes(publicKey)) return accept({ changed: false });
   const refusal = tokenRefusal(known, sha256, moment);
@@ -110,6 +105,6 @@ function issued({ sha256, ttlMs }: Issue, { dateMs }: Moment): TokenIssued {
   return { sha256, expiresAtMs: dateMs + ttlMs };
 }
 
-export function userWrite({ name, keys, user }: KnownUser): Write {
+export function userWrite({ name, keys, user }: User): Write {
   return { table: "credential", key: userSubject(name), record: { keys, user } };
 }

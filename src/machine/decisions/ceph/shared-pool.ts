@@ -1,7 +1,6 @@
 /** Decisions about the pools in Ceph (`shared-pool-record.ts`). */
 
-import type { WorkerAnswered } from "../../model/commands.ts";
-import { accept, type Decision, refuse, type Refused, type Write } from "../../model/decision.ts";
+import { type Decision, refuse, type Refused, type Write, written } from "../../model/decision.ts";
 import { defaultPool, poolOn, presentPoolOf, storageOf } from "../../model/disks/pool-record.ts";
 import type { Name, VmRecord } from "../../model/records.ts";
 import {
@@ -92,8 +91,4 @@ function decideRemove(state: MachineState, { name, leavesImages }: Of<"pool-remo
     ...left.map(({ image }): Write => ({ table: "shared-volume", key: image, record: null })),
     ...left.map((volume) => recordEvent(imageLeftEvent(volume))),
   );
-}
-
-function written(...writes: readonly Write[]): Decision {
-  return accept({ changed: writes.length > 0 } satisfies WorkerAnswered, ...writes);
 }

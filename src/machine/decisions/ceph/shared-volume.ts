@@ -1,8 +1,7 @@
 /** Decisions about the life of an image in Ceph (`shared-volume-record.ts`). `writers.ts` decides who may write it. */
 
 import { present, unreachable } from "../../../base/assert.ts";
-import type { WorkerAnswered } from "../../model/commands.ts";
-import { accept, type Decision, refuse, type Refused, type Write } from "../../model/decision.ts";
+import { accept, type Decision, refuse, type Refused, type Write, written } from "../../model/decision.ts";
 import type { Moment } from "../../model/moment.ts";
 import { presentPoolOf, storageOf } from "../../model/disks/pool-record.ts";
 import type { Name, NodeId, VmRecord } from "../../model/records.ts";
@@ -177,8 +176,4 @@ function decideLeave(
   const record: VmRecord = { ...kept, disk: "made", changedIndex: index };
   const event = recordVmEvent(state, vm, "changed", phrase("disks-in-pool", pool, volume.pool));
   return written(dropWrite(volume, vm.owner), { table: "vm", key: vm.spec.name, record }, event);
-}
-
-function written(...writes: readonly Write[]): Decision {
-  return accept({ changed: writes.length > 0 } satisfies WorkerAnswered, ...writes);
 }

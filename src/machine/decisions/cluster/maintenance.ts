@@ -1,7 +1,6 @@
 /** Decisions about rounds of maintenance (`round-record.ts`), and about machines that shut down (rows W14, W15). */
 
-import type { WorkerAnswered } from "../../model/commands.ts";
-import { accept, type Decision, refuse, type Write } from "../../model/decision.ts";
+import { type Decision, refuse, type Write, written } from "../../model/decision.ts";
 import { drainOf, isDrainedBriefly } from "../../model/placement/drain-record.ts";
 import type { NodeId, WorkerRecord } from "../../model/records.ts";
 import { machineName, roundKey, runningRound } from "../../model/cluster/round-record.ts";
@@ -45,16 +44,17 @@ export function decideMaintenance(state: MachineState, command: MaintenanceComma
 function withoutRound(state: MachineState, decision: Decision): Decision {
   const round = runningRound(state);
   const ended = round && decideEnd(state, round, { outcome: "stopped", reason: "the cluster shuts down" });
-  return decision.accepted && ended?.accepted === true ? written([...ended.writes, ...decision.writes]) : decision;
+  return decision.accepted && ended?.accepted === true ? written(...ended.writes, ...decision.writes) : decision;
 }
 
 /** A drain that is in force stays as it is, also after the boot. */
 function decideShutdown(state: MachineState, { node, isOver }: Of<"worker-shutdown">, index: number): Decision {
   const worker = state.workers.get(node);
   if (worker === undefined) return refuse("NOT_FOUND", "worker-missing", node);
-  if (isOver === true) return written(drainOf(worker)?.by === "shutdown" ? [rowOf(withReturn(worker, index))] : []);
+  if (isOver === true)
+    return drainOf(worker)?.by === "shutdown" ? written(rowOf(withReturn(worker, index))) : written();
   const drained = withDrain(worker, { by: "shutdown", fallback: "shutdown" }, index);
-  return written(worker.admin === "active" ? [rowOf(drained)] : []);
+  return worker.admin === "active" ? written(rowOf(drained)) : written();
 }
 
 function decideBegin({ settings: asked, machines }: Of<"maintenance-begin">, index: number): Decision {
@@ -66,7 +66,7 @@ function decideBegin({ settings: asked, machines }: Of<"maintenance-begin">, ind
     done: [],
   };
   const text = phrase("round-begun", machines.map(({ name }) => name).join(", "), run ?? null, reboot ? 1 : 0);
-  return written([{ table: "round", key: roundKey, record }, eventOf(record, "begun", null, text)]);
+  return written({ table: "round", key: roundKey, record }, eventOf(record, "begun", null, text));
 }
 
 function stepAfter(step: RoundStep, { run, reboot }: RoundSettings): RoundStep | undefined {
@@ -96,7 +96,7 @@ function decideStep(state: MachineState, round: RoundRecord, command: Of<"mainte
   const record: RoundRecord = { ...rest, turn: { node, step, sinceIndex: index, ...claimed } };
   const what = stepEvents[step];
   const events = what === undefined ? [] : [eventOf(round, what, node)];
-  return written([{ table: "round", key: roundKey, record }, ...events, ...workerWrites(state, record, index)]);
+  return written({ table: "round", key: roundKey, record }, ...events, ...workerWrites(state, record, index));
 }
 
 /** A worker that an operator has drained stays so. */
@@ -111,9 +111,9 @@ function workerWrites(state: MachineState, { turn, settings }: RoundRecord, inde
 function endTurn(state: MachineState, round: RoundRecord, node: NodeId): Decision {
   const event = eventOf(round, "machine-done", node);
   if (round.machines.some((one) => !round.done.includes(one.node) && !state.former.has(one.node)))
-    return written([{ table: "round", key: roundKey, record: round }, event]);
+    return written({ table: "round", key: roundKey, record: round }, event);
   const record: RoundRecord = { ...round, end: { outcome: "done", reason: "" } };
-  return written([{ table: "round", key: roundKey, record }, event, eventOf(round, "done", null)]);
+  return written({ table: "round", key: roundKey, record }, event, eventOf(round, "done", null));
 }
 
 /** A machine on which a command has begun stays drained, until an operator has looked at it. */
@@ -123,11 +123,11 @@ function decideEnd(state: MachineState, round: RoundRecord, end: NonNullable<Rou
   const first = stepAfter("drained", round.settings);
   const isUntouched = step === "drain" || step === "drained" || step === first;
   const isReleased = worker !== undefined && isUntouched && drainOf(worker)?.by === "maintenance";
-  return written([
+  return written(
     { table: "round", key: roundKey, record: { ...round, end } },
     eventOf(round, end.outcome, node, end.reason),
     ...(isReleased ? [rowOf({ ...worker, admin: "active" })] : []),
-  ]);
+  );
 }
 
 function eventOf(round: RoundRecord, what: string, node: NodeId | null, text: Text = ""): Write {
@@ -137,8 +137,4 @@ function eventOf(round: RoundRecord, what: string, node: NodeId | null, text: Te
 
 function rowOf(record: WorkerRecord): Write {
   return { table: "worker", key: record.node, record };
-}
-
-function written(writes: readonly Write[]): Decision {
-  return accept({ changed: writes.length > 0 } satisfies WorkerAnswered, ...writes);
 }

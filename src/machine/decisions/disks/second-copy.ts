@@ -6,8 +6,8 @@
 
 import { usedMib } from "../../model/disks/volume-layout.ts";
 import { isBound } from "../../model/vms/bond.ts";
-import type { SecondCopyCommand, WorkerAnswered } from "../../model/commands.ts";
-import { accept, refuse, type Decision, type Refused, type Write } from "../../model/decision.ts";
+import type { SecondCopyCommand } from "../../model/commands.ts";
+import { type Decision, refuse, type Refused, type Write, written } from "../../model/decision.ts";
 import { levelOf, takeoverLevel } from "../../model/level.ts";
 import type { VmRecord } from "../../model/records.ts";
 import { copyKey, wantsSecondCopy, type CopyRecord } from "../../model/disks/volume-record.ts";
@@ -31,18 +31,18 @@ export function decideSecondCopy(state: MachineState, command: SecondCopyCommand
   const copy = secondCopyOf(state, uuid);
   const stamped = command.kind === "volume-place" ? [] : stampWrites(state, vm, node, command.stamps);
   if (command.kind === "volume-exclude")
-    return written([...(copy === undefined ? [] : exclude(state, vm, copy, command.reason, index)), ...stamped]);
+    return written(...(copy === undefined ? [] : exclude(state, vm, copy, command.reason, index)), ...stamped);
   if (!wantsSecondCopy(vm.spec) || (copy?.sinceIndex ?? 0) !== command.since)
     return refuse("CONFLICT", "copy-changed", name, command.since);
   if (command.kind === "volume-in-sync")
     return written(
-      copy === undefined || copy.state === "in-sync" ? stamped : [...include(state, vm, copy), ...stamped],
+      ...(copy === undefined || copy.state === "in-sync" ? stamped : [...include(state, vm, copy), ...stamped]),
     );
   // A released copy may be deleted, and with it the volume that a move has brought there.
   if (copy !== undefined && copy.node === vm.migration?.disk?.to && levelOf(state) >= takeoverLevel)
     return refuse("CONFLICT", "copy-in-use", name, copy.node);
   const placed = withNewCopy(state, vm, index);
-  return "accepted" in placed ? placed : written([...release(copy), ...placed]);
+  return "accepted" in placed ? placed : written(...release(copy), ...placed);
 }
 
 /** The index changes also if the copy is not in sync, because a report that it is may be under way. */
@@ -124,8 +124,4 @@ export function withCopyRoom(state: MachineState, decision: Decision): Decision 
 
 function rowOf(record: CopyRecord): Write {
   return { table: "copy", key: copyKey(record.uuid, record.node), record };
-}
-
-function written(writes: readonly Write[]): Decision {
-  return accept({ changed: writes.length > 0 } satisfies WorkerAnswered, ...writes);
 }

@@ -5,7 +5,7 @@ import type { LeaseCommand, LeaseGranted, SurvivorReport } from "../../model/com
 import { accept, refuse, type Decision, type Refused, type Write } from "../../model/decision.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
 import { recordEvent } from "../../state/events.ts";
-import { listVms } from "../../state/query.ts";
+import { listVms, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 
@@ -17,7 +17,9 @@ export function mayRunUnseen(state: MachineState, vm: VmRecord): boolean {
 
 /** Returns why no other worker may get the VM although the lease of its owner has expired, or null. */
 export function bondProblem(state: MachineState, vm: VmRecord): Refused | null {
-  return mayRunUnseen(state, vm) ? refuse("WRONG_STATE", "vm-may-run", vm.spec.name, nameOf(state, vm.owner)) : null;
+  return mayRunUnseen(state, vm)
+    ? refuse("WRONG_STATE", "vm-may-run", vm.spec.name, workerName(state, vm.owner))
+    : null;
 }
 
 /** Returns the names of the VMs that are bound to `node`. */
@@ -32,7 +34,7 @@ export function returnEvents(state: MachineState, node: NodeId): readonly Write[
   const bound = boundTo(state, node);
   if (bound.length === 0) return [];
   const text = phrase("bound-vms-kept", bound.join(", "));
-  return [recordEvent({ kind: "worker", what: "returned", subject: nameOf(state, node), node, text })];
+  return [recordEvent({ kind: "worker", what: "returned", subject: workerName(state, node), node, text })];
 }
 
 /** Decides the assertion that the machine of a worker is off. It holds until the worker gets another lease. */
@@ -40,7 +42,7 @@ export function decideOff(state: MachineState, command: Extract<LeaseCommand, { 
   const { node, epoch, asserted } = command;
   const lease = state.leases.get(node);
   if (lease?.epoch !== epoch) return refuse("CONFLICT", "lease-epoch-differs", node, lease?.epoch ?? 0, epoch);
-  const subject = nameOf(state, node);
+  const subject = workerName(state, node);
   if (lease.held) return refuse("WRONG_STATE", "off-with-lease", subject);
   const value: LeaseGranted = { epoch };
   if (lease.off !== undefined) return accept(value);
@@ -56,10 +58,6 @@ export function decideOff(state: MachineState, command: Extract<LeaseCommand, { 
 
 /** Records that an assertion was wrong. The VM may have been deleted since. */
 export function decideSurvivor(state: MachineState, { name, node, asserted }: SurvivorReport): Decision {
-  const text = phrase("vm-survived", nameOf(state, node), name, asserted);
+  const text = phrase("vm-survived", workerName(state, node), name, asserted);
   return accept({}, recordEvent({ kind: "vm", what: "ended-twice", subject: name, node, text }));
-}
-
-function nameOf(state: MachineState, node: NodeId): string {
-  return state.workers.get(node)?.name ?? node;
 }

@@ -1,7 +1,6 @@
 /** Schedules of backups, and the progress of their runs (row D10). */
 
 import {
-  type Check,
   isBoolean,
   isCount,
   isIdentifier,
@@ -12,6 +11,7 @@ import {
   isSetOf,
   isShape,
   isTrue,
+  matches,
   shape,
   type Shape,
 } from "../check-value.ts";
@@ -172,11 +172,6 @@ export type BackupCommand =
 
 export function isBackupCommand(command: { readonly kind: string }): command is BackupCommand {
   return backupShapes.has(command.kind);
-}
-
-/** No message contains the value, which may be secret. */
-function matches(pattern: RegExp, what: string): Check {
-  return (value) => (typeof value === "string" && pattern.test(value) ? null : `must be ${what}`);
 }
 
 const isTarget = matches(

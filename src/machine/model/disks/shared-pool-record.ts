@@ -3,7 +3,17 @@
  * (`pool-record.ts`), and the room is counted once.
  */
 
-import { type Check, isCount, isIdentifier, isListOf, isMessage, isName, isObject, isTrue } from "../check-value.ts";
+import {
+  type Check,
+  isCount,
+  isIdentifier,
+  isListOf,
+  isMessage,
+  isName,
+  isObject,
+  isTrue,
+  matches,
+} from "../check-value.ts";
 import { type Shape, shape } from "../check-value.ts";
 import type { Name } from "../names.ts";
 
@@ -37,11 +47,6 @@ export type SharedPoolCommand =
   | { readonly kind: "pool-remove"; readonly name: Name; readonly leavesImages?: true }
   /** An admin says that the machines of the former cluster are off. */
   | { readonly kind: "pool-confirm"; readonly name: Name };
-
-/** The message never contains the value, which may be secret. */
-function matches(pattern: RegExp, what: string): Check {
-  return (value) => (typeof value === "string" && pattern.test(value) ? null : `must be ${what}`);
-}
 
 const isCephName = matches(/^\w[\w.-]{0,127}$/, "up to 128 letters, digits, '_', '.' and '-'");
 const isSettingName = matches(/^[a-z][a-z0-9_]{0,63}$/, "settings whose names have only a-z, 0-9 and '_'");

@@ -12,6 +12,7 @@ import { presentBoot } from "../../../vm/present-boot.ts";
 import { leaseClock, wallClock } from "../../host/clocks.ts";
 import type { DaemonConfig } from "../../host/config.ts";
 import type { DialNode } from "../../host/connections.ts";
+import { callAndClose } from "../../host/member-call.ts";
 import { recentLogLines } from "../../host/recent-log.ts";
 import type { Reload } from "../../host/reload.ts";
 import { timeoutOf } from "../service-parts.ts";
@@ -47,11 +48,7 @@ async function askMember(parts: ProbeParts, request: ProbeNodeRequest, context: 
   const member = parts.dialNode(request.nodeId, timeoutOf(context), context.caller);
   if (member === null)
     throw new UserError("NOT_FOUND", "no member has this id", { next: "See `blixard cluster members`." });
-  try {
-    return await member.cluster.probeNode({ ...request, nodeId: "" });
-  } finally {
-    member.close();
-  }
+  return callAndClose(member, ({ cluster }) => cluster.probeNode({ ...request, nodeId: "" }));
 }
 
 /** Also finds those in containers, as cephadm and Rook start them. */

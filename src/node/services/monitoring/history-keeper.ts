@@ -17,8 +17,10 @@ import { configurationInForce } from "../../../raft/state.ts";
 import type { Replica } from "../../../replica/replica.ts";
 import type { Clock } from "../../../shell/ports.ts";
 import { withSilenceLimit } from "../../../system/silence-limit.ts";
+import type { Connection } from "../../../transport/client.ts";
 import type { DialNode } from "../../host/connections.ts";
 import type { Log } from "../../host/log.ts";
+import { callAndClose } from "../../host/member-call.ts";
 import type { InForce } from "../../host/reload.ts";
 
 export interface KeeperParts {
@@ -168,7 +170,7 @@ export class HistoryKeeper {
   }
 
   async #copyFromAll(): Promise<void> {
-    const { clock, log } = this.#parts;
+    const { dialNode, clock, log } = this.#parts;
     this.record();
     const before = this.#causesOfHoles();
     let hasFailed = false;
@@ -177,7 +179,8 @@ export class HistoryKeeper {
       const wanted = this.history.wanted(this.#retention);
       if (this.#stopped.signal.aborted || (hasNotes && wanted.length === 0)) break;
       try {
-        await this.#copyFrom(node, wanted);
+        const member = dialNode(node, hungDaemonMs);
+        if (member !== null) await callAndClose(member, () => this.#copyFrom(member, wanted));
         hasNotes = true;
       } catch (error) {
         hasFailed = true;
@@ -210,26 +213,20 @@ export class HistoryKeeper {
   }
 
   /** The newest events come first, so the copy can end when the budget is used up. */
-  async #copyFrom(node: NodeId, wanted: readonly IndexRange[]): Promise<void> {
-    const member = this.#parts.dialNode(node, hungDaemonMs);
-    if (member === null) return;
-    try {
-      // An empty range asks only for the notes.
-      for (const { after, upTo } of wanted.length === 0 ? [{ after: 0, upTo: 0 }] : wanted.toReversed()) {
-        const read = (signal: AbortSignal) =>
-          member.cluster.readHistory({ afterIndex: after, upToIndex: upTo }, { signal });
-        for await (const { notes, file } of withSilenceLimit(read, hungDaemonMs, this.#stopped.signal)) {
-          const parsed = notes.length === 0 ? null : parseNotes(notes.toString());
-          if (parsed !== null) this.history.addNotes(parsed);
-          if (file.length === 0) continue;
-          const content = await decodeSegment(file);
-          this.history.addCopy(content, this.#retention);
-          if (!(await this.#save())) throw new Error(this.#problem);
-          if (this.history.wanted(this.#retention).every((hole) => hole.after >= content.after)) return;
-        }
+  async #copyFrom(member: Connection, wanted: readonly IndexRange[]): Promise<void> {
+    // An empty range asks only for the notes.
+    for (const { after, upTo } of wanted.length === 0 ? [{ after: 0, upTo: 0 }] : wanted.toReversed()) {
+      const read = (signal: AbortSignal) =>
+        member.cluster.readHistory({ afterIndex: after, upToIndex: upTo }, { signal });
+      for await (const { notes, file } of withSilenceLimit(read, hungDaemonMs, this.#stopped.signal)) {
+        const parsed = notes.length === 0 ? null : parseNotes(notes.toString());
+        if (parsed !== null) this.history.addNotes(parsed);
+        if (file.length === 0) continue;
+        const content = await decodeSegment(file);
+        this.history.addCopy(content, this.#retention);
+        if (!(await this.#save())) throw new Error(this.#problem);
+        if (this.history.wanted(this.#retention).every((hole) => hole.after >= content.after)) return;
       }
-    } finally {
-      member.close();
     }
   }
 }
