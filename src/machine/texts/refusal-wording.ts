@@ -131,6 +131,11 @@ export const refusalWordings = {
     `${titleOf(task)} is ${observed}, wanted ${desired}, and gets no other attempt now`,
   "task-keeps-owner": (task: string) => `${titleOf(task)} has come to its end, and does not change its owner`,
   "task-over": (task: string, how: string) => `${titleOf(task)} has ${how} already`,
+
+  // Notifications, from level 6 on.
+  "target-missing": (name: string) => `there is no notification target ${name}; see \`blixard notify list\``,
+  "target-changed": (name: string) => `the notification target ${name} has changed meanwhile`,
+  "too-many-targets": (most: number) => `a cluster has at most ${most} notification targets`,
 } as const satisfies Readonly<Record<string, Wording>>;
 
 function versionText(version: number): string {

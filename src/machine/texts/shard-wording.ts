@@ -1,4 +1,4 @@
-/** Texts about shards, from level 5 on; see `wording.ts`. Shards are given by their names. */
+/** Texts about shards and their keys, from level 5 on; see `wording.ts`. Shards are given by their names. */
 
 import type { Wording } from "./phrase.ts";
 
@@ -19,4 +19,8 @@ export const shardWordings = {
   "batch-changed": (batch: number) => `batch ${batch} or its shards have changed meanwhile`,
   "batch-late": (shard: string) =>
     `${shard} did not answer in time, so nothing was written; see \`blixard cluster health\`, and send the batch again as a new request`,
+
+  // The limit of the tree, from level 5 on.
+  "tree-full": (bytes: number, limitMib: number, more: number) =>
+    `the keys take ${(bytes / 2 ** 20).toFixed(1)} of ${limitMib} MiB, and this write needs ${more} bytes more; raise the limit with \`blixard kv limit SIZE\``,
 } as const satisfies Readonly<Record<string, Wording>>;

@@ -52,4 +52,23 @@ export const volumeWordings = {
   "copies-without-disk": (vm: string) =>
     `${titleOf(vm)} has no disk that could have a second copy; give it one with --disk`,
   "copies-without-live-move": () => "has a second copy of its disk; move it without --live, or set --replicas 1 first",
+
+  // Damaged and replaced disks, from level 7 on.
+  "disk-damaged": (worker: string, detail: string) => `on ${worker}, ${detail}`,
+  "disk-not-replaced": (vm: string) =>
+    `VM ${vm} moves, or was moved or deleted meanwhile, so its disk is not replaced. Run the command again when \`blixard vm status ${vm}\` shows no move`,
+  "vm-protected": (vm: string) =>
+    `VM ${vm} is protected, so neither it nor its disks can be deleted. \`blixard vm set ${vm} --unset protect\` removes the protection`,
+
+  // Former workers and the disks that they bring, from level 7 on.
+  "former-is-member": (node: string) =>
+    `node ${node} is still a member, so no other node can bring its disks. Remove it with \`blixard cluster remove ${node} --keep-disks\``,
+  "former-has-successor": (node: string, successor: string) =>
+    `node ${successor} has brought the disks of node ${node} already`,
+  "disks-brought": (name: string, node: string) => `it has the disks of the former member ${name}, ${node}`,
+  "disk-brought": (worker: string) => `it goes on with its disk, which ${worker} has brought`,
+  "copy-brought": (worker: string) =>
+    `it goes on with its second copy, which ${worker} has brought. No remaining log says that this copy was behind`,
+  "brought-disk-differs": (vm: string, worker: string) =>
+    `the disk of VM ${vm} on ${worker} is not known to be the newest`,
 } as const satisfies Readonly<Record<string, Wording>>;

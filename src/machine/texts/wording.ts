@@ -24,13 +24,9 @@ import { networkWordings } from "./network-wording.ts";
 import { backupWordings } from "./backup-wording.ts";
 import { volumeWordings } from "./volume-wording.ts";
 import { copyGuardWordings } from "./copy-guard-wording.ts";
-import { damageWordings } from "./damage-wording.ts";
-import { formerWordings } from "./former-wording.ts";
 import type { Phrase, Text, Value, Wording } from "./phrase.ts";
-import { notifyWordings } from "./notify-wording.ts";
 import { poolWordings } from "./pool-wording.ts";
 import { projectWordings } from "./project-wording.ts";
-import { treeLimitWordings } from "./tree-limit-wording.ts";
 import { shardWordings } from "./shard-wording.ts";
 import { sharedWordings } from "./shared-wording.ts";
 import { answerWordings } from "./answer-wording.ts";
@@ -44,8 +40,6 @@ const wordings = {
   ...networkWordings,
   ...volumeWordings,
   ...copyGuardWordings,
-  ...damageWordings,
-  ...formerWordings,
   ...credentialWordings,
   ...settingsWordings,
   ...traceWordings,
@@ -56,8 +50,6 @@ const wordings = {
   ...projectWordings,
   ...poolWordings,
   ...sharedWordings,
-  ...notifyWordings,
-  ...treeLimitWordings,
   ...shardWordings,
   ...answerWordings,
 };
