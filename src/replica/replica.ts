@@ -7,6 +7,7 @@
 import { assert, present, unreachable } from "../base/assert.ts";
 import type { Entry } from "../base/entry.ts";
 import { apply } from "../machine/apply.ts";
+import type { Reply } from "../machine/model/commands.ts";
 import { applyLeader, applyMembers } from "../machine/state/group-events.ts";
 import { KeyHistory, defaultHistoryLimits } from "../machine/state/history.ts";
 import { historyLevel, levelOf, relayLevel } from "../machine/model/level.ts";
@@ -15,9 +16,10 @@ import type { RowChange } from "../machine/tables/row-change.ts";
 import { digest, emptyState, stateFromRows } from "../machine/state/state.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import type { PlacedMember } from "../machine/state/group-events.ts";
-import { configurationOf } from "../raft/configuration.ts";
-import type { Effect, PersistEffect, RaftEvent } from "../raft/event.ts";
+import { type Configuration, configurationOf } from "../raft/configuration.ts";
+import type { Effect, PersistEffect, RaftEvent, Refusal } from "../raft/event.ts";
 import { giveUpLease } from "../raft/lease.ts";
+import type { NodeId, RaftMessage, Role } from "../raft/message.ts";
 import { committedConfiguration, emptyRestoredState, learnersTakeTurns, restoreRaft } from "../raft/state.ts";
 import type { RaftState } from "../raft/state.ts";
 import { nextTickMs } from "../raft/next-tick.ts";
@@ -27,12 +29,10 @@ import type { TraceWriter } from "../trace/writing/writer-contract.ts";
 import { AppliedLine } from "./applied-line.ts";
 import { tracedTerms } from "./cause-lines.ts";
 import { tracedLevel } from "./level-lines.ts";
-import type { Output } from "./output.ts";
 import type { FetchedSnapshot, ReplicaOptions } from "./options.ts";
 import { PendingWrite } from "./pending-write.ts";
 import type { StartedWrite } from "./pending-write.ts";
 import { UnreadRows } from "./unread-rows.ts";
-import { refusedId } from "./used-ids.ts";
 import { levelIn } from "./entry-level.ts";
 import { leaderOf, placedMembers } from "./group-entry.ts";
 import { isCalm, resumption } from "./resumption.ts";
@@ -44,7 +44,32 @@ import { Waiters } from "./waiters.ts";
 import { Lag } from "./lag.ts";
 
 export type { FetchedSnapshot, ReplicaOptions } from "./options.ts";
-export type { Output } from "./output.ts";
+
+/** Actions that the caller must carry out, in this order. It must flush the trace before messages and replies. */
+export type Output =
+  | { readonly kind: "send"; readonly message: RaftMessage; readonly clock: number }
+  /** The command of proposal `id` was applied. */
+  | { readonly kind: "replied"; readonly id: number; readonly reply: Reply }
+  /** A configuration change is committed. */
+  | { readonly kind: "changed"; readonly id: number; readonly index: number }
+  /** The proposal was never in the log, so the client can safely try again elsewhere. */
+  | { readonly kind: "refused"; readonly id: number; readonly refusal: Refusal }
+  /** The proposal was in the log, but another entry replaced it there, or a snapshot covered it. */
+  | { readonly kind: "lost"; readonly id: number; readonly replaced: boolean }
+  /** A linearizable read may be answered from the state. */
+  | { readonly kind: "readable"; readonly id: number; readonly index: number }
+  | { readonly kind: "transferred"; readonly id: number; readonly leader: NodeId }
+  | { readonly kind: "role"; readonly role: Role; readonly term: number; readonly leader: NodeId | null }
+  | { readonly kind: "configuration"; readonly configuration: Configuration; readonly index: number }
+  | { readonly kind: "fetch-snapshot"; readonly from: NodeId; readonly atLeastIndex: number }
+  | {
+      readonly kind: "applied";
+      readonly index: number;
+      readonly vmsChanged: boolean;
+      /** Keys of users, or their roles, may have changed. */
+      readonly usersChanged: boolean;
+    }
+  | { readonly kind: "removed"; readonly configurationIndex: number };
 
 /**
  * A digest of the state is traced at every multiple of this index, so that nodes that apply different batches can be
@@ -418,4 +443,18 @@ function hasEvent(rows: readonly RowChange[], from: number): boolean {
 function restoredState(stored: StoredGroup) {
   const { hardState, logStart, entries, applied } = stored;
   return { ...hardState, startIndex: logStart.index, startTerm: logStart.term, entries, applied };
+}
+
+/**
+ * Returns the reason why a leader must refuse a configuration change, or null. A node id is never used again (row M7).
+ * The replicated state contains all former members. It is complete, because a change can begin only when the previous
+ * one is committed, and committed entries have been applied.
+ */
+function refusedId(raft: RaftState, machine: MachineState, event: RaftEvent): Refusal | null {
+  if (event.kind !== "change" || event.change.kind !== "add-learner" || raft.role !== "Leader") return null;
+  const { id, name } = event.change.member;
+  const former = machine.former.get(id);
+  if (former === undefined) return null;
+  const message = `the node id ${id} (${name}) was removed by entry ${former.removedIndex}, and is never used again: let its machine join as a new node, with --keep-disks`;
+  return { code: "REMOVED", message, leader: raft.self };
 }

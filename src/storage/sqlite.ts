@@ -21,7 +21,6 @@ import { partOf } from "./log/group-log.ts";
 import { readStates } from "./rows/group-rows.ts";
 import { checkIdentityChange } from "./identity.ts";
 import { Fate, Lane } from "./lane.ts";
-import { Latency } from "./latency.ts";
 import type { LogPart } from "./log/log-record.ts";
 import { Log } from "./log/log.ts";
 import type { StoredState } from "./rows/record.ts";
@@ -43,6 +42,29 @@ import type {
   OnRows,
 } from "./storage.ts";
 import { recoverWal } from "./wal-check.ts";
+
+const kept = 1000;
+
+/** Statistics about the duration of recent writes. */
+class Latency {
+  readonly #times = new Float64Array(kept);
+  #count = 0;
+
+  add(milliseconds: number): void {
+    this.#times[this.#count % kept] = milliseconds;
+    this.#count += 1;
+  }
+
+  get writes(): number {
+    return this.#count;
+  }
+
+  /** Returns the requested quantiles of the last 1,000 writes; 0 if there were none. */
+  quantiles(...quantiles: readonly number[]): readonly number[] {
+    const sorted = this.#times.slice(0, Math.min(this.#count, kept)).sort();
+    return quantiles.map((quantile) => sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * quantile))] ?? 0);
+  }
+}
 
 const databaseName = "blixard.db";
 const busyTimeoutMs = 5000;

@@ -5,10 +5,12 @@ import { passedOverAt } from "../../machine/decisions/disks/data-loss.ts";
 import type { Guest } from "../../machine/decisions/migrations/planned-move.ts";
 import { disksOf } from "../../machine/model/disks/volume-layout.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
-import { getVmByUuid } from "../../machine/state/query.ts";
+import { copyInSync, getVmByUuid } from "../../machine/state/query.ts";
 import { hangMs, within } from "../../base/time-limits.ts";
 import { Executor, type MachineRequest } from "../../shell/executor.ts";
 import type { LeasedVms } from "../../shell/lease-loop.ts";
+import type { Stamps } from "../../shell/stamps.ts";
+import { fallBack, sleep } from "../../system/expected-errors.ts";
 import { isUuid } from "../../vm/vm-name.ts";
 import { unlessStalled } from "../../vm/volumes/volume-directory.ts";
 import type { MemoryQuestion, Request, Result } from "../../worker/vms/event.ts";
@@ -38,8 +40,11 @@ import { CephOutages } from "./ceph/ceph-outages.ts";
 import { SharedRequests } from "./ceph/shared-requests.ts";
 import { PoolDuty } from "./disks/pool-duty.ts";
 import { promiseOf } from "../host/task-promise.ts";
-import { patrolStamps } from "./replicas/stamp-patrol.ts";
 import { VolumeMover } from "./disks/volume-mover.ts";
+
+const roundPauseMs = 5_000;
+
+const copyPauseMs = 100;
 
 /** Detects a failed target. It is short, because the guest is suspended meanwhile. */
 const handOverMs = 5_000;
@@ -377,4 +382,23 @@ export function moveLimits(slowestWriteMs: () => number): LiveMigrationLimits {
       return handOverMs + writesPerHandOver * slowestWriteMs();
     },
   };
+}
+
+/**
+ * Checks the stamps of the copies in sync on this worker, also while nothing uses them. A pool can go back in time at
+ * any moment, and its copies should not count until a failover needs them.
+ */
+async function patrolStamps(
+  { self, machine }: Pick<ExecutorOptions, "self" | "machine">,
+  stamps: Stamps,
+  signal: AbortSignal,
+): Promise<void> {
+  const pause = (ms: number): Promise<boolean> => sleep(ms, { signal, ref: false });
+  while (await pause(roundPauseMs))
+    for (const [uuid] of [...machine().secondCopies].filter(([, node]) => node === self)) {
+      if (!(await pause(copyPauseMs))) return;
+      // The pool may be unavailable. Each use of the copy checks it, too.
+      if (copyInSync(machine(), { uuid })?.node === self)
+        await promiseOf(stamps.copies.check(uuid)).catch(fallBack(null, "POOL_UNAVAILABLE", "no-quorum"));
+    }
 }

@@ -8,7 +8,8 @@ import type { NodeId, RaftMessage } from "../../raft/message.ts";
 import { tracesEvidence } from "../../replica/level-lines.ts";
 import { Replica } from "../../replica/replica.ts";
 import type { Output } from "../../replica/replica.ts";
-import { Attempts, type Attempt } from "../../shell/attempts.ts";
+import { type Attempt, Attempts } from "../../shell/attempts.ts";
+import type { Executor } from "../../shell/executor.ts";
 import { Loop } from "../../shell/loop.ts";
 import type { StoredGroup } from "../../storage/storage.ts";
 import type { TraceEvent } from "../../trace/event.ts";
@@ -20,7 +21,6 @@ import { Host } from "./host.ts";
 import { Leases } from "./leases.ts";
 import { MemoryTrace } from "./memory-trace.ts";
 import { NodeClock } from "./node-clock.ts";
-import type { NodeParts } from "./node-parts.ts";
 import type { NodeDisk, SnapshotOnDisk, WriteFate } from "../disk/node-disk.ts";
 import { DiskError, DiskWrites, type DiskTrouble } from "./disk-writes.ts";
 import { PlantedReplica } from "./planted-replica.ts";
@@ -29,8 +29,22 @@ import { VirtualVms } from "./virtual-vms.ts";
 import { virtualTimers } from "./virtual-timers.ts";
 import type { Question } from "../world/question.ts";
 import { SimulatedProcess, restartAfterMs } from "./simulated-process.ts";
-import { SnapshotPull, type PulledSnapshot } from "./snapshot-pull.ts";
+import { type PulledSnapshot, SnapshotPull } from "./snapshot-pull.ts";
 import { clusterId, recordProblem, describeError, groupName, type NodeState, type World } from "../world/world.ts";
+
+/** The parts that exist as long as the process. */
+export interface NodeParts {
+  readonly replica: Replica;
+  readonly loop: Loop;
+  readonly trace: TraceWriter;
+  readonly executor: Executor;
+  readonly vms: VirtualVms;
+  readonly attempts: Attempts;
+  readonly forwarding: Forwarding;
+  readonly pull: SnapshotPull;
+  /** Null if workers hold no leases in this simulation. */
+  readonly leases: Leases | null;
+}
 
 /** Share of the starts after which the ticks that the loop leaves out are checked, which is slow. */
 const tickCheckChance = 0.1;

@@ -12,7 +12,6 @@ import { createHash } from "node:crypto";
 import { changedExport, copyAgain, otherThanExport, otherThanRecord } from "./export-changes.ts";
 import { TraceFault } from "../fault.ts";
 import type { LineFile } from "../reading/line-file.ts";
-import { repeatedKeyIn } from "./repeated-key.ts";
 
 const noHash = "0".repeat(64);
 
@@ -105,4 +104,30 @@ export class ChainReader {
   fault(what: string, next?: string): TraceFault {
     return new TraceFault("TRACE_INVALID", this.file.path, this.file.number, what, next);
   }
+}
+
+/**
+ * Returns a key that one object has twice, or undefined. `text` must be valid JSON. `JSON.parse` takes the last value
+ * of a repeated key, and other readers take the first.
+ */
+export function repeatedKeyIn(text: string): string | undefined {
+  const open: Set<string>[] = [];
+  let lastString = "";
+  for (let at = 0; at < text.length; at++) {
+    const character = text[at];
+    if (character === "{") open.push(new Set());
+    else if (character === "}") open.pop();
+    else if (character === '"') {
+      const start = at;
+      for (at++; text[at] !== '"'; at++) if (text[at] === "\\") at++;
+      lastString = text.slice(start, at + 1);
+    } else if (character === ":") {
+      // One key has several spellings, such as "by" and "\u0062y".
+      const key = lastString.includes("\\") ? (JSON.parse(lastString) as string) : lastString.slice(1, -1);
+      const keys = open.at(-1);
+      if (keys?.has(key) === true) return key;
+      keys?.add(key);
+    }
+  }
+  return undefined;
 }

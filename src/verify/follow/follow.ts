@@ -17,12 +17,33 @@ import type { Refusal } from "../gaps/power-cuts.ts";
 import { faultVerdict, undecidedVerdict } from "../run-check.ts";
 import type { Verdict } from "../verdict.ts";
 import type { Followed, FollowOptions, FollowState } from "./follow-options.ts";
-import { HeldLine } from "./held-line.ts";
 import { LineQueue } from "./line-queue.ts";
 import { StreamChecker } from "./stream-checker.ts";
 import type { MemberCopy } from "./trace-source.ts";
 
 export type { Followed, FollowOptions, FollowState };
+
+/**
+ * A line that the specification does not allow, while lines of other nodes on which it depends may still be missing. It
+ * waits, and is checked again when they arrive.
+ */
+class HeldLine {
+  readonly placed: PlacedLine;
+  readonly sinceMs = performance.now();
+  /** The nodes with whose missing lines it could be allowed. Empty until this is known. */
+  needs: readonly string[] = [];
+  #asked = "";
+
+  constructor(placed: PlacedLine) {
+    this.placed = placed;
+  }
+
+  /** Sets `needs`. `find` is expensive, so it is called only if `situation` is another one than at the last call. */
+  async findNeeds(situation: string, find: () => Promise<readonly string[]>): Promise<void> {
+    if (situation !== this.#asked) this.needs = await find();
+    this.#asked = situation;
+  }
+}
 
 /** Time between two passes over the files, if there is nothing else to do. */
 const betweenPassesMs = 100;

@@ -7,9 +7,27 @@ import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
 import { nearest } from "../../client/values/nearest.ts";
 import type { Field, Schema } from "../../transport/generate-schema.ts";
-import { dependentFields, isGiven } from "./dependent-fields.ts";
 import { WebRefusal } from "./web-refusal.ts";
 import { whyWithheld, withheldAdvice } from "./withheld.ts";
+
+interface Dependency {
+  readonly needs: string;
+  readonly advice: string;
+}
+
+const policy = { needs: "restart", advice: 'Add the policy, such as "restart": "always".' };
+
+/** Fields that a daemon ignores without another field, which a request that was written by hand easily lacks. */
+export const dependentFields: Readonly<Record<string, Dependency>> = {
+  "VmSetRequest.values": {
+    needs: "settings",
+    advice: 'Name the settings that get their values, such as "settings": ["memory"].',
+  },
+  "VmSetRequest.restartLimit": policy,
+  "VmSetRequest.restartBackoffMs": policy,
+  "VmSetRequest.disk": { needs: "diskMib", advice: 'Add the new size of this disk, such as "diskMib": 2048.' },
+  "ProjectResource.limit": { needs: "isLimited", advice: 'Add "isLimited": true. Without it, there is no limit.' },
+};
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 
@@ -152,4 +170,9 @@ function refuseWithheld(field: string, value: unknown, path: string): void {
   throw new WebRefusal(`the HTTP API refuses this value of ${path}, because it ${why}`, {
     next: withheldAdvice,
   });
+}
+
+/** Zero, false, the empty text and the empty list mean the same as an absent field. */
+export function isGiven(value: unknown): boolean {
+  return Array.isArray(value) ? value.length > 0 : Boolean(value);
 }

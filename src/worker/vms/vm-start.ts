@@ -6,7 +6,6 @@ import { endedByItself, endedWithWorker } from "../../machine/decisions/failover
 import type { VmExit, VmRecord } from "../../machine/model/records.ts";
 import { isTask } from "../../machine/model/vms/task-state.ts";
 import { DiskDamaged, leaveDamagedDisk } from "./damaged-start.ts";
-import { hasRebooted } from "./guest-reboot.ts";
 import { continueVm, giveUpMigration } from "./live-migration.ts";
 import { endAsRequested, endVm } from "./vm-end.ts";
 import { isResumed, isUsedUp, startsOnce } from "./single-start.ts";
@@ -154,4 +153,23 @@ function restartReason(worker: Worker, vm: VmRecord, ended: EndedProcess | undef
   if (ended.interruption !== null) return ended.interruption;
   if (ended.exit.how === "lease-expired") return lostLease;
   return hasRebooted(worker, vm, ended) ? "its guest rebooted" : null;
+}
+
+/**
+ * Whether the VM ended because its guest rebooted. If a guest reboots repeatedly without reporting that it is up, it
+ * counts as failed after its boot deadline. QEMU exits when a guest reboots, and also when its kernel panics.
+ */
+function hasRebooted(worker: Worker, vm: VmRecord, { exit, wasUp }: EndedProcess): boolean {
+  const { uuid, generation, desired, spec } = vm;
+  if (exit.how !== "guest-reset" || desired !== "running" || isTask(vm)) return false;
+  const { booting, nowMs, options } = worker;
+  if (wasUp) {
+    booting.delete(uuid);
+    return true;
+  }
+  const known = booting.get(uuid);
+  const sinceMs = known !== undefined && known.generation >= generation ? known.sinceMs : nowMs;
+  const bootsAgain = nowMs - sinceMs < (spec.bootDeadlineMs ?? options.bootDeadlineMs);
+  booting.set(uuid, { generation: bootsAgain && startsOnce(worker, vm) ? generation + 1 : generation, sinceMs });
+  return bootsAgain;
 }

@@ -7,8 +7,7 @@ import { join } from "node:path";
 import fc from "fast-check";
 import { afterAll, expect, test } from "vitest";
 import type { ExportContent } from "../../../src/audit/export-writer.ts";
-import { ChainWriter } from "../../../src/trace/exports/record-chain.ts";
-import { repeatedKeyIn } from "../../../src/trace/exports/repeated-key.ts";
+import { ChainWriter, repeatedKeyIn } from "../../../src/trace/exports/record-chain.ts";
 import { blixard } from "../cli/captured.ts";
 import {
   recordsIn,

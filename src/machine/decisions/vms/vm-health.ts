@@ -1,9 +1,10 @@
-/** Decisions about health reports. Only reports about a running VM and its latest generation are accepted. */
+/** Decisions about reports that a VM is healthy, or runs steadily. They must be about its latest generation. */
 
-import type { HealthReport } from "../../model/commands.ts";
-import { accept, refuse, type Decision } from "../../model/decision.ts";
+import type { HealthReport, SteadyReport } from "../../model/commands.ts";
+import { accept, type Decision, refuse } from "../../model/decision.ts";
 import { healthOf, runsAsDesired } from "../../model/vms/health.ts";
 import type { VmRecord } from "../../model/records.ts";
+import { steadyAfterMs } from "../../model/vms/restart-policy.ts";
 import type { MachineState } from "../../state/state.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
 import { strayReport } from "./vm-report.ts";
@@ -23,4 +24,17 @@ export function decideHealth(state: MachineState, report: HealthReport, index: n
   const found = { state: report.health, generation: report.generation, detail: report.detail };
   const record: VmRecord = { ...vm, health: found, changedIndex: index };
   return accept(answerFor(record, true), { table: "vm", key: name, record });
+}
+
+/** Resets the counter of restarts. Only the owner knows how long the VM has run, so its report is trusted. */
+export function decideSteady(state: MachineState, report: SteadyReport, index: number): Decision {
+  const vm = state.vms.get(report.name);
+  if (vm === undefined) return noSuchVm(report.name);
+  const stray = strayReport(vm, report);
+  if (stray !== null) return stray;
+  if (vm.attempts === undefined) return accept(answerFor(vm, false));
+  if (steadyAfterMs(vm) === null) return refuse("WRONG_STATE", "vm-not-steady", report.name, vm.observed, vm.desired);
+  const { attempts: _, ...kept } = vm;
+  const record: VmRecord = { ...kept, changedIndex: index };
+  return accept(answerFor(record, true), { table: "vm", key: report.name, record });
 }

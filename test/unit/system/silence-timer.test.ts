@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { SilenceTimer } from "../../../src/base/silence-timer.ts";
+import { SilenceTimer } from "../../../src/system/silence-limit.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
