@@ -152,10 +152,7 @@ export function runDirectory(parent: string, uuid: string): RunDir {
  * state does not contain its VM (row P5).
  */
 export async function listRunDirectories(parent: string): Promise<readonly RunDir[]> {
-  const names = await readdir(parent).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === "ENOENT") return [];
-    throw error;
-  });
+  const names = await readdir(parent).catch(recover([], "ENOENT"));
   return names
     .filter(isUuid)
     .sort()

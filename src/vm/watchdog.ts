@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 
 import { assert } from "../base/assert.ts";
 import { noDeadlineMs } from "../base/time-limits.ts";
-import { fallBack, logUnexpected } from "../system/expected-errors.ts";
+import { fallBack, logUnexpected, recover } from "../system/expected-errors.ts";
 import { UserError } from "../base/errors.ts";
 import { SerialQueue } from "../base/serial-queue.ts";
 import { sinceBootMs } from "./boot-clock.ts";
@@ -159,10 +159,7 @@ export class Watchdog {
 
 /** Returns whether the lease of the latest process has no end. It must never get one: its guard sleeps for good. */
 export async function hasNoDeadline(dir: RunDir): Promise<boolean> {
-  const text = await readFile(join(dir.path, "lease"), "latin1").catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== "ENOENT") throw error;
-    return "";
-  });
+  const text = await readFile(join(dir.path, "lease"), "latin1").catch(recover("", "ENOENT"));
   return text.startsWith(`${noDeadlineMs} `);
 }
 

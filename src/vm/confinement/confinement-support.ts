@@ -8,6 +8,7 @@ import { readFile } from "node:fs/promises";
 
 import { UserError } from "../../base/errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
+import { recover } from "../../system/expected-errors.ts";
 import { type Rights, withRights } from "./confined-command.ts";
 import { confinedIds, fileGroup, newUser } from "./confined-user.ts";
 import { vmEnvironment } from "../guard.ts";
@@ -72,10 +73,7 @@ case $help in *--pdeathsig*) ;; *Usage*) echo "setpriv of util-linux" ;; *) exit
 async function findObstacle(): Promise<string | null> {
   // A kernel without user namespaces has no maps.
   const mapOf = (name: string): Promise<string> =>
-    readFile(`/proc/self/${name}`, "latin1").catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== "ENOENT") throw error;
-      return `0 0 ${2 ** 32 - 1}`;
-    });
+    readFile(`/proc/self/${name}`, "latin1").catch(recover(`0 0 ${2 ** 32 - 1}`, "ENOENT"));
   const status = await readFile("/proc/self/status", "latin1");
   const lacking = rightsObstacle({ status, uidMap: await mapOf("uid_map"), gidMap: await mapOf("gid_map") });
   if (lacking !== null) return lacking;

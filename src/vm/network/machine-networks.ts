@@ -4,7 +4,7 @@ import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 
 import type { NetworkPlan } from "../../machine/model/networks/network-plan.ts";
-import { fallBack, ignore } from "../../system/expected-errors.ts";
+import { fallBack, ignore, recover } from "../../system/expected-errors.ts";
 import { tapPrefix } from "../../machine/model/networks/nic.ts";
 import { Esp } from "./esp.ts";
 import { deletionOf, machineRules, machineTable, replyRules, replyTable } from "./filter-rules.ts";
@@ -99,10 +99,7 @@ export class MachineNetworks {
   }
 
   async #present(): Promise<readonly string[]> {
-    const names = await readdir(this.#directory).catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== "ENOENT") throw error;
-      return [];
-    });
+    const names = await readdir(this.#directory).catch(recover([], "ENOENT"));
     return names.filter((name) => /^\d+$/.test(name));
   }
 }

@@ -6,7 +6,7 @@ import type { Socket } from "node:net";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { SerialQueue } from "../../base/serial-queue.ts";
-import { fallBack } from "../../system/expected-errors.ts";
+import { fallBack, recover } from "../../system/expected-errors.ts";
 
 import { hangMs } from "../../base/time-limits.ts";
 import type { NetworkPlan, PeerProbe } from "../../machine/model/networks/network-plan.ts";
@@ -100,10 +100,7 @@ export class NetworkProcess {
 
   /** Returns null if no process listens. */
   #askStatus(): Promise<ProcessStatus | null> {
-    return (this.#ask({ kind: "status" }) as Promise<ProcessStatus>).catch((error: NodeJS.ErrnoException) => {
-      if (error.code === "ENOENT" || error.code === "ECONNREFUSED") return null;
-      throw error;
-    });
+    return (this.#ask({ kind: "status" }) as Promise<ProcessStatus>).catch(recover(null, "ENOENT", "ECONNREFUSED"));
   }
 
   async #start(words: readonly string[]): Promise<ProcessStatus> {

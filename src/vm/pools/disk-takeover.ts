@@ -10,6 +10,7 @@
 import { lstat, mkdir, rename, rm, symlink } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 
+import { recover } from "../../system/expected-errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import type { RunDir } from "../driver.ts";
 import { runDirectoryExists } from "../run-directory.ts";
@@ -42,11 +43,5 @@ async function moveBehindLink(draft: RunDir, from: string, pool: string, uuid: s
 }
 
 export async function exists(path: string): Promise<boolean> {
-  try {
-    await lstat(path);
-    return true;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
-    return false;
-  }
+  return lstat(path).then(() => true, recover(false, "ENOENT"));
 }

@@ -12,7 +12,7 @@ import { chmod, mkdir, open, readdir, readFile, rm, rmdir, statfs } from "node:f
 import { join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
-import { ignore } from "../../system/expected-errors.ts";
+import { ignore, recover } from "../../system/expected-errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { writeWhole } from "../../system/whole-file.ts";
 
@@ -46,9 +46,7 @@ export function poolDirectory(path: string, node: string): string {
 
 /** May be repeated. */
 export async function makePoolDirectory(directory: string, marker: PoolMarker): Promise<void> {
-  await mkdir(directory, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== "EEXIST") throw error;
-  });
+  await mkdir(directory, { mode: 0o700 }).catch(recover(undefined, "EEXIST"));
   const other = (await readMarker(directory).catch(ignore("absent")))?.pool;
   if (other !== undefined && other !== marker.pool)
     throw new UserError("ALREADY_EXISTS", `${directory} belongs to the pool ${other}`, {

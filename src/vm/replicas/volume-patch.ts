@@ -19,6 +19,7 @@ import { promisify } from "node:util";
 
 import { UserError } from "../../base/errors.ts";
 import { SerialQueues } from "../../base/serial-queue.ts";
+import { recover } from "../../system/expected-errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { writeWhole } from "../../system/whole-file.ts";
 import { writeAll } from "../../system/write-all.ts";
@@ -119,10 +120,7 @@ function inTurn<T>(volume: string, work: () => Promise<T>): Promise<T> {
 
 /** The answer is durable: a daemon may have ended right after it wrote or removed the mark. */
 async function hasMark(volume: string): Promise<boolean> {
-  const names = await readdir(patchDirectory(volume)).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === "ENOENT" || error.code === "ENOTDIR") return null;
-    throw error;
-  });
+  const names = await readdir(patchDirectory(volume)).catch(recover(null, "absent"));
   if (names === null) return false;
   await syncDirectory(patchDirectory(volume));
   return names.includes(markFile);
@@ -268,13 +266,7 @@ function whileLocked(volume: string, command: readonly string[]): Promise<unknow
 /** The mark goes first, and durably, because a part of a patch would make the copy a mixture. */
 async function removePatch(volume: string): Promise<void> {
   const directory = patchDirectory(volume);
-  const hadMark = await rm(join(directory, markFile)).then(
-    () => true,
-    (error: NodeJS.ErrnoException) => {
-      if (error.code === "ENOENT" || error.code === "ENOTDIR") return false;
-      throw error;
-    },
-  );
+  const hadMark = await rm(join(directory, markFile)).then(() => true, recover(false, "absent"));
   if (hadMark) await syncDirectory(directory);
   await rm(directory, { recursive: true, force: true });
 }

@@ -7,6 +7,7 @@
 import { constants } from "node:fs";
 import { copyFile, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { recover } from "../../system/expected-errors.ts";
 
 /** Errors of file systems that cannot share blocks, or not between these two places. */
 const unable = ["ENOTSUP", "EOPNOTSUPP", "EXDEV", "ENOTTY", "ENOSYS", "EPERM"];
@@ -32,9 +33,7 @@ export async function shareFile(from: string, to: string): Promise<boolean> {
 
 /** Returns whether files in `directory` can share blocks. A particular file may still be refused. */
 export async function canShare(directory: string): Promise<boolean> {
-  const trial = await mkdtemp(join(directory, "share-")).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== "EROFS") throw error;
-  });
+  const trial = await mkdtemp(join(directory, "share-")).catch(recover(undefined, "EROFS"));
   if (trial === undefined) return false;
   try {
     await writeFile(join(trial, "one"), "");

@@ -7,6 +7,7 @@ import { constants } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 
 import { sectionChunks } from "../../system/disk-section.ts";
+import { recover } from "../../system/expected-errors.ts";
 import { type Holes, holesOfFile } from "../../system/holes.ts";
 
 export const chunkBytes = 1024 * 1024;
@@ -63,10 +64,7 @@ export class ChunkReader implements ChunkSource {
 
   /** `readBytes` are read at once: one to four chunks. */
   static async open(path: string, readBytes = blockBytes): Promise<ChunkReader> {
-    const direct = await open(path, constants.O_RDONLY | constants.O_DIRECT).catch((error: NodeJS.ErrnoException) => {
-      if (error.code === "EINVAL") return null;
-      throw error;
-    });
+    const direct = await open(path, constants.O_RDONLY | constants.O_DIRECT).catch(recover(null, "EINVAL"));
     return new ChunkReader(path, direct ?? (await open(path, "r")), direct !== null, readBytes);
   }
 

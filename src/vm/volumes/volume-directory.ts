@@ -12,6 +12,7 @@ import { existsSync, lstatSync, readlinkSync } from "node:fs";
 import { mkdir, readdir, readlink, rm, symlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
+import { recover } from "../../system/expected-errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { firstDescriptor, type Inherited, inheritedPath } from "../confinement/confined-command.ts";
 import { confinedUser } from "../confinement/confined-directory.ts";
@@ -93,11 +94,11 @@ export async function makeVolumeDirectory(dir: RunDir, name: string): Promise<vo
   if (pool === null) return;
   await dir.pools?.confirm(pool);
   if (present === null) {
-    await symlink(await unusedPath(pool, name), join(dir.path, poolLink)).catch(ignoreExisting);
+    await symlink(await unusedPath(pool, name), join(dir.path, poolLink)).catch(recover(undefined, "EEXIST"));
     for (const directory of [dir.path, dirname(dir.path)]) await syncDirectory(directory);
   }
   // Not recursive, so that nothing is ever written below an empty mount point.
-  await mkdir(await readlink(join(dir.path, poolLink)), { mode: 0o700 }).catch(ignoreExisting);
+  await mkdir(await readlink(join(dir.path, poolLink)), { mode: 0o700 }).catch(recover(undefined, "EEXIST"));
   await syncDirectory(pool);
 }
 
@@ -130,8 +131,4 @@ export async function deleteLinked(dir: RunDir, name = poolLink): Promise<void> 
   // This fails if the pool was unmounted meanwhile. Then the link stays, for the next attempt.
   await syncDirectory(dirname(target));
   await rm(join(dir.path, name), { force: true });
-}
-
-function ignoreExisting(error: NodeJS.ErrnoException): void {
-  if (error.code !== "EEXIST") throw error;
 }
