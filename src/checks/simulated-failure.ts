@@ -4,13 +4,11 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { plantedBug } from "../sim/planted/planted-bugs.ts";
 import type { PlantedBug } from "../sim/planted/planted-bug.ts";
-import { optionsOf, recordedScenario, withExpectations } from "../sim/scenario.ts";
-import type { Scenario, StorageMode } from "../sim/scenario.ts";
+import { optionsOf, recordedScenario, type Scenario, type StorageMode, withExpectations } from "../sim/scenario.ts";
 import type { ScenarioStep } from "../sim/faults/scenario-step.ts";
 import { shrink } from "../sim/shrink.ts";
 import type { SimulationOptions } from "../sim/simulation.ts";
-import { checkedRun, failureOf } from "./simulated-run.ts";
-import type { CheckedRun } from "./simulated-run.ts";
+import { checkedRun, type CheckedRun, failureOf } from "./simulated-run.ts";
 
 export interface FailureOptions {
   readonly specDirectory: string;

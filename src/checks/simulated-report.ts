@@ -1,8 +1,7 @@
 /** Reports of `simulate`. */
 
 import { addedShardStats, batchesIn, type ShardStats } from "../sim/shards/shard-world.ts";
-import type { CheckedRun } from "./simulated-run.ts";
-import { failureOf, findingsText } from "./simulated-run.ts";
+import { type CheckedRun, failureOf, findingsText } from "./simulated-run.ts";
 
 /** Returns one line for a run, followed by its findings. */
 export function runText(run: CheckedRun): string {

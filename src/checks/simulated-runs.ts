@@ -7,20 +7,17 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { notify, writeLine } from "../cli/terminal/output.ts";
 import { UserError, exitStatus } from "../base/errors.ts";
-import { faultKinds } from "../sim/faults/fault-kinds.ts";
-import type { FaultKind } from "../sim/faults/fault-kinds.ts";
+import { type FaultKind, faultKinds } from "../sim/faults/fault-kinds.ts";
 import type { PlantedBug } from "../sim/planted/planted-bug.ts";
 import { plantedBug } from "../sim/planted/planted-bugs.ts";
-import { parseScenario } from "../sim/scenario.ts";
-import type { Scenario, StorageMode } from "../sim/scenario.ts";
+import { parseScenario, type Scenario, type StorageMode } from "../sim/scenario.ts";
 import { shardFaultKinds } from "../sim/shards/shard-faults.ts";
 import type { SimulationOptions } from "../sim/simulation.ts";
 import { writeTraces } from "../sim/write-traces.ts";
 import { readTextFileSync } from "../system/text-file.ts";
 import { checkedScenario, smallestScenario, writeScenario } from "./simulated-failure.ts";
 import { RunsCount, runText, summaryText } from "./simulated-report.ts";
-import { checkedRun, checkedShardRun, failureOf } from "./simulated-run.ts";
-import type { CheckedRun } from "./simulated-run.ts";
+import { checkedRun, type CheckedRun, checkedShardRun, failureOf } from "./simulated-run.ts";
 
 export interface SimulatedRuns {
   readonly seed: number;

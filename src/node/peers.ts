@@ -1,8 +1,7 @@
 /** Communication of the daemon with its peers: handlers for their messages and requests, and requests to them. */
 
 import { randomUUID } from "node:crypto";
-import { UserError } from "../base/errors.ts";
-import type { ErrorCode } from "../base/errors.ts";
+import { type ErrorCode, UserError } from "../base/errors.ts";
 import type { Command } from "../machine/model/commands.ts";
 import type { GuestMachine } from "../machine/model/vms/qemu-record.ts";
 import { StateLoader } from "../machine/state/state.ts";

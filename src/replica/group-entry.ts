@@ -1,10 +1,8 @@
 /** Converts the entries of consensus (configurations, first entries of a term) for the replicated state. */
 
-import { payloadOf } from "../base/entry.ts";
-import type { Entry } from "../base/entry.ts";
+import { type Entry, payloadOf } from "../base/entry.ts";
 import type { PlacedMember } from "../machine/state/group-events.ts";
-import { allVoters } from "../raft/configuration.ts";
-import type { Configuration } from "../raft/configuration.ts";
+import { allVoters, type Configuration } from "../raft/configuration.ts";
 import type { NodeId } from "../raft/message.ts";
 
 /**

@@ -4,13 +4,11 @@
  */
 
 import { assert } from "../base/assert.ts";
-import type { Entry } from "../base/entry.ts";
-import { payloadOf } from "../base/entry.ts";
+import { type Entry, payloadOf } from "../base/entry.ts";
 import { apply } from "../machine/apply.ts";
 import { applyLeader, applyMembers, applyRecovery, type PlacedMember } from "../machine/state/group-events.ts";
 import { digest, rowsOf, stateFromRows, type MachineState } from "../machine/state/state.ts";
-import type { Configuration, Member } from "../raft/configuration.ts";
-import { configurationOf } from "../raft/configuration.ts";
+import { type Configuration, configurationOf, type Member } from "../raft/configuration.ts";
 import type { Row, StoredGroup, AppliedState, HardState } from "../storage/storage.ts";
 import type { TracedConsensus, TracedRecovery } from "../trace/event.ts";
 import { leaderOf, placedMembers } from "./group-entry.ts";

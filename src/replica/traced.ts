@@ -1,7 +1,6 @@
 /** Converts steps, entries and states into the fields of trace lines. */
 
-import type { Entry } from "../base/entry.ts";
-import { payloadOf } from "../base/entry.ts";
+import { type Entry, payloadOf } from "../base/entry.ts";
 import { decodeEnvelope } from "../machine/envelope.ts";
 import type { Applied, OfferChange, VmChange } from "../machine/apply.ts";
 import type { VmRecord, VmSpec } from "../machine/model/records.ts";
@@ -13,8 +12,7 @@ import { listLeases, listVms, listWorkers } from "../machine/state/query.ts";
 import { neededSize } from "../machine/model/vms/vm-size.ts";
 import { startWithinMs } from "../machine/model/placement/reservation.ts";
 import type { Command } from "../machine/model/commands.ts";
-import type { Configuration, Member, PlacedConfiguration } from "../raft/configuration.ts";
-import { configurationOf } from "../raft/configuration.ts";
+import { type Configuration, configurationOf, type Member, type PlacedConfiguration } from "../raft/configuration.ts";
 import type { RaftTrace } from "../raft/trace-event.ts";
 import type {
   TracedConfiguration,

@@ -5,12 +5,9 @@
 
 import { UserError } from "../base/errors.ts";
 import { brackets, mostNesting, tooDeepLine } from "../base/nesting.ts";
-import { isScenarioStep } from "./faults/scenario-step.ts";
-import type { ScenarioStep } from "./faults/scenario-step.ts";
-import { newStage, playStep } from "./faults/scenario-play.ts";
-import type { Stage } from "./faults/scenario-play.ts";
-import { simulate } from "./simulate.ts";
-import type { SimulationOptions, SimulationResult } from "./simulate.ts";
+import { isScenarioStep, type ScenarioStep } from "./faults/scenario-step.ts";
+import { newStage, playStep, type Stage } from "./faults/scenario-play.ts";
+import { simulate, type SimulationOptions, type SimulationResult } from "./simulate.ts";
 import type { PlantedBug } from "./planted/planted-bug.ts";
 
 export interface Scenario {

@@ -5,8 +5,7 @@
 
 import { assert } from "../base/assert.ts";
 import { newestLevel } from "../machine/model/level.ts";
-import { defaultRaftOptions } from "../raft/state.ts";
-import type { RaftOptions } from "../raft/state.ts";
+import { defaultRaftOptions, type RaftOptions } from "../raft/state.ts";
 import { Ceph } from "./world/ceph.ts";
 import { Chance } from "./world/chance.ts";
 import { Client } from "./clients/client.ts";
@@ -18,8 +17,7 @@ import { traceHash } from "./node/memory-trace.ts";
 import { Network } from "./world/network.ts";
 import { SimulatedNode } from "./node/node.ts";
 import { formCluster, Operator } from "./world/operator.ts";
-import { advance } from "./world/time-steps.ts";
-import type { Pause } from "./world/time-steps.ts";
+import { advance, type Pause } from "./world/time-steps.ts";
 import { quietPhase } from "./clients/quiet.ts";
 import { Scheduler } from "./world/scheduler.ts";
 import type { SimulationOptions, SimulationResult, SimulationStats } from "./simulation.ts";
@@ -27,8 +25,7 @@ import type { SimulationParts } from "./simulation-parts.ts";
 import { simulatedLeases } from "./node/leases.ts";
 import { Upgrade } from "./upgrade/upgrade.ts";
 import { BackupTarget } from "./world/backup-target.ts";
-import { noStats, recordProblem } from "./world/world.ts";
-import type { World } from "./world/world.ts";
+import { noStats, recordProblem, type World } from "./world/world.ts";
 
 export type { SimulationOptions, SimulationResult, SimulationStats } from "./simulation.ts";
 export type { SimulationParts } from "./simulation-parts.ts";

@@ -1,8 +1,7 @@
 /** Durations of leases and failover, and the inequality between them that keeps a VM from running twice (row W6). */
 
 import { UserError } from "../../base/errors.ts";
-import { leastFailoverMs } from "../../worker/duties/lease-book.ts";
-import type { FailoverPolicy } from "../../worker/duties/lease-book.ts";
+import { type FailoverPolicy, leastFailoverMs } from "../../worker/duties/lease-book.ts";
 import type { LeaseTerms } from "../../machine/decisions/failover/lease-terms.ts";
 import type { DaemonOptions } from "./config.ts";
 

@@ -10,8 +10,7 @@ import { addressLevel, credentialLevel, levelOf } from "../../machine/model/leve
 import { parseName } from "../../machine/model/names.ts";
 import { withOtherId } from "../../machine/model/access/requester.ts";
 import { clusterOf, listAuthorities, listWorkers, signingPin } from "../../machine/state/query.ts";
-import type { Configuration, Member } from "../../raft/configuration.ts";
-import { isJoint, isMember, isVoter, members } from "../../raft/configuration.ts";
+import { type Configuration, isJoint, isMember, isVoter, type Member, members } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";

@@ -3,8 +3,7 @@
  * refuse its messages, and its own log may not contain the change. So it asks them. It also learns of new voters.
  */
 
-import type { Configuration, Member } from "../../raft/configuration.ts";
-import { isMember, members } from "../../raft/configuration.ts";
+import { type Configuration, isMember, type Member, members } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
 import { isSameAddress } from "../../transport/address.ts";

@@ -3,8 +3,7 @@
  * while that is safe. It keeps its sequence number in the client's session, so it is applied only once (row P6).
  */
 
-import { UserError } from "../../base/errors.ts";
-import type { ErrorCode } from "../../base/errors.ts";
+import { type ErrorCode, UserError } from "../../base/errors.ts";
 import { diskChangeRefusal } from "../../machine/decisions/ceph/image-disks.ts";
 import { encodeEnvelope } from "../../machine/envelope.ts";
 import type { Envelope, Refusal, Reply } from "../../machine/model/commands.ts";

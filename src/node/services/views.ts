@@ -9,21 +9,17 @@ import { hasNoProcess } from "../../machine/decisions/vms/vm-patch.ts";
 import { volumeWait } from "../../machine/decisions/disks/local-volume.ts";
 import { serviceState } from "../../machine/model/vms/service-state.ts";
 import { taskState } from "../../machine/model/vms/task-state.ts";
-import { listWorkers } from "../../machine/state/query.ts";
+import { listWorkers, type WorkerView as Worker } from "../../machine/state/query.ts";
 import { shownAddresses } from "../../machine/model/networks/vm-network.ts";
 import type { VmHere } from "../peers.ts";
 import type { WorkerQemu } from "../../machine/model/vms/qemu-record.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
-import type { WorkerView as Worker } from "../../machine/state/query.ts";
 import type { ReservationRecord } from "../../machine/model/placement/reservation.ts";
-import { digest } from "../../machine/state/state.ts";
+import { digest, type MachineState } from "../../machine/state/state.ts";
 import { vmInWords } from "../../machine/model/vms/vm-text.ts";
 import { textOf } from "../../machine/texts/wording.ts";
-import type { MachineState } from "../../machine/state/state.ts";
-import { isJoint, isVoter, members, staysVoter } from "../../raft/configuration.ts";
-import type { Configuration, Member } from "../../raft/configuration.ts";
-import { committedConfiguration } from "../../raft/state.ts";
-import type { RaftState } from "../../raft/state.ts";
+import { type Configuration, isJoint, isVoter, type Member, members, staysVoter } from "../../raft/configuration.ts";
+import { committedConfiguration, type RaftState } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type {
   GroupStatus,

@@ -14,8 +14,7 @@ import { programCommand } from "./program-commands.ts";
 import type { History, ReadAnswer } from "./history.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import type { Attempt } from "../../shell/attempts.ts";
-import { isGone } from "../world/world.ts";
-import type { World } from "../world/world.ts";
+import { isGone, type World } from "../world/world.ts";
 
 const attemptTimeoutMs = 800;
 const retryMs = 60;

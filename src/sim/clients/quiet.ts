@@ -19,14 +19,11 @@ import { committedConfiguration, configurationInForce } from "../../raft/state.t
 import type { Client } from "./client.ts";
 import type { History } from "./history.ts";
 import { networkProblems } from "./network-check.ts";
-import { leaderOf } from "../world/operator.ts";
-import type { Operator } from "../world/operator.ts";
-import { advance } from "../world/time-steps.ts";
-import type { Pause } from "../world/time-steps.ts";
+import { leaderOf, type Operator } from "../world/operator.ts";
+import { advance, type Pause } from "../world/time-steps.ts";
 import type { Attempt } from "../../shell/attempts.ts";
 import { firstDifference } from "./watched.ts";
-import { recordProblem, isGone } from "../world/world.ts";
-import type { World } from "../world/world.ts";
+import { isGone, recordProblem, type World } from "../world/world.ts";
 import { disksFor } from "../node/host.ts";
 import type { SimulatedNode } from "../node/node.ts";
 

@@ -7,8 +7,7 @@
 import { drawStep, drawConditions } from "./fault-draw.ts";
 import { momentKinds, type FaultKind } from "./fault-kinds.ts";
 import { goodLinks } from "../world/network.ts";
-import { newStage, playStep } from "./scenario-play.ts";
-import type { Stage } from "./scenario-play.ts";
+import { newStage, playStep, type Stage } from "./scenario-play.ts";
 import type { ScenarioStep } from "./scenario-step.ts";
 import type { SimulationParts } from "../simulation-parts.ts";
 import type { Chance } from "../world/chance.ts";

@@ -10,8 +10,7 @@ import { leaderOf } from "../world/operator.ts";
 import type { Question } from "../world/question.ts";
 import type { NodeWord, ScenarioStep } from "./scenario-step.ts";
 import type { SimulationParts } from "../simulation-parts.ts";
-import { countFault } from "../world/world.ts";
-import type { DiskQuality } from "../world/world.ts";
+import { countFault, type DiskQuality } from "../world/world.ts";
 import { unreachable } from "../../base/assert.ts";
 
 /** State that the steps of one scenario share. */

@@ -5,8 +5,7 @@
 
 import { type FileFacts, type StampedFile, type StampNote, unsealed } from "../../machine/model/disks/stamp-note.ts";
 import type { DiskFault } from "../../machine/model/disks/volume-record.ts";
-import { recordProblem } from "../world/world.ts";
-import type { World } from "../world/world.ts";
+import { recordProblem, type World } from "../world/world.ts";
 import type { SimulatedPause } from "./simulated-pause.ts";
 
 const recordEveryMs = 10;

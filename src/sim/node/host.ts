@@ -16,8 +16,7 @@ import { GuestImages } from "./guest-images.ts";
 import { GuestVolumes } from "./guest-volumes.ts";
 import type { SimulatedNode } from "./node.ts";
 import { SimulatedPause } from "./simulated-pause.ts";
-import { recordProblem } from "../world/world.ts";
-import type { World } from "../world/world.ts";
+import { recordProblem, type World } from "../world/world.ts";
 import { CopyLinks, isAboutLink } from "./copy-links.ts";
 
 export interface Process {

@@ -3,8 +3,7 @@
 import { packEntries, unpackEntries, type Entry } from "../../base/entry.ts";
 import { commitTo } from "../../raft/commit.ts";
 import type { AppendEntriesRequest } from "../../raft/message.ts";
-import { configurationInForce, persist, trace } from "../../raft/state.ts";
-import type { RaftState } from "../../raft/state.ts";
+import { configurationInForce, persist, type RaftState, trace } from "../../raft/state.ts";
 import type { Output } from "../../replica/replica.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 import { byMatch, changingMessage, received } from "./planted-step.ts";

@@ -1,8 +1,7 @@
 /** Planted bugs of the replicated state: it must depend only on the former state and the entry, and does not. */
 
-import { apply } from "../../machine/apply.ts";
+import { type Applied, type AppliedEntry, apply } from "../../machine/apply.ts";
 import { decodeEnvelope, encodeEnvelope } from "../../machine/envelope.ts";
-import type { Applied, AppliedEntry } from "../../machine/apply.ts";
 import type { Command, Envelope } from "../../machine/model/commands.ts";
 import type { Name, VmRecord } from "../../machine/model/records.ts";
 import { findReply } from "../../machine/state/session.ts";

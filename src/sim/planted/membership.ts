@@ -2,12 +2,10 @@
 
 import { leaveJoint } from "../../raft/change-configuration.ts";
 import { noteRemoval } from "../../raft/commit.ts";
-import { isMember, isVoter } from "../../raft/configuration.ts";
+import { isMember, isVoter, type PlacedConfiguration } from "../../raft/configuration.ts";
 import type { RaftEvent } from "../../raft/event.ts";
 import { newProgress } from "../../raft/progress.ts";
-import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
-import type { PlacedConfiguration } from "../../raft/configuration.ts";
-import type { RaftState } from "../../raft/state.ts";
+import { committedConfiguration, configurationInForce, type RaftState } from "../../raft/state.ts";
 import type { Store } from "../../machine/state/state.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import type { PlantedBug } from "./planted-bug.ts";

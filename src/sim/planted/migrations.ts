@@ -1,8 +1,7 @@
 /** Planted bugs of VM migration: steps that happen too early or twice, or leave something behind. */
 
-import { apply } from "../../machine/apply.ts";
+import { type Applied, type AppliedEntry, apply } from "../../machine/apply.ts";
 import { decodeEnvelope } from "../../machine/envelope.ts";
-import type { Applied, AppliedEntry } from "../../machine/apply.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { getVm, listVms } from "../../machine/state/query.ts";
 import type { VmRecord } from "../../machine/model/records.ts";

@@ -2,8 +2,7 @@
 
 import type { RaftEvent } from "../../raft/event.ts";
 import type { NodeId, RaftMessage } from "../../raft/message.ts";
-import { configurationInForce } from "../../raft/state.ts";
-import type { RaftState } from "../../raft/state.ts";
+import { configurationInForce, type RaftState } from "../../raft/state.ts";
 import type { Member } from "../../raft/configuration.ts";
 import type { TraceEvent } from "../../trace/event.ts";
 import type { PlantedBug } from "./planted-bug.ts";

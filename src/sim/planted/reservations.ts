@@ -3,8 +3,7 @@
  * them.
  */
 
-import { apply } from "../../machine/apply.ts";
-import type { Applied, AppliedEntry, ReservationChange } from "../../machine/apply.ts";
+import { type Applied, type AppliedEntry, apply, type ReservationChange } from "../../machine/apply.ts";
 import type { Command } from "../../machine/model/commands.ts";
 import { decodeEnvelope, encodeEnvelope } from "../../machine/envelope.ts";
 import type { RowChange } from "../../machine/tables/row-change.ts";

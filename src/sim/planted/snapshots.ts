@@ -1,7 +1,6 @@
 /** Planted bugs of snapshots: what is sent and installed, and what happens to log, vote and configuration. */
 
-import { configurationInForce } from "../../raft/state.ts";
-import type { RaftState } from "../../raft/state.ts";
+import { configurationInForce, type RaftState } from "../../raft/state.ts";
 import type { Row } from "../../storage/storage.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 

@@ -4,8 +4,7 @@
  */
 
 import type { RaftEvent } from "../../raft/event.ts";
-import { resetElectionTimer } from "../../raft/state.ts";
-import type { RaftOptions, RaftState } from "../../raft/state.ts";
+import { type RaftOptions, type RaftState, resetElectionTimer } from "../../raft/state.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 import { aroundStep, changingMessage, received } from "./planted-step.ts";
 

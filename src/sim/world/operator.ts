@@ -9,8 +9,7 @@ import { isMember, isVoter } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
 import type { ConfigurationChange } from "../../raft/event.ts";
-import { clusterId } from "./world.ts";
-import type { World } from "./world.ts";
+import { clusterId, type World } from "./world.ts";
 import type { SimulatedNode } from "../node/node.ts";
 
 export type OperatorTask =

@@ -1,6 +1,5 @@
-import { compileExpression } from "./compile.ts";
+import { compileExpression, truth } from "./compile.ts";
 import { TlaError } from "../values/fault.ts";
-import { truth } from "./compile.ts";
 import type { Code, Frame } from "./registers.ts";
 import type { Scope } from "./scope.ts";
 import type { Expression } from "../parse/syntax.ts";

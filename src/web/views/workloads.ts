@@ -3,12 +3,11 @@
 import { formatMebibytes } from "../../client/values/size.ts";
 import { detailsIn } from "../../client/vms/vm-details.ts";
 import { exitWords } from "../../client/vms/vm-words.ts";
-import type { PublishedPort } from "../../machine/model/records.ts";
+import type { PublishedPort, VmRecord } from "../../machine/model/records.ts";
 import { userAddress } from "../../machine/model/networks/nic.ts";
 import type { SettingDetails } from "../../node/services/vms/setting-details.ts";
 import type { DiskDamage, VmView } from "../../transport/messages.generated.ts";
 import type { Group, Kind, ListRow, State } from "../page-data.ts";
-import type { VmRecord } from "../../machine/model/records.ts";
 import { received, says } from "../../machine/texts/phrase-match.ts";
 
 export interface Details extends SettingDetails, Pick<VmRecord, "killed"> {

@@ -9,15 +9,13 @@ import { unreachable } from "../../base/assert.ts";
 import { GrowingPauses } from "../../base/backoff.ts";
 import { validateCommand } from "../../machine/apply.ts";
 import type { Reply } from "../../machine/model/commands.ts";
-import { LeaseBook } from "./lease-book.ts";
-import type { Expiry, FailoverPolicy, Health } from "./lease-book.ts";
+import { type Expiry, type FailoverPolicy, type Health, LeaseBook } from "./lease-book.ts";
 import { pendingReturns } from "../../machine/decisions/disks/brought-disk.ts";
 import { reassignOf } from "../../machine/decisions/failover/failover-order.ts";
 import { pendingMigrations } from "../../machine/decisions/migrations/migration.ts";
 import { Pace } from "./pace.ts";
 import type { NodeId } from "../../machine/model/records.ts";
-import { ReservationBook } from "./reservation-book.ts";
-import type { Lapse } from "./reservation-book.ts";
+import { type Lapse, ReservationBook } from "./reservation-book.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type {
   CommandAnswer,

@@ -10,8 +10,7 @@ import { LeaseKeeper } from "./lease-keeper.ts";
 import type { LeaseTerms } from "../../machine/decisions/failover/lease-terms.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
-import { log } from "../record-effect.ts";
-import type { RecordEffect } from "../record-effect.ts";
+import { log, type RecordEffect } from "../record-effect.ts";
 
 /** A request about the lease with this epoch, and the time when it was sent. Epoch 0 means that there was no lease. */
 export interface LeaseQuestion {

@@ -11,14 +11,12 @@
 import { accessRefusal, writersInTheWay } from "../../machine/decisions/ceph/writers.ts";
 import type { Acceptance } from "../../machine/model/commands.ts";
 import { isKnownAt, levelOf } from "../../machine/model/level.ts";
-import type {
-  ImageSurvey,
-  SharedVolumeCommand,
-  SharedVolumeRecord,
-} from "../../machine/model/disks/shared-volume-record.ts";
 import {
   type DraftCreated,
+  type ImageSurvey,
   mostAddresses,
+  type SharedVolumeCommand,
+  type SharedVolumeRecord,
   type WriterCommand,
 } from "../../machine/model/disks/shared-volume-record.ts";
 import { isConfirmed } from "../../machine/state/shared-volumes.ts";

@@ -8,9 +8,9 @@ import type { Name, NodeId, VmRecord } from "../../model/records.ts";
 import {
   type DraftCreated,
   type SharedVolumeCommand,
+  type SharedVolumeRecord,
   unfencedWriters,
 } from "../../model/disks/shared-volume-record.ts";
-import type { SharedVolumeRecord } from "../../model/disks/shared-volume-record.ts";
 import { usedMib } from "../../model/disks/volume-layout.ts";
 import { copyKey, type CopyRecord } from "../../model/disks/volume-record.ts";
 import { recordVmEvent } from "../../state/events.ts";

@@ -3,7 +3,7 @@
 import { hasNoProcess } from "../../../machine/decisions/vms/vm-patch.ts";
 import { isBound } from "../../../machine/model/vms/bond.ts";
 import { listAcknowledgements } from "../../../machine/state/acknowledgements.ts";
-import { listVms } from "../../../machine/state/query.ts";
+import { isCheckOn, listCheckpoints, listVms, wantedVoters } from "../../../machine/state/query.ts";
 import { strandedAdvice, UserError } from "../../../base/errors.ts";
 import type { CheckpointStore } from "../../../trace/checkpoint-files.ts";
 import type {
@@ -26,13 +26,11 @@ import type { Levels } from "../../membership/levels.ts";
 import type { Membership } from "../../membership/membership.ts";
 import type { Command, Envelope } from "../../../machine/model/commands.ts";
 import { formerDiskLevel, levelOf, treeLimitLevel, voterLevel } from "../../../machine/model/level.ts";
-import { isCheckOn, listCheckpoints, wantedVoters } from "../../../machine/state/query.ts";
 import { BlockedFailoverSurveys } from "../workers/blocked-failovers.ts";
 import { recordAccess } from "../logins/access-record.ts";
 import { type AddressParts, addressesFor, readdress } from "./address-service.ts";
 import { hashedEnvelope, readAs, requireCluster, requireLevel, timeoutOf } from "../service-parts.ts";
-import { backUp } from "../backups/backup-service.ts";
-import type { BackupParts } from "../backups/backup-service.ts";
+import { backUp, type BackupParts } from "../backups/backup-service.ts";
 import { joinCluster, type JoinParts } from "./join-service.ts";
 import { StopNotice } from "./stop-notice.ts";
 import { heldFileHandlers } from "../traces/held-file-service.ts";

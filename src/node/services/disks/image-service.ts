@@ -36,8 +36,7 @@ import type { DialNode } from "../../host/connections.ts";
 import type { BuiltInImage } from "../../host/drivers.ts";
 import type { LocalImages, ImageProgress as Progress } from "../../worker/local-images.ts";
 import { forwardStream } from "../forwarded-call.ts";
-import { hashedEnvelope, readAs, requireCluster, timeoutOf } from "../service-parts.ts";
-import type { Asked, ServiceParts } from "../service-parts.ts";
+import { type Asked, hashedEnvelope, readAs, requireCluster, type ServiceParts, timeoutOf } from "../service-parts.ts";
 
 export interface ImageServiceParts extends ServiceParts {
   readonly self: NodeId;

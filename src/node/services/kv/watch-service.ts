@@ -7,8 +7,7 @@ import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { monotonicClock } from "../../host/clocks.ts";
 import type { Feed } from "../../requests/followers.ts";
-import { requireCluster, timeoutOf } from "../service-parts.ts";
-import type { ServiceParts } from "../service-parts.ts";
+import { requireCluster, type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { firstCursors, isAhead, watchShards } from "../../shards/shard-watch.ts";
 import { compactedChanges, notYet, pageBytes, pageEntries } from "../../../shell/shards/tree-questions.ts";
 
