@@ -7,8 +7,7 @@ import { bondOf, isBound } from "../../machine/model/vms/bond.ts";
 import { listVms } from "../../machine/state/query.ts";
 import type { Store } from "../../machine/state/state.ts";
 import { recording } from "./executors.ts";
-import { afterStart } from "./leases.ts";
-import type { PlantedBug } from "./planted-bug.ts";
+import { afterStart, type PlantedBug } from "./planted-bug.ts";
 import { commandOf, periodicallyOnLeader } from "./reservations.ts";
 
 export const plantedBonds: readonly (() => PlantedBug)[] = [

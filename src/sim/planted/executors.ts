@@ -9,7 +9,7 @@ import { decodeEnvelope } from "../../machine/envelope.ts";
 import type { TraceEvent } from "../../trace/event.ts";
 import type { VmEffect } from "../../worker/vms/event.ts";
 import type { SimulatedNode } from "../node/node.ts";
-import type { PlantedBug } from "./planted-bug.ts";
+import { afterStart, type PlantedBug } from "./planted-bug.ts";
 
 /** Passes every trace event of a node to `change` first. `record` writes a line. */
 export function recording(
@@ -42,25 +42,16 @@ export function reportingEarly(isAffected: (name: string) => boolean): Required<
 const checkIntervalMs = 50;
 
 /** A worker starts VMs that another worker owns. */
-const launchingForeign: Required<Pick<PlantedBug, "changeNode">> = {
-  changeNode(node) {
-    const start = node.start.bind(node);
-    const launchForeign = (): void => {
-      node.later(checkIntervalMs, launchForeign);
-      const vm =
-        node.replica === null || node.parts?.executor.leased.known() !== true
-          ? undefined
-          : listVms(node.replica.machine).find((one) => one.owner !== node.id && requiredAction(one) === "start");
-      if (vm === undefined || node.host.processes.has(vm.uuid)) return;
-      node.record({ event: "LaunchVm", vm: vm.spec.name, uuid: vm.uuid, generation: vm.generation });
-      node.host.start(vm.uuid, vm.spec.name, vm.generation);
-    };
-    node.start = () => {
-      start();
-      node.later(1, launchForeign);
-    };
-  },
-};
+function launchForeign(node: SimulatedNode): void {
+  node.later(checkIntervalMs, () => launchForeign(node));
+  const vm =
+    node.replica === null || node.parts?.executor.leased.known() !== true
+      ? undefined
+      : listVms(node.replica.machine).find((one) => one.owner !== node.id && requiredAction(one) === "start");
+  if (vm === undefined || node.host.processes.has(vm.uuid)) return;
+  node.record({ event: "LaunchVm", vm: vm.spec.name, uuid: vm.uuid, generation: vm.generation });
+  node.host.start(vm.uuid, vm.spec.name, vm.generation);
+}
 
 /** A worker starts a VM that was interrupted, instead of reporting the interruption. */
 function startingSilently(node: SimulatedNode, effects: readonly VmEffect[]): readonly VmEffect[] {
@@ -78,7 +69,7 @@ function recordOf(node: SimulatedNode, name: string): VmRecord | undefined {
 }
 
 export const plantedExecutors: readonly (() => PlantedBug)[] = [
-  () => ({ name: "vm-launched-by-another-node", caughtBy: ["LaunchVm"], ...launchingForeign }),
+  () => ({ name: "vm-launched-by-another-node", caughtBy: ["LaunchVm"], ...afterStart(launchForeign) }),
   () => ({ name: "running-before-the-guest-is-up", caughtBy: ["ReportVm"], ...reportingEarly(() => true) }),
   () => ({ name: "vm-started-again-without-an-entry", caughtBy: ["LaunchVm"], vmEffects: startingSilently }),
   () => ({ name: "power-failure-taken-for-an-end", caughtBy: ["power failure"], forgetsPowerCuts: true }),
@@ -164,20 +155,12 @@ export const plantedExecutors: readonly (() => PlantedBug)[] = [
   () => ({
     name: "adopts-the-vm-of-another-node",
     caughtBy: ["AdoptVm"],
-    changeNode(node) {
-      const start = node.start.bind(node);
-      node.start = () => {
-        start();
-        node.later(300, () => {
-          const foreign = [...node.world.nodes.values()].find(
-            (other) => other !== node && other.host.running().length > 0,
-          );
-          const process = foreign?.host.running()[0];
-          if (process !== undefined)
-            node.record({ event: "AdoptVm", vm: process.name, uuid: process.uuid, generation: process.generation });
-        });
-      };
-    },
+    ...afterStart((node) => {
+      const foreign = [...node.world.nodes.values()].find((other) => other !== node && other.host.running().length > 0);
+      const process = foreign?.host.running()[0];
+      if (process !== undefined)
+        node.record({ event: "AdoptVm", vm: process.name, uuid: process.uuid, generation: process.generation });
+    }, 300),
   }),
   () => ({
     name: "exit-not-noticed",

@@ -5,7 +5,7 @@ import { apply } from "../../machine/apply.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { SimulatedNode } from "../node/node.ts";
 import { leaderOf } from "../world/operator.ts";
-import type { PlantedBug } from "./planted-bug.ts";
+import { afterStart, type PlantedBug } from "./planted-bug.ts";
 import { pulledSnapshot, type PulledSnapshot } from "../node/snapshot-pull.ts";
 
 /** Runs `then` periodically in a started node. */
@@ -14,15 +14,7 @@ function periodically(everyMs: number, then: (node: SimulatedNode) => void): Req
     then(node);
     node.later(everyMs, () => repeat(node));
   };
-  return {
-    changeNode(node) {
-      const start = node.start.bind(node);
-      node.start = () => {
-        start();
-        node.later(1, () => repeat(node));
-      };
-    },
-  };
+  return afterStart(repeat);
 }
 
 /** Passes the durable rows of the leader to `onSnapshot`, whether the node has asked for them or not. */
@@ -128,39 +120,27 @@ const plantedParts: readonly (() => PlantedBug)[] = [
   () => ({
     name: "change-not-reported-to-watchers",
     caughtBy: ["watchers"],
-    changeNode(node) {
-      const start = node.start.bind(node);
-      node.start = () => {
-        start();
-        node.later(1, () => {
-          if (node.replica === null) return;
-          const { history } = node.replica;
-          const append = history.append.bind(history);
-          history.append = (index, writes) => append(index, node.chance.happens(0.02) ? [] : writes);
-        });
-      };
-    },
+    ...afterStart((node) => {
+      if (node.replica === null) return;
+      const { history } = node.replica;
+      const append = history.append.bind(history);
+      history.append = (index, writes) => append(index, node.chance.happens(0.02) ? [] : writes);
+    }),
   }),
   () => ({
     name: "change-reported-to-watchers-at-another-index",
     caughtBy: ["watchers"],
-    changeNode(node) {
-      const start = node.start.bind(node);
-      node.start = () => {
-        start();
-        node.later(1, () => {
-          if (node.replica === null) return;
-          const { history } = node.replica;
-          const append = history.append.bind(history);
-          let late: Parameters<typeof append>[1] = [];
-          history.append = (index, writes) => {
-            const all = [...late, ...writes];
-            late = node.chance.happens(0.02) ? all : [];
-            append(index, late.length > 0 ? [] : all);
-          };
-        });
+    ...afterStart((node) => {
+      if (node.replica === null) return;
+      const { history } = node.replica;
+      const append = history.append.bind(history);
+      let late: Parameters<typeof append>[1] = [];
+      history.append = (index, writes) => {
+        const all = [...late, ...writes];
+        late = node.chance.happens(0.02) ? all : [];
+        append(index, late.length > 0 ? [] : all);
       };
-    },
+    }),
   }),
 ];
 

@@ -7,20 +7,7 @@ import { isExpired } from "../../machine/decisions/failover/lease.ts";
 import { listVms } from "../../machine/state/query.ts";
 import type { Store } from "../../machine/state/state.ts";
 import type { SimulatedNode } from "../node/node.ts";
-import type { PlantedBug } from "./planted-bug.ts";
-
-/** Runs `then` once after each start of a node. */
-export function afterStart(then: (node: SimulatedNode) => void): Required<Pick<PlantedBug, "changeNode">> {
-  return {
-    changeNode(node) {
-      const start = node.start.bind(node);
-      node.start = () => {
-        start();
-        node.later(1, () => then(node));
-      };
-    },
-  };
-}
+import { afterStart, type PlantedBug } from "./planted-bug.ts";
 
 const reassignEveryMs = 1_000;
 const checkIntervalMs = 10;

@@ -8,7 +8,7 @@ import { newProgress } from "../../raft/progress.ts";
 import { committedConfiguration, configurationInForce, type RaftState } from "../../raft/state.ts";
 import type { Store } from "../../machine/state/state.ts";
 import type { SimulatedNode } from "../node/node.ts";
-import type { PlantedBug } from "./planted-bug.ts";
+import { afterStart, type PlantedBug } from "./planted-bug.ts";
 import { aroundStep, byMatch, received, withFewerVoters } from "./planted-step.ts";
 
 export const plantedMembership: readonly (() => PlantedBug)[] = [
@@ -175,13 +175,7 @@ export const plantedIds: readonly (() => PlantedBug)[] = [
   () => ({
     name: "id-of-a-former-member-used-again",
     caughtBy: ["ChangeConfiguration"],
-    changeNode(node) {
-      const start = node.start.bind(node);
-      node.start = () => {
-        start();
-        node.later(1, () => hideFormerMembers(node));
-      };
-    },
+    ...afterStart(hideFormerMembers),
   }),
 ];
 

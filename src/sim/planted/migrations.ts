@@ -7,7 +7,7 @@ import { getVm, listVms } from "../../machine/state/query.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import type { MachineState, Store } from "../../machine/state/state.ts";
 import { viewVm } from "../../machine/state/views.ts";
-import type { PlantedBug } from "./planted-bug.ts";
+import { afterStart, type PlantedBug } from "./planted-bug.ts";
 import { recording } from "./executors.ts";
 import type { SimulatedNode } from "../node/node.ts";
 
@@ -60,15 +60,7 @@ function periodically(
   act: (node: SimulatedNode, vms: readonly VmRecord[]) => void,
   everyMs = 20,
 ): Required<Pick<PlantedBug, "changeNode">> {
-  return {
-    changeNode(node) {
-      const start = node.start.bind(node);
-      node.start = () => {
-        start();
-        node.later(1, () => repeat(node, everyMs, act));
-      };
-    },
-  };
+  return afterStart((node) => repeat(node, everyMs, act));
 }
 
 function submit(node: SimulatedNode, command: Command): void {

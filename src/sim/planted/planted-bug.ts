@@ -100,3 +100,16 @@ export interface PlantedStep {
   /** The logical clock of the node. */
   readonly clock: number;
 }
+
+/** Runs `then` once after each start of a node. */
+export function afterStart(then: (node: SimulatedNode) => void, delayMs = 1): Required<Pick<PlantedBug, "changeNode">> {
+  return {
+    changeNode(node) {
+      const start = node.start.bind(node);
+      node.start = () => {
+        start();
+        node.later(delayMs, () => then(node));
+      };
+    },
+  };
+}

@@ -10,7 +10,7 @@ import { isTask } from "../../machine/model/vms/task-state.ts";
 import { kindOf } from "../../base/workload-name.ts";
 import type { Process } from "../node/host.ts";
 import type { SimulatedNode } from "../node/node.ts";
-import type { PlantedBug } from "./planted-bug.ts";
+import { afterStart, type PlantedBug } from "./planted-bug.ts";
 import { reportingEarly, recording } from "./executors.ts";
 
 const retryEveryMs = 300;
@@ -56,13 +56,7 @@ export const plantedPrograms: readonly (() => PlantedBug)[] = [
   () => ({
     name: "task-retried-while-it-runs",
     caughtBy: ["Apply"],
-    changeNode(node) {
-      const start = node.start.bind(node);
-      node.start = () => {
-        start();
-        node.later(1, () => retryTooEarly(node));
-      };
-    },
+    ...afterStart(retryTooEarly),
     apply: () => (state, entry) => {
       const envelope = decodeEnvelope(entry.payload);
       const task =

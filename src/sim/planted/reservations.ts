@@ -10,8 +10,7 @@ import type { RowChange } from "../../machine/tables/row-change.ts";
 import type { ReservationRecord } from "../../machine/model/placement/reservation.ts";
 import type { MachineState, Store } from "../../machine/state/state.ts";
 import { viewReservation } from "../../machine/state/views.ts";
-import { afterStart } from "./leases.ts";
-import type { PlantedBug } from "./planted-bug.ts";
+import { afterStart, type PlantedBug } from "./planted-bug.ts";
 import type { SimulatedNode } from "../node/node.ts";
 
 export function commandOf(entry: AppliedEntry): Command | undefined {
