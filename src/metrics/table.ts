@@ -250,7 +250,7 @@ export const sections = {
       type: "gauge",
       from: "leader",
       labels: {},
-      help: "1 if the failure of some worker would leave VMs down that are meant to fail over. Computed at most once a minute. Only with two workers or more, and not during a round of maintenance or a shutdown.",
+      help: "1 if the failure of some worker would leave VMs down that are meant to fail over. Computed at most once a minute. Only with two workers or more, and not during a drain, a round of maintenance or a shutdown.",
     },
     blixard_cluster_volume_copies: {
       type: "gauge",

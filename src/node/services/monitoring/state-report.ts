@@ -193,7 +193,8 @@ export function reportRoom(workers: readonly WorkerRoom[], report: Report): void
 }
 
 export function reportFailovers(machine: MachineState, surveys: BlockedFailoverSurveys, report: Report): void {
-  if (machine.workers.size < 2 || isPlannedOutage(machine)) return;
+  const isDraining = listWorkers(machine).some(({ worker }) => worker.admin === "draining");
+  if (machine.workers.size < 2 || isDraining || isPlannedOutage(machine)) return;
   const { first, isPending } = surveys.latest(machine);
   if (!isPending) report("blixard_cluster_failover_blocked", {}, Number(first.length > 0));
 }

@@ -113,3 +113,12 @@ test("no failover is blocked if memory is missing only for VMs that stay with th
   await scrape(0);
   expect(await scrape(1)).toEqual([spareLine(-60), "blixard_cluster_failover_blocked 0"]);
 });
+
+test("a drain raises no alert about failovers, however long it takes (row O4)", async () => {
+  const cluster = new FailoverCluster([100, 100, 100]);
+  for (const node of ["n1", "n2", "n3"]) cluster.run(`on-${node}`, 60, { node });
+  cluster.log.accept({ kind: "worker-admin", node: "n1", admin: "draining" });
+  const scrape = scraper(cluster);
+  await scrape(0);
+  expect(await scrape(1)).toEqual([spareLine(20)]);
+});
