@@ -1,5 +1,5 @@
 /**
- * What may happen to one VM on one worker at the same time (`docs/reference/jobs.md`). A stop, a kill, the end of a
+ * What may happen to one VM on one worker at the same time (`docs/internals/jobs.md`). A stop, a kill, the end of a
  * lease and the exclusion of a failed copy have no column: they ask nobody, so no job can delay them.
  */
 

@@ -1,4 +1,4 @@
-/** The rules of RFC 9113 for the states of streams and for malformed requests; see docs/reference/http2.md. */
+/** The rules of RFC 9113 for the states of streams and for malformed requests; see docs/internals/http2.md. */
 
 import { describe, expect, test } from "vitest";
 import {

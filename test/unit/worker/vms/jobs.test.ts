@@ -208,7 +208,7 @@ test("the manual has the table of the code", () => {
     .filter(([, row]) => row.some((verdict) => verdict !== "run"))
     .map(([kind, row]) => line([`\`${kind}\``, ...row.map((verdict) => (verdict === "run" ? "·" : verdict))]));
   const table = [line(["first", ...wantedKinds]), `|${"---|".repeat(wantedKinds.length + 1)}`, ...rows].join("\n");
-  const page = readFileSync(join(root, "docs/reference/jobs.md"), "utf8");
+  const page = readFileSync(join(root, "docs/internals/jobs.md"), "utf8");
   expect(page).toContain(`\n\n${table}\n\n`);
   for (const kind of Object.keys(jobTable)) expect(page).toMatch(new RegExp(`^\\| \`${kind}\` \\| [A-Z\`]`, "m"));
 });
