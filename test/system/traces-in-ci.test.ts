@@ -1,4 +1,4 @@
-/** Runs the shell steps of docs/how-to/ci.md with the packed package, outside the checkout. */
+/** Runs the shell steps of docs/how-to/checking.md with the packed package, outside the checkout. */
 
 import { execFileSync, spawnSync } from "node:child_process";
 import {
@@ -22,7 +22,7 @@ import { type Json, programUnderTest } from "./program.ts";
 import { useRun } from "./run.ts";
 import { story } from "./story.ts";
 
-const page = "docs/how-to/ci.md";
+const page = "docs/how-to/checking.md";
 const run = useRun();
 const project = join(run.directory, "project");
 const [collect = "", install = "", check = ""] = blocksIn(page, "sh");

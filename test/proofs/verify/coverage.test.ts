@@ -213,7 +213,7 @@ test("each law of the table is in the specification and the manual, and counts a
   );
   for (const [law, { words, events = [] }] of lawTable) {
     expect(texts).toMatch(new RegExp(`\\b${law}\\b`));
-    expect(textOf("docs/reference/verdicts.md")).toContain(`| \`${law}\` | ${words} | `);
+    expect(textOf("docs/reference/checking.md")).toContain(`| \`${law}\` | ${words} | `);
     expect(actionNames()).toEqual(expect.arrayContaining([...events]));
   }
 });
