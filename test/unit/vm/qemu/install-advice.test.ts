@@ -48,7 +48,7 @@ test("the manual, the package and the scripts name a kernel package only to unpa
     readdirSync(join(root, folder)).map((name) => join(folder, name)),
   );
   const lines = [...pages, ...files]
-    .filter((file) => file !== "docs/reference/release-0.4.md")
+    .filter((file) => file !== "docs/reference/earlier-releases.md")
     .flatMap((file) => textOf(file).split("\n"));
   expect(lines.filter((line) => line.includes("linux-image"))).toEqual([unpacking]);
 });
