@@ -18,7 +18,7 @@ import { QmpClient } from "../../src/vm/qemu/qmp-client.ts";
 
 const run = useRun();
 const waitMs = 180_000;
-/** A guest that ends sooner after a resync has its copies compared (docs/reference/second-copy.md). */
+/** A guest that ends sooner after a resync has its copies compared (docs/reference/replicas.md). */
 const untrustedAfterResyncMs = 2_000;
 const problems: string[] = [];
 let cluster: Cluster;
