@@ -262,9 +262,10 @@ test("docs/reference/errors.md lists every error code with its status", () => {
   expect(listed).toEqual(expected);
 });
 
-test("the manual names a commit for each format of the database", () => {
-  const named = [...textOf("docs/reference/formats.md").matchAll(/^\| (\d+) \| `[0-9a-f]{7}`[ ,]/gm)].map(
-    ([, format]) => Number(format),
+test("the manual names the format of the database for each level", () => {
+  const named = [...textOf("docs/reference/formats.md").matchAll(/^\| (\d+) \| (\d+) \| /gm)];
+  const levels = Array.from({ length: newestLevel }, (_, at) => at + 1);
+  expect(named.map(([, format, level]) => [Number(format), Number(level)])).toEqual(
+    levels.map((level) => [formatOf(level), level]),
   );
-  expect(named).toEqual(Array.from({ length: formatOf(newestLevel) }, (_, at) => at + 1));
 });
