@@ -1,4 +1,7 @@
-/** The program that writes one backup for a daemon (`node/worker/backups/backup-process.ts`). Its argument is the address. */
+/**
+ * The program that writes one backup for a daemon (`node/worker/backups/backup-process.ts`). Its argument is the
+ * address.
+ */
 
 import { DaemonSession, unattendedRequestMs } from "../client/session/daemon-session.ts";
 import { logUnexpectedErrors } from "../system/expected-errors.ts";

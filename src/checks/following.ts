@@ -2,14 +2,12 @@
 
 import { once as nextEvent } from "node:events";
 import { join } from "node:path";
+import { CheckMetrics } from "../cli/work/traces/check-metrics.ts";
 import { formatDuration } from "../client/values/duration.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { detailOf } from "../client/session/user-error.ts";
 import { notify, writeLine } from "../cli/terminal/output.ts";
 import { UserError, exitStatus } from "../base/errors.ts";
-import { type CheckState, reportCheck } from "../metrics/check-report.ts";
-import { contentType, Registry } from "../metrics/registry.ts";
-import { type PageServer, servePages } from "../transport/serving/pages.ts";
 import { errorOf, somethingChecked } from "../verify/check.ts";
 import { type Checkpoint, latestCheckpoint, writeCheckpoint } from "../verify/checkpoints/checkpoint.ts";
 import { Continuation } from "../verify/checkpoints/continuation.ts";
@@ -32,23 +30,6 @@ import {
   writePage,
 } from "./trace-verification.ts";
 import { workShare } from "./work-share.ts";
-
-/** Serves the state of a check of traces as metrics. */
-class CheckMetrics {
-  state: CheckState = { state: "starting", lines: 0, behindMs: 0 };
-  #server: PageServer | undefined;
-
-  async open(address: string): Promise<void> {
-    const registry = new Registry();
-    registry.addSource((report) => reportCheck(this.state, report));
-    const answer = () => ({ status: 200, type: contentType, text: registry.text() }) as const;
-    this.#server = await servePages(address, [{ path: "/metrics", may: ["viewer"], answer }], () => {});
-  }
-
-  close(): void {
-    this.#server?.close();
-  }
-}
 
 export type FollowOptions = Pick<
   VerificationOptions,

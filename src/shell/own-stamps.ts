@@ -1,5 +1,6 @@
 /**
- * The stamp of the file that a VM uses on this worker (`machine/model/disks/stamp-record.ts`). Each advance has this order:
+ * The stamp of the file that a VM uses on this worker (`machine/model/disks/stamp-record.ts`). Each advance has this
+ * order:
  *
  *     check the file ─► write its note ─► the second copy takes the stamp ─► the log records both ─► the guest writes
  */

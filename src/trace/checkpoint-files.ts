@@ -1,6 +1,6 @@
 /**
- * The files of checkpoints in a directory (`verify/checkpoints/checkpoint.ts` knows their content). Members pass them to each
- * other, so that one can continue the check of another.
+ * The files of checkpoints in a directory (`verify/checkpoints/checkpoint.ts` knows their content). Members pass them
+ * to each other, so that one can continue the check of another.
  */
 
 import { createHash } from "node:crypto";

@@ -9,7 +9,7 @@ import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { PauseReason } from "../../src/machine/model/vms/pause-reasons.ts";
 import type { VmSpec } from "../../src/machine/model/records.ts";
 import { CopyServer } from "../../src/vm/qemu/replicas/copy-server.ts";
@@ -36,9 +36,13 @@ const present = { QemuControl, QmpClient, awaitingLink, awaitAdmission };
 type Release = typeof present;
 const build = await formerBuild(level7Commit);
 const missing = build.missing ?? missingProgram("qemu-system-x86_64", "qemu-nbd");
-const modules = missing === null ? ["qemu-control", "qmp-client", "qemu-link", "qemu-admission"] : [];
-const loaded = await Promise.all(modules.map((name) => import(`${build.directory}/dist/vm/qemu/${name}.js`)));
-const former: Release = Object.assign({}, ...loaded);
+const former = {} as Release;
+
+// A file whose tests are all skipped runs no hook.
+beforeAll(async () => {
+  for (const name of ["qemu-control", "qmp-client", "qemu-link", "qemu-admission"])
+    Object.assign(former, await import(`${build.directory}/dist/vm/qemu/${name}.js`));
+});
 
 interface Launch {
   readonly awaits?: "link" | "memory" | "admission";

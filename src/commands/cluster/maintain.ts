@@ -1,6 +1,6 @@
 import { Flags } from "@oclif/core";
 import { exitStatus, UserError } from "../../base/errors.ts";
-import { patchCommand } from "../../client/cluster/patch-command.ts";
+import { patchCommand } from "../../forms/patch-command.ts";
 import { nodeFlag } from "../../cli/flags/arguments.ts";
 import { durationFlag } from "../../forms/value-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";

@@ -543,7 +543,9 @@ export const refusalLevel = 8;
 /** From this level on, events name the former role of a user, and why a workload is to stop or to start. */
 export const eventCauseLevel = 8;
 
-/** From this level on, every daemon lets a QEMU reach Ceph on its own machine (`vm/qemu/network/ceph-connections.ts`). */
+/**
+ * From this level on, every daemon lets a QEMU reach Ceph on its own machine (`vm/qemu/network/ceph-connections.ts`).
+ */
 export const localCephLevel = 8;
 
 /** From this level on, an image in Ceph keeps the name and the size of its deleted VM until it is gone. */

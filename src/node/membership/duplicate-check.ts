@@ -1,6 +1,7 @@
 /**
  * Finds a second daemon that runs with a copy of a data directory. The daemon that answers at the recorded address is
- * the node. Members refuse the other one (`transport/peers/duplicate-guard.ts`), and it retires when it has asked there.
+ * the node. Members refuse the other one (`transport/peers/duplicate-guard.ts`), and it retires when it has asked
+ * there.
  */
 
 import { randomUUID } from "node:crypto";

@@ -1,4 +1,6 @@
-/** The steps with stamps that belong to one request about a simulated link, as in `node/worker/replicas/copy-links.ts`. */
+/**
+ * The steps with stamps that belong to one request about a simulated link, as in `node/worker/replicas/copy-links.ts`.
+ */
 
 import { UserError } from "../../base/errors.ts";
 import { present } from "../../base/assert.ts";

@@ -1,7 +1,8 @@
 /**
- * The gaps that come with the traces of a period (`trace/transfer/trace-period.ts`). A node whose last lines are missing counts
- * as lost after its last line, with a warning. Any other gap makes the run undecided, and the check continues at the
- * next line `Resume`. Lines that were lost before a restart are left to `power-cuts.ts`, which finds them by itself.
+ * The gaps that come with the traces of a period (`trace/transfer/trace-period.ts`). A node whose last lines are
+ * missing counts as lost after its last line, with a warning. Any other gap makes the run undecided, and the check
+ * continues at the next line `Resume`. Lines that were lost before a restart are left to `power-cuts.ts`, which finds
+ * them by itself.
  */
 
 import type { TraceLine } from "../../trace/event.ts";

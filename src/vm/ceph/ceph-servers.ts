@@ -1,4 +1,6 @@
-/** Finds out whether a QEMU must connect to this machine in order to reach Ceph (`qemu/network/ceph-connections.ts`). */
+/**
+ * Finds out whether a QEMU must connect to this machine in order to reach Ceph (`qemu/network/ceph-connections.ts`).
+ */
 
 import { BlockList, isIP } from "node:net";
 import { networkInterfaces } from "node:os";

@@ -1,5 +1,6 @@
 /**
- * The note with the stamp of a volume (`machine/model/disks/stamp-note.ts`). It lies beside the volume, in the same pool.
+ * The note with the stamp of a volume (`machine/model/disks/stamp-note.ts`). It lies beside the volume, in the same
+ * pool.
  *
  * It changes each second while a guest writes two copies. So it is one sector that is overwritten in its place, which
  * is atomic, needs no journal, and on most file systems works also when they are full.

@@ -1,6 +1,7 @@
 /**
- * Keeps which MiB of a volume its backups lack, while no QEMU knows it (`qemu/disks/backup-bitmaps.ts`). Marks are complete
- * up to their *anchor*, and void without it. Marks that are lost, damaged or void cost only a comparison of hashes.
+ * Keeps which MiB of a volume its backups lack, while no QEMU knows it (`qemu/disks/backup-bitmaps.ts`). Marks are
+ * complete up to their *anchor*, and void without it. Marks that are lost, damaged or void cost only a comparison of
+ * hashes.
  *
  * At rest, the anchor is the stamp of the volume's file, which each write, resize or replacement changes. Only a power
  * cut can keep a write and lose its stamp. So these marks are removed durably before a guest or a copy server writes.

@@ -42,3 +42,8 @@ export function requireWholeSnapshot(snapshot: {
     next: "Nothing was changed. Use another snapshot, or a backup.",
   });
 }
+
+/** Returns the name of a snapshot that blixard takes by itself, such as `before-2026-10-01-14-30-00`. */
+export function datedName(prefix: string, date = new Date()): string {
+  return `${prefix}-${date.toISOString().slice(0, 19).replaceAll(/[:T]/g, "-")}`;
+}

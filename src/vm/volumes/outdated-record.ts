@@ -6,8 +6,8 @@
 import { readdir, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
-import { datedName } from "../../machine/model/disks/snapshot-name.ts";
 import { fallBack, ignore } from "../../system/expected-errors.ts";
+import { datedName } from "../snapshots/snapshot-description.ts";
 import { chunkBytes } from "./chunk-reader.ts";
 import { snapshotFolderName } from "./volume-directory.ts";
 

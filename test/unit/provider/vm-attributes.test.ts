@@ -44,7 +44,7 @@ async function withRow(row: string): Promise<Attributes> {
   const plugin: Plugin = {
     name: "further row",
     setup: (builder) =>
-      builder.onLoad({ filter: /model\/vm-settings\.ts$/ }, ({ path }) => {
+      builder.onLoad({ filter: /model\/vms\/vm-settings\.ts$/ }, ({ path }) => {
         return { loader: "ts", contents: readFileSync(path, "utf8").replace("const table = {", `$& ${row},`) };
       }),
   };

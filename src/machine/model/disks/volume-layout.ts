@@ -1,6 +1,6 @@
 /**
- * Where the disks of a VM are in its volume (`machine/model/disks/vm-disks.ts`), as the state, the workers and the drivers
- * see it.
+ * Where the disks of a VM are in its volume (`machine/model/disks/vm-disks.ts`), as the state, the workers and the
+ * drivers see it.
  */
 
 import type { VmDisk, VmSpec } from "../records.ts";

@@ -4,7 +4,6 @@
  */
 
 import { UserError } from "../../../base/errors.ts";
-import { datedName } from "../../../machine/model/disks/snapshot-name.ts";
 import { settlesWithin } from "../../../base/time-limits.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import { withDisks } from "../../../machine/decisions/disks/disk-addition.ts";
@@ -22,6 +21,7 @@ import { phrasedError } from "../../../machine/texts/wording.ts";
 import type { ReplaceDiskRequest, ReplaceDiskResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
+import { datedName } from "../../../vm/snapshots/snapshot-description.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import { hasVolumeHere } from "../../worker/backups/held-volumes.ts";
 import type { Handover } from "../../worker/backups/incoming-volumes.ts";

@@ -1,7 +1,6 @@
 /** `snapshot restore`, on the worker of the VM. Disks that were deleted since the snapshot come back. */
 
 import { UserError } from "../../../base/errors.ts";
-import { datedName } from "../../../machine/model/disks/snapshot-name.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import type { Command } from "../../../machine/model/commands.ts";
 import { levelOf, patchLevel, revivalLevel } from "../../../machine/model/level.ts";
@@ -19,7 +18,7 @@ import type { MachineState } from "../../../machine/state/state.ts";
 import type { SnapshotProgress, SnapshotView } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { requireWholeSnapshot } from "../../../vm/snapshots/snapshot-description.ts";
+import { datedName, requireWholeSnapshot } from "../../../vm/snapshots/snapshot-description.ts";
 import type { VolumeSnapshot } from "../../../vm/snapshots/volume-snapshots.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import { RemoteSnapshots } from "../../worker/backups/remote-snapshots.ts";

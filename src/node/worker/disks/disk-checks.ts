@@ -7,7 +7,6 @@ import { randomUUID } from "node:crypto";
 import { stat } from "node:fs/promises";
 
 import { UserError, withAdvice } from "../../../base/errors.ts";
-import { datedName } from "../../../machine/model/disks/snapshot-name.ts";
 import { briefMs, hangMs } from "../../../base/time-limits.ts";
 import { type Damage, type DamageEffects, hasDamage } from "../../../machine/model/disks/damage-record.ts";
 import { damageLevel, levelOf } from "../../../machine/model/level.ts";
@@ -24,6 +23,7 @@ import { fallBack, ignore } from "../../../system/expected-errors.ts";
 import { isWrittenSinceMark, removeEqualMark } from "../../../vm/replicas/equal-mark.ts";
 import { volumePath } from "../../../vm/run-directory.ts";
 import { giveUpVolume, keepVolume, separateVolume } from "../../../vm/snapshots/kept-volume.ts";
+import { datedName } from "../../../vm/snapshots/snapshot-description.ts";
 import { volumeOf } from "../../../vm/volumes/volume-choice.ts";
 import { hadVolume, requireVolume } from "../../../vm/volumes/volume-file.ts";
 import {

@@ -3,8 +3,8 @@
 import { linkSync, mkdirSync, renameSync, truncateSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { datedName } from "../../../../src/machine/model/disks/snapshot-name.ts";
 import { DiskChecks } from "../../../../src/node/worker/disks/disk-checks.ts";
+import { datedName } from "../../../../src/vm/snapshots/snapshot-description.ts";
 import { ensureVolume } from "../../../../src/vm/volumes/volume-file.ts";
 import { inspectVolume } from "../../../../src/vm/volumes/volume-integrity.ts";
 import { MachineLog } from "../../machine/machine-log.ts";

@@ -11,6 +11,7 @@ import { redundancyWarnings } from "../../../../../src/client/cluster/redundancy
 import { exitRefusal } from "../../../../../src/client/cluster/shard-exit.ts";
 import { upgradeStatus } from "../../../../../src/cli/views/cluster/upgrade-view.ts";
 import { UserError } from "../../../../../src/base/errors.ts";
+import { textOf } from "../../../../../src/machine/texts/wording.ts";
 import {
   type GroupStatus,
   readNodeStatusResponse,
@@ -171,7 +172,7 @@ test("health warns of groups with two voters, and of missing second copies", () 
     expect.stringContaining("shard-1 has two voters"),
   ]);
   const missingCopies = { count: 3, first: [{ vm: "db", reason: "the copy on n2 is behind" }] };
-  expect(redundancyWarnings({ ...surveyOf(), missingCopies })).toEqual([
+  expect(redundancyWarnings({ ...surveyOf(), missingCopies }).map((said) => textOf(said))).toEqual([
     "VM db cannot fail over to a second copy: the copy on n2 is behind",
     expect.stringContaining("2 more"),
   ]);

@@ -5,9 +5,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { patchCommand } from "../../../../src/client/cluster/patch-command.ts";
-import { pages, textOf } from "../../../manual.ts";
-import { skipWithout } from "../../../optional-programs.ts";
+import { patchCommand } from "../../../src/forms/patch-command.ts";
+import { pages, textOf } from "../../manual.ts";
+import { skipWithout } from "../../optional-programs.ts";
 
 const entry = (name: string, version: string, ...fields: readonly string[]): string =>
   [`Package: ${name}`, `Version: ${version}`, "Architecture: all", ...fields, "", ""].join("\n");
