@@ -2,7 +2,7 @@
 
 import { Flags, type Interfaces } from "@oclif/core";
 import { UserError } from "../base/errors.ts";
-import { scheduleLimits } from "../machine/model/disks/schedule-record.ts";
+import { scheduleLimits } from "../machine/model/disks/schedule-limits.ts";
 import type { ScheduleView } from "../transport/messages.generated.ts";
 import { keepFlag, keyFileFlag, parseBandwidth, s3Flags, targetFlag } from "./backup-flags.ts";
 import { accessOf, keyInEnvironment } from "../backup/target-access.ts";

@@ -1,6 +1,7 @@
 /** Chooses the format of a webhook for which none is given. */
 
-import type { TargetSettings, WebhookFormat } from "../machine/model/cluster/incident-record.ts";
+import type { TargetSettings } from "../machine/model/cluster/incident-record.ts";
+import type { WebhookFormat } from "../machine/model/cluster/webhook-format.ts";
 
 /** Each pattern is matched against host, path and query. */
 const addressPatterns: readonly (readonly [RegExp, WebhookFormat])[] = [

@@ -4,7 +4,8 @@ import { X509Certificate } from "node:crypto";
 import { UserError } from "../base/errors.ts";
 import { certificatesIn } from "../base/pem-certificates.ts";
 import { hasUnescapedLogin } from "../base/url-login.ts";
-import { type TargetSettings, type WebhookFormat, webhookFormats } from "../machine/model/cluster/incident-record.ts";
+import type { TargetSettings } from "../machine/model/cluster/incident-record.ts";
+import { type WebhookFormat, webhookFormats } from "../machine/model/cluster/webhook-format.ts";
 
 /** Throws `INVALID_ARGUMENT`. The error does not repeat a URL, which may contain a secret. */
 export function checkTarget({ webhook, mail, authorities }: TargetSettings): void {

@@ -3,7 +3,7 @@
  * Details of an incident can come from a guest, so no service may read markup or mentions in them.
  */
 
-import type { WebhookFormat } from "../machine/model/cluster/incident-record.ts";
+import type { WebhookFormat } from "../machine/model/cluster/webhook-format.ts";
 import type { Message, Notice } from "./message.ts";
 
 export interface WebhookRequest {

@@ -382,14 +382,14 @@ export function closeIn(dir: RunDir, socketName: string, server: Server): void {
   }
 }
 
-const file = "stop-timeout.json";
+const stopTimeoutFile = "stop-timeout.json";
 
 /** Keeps the stop timeout of a VM in its run directory, for stops that cannot ask the replicated state. */
 export async function noteStopTimeout(dir: RunDir, stopTimeoutMs: number | undefined): Promise<void> {
-  if ((await notedStopTimeout(dir)) !== stopTimeoutMs) await writeJson(dir, file, { stopTimeoutMs });
+  if ((await notedStopTimeout(dir)) !== stopTimeoutMs) await writeJson(dir, stopTimeoutFile, { stopTimeoutMs });
 }
 
 export async function notedStopTimeout(dir: RunDir): Promise<number | undefined> {
-  const stopTimeoutMs = (await readJson(dir, file))?.["stopTimeoutMs"];
+  const stopTimeoutMs = (await readJson(dir, stopTimeoutFile))?.["stopTimeoutMs"];
   return typeof stopTimeoutMs === "number" ? stopTimeoutMs : undefined;
 }

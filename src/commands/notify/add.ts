@@ -5,7 +5,7 @@ import { formatWarnings } from "../../client/monitoring/notify-warnings.ts";
 import { parseNotifyInterval } from "../../forms/notify-interval.ts";
 import { targetArgument } from "../../cli/flags/target-argument.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
-import { webhookFormats } from "../../machine/model/cluster/incident-record.ts";
+import { webhookFormats } from "../../machine/model/cluster/webhook-format.ts";
 import { readCertificateFile } from "../../system/certificate-file.ts";
 import { readTextFileSync } from "../../system/text-file.ts";
 

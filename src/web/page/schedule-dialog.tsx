@@ -1,7 +1,7 @@
 /** The dialog that creates or changes a schedule of backups. It never gets the stored keys of a schedule. */
 
 import { useState } from "preact/hooks";
-import { scheduleLimits } from "../../machine/model/disks/schedule-record.ts";
+import { scheduleLimits } from "../../machine/model/disks/schedule-limits.ts";
 import type { ScheduleRow } from "../cluster-data.ts";
 import { useShell } from "./action.ts";
 import { asCheck, flagWords, Secret } from "./cluster-parts.tsx";

@@ -5,7 +5,7 @@ import { type IncomingMessage, createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text as readText } from "node:stream/consumers";
 import { describe, expect, onTestFinished, test } from "vitest";
-import type { WebhookFormat } from "../../../src/machine/model/cluster/incident-record.ts";
+import type { WebhookFormat } from "../../../src/machine/model/cluster/webhook-format.ts";
 import { deliver } from "../../../src/notify/delivery.ts";
 import { type Message, messageOf } from "../../../src/notify/message.ts";
 

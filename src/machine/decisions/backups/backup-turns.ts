@@ -9,10 +9,11 @@
  */
 
 import type { Write } from "../../model/decision.ts";
+import { scheduleLimits } from "../../model/disks/schedule-limits.ts";
 import { largeBackupLevel, levelOf, projectIdLevel } from "../../model/level.ts";
 import type { Moment } from "../../model/moment.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
-import { type BackupRecord, scheduleLimits } from "../../model/disks/schedule-record.ts";
+import type { BackupRecord } from "../../model/disks/schedule-record.ts";
 import { identityOf } from "../../state/event-subject.ts";
 import { recordEvent } from "../../state/events.ts";
 import { getVmByUuid } from "../../state/query.ts";

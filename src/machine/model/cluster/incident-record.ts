@@ -7,11 +7,7 @@
 import { isCount, isIdentifier, isListOf, isMessage, isName, isOneOf, isShape } from "../check-value.ts";
 import { type Shape, shape } from "../check-value.ts";
 import type { Name } from "../names.ts";
-
-/** The formats in which a webhook can get its messages. `json` is blixard's own. */
-export const webhookFormats = ["json", "slack", "teams", "discord", "gotify", "ntfy"] as const;
-
-export type WebhookFormat = (typeof webhookFormats)[number];
+import { type WebhookFormat, webhookFormats } from "./webhook-format.ts";
 
 export interface MailSettings {
   readonly to: readonly string[];

@@ -17,9 +17,7 @@ import {
 } from "../check-value.ts";
 import type { Name, NodeId } from "../records.ts";
 import type { Text } from "../../texts/phrase.ts";
-
-/** Limits of schedules of backups, which the state machine and the commands share. */
-export const scheduleLimits = { defaultParallel: 8, mostParallel: 1_000, mostBandwidthMib: 100 * 1024 } as const;
+import { scheduleLimits } from "./schedule-limits.ts";
 
 /** Numbers of backups to keep: the latest ones, and the newest of so many periods. An empty rule keeps all. */
 export type KeepRule = { readonly [Period in "latest" | "days" | "weeks" | "months" | "years"]?: number };
