@@ -57,7 +57,9 @@ test.skipIf(missingForQemu("qemu-nbd") !== null)(
     const old = roundsOn(n2);
     await eventually(runsOn(n1, "n3"), waitMs, "db has failed over");
     await eventually(() => roundsOn(n3) > old + 3, waitMs, "the guest has written there");
-    // After a kill, n3 may not know that its last entry about db is committed. Then an operator must choose the disk.
+    // Only its stored state tells n3 later that its last entry about db is committed. Without that, an operator must
+    // choose the disk. A backup waits until the state is stored.
+    await must(n3, "cluster backup", join(run.directory, "n3.backup"));
     await n3.stop();
     await endProcessesIn(n3.dataDir);
     await turnOff(n1);
