@@ -44,6 +44,12 @@ const rules: readonly Rule[] = [
     except: [...standalone, "web/page/"],
   },
   {
+    rule: "a catch block that drops its error says which one it expects, or throws another",
+    pattern: /\bcatch \{(?![^}]*?(?:\/\/ |\bthrow ))/,
+    samples: ["} catch {\n  return null;\n}\n// The next step."],
+    except: [...standalone, "web/page/"],
+  },
+  {
     rule: "a file is written whole by system/whole-file.ts",
     pattern: /\bwriteFile(?:Sync)?\(([^,]+),[^]{0,400}?\brename(?:Sync)?\(\1,/,
     samples: ["await writeFile(`${path}.new`, text);\nawait rename(`${path}.new`, path);"],

@@ -97,6 +97,7 @@ function parsed(base64: string): X509Certificate | undefined {
     // The key is decoded only here.
     return certificate.publicKey.asymmetricKeyType === "ec" ? certificate : undefined;
   } catch {
+    // OpenSSL cannot decode the certificate or its key.
     return undefined;
   }
 }

@@ -91,6 +91,7 @@ export class FileCipher {
     try {
       decipher.final();
     } catch {
+      // The authentication tag does not match.
       return null;
     }
     return { number, content };

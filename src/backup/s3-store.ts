@@ -128,9 +128,17 @@ export class S3Store implements FileStore {
       },
       close: async () => {
         // The next backup of the VM removes an upload that is left.
-        if (!isComplete) await client.abortMultipartUpload(this.#keyOf(path), id).catch(logUnexpected);
+        if (!isComplete) await this.#abort(this.#keyOf(path), id);
       },
     };
+  }
+
+  /** The server may have removed the upload already. */
+  async #abort(key: string, id: string): Promise<void> {
+    await this.#client.abortMultipartUpload(key, id).catch((thrown: unknown) => {
+      const { error } = s3FailureOf(thrown, `cannot abort the upload of ${key}`);
+      if (!isMissing(error)) logUnexpected(error);
+    });
   }
 
   /** If the answer to the first attempt is lost, the second one finds the object in place of the upload. */
@@ -172,7 +180,8 @@ export class S3Store implements FileStore {
   /** Returns none if the server or the key cannot list uploads. */
   async remnants(folder: string): Promise<readonly Remnant[]> {
     const prefix = this.#keyOf(`${folder}/`);
-    const answer = (await this.#client.listMultipartUploads("/", "", "GET", { prefix }).catch(fallBack({}))) as {
+    const listing = this.#client.listMultipartUploads("/", "", "GET", { prefix });
+    const answer = (await listing.catch(fallBack({}, S3ServiceError))) as {
       readonly ListMultipartUploadsResult?: { readonly Upload?: Upload | Upload[] };
     };
     return [answer.ListMultipartUploadsResult?.Upload ?? []]
@@ -180,7 +189,7 @@ export class S3Store implements FileStore {
       .filter(({ Key }) => Key.startsWith(prefix))
       .map(({ Key, UploadId }) => ({
         name: Key.slice(prefix.length),
-        remove: async () => void (await this.#client.abortMultipartUpload(Key, UploadId).catch(logUnexpected)),
+        remove: () => this.#abort(Key, UploadId),
       }));
   }
 

@@ -91,6 +91,7 @@ export function parseNotes(text: string): Notes | null {
       [deleted, deletedElsewhere].every((one) => one === null || isDeletion(one));
     return isValid ? { epochs, names, deleted, deletedElsewhere } : null;
   } catch {
+    // The text is no JSON, or has another shape.
     return null;
   }
 }

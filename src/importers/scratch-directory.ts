@@ -5,7 +5,7 @@ import { lstat, mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { fallBack, logUnexpected } from "../system/expected-errors.ts";
+import { fallBack, isError, logUnexpected } from "../system/expected-errors.ts";
 import { isRunning } from "./download-directory.ts";
 
 const onDisk = "/var/tmp";
@@ -18,7 +18,8 @@ export function scratchParent(): string {
   try {
     accessSync(onDisk, constants.W_OK);
     return onDisk;
-  } catch {
+  } catch (error) {
+    if (!isError(error, "absent", "denied", "EROFS")) logUnexpected(error);
     return tmpdir();
   }
 }

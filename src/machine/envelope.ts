@@ -12,6 +12,7 @@
  */
 
 import type { ErrorCode } from "../base/errors.ts";
+import { parseJson } from "../base/json.ts";
 import { envelopeProblem } from "./check-command.ts";
 import { isIdentifier, isKey, isValue } from "./model/check-value.ts";
 import type { Envelope, KvOperation } from "./model/commands.ts";
@@ -69,11 +70,8 @@ function open(payload: Uint8Array | Passage, state: MachineState | undefined): E
     // Decode the fields of an invalid put, to report what is wrong.
     document = envelope.command instanceof UnreadPut ? unpack(passage, false, isHashed) : envelope;
   } else {
-    try {
-      document = JSON.parse(run.toString("utf8", start, end));
-    } catch {
-      return { refused: "INVALID_ARGUMENT", message: "the entry is no JSON text" };
-    }
+    document = parseJson(run.toString("utf8", start, end));
+    if (document === undefined) return { refused: "INVALID_ARGUMENT", message: "the entry is no JSON text" };
   }
   const problem = envelopeProblem(document, state === undefined ? lastLevel : levelOf(state));
   return problem === null ? (document as Envelope) : { refused: "INVALID_ARGUMENT", message: commandMessage(problem) };

@@ -267,6 +267,7 @@ export async function askVmHere(
     const { clock: _, ...here } = decode<VmHere & { clock: number }>(body);
     return here;
   } catch {
+    // The owner does not answer in time, so the VM is shown without these details.
     return { pid: 0, doing: "" };
   }
 }

@@ -25,6 +25,7 @@ async function canonicalName(name: string): Promise<string> {
   try {
     return (await lookupService((await lookup(name)).address, 0)).hostname;
   } catch {
+    // The resolver does not know the name or its address.
     return "";
   }
 }

@@ -28,6 +28,7 @@ export class TimeZone {
     try {
       return new TimeZone(name);
     } catch {
+      // `Intl` throws a RangeError for an unknown name.
       return null;
     }
   }

@@ -18,6 +18,7 @@ export function findHomeDirectory(): string | undefined {
     const home = homedir();
     return home === "" || home === noHome ? undefined : home;
   } catch {
+    // HOME is not set, and the user has no entry in /etc/passwd.
     return undefined;
   }
 }

@@ -30,6 +30,7 @@ service.addToServer({
       try {
         stream.emit("data", method.requestDeserialize(Buffer.from(request)));
       } catch {
+        // The request is malformed.
         send(null);
       }
     });

@@ -5,6 +5,7 @@
 
 import { Metadata, status } from "@grpc/grpc-js";
 import { type ErrorCode, type ErrorPlace, UserError, isErrorCode } from "../base/errors.ts";
+import { parseJson } from "../base/json.ts";
 import type { ErrorDetail } from "./messages.generated.ts";
 import type { Init } from "./wire.ts";
 import { phraseField, readPhrase } from "../base/phrase.ts";
@@ -125,10 +126,6 @@ export function fromStatus(error: { readonly metadata?: Metadata }): UserError |
 }
 
 function parseObject(json: string): Record<string, unknown> | undefined {
-  try {
-    const value: unknown = JSON.parse(json);
-    return typeof value === "object" && value !== null ? { ...value } : undefined;
-  } catch {
-    return undefined;
-  }
+  const value = parseJson(json);
+  return typeof value === "object" && value !== null ? { ...value } : undefined;
 }

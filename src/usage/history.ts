@@ -209,6 +209,7 @@ function parseMarks(text: string): readonly Mark[] {
       .filter(({ vm, from, to }) => [vm, from, to].every(isName))
       .slice(-mostMarks);
   } catch {
+    // The text is no JSON, or has another shape.
     return [];
   }
 }

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { UserError, isErrorCode } from "../../base/errors.ts";
 import { parseJson } from "../../base/json.ts";
-import { fallBack, recover, tryOr } from "../../system/expected-errors.ts";
+import { fallBack, isError, logUnexpected, recover, tryOr } from "../../system/expected-errors.ts";
 
 const longestOutput = 64 * 1024 * 1024;
 const pauseMs = 20;
@@ -84,7 +84,8 @@ function placeOf(pid: number): string {
     const directory = readlinkSync(`/proc/${pid}/cwd`);
     const words = directory === "/" ? readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0") : [];
     return words[0] === "qemu-nbd" ? (words.at(-2) ?? "") : directory;
-  } catch {
+  } catch (error) {
+    if (!isError(error, "process-ended", "denied")) logUnexpected(error);
     return "";
   }
 }

@@ -8,7 +8,7 @@ import { mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, statSync } 
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../base/errors.ts";
-import { ignore } from "../../system/expected-errors.ts";
+import { fallBack, ignore, tryOr } from "../../system/expected-errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import type { ContactsResponse } from "../../transport/messages.generated.ts";
 import { KeyFiles } from "../../transport/tls/key-files.ts";
@@ -62,14 +62,9 @@ const directoryOf = (name: string): string => join(contextsDirectory(), name);
 /** Returns the names of all contexts. */
 export function listContexts(): readonly string[] {
   finishReplacements();
-  try {
-    // Others are being written.
-    return readdirSync(contextsDirectory())
-      .filter((name) => !name.startsWith("."))
-      .toSorted();
-  } catch {
-    return [];
-  }
+  const names = tryOr(() => readdirSync(contextsDirectory()), fallBack([], "absent", "denied", "UserError"));
+  // A context whose name begins with a dot is being written.
+  return names.filter((name) => !name.startsWith(".")).toSorted();
 }
 
 /** A context as `context list` shows it. */

@@ -109,6 +109,7 @@ export async function appliedIndex(
     const { groups, opened } = await lend(({ cluster }) => cluster.nodeStatus({ keys }, options));
     return opened ?? groups[0]?.appliedIndex ?? 0;
   } catch {
+    // The call that follows reports why the daemon does not answer.
     return 0;
   }
 }

@@ -8,6 +8,7 @@ import { fstatSync, mkdirSync, readdirSync, readSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import type { MachineCommands } from "../../shell/round-loop.ts";
+import { isError, logUnexpected, tryOr } from "../../system/expected-errors.ts";
 import { readOptionalText, withFileSync } from "../../system/open-file.ts";
 import type { CommandState } from "../../worker/round-turn.ts";
 import { withOrdinaryOomScore } from "../../system/oom-score.ts";
@@ -83,12 +84,9 @@ export class CommandDirectory implements MachineCommands {
 
   /** Returns the oldest first. */
   #directories(): readonly string[] {
-    try {
-      const names = readdirSync(this.#path).sort((one, other) => one.localeCompare(other, "en", { numeric: true }));
-      return names.map((name) => join(this.#path, name));
-    } catch {
-      return [];
-    }
+    const names = tryOr(() => readdirSync(this.#path), fallBack<string[]>([], "absent"));
+    names.sort((one, other) => one.localeCompare(other, "en", { numeric: true }));
+    return names.map((name) => join(this.#path, name));
   }
 
   /** Another process may have got the id. */
@@ -107,7 +105,8 @@ function endOf(path: string): string {
       const length = readSync(descriptor, end, 0, outputBytes, Math.max(0, fstatSync(descriptor).size - outputBytes));
       return end.toString("utf8", 0, length).trim().split("\n").at(-1) ?? "";
     });
-  } catch {
+  } catch (error) {
+    if (!isError(error, "absent")) logUnexpected(error);
     return "";
   }
 }

@@ -53,6 +53,7 @@ export function* survivorsOf(
       const remains = yield* ask(node, id);
       return remains === null ? [] : [{ ...remains, node, name }];
     } catch {
+      // A member that does not answer is no survivor.
       return [];
     }
   });

@@ -7,7 +7,7 @@ import { chmod, open, readFile, rm, stat, statfs, writeFile } from "node:fs/prom
 import { join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
-import { fallBack, ignore, logUnexpected, recover } from "../../system/expected-errors.ts";
+import { fallBack, ignore, isError, logUnexpected, recover } from "../../system/expected-errors.ts";
 import { makeOwnDirectory } from "../../system/own-directory.ts";
 import { Connection } from "./connection.ts";
 import { codeOf, fromDisk } from "./disk-error.ts";
@@ -104,7 +104,8 @@ export async function keepReserve(directory: string): Promise<void> {
     const { bavail, bsize } = await statfs(directory);
     if (bavail * bsize > 8 * reserveBytes && !(await exists(path)))
       await writeFile(path, Buffer.alloc(reserveBytes), { mode: 0o600 });
-  } catch {
+  } catch (error) {
+    if (!isError(error, "disk-full")) logUnexpected(error);
     await rm(path, { force: true }).catch(logUnexpected);
   }
 }

@@ -90,6 +90,7 @@ export function readClient(caller: Caller, text: string): Caller | null {
     if (client.kind === "user") return { ...client, isForwarded: true };
     return client.kind === "local" ? client : null;
   } catch {
+    // The header is malformed.
     return null;
   }
 }

@@ -54,6 +54,7 @@ function isAddress(text: string): boolean {
     parseAddress(text);
     return true;
   } catch {
+    // `parseAddress` refuses the text.
     return false;
   }
 }

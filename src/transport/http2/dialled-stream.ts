@@ -287,6 +287,7 @@ function textOf(encoded: string): string {
   try {
     return decodeURIComponent(encoded);
   } catch {
+    // A percent sign begins no valid escape.
     return encoded;
   }
 }

@@ -7,6 +7,7 @@ import { crc32 } from "node:zlib";
 import { status } from "@grpc/grpc-js";
 import { backoffMs } from "../../base/backoff.ts";
 import { UserError } from "../../base/errors.ts";
+import { parseJson } from "../../base/json.ts";
 import type { Configuration, Member } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
 import type { AppliedState, Row } from "../../storage/storage.ts";
@@ -266,11 +267,9 @@ function toPage({ applied, rows: json, packed, last, checksum }: SnapshotChunk, 
 }
 
 function parse(bytes: Buffer): unknown {
-  try {
-    return JSON.parse(bytes.toString());
-  } catch {
-    throw new WireError("a chunk is no JSON");
-  }
+  const value = parseJson(bytes.toString());
+  if (value === undefined) throw new WireError("a chunk is no JSON");
+  return value;
 }
 
 function toRows(value: unknown): readonly Row[] {

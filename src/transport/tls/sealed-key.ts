@@ -31,6 +31,7 @@ export function unseal(text: string, pin: string, sealKey: Buffer): KeyObject | 
     const key = Buffer.concat([decipher.update(bytes.subarray(nonceBytes + tagBytes)), decipher.final()]);
     return createPrivateKey({ key, type: "pkcs8", format: "der" });
   } catch {
+    // The bytes are damaged, or were sealed with another key.
     return null;
   }
 }

@@ -6,6 +6,7 @@
 import { randomUUID } from "node:crypto";
 
 import { UserError } from "../../base/errors.ts";
+import { parseJson } from "../../base/json.ts";
 import { ignore } from "../../system/expected-errors.ts";
 import type { Holes } from "../../system/holes.ts";
 import { chunkBytes, lengthOf, zeros } from "../volumes/chunk-reader.ts";
@@ -184,11 +185,7 @@ function snapshotOf({ id, name, size }: RbdSnapshot, notes: Notes | null): Volum
 }
 
 function parseNote(text: string): Partial<Record<keyof SnapshotNote, unknown>> {
-  try {
-    return { ...(JSON.parse(text) as object) };
-  } catch {
-    return {};
-  }
+  return { ...parseJson<object>(text) };
 }
 
 function endedHold(): UserError {

@@ -20,6 +20,7 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../base/errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
+import { isError, logUnexpected } from "../../system/expected-errors.ts";
 import type { DeviceCount } from "../../usage/meter.ts";
 import type { GuestInput, GuestOutput, RunDir } from "../driver.ts";
 import type { GuestInterface } from "./guest-addresses.ts";
@@ -302,7 +303,8 @@ function open(dir: RunDir): Promise<Socket | null> {
       const socket = connectIn(dir, agentSocket);
       socket.once("connect", () => resolve(socket));
       socket.once("error", () => resolve(null));
-    } catch {
+    } catch (error) {
+      if (!isError(error, "absent")) logUnexpected(error);
       resolve(null);
     }
   });

@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 
-import { fallBack } from "../../system/expected-errors.ts";
+import { fallBack, tryOr } from "../../system/expected-errors.ts";
 import type { DeviceCount } from "../../usage/meter.ts";
 import type { VmCounts, VmIdentity } from "../driver.ts";
 import type { Agent } from "./guest-agent.ts";
@@ -105,9 +105,5 @@ function tapsOf(pid: number): readonly string[] {
 }
 
 function readProc(pid: number, file: string): string {
-  try {
-    return readFileSync(`/proc/${pid}/${file}`, "latin1");
-  } catch {
-    return ""; // the process has ended
-  }
+  return tryOr(() => readFileSync(`/proc/${pid}/${file}`, "latin1"), fallBack("", "process-ended", "denied"));
 }

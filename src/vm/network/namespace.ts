@@ -11,7 +11,7 @@ import { mkdir, readdir, readFile, readlink, realpath, rm } from "node:fs/promis
 import { join } from "node:path";
 import type { Readable } from "node:stream";
 
-import { fallBack, ignore } from "../../system/expected-errors.ts";
+import { fallBack, ignore, tryOr } from "../../system/expected-errors.ts";
 import { runTool, ToolError, toolPath } from "./tools.ts";
 
 const marker = "BLIXARD_NETWORK";
@@ -132,11 +132,7 @@ async function processesOf(directory: string): Promise<readonly { readonly pid: 
 }
 
 function linkOf(path: string): string | null {
-  try {
-    return readlinkSync(path);
-  } catch {
-    return null;
-  }
+  return tryOr(() => readlinkSync(path), fallBack(null, "process-ended", "denied"));
 }
 
 function killIfThere(pid: number): void {

@@ -8,6 +8,7 @@ import { join } from "node:path";
 
 import type { ImageManifest } from "../../machine/model/vms/image-record.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
+import { isError, logUnexpected } from "../../system/expected-errors.ts";
 import { writeJson } from "../run-directory.ts";
 
 const descriptionFile = "vm.json";
@@ -29,7 +30,8 @@ export async function readDescription(directory: string): Promise<DiskDescriptio
     const found = JSON.parse(await readFile(join(directory, descriptionFile), "utf8")) as DiskDescription;
     const hasTexts = [found.node, found.worker, found.spec.name].every((text) => typeof text === "string");
     return hasTexts && Number.isSafeInteger(found.spec.diskMib) ? found : null;
-  } catch {
+  } catch (error) {
+    if (!isError(error, "absent", "SyntaxError", "TypeError")) logUnexpected(error);
     return null;
   }
 }

@@ -12,6 +12,7 @@ import { chmod, mkdir, open, readdir, readFile, rm, rmdir, statfs } from "node:f
 import { join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
+import { parseJson } from "../../base/json.ts";
 import { ignore, recover } from "../../system/expected-errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { writeWhole } from "../../system/whole-file.ts";
@@ -100,12 +101,9 @@ export async function spaceAt(directory: string): Promise<PoolSpace> {
 /** Returns undefined if the marker is damaged. Throws if it cannot be read. */
 export async function readMarker(directory: string): Promise<PoolMarker | undefined> {
   const text = await readFile(join(directory, markerFile), "utf8");
-  try {
-    const { cluster, node, pool } = JSON.parse(text) as PoolMarker;
-    return [cluster, node, pool].every((part) => typeof part === "string") ? { cluster, node, pool } : undefined;
-  } catch {
-    return undefined;
-  }
+  const { cluster, node, pool } = { ...parseJson<PoolMarker>(text) };
+  const isWhole = typeof cluster === "string" && typeof node === "string" && typeof pool === "string";
+  return isWhole ? { cluster, node, pool } : undefined;
 }
 
 /** The page cache would answer a read, also if the disk hangs. */

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 
 import { UserError } from "../../base/errors.ts";
-import { fallBack, ignore } from "../../system/expected-errors.ts";
+import { fallBack, ignore, isError, logUnexpected } from "../../system/expected-errors.ts";
 import { hangMs } from "../../base/time-limits.ts";
 import type { DiskBoot } from "../../machine/model/vms/image-record.ts";
 import type { MachineExtra, WorkerQemu } from "../../machine/model/vms/qemu-record.ts";
@@ -151,7 +151,8 @@ async function probe(options: QemuDriverOptions): Promise<Probe> {
   try {
     const { stdout } = await promisify(execFile)(program(options), ["--version"], { timeout: hangMs });
     version = /version ([\d.]+)/.exec(stdout)?.[1] ?? "unknown";
-  } catch {
+  } catch (error) {
+    if (!isError(error, "absent")) logUnexpected(error);
     const advice = installAdvice("qemu-system-x86", "QEMU for x86");
     return { available: false, reason: `${program(options)} cannot be run. ${advice}`, accel: "none" };
   }

@@ -5,6 +5,7 @@
 
 import type { Socket } from "node:net";
 
+import { parseJson } from "../../base/json.ts";
 import type { RunDir } from "../driver.ts";
 import { connectIn } from "../run-directory.ts";
 import { type QmpAnswer, type QmpArguments, QmpError } from "./qmp-commands.ts";
@@ -180,10 +181,6 @@ export class QmpClient {
 }
 
 function parseObject(line: string): Readonly<Record<string, unknown>> | null {
-  try {
-    const value: unknown = JSON.parse(line);
-    return typeof value === "object" && value !== null ? { ...value } : null;
-  } catch {
-    return null;
-  }
+  const value = parseJson(line);
+  return typeof value === "object" && value !== null ? { ...value } : null;
 }

@@ -3,7 +3,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { ignore } from "../../system/expected-errors.ts";
+import { parseJson } from "../../base/json.ts";
+import { fallBack, ignore, tryOr } from "../../system/expected-errors.ts";
 import type { RunDir } from "../driver.ts";
 import { writeJson } from "../run-directory.ts";
 
@@ -18,12 +19,9 @@ export interface ScrubProgress {
 
 export function readScrubProgress(dir: RunDir): ScrubProgress {
   const count = (value: unknown): number => (Number.isSafeInteger(value) ? Math.max(0, value as number) : 0);
-  try {
-    const { nextMib, completedMs } = JSON.parse(readFileSync(join(dir.path, file), "utf8")) as ScrubProgress;
-    return { nextMib: count(nextMib), completedMs: count(completedMs) };
-  } catch {
-    return { nextMib: 0, completedMs: 0 };
-  }
+  const text = tryOr(() => readFileSync(join(dir.path, file), "utf8"), fallBack("", "absent"));
+  const stored = parseJson<ScrubProgress>(text);
+  return { nextMib: count(stored?.nextMib), completedMs: count(stored?.completedMs) };
 }
 
 export async function noteScrubProgress(dir: RunDir, change: Partial<ScrubProgress>): Promise<void> {

@@ -84,6 +84,7 @@ function parseNote(text: string): StampNote | null {
     );
     return isWhole && typeof note.uuid === "string" && note.file !== null ? note : null;
   } catch {
+    // The text is no JSON, or has another shape.
     return null;
   }
 }

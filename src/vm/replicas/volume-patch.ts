@@ -18,8 +18,9 @@ import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 
 import { UserError } from "../../base/errors.ts";
+import { parseJson } from "../../base/json.ts";
 import { SerialQueues } from "../../base/serial-queue.ts";
-import { recover } from "../../system/expected-errors.ts";
+import { isError, logUnexpected, recover } from "../../system/expected-errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { writeWhole } from "../../system/whole-file.ts";
 import { writeAll } from "../../system/write-all.ts";
@@ -137,12 +138,8 @@ async function complete(volume: string): Promise<void> {
 }
 
 function parseMark(text: string): PatchMark {
-  try {
-    const mark = JSON.parse(text) as PatchMark;
-    if ([mark.formerBytes, mark.bytes, mark.chunks, mark.blocks].every(Number.isSafeInteger)) return mark;
-  } catch {
-    // The error follows.
-  }
+  const mark = parseJson<PatchMark>(text);
+  if (mark && [mark.formerBytes, mark.bytes, mark.chunks, mark.blocks].every(Number.isSafeInteger)) return mark;
   throw damagedPatch(`${markFile} is malformed`);
 }
 
@@ -247,7 +244,9 @@ async function punchHole(volume: string, permit: string, { position, length }: E
     await writeFile(permit, "", { mode: 0o600 });
     await whileLocked(volume, ["sh", "-c", script, "sh", permit, String(position), String(length), volume]);
     return true;
-  } catch {
+  } catch (error) {
+    // `fallocate` exits with 1 if the file system has no holes.
+    if (!isError(error, 1)) logUnexpected(error);
     return false;
   }
 }

@@ -77,6 +77,7 @@ export async function decodeMarks(encoded: Uint8Array): Promise<AnchoredMarks | 
     const { length } = emptyBits(bytes);
     return [...holds.values()].every((bits) => bits.length === length) ? { anchor, bytes, holds } : null;
   } catch {
+    // The bytes are no compressed JSON of this shape.
     return null;
   }
 }

@@ -26,6 +26,7 @@ export function parseDescription(text: string): SnapshotDescription | undefined 
     const description = JSON.parse(text) as SnapshotDescription;
     return isPlausible(description) ? description : undefined;
   } catch {
+    // The text is no JSON, or has another shape.
     return undefined;
   }
 }

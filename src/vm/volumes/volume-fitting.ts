@@ -4,6 +4,7 @@ import { execFile } from "node:child_process";
 import { open } from "node:fs/promises";
 import { promisify } from "node:util";
 
+import { isError, logUnexpected } from "../../system/expected-errors.ts";
 import { isHoleOfFile } from "../../system/holes.ts";
 import {
   gapsOf,
@@ -99,7 +100,9 @@ export async function punchGaps(path: string, gaps: readonly Range[]): Promise<b
       await promisify(execFile)("fallocate", ["--punch-hole", ...range, path]);
     }
     return true;
-  } catch {
+  } catch (error) {
+    // `fallocate` exits with 1 if the file system has no holes.
+    if (!isError(error, 1)) logUnexpected(error);
     return false;
   }
 }

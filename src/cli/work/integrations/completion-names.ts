@@ -25,6 +25,7 @@ export async function namesFrom(choice: GivenDaemon, kind: NameKind, prefix: str
     daemon = await connect(choice);
     return await ask(daemon, kind, prefix);
   } catch {
+    // Completion runs while the user types, so it must not print any error.
     return [];
   } finally {
     daemon?.close();

@@ -51,6 +51,7 @@ export async function ownHostTowards(address: string): Promise<string | null> {
     await once(socket, "connect");
     return socket.localAddress ?? null;
   } catch {
+    // The address cannot be reached, which the join reports.
     return null;
   } finally {
     socket.destroy();

@@ -10,6 +10,7 @@ import { type Node, parseDocument } from "yaml";
 
 import { UserError } from "../../../base/errors.ts";
 import type { SettingSource } from "../../../node/host/config.ts";
+import { isError, logUnexpected } from "../../../system/expected-errors.ts";
 import { readTextFileSync } from "../../../system/text-file.ts";
 import { writeWholeSync } from "../../../system/whole-file.ts";
 import { formatAddress, parseAddress } from "../../../transport/address.ts";
@@ -61,7 +62,8 @@ const settingNames = (flags: Flags): readonly string[] => Object.keys(flags).fil
 export function addressIn(path: string): string | null {
   try {
     accessSync(path, constants.R_OK);
-  } catch {
+  } catch (error) {
+    if (!isError(error, "absent", "denied")) logUnexpected(error);
     return null;
   }
   return placeIn(path).listen ?? null;

@@ -1,5 +1,6 @@
 /** What a guest with cloud-init sets up at its first boot. The user defines it when the VM is created. */
 
+import { parseJson } from "../../../base/json.ts";
 import { fitsBytes, isListOf, isObject, isShape, shape, type Check } from "../check-value.ts";
 
 export interface CloudInit {
@@ -47,11 +48,9 @@ const isPasswordHash: Check = (value) =>
     : "must be a hash of a password by bcrypt, SHA-256 or SHA-512";
 
 const isMetaData: Check = (value) => {
-  try {
-    const data: unknown = JSON.parse(String(value));
-    if (isText(networkConfigBytes)(value) === null && isObject(data) && !Array.isArray(data)) return null;
-  } catch {
-    // The message below says what is expected.
+  if (isText(networkConfigBytes)(value) === null) {
+    const data = parseJson(String(value));
+    if (isObject(data) && !Array.isArray(data)) return null;
   }
   return `must be a JSON object of at most ${networkConfigBytes} bytes`;
 };

@@ -6,6 +6,7 @@
  */
 
 import { UserError } from "../../../base/errors.ts";
+import { parseJson } from "../../../base/json.ts";
 import { anotherVm } from "../../../base/workload-name.ts";
 import { MissingVm } from "./missing-vm.ts";
 import type { ProjectScope } from "./project-scope.ts";
@@ -111,12 +112,7 @@ export class ForeignNames {
   #fromString(text: string): string {
     const plain = this.fromText(text);
     if (!/^[{[]/.test(text) || (plain === text && !namingField.test(text))) return plain;
-    let parsed: unknown;
-    try {
-      parsed = JSON.parse(text);
-    } catch {
-      return plain;
-    }
-    return JSON.stringify(this.#fromValue(parsed));
+    const parsed = parseJson(text);
+    return parsed === undefined ? plain : JSON.stringify(this.#fromValue(parsed));
   }
 }

@@ -71,6 +71,7 @@ export class SendPath {
       await this.#ping();
       this.#window.noteAnswer(probe, this.#clock());
     } catch {
+      // A ping that fails for any reason counts as lost.
       await sleep(lossMs);
       this.#window.noteLoss(probe, this.#clock());
     }

@@ -53,6 +53,7 @@ async function supportsDirectIo(qemu: string, dir: RunDir): Promise<boolean> {
     await openInQemu(qemu, dir);
     return true;
   } catch {
+    // The file system or QEMU refuses direct I/O, which is what this probe asks.
     return false;
   } finally {
     await rm(path, { force: true });
