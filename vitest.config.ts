@@ -63,6 +63,8 @@ const projects = [
     include: slowTests.files,
     ...withDaemons,
     hookTimeout: 1_200_000,
+    // One process has the states of 100 simulated daemons.
+    execArgv: [...computing.execArgv, "--max-old-space-size=12288"],
     maxWorkers: 1,
     sequence: { groupOrder: 2 },
   },

@@ -1130,12 +1130,14 @@ PortsAreUnique ==
             ports == {pair[1] : pair \in all}
         IN  HaveOneVmEach({<<IF Wide(pair[1]) \in ports THEN Wide(pair[1]) ELSE pair[1], pair[2]>> : pair \in all})
 
-(* Nodes that applied the same entries have the same records.              *)
+(* Nodes that applied the same entries have the same records.  The first   *)
+(* case implies the second, and needs no comparison of all pairs of nodes. *)
 VmsAgree ==
-    \A i, j \in Server :
-        applied[i] = applied[j] =>
-            \/ vms[i] = vms[j] /\ offers[i] = offers[j]
-            \/ SomeAreAssumed /\ SameRecords(vms[i], vms[j]) /\ SameOffers(offers[i], offers[j])
+    \/ Cardinality({<<applied[i], vms[i], offers[i]>> : i \in Server}) = Cardinality({applied[i] : i \in Server})
+    \/ \A i, j \in Server :
+          applied[i] = applied[j] =>
+              \/ vms[i] = vms[j] /\ offers[i] = offers[j]
+              \/ SomeAreAssumed /\ SameRecords(vms[i], vms[j]) /\ SameOffers(offers[i], offers[j])
 
 (* What nodes report as membership is what was committed, also after a     *)
 (* node was removed.                                                       *)

@@ -140,6 +140,7 @@ function newWorld(options: SimulationOptions, chance: Chance): World {
     level: options.level ?? newestLevel,
     upgrade: null,
     waiting,
+    linesPerFile: options.linesPerFile,
     windowMs: options.windowMs ?? Infinity,
     openDisk: (name) => options.openDisk?.(name, (job) => void waiting.push(job)) ?? new MemoryDisk(planted),
     onDamage: () => {},

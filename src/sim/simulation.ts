@@ -70,6 +70,8 @@ export interface SimulationOptions {
    * never pauses.
    */
   readonly windowMs?: number;
+  /** The lines in a trace file. The default is small, so that nodes often trace their whole state. */
+  readonly linesPerFile?: number;
   /**
    * Opens the disk of a node. By default, disks are in memory. Virtual time waits for the jobs that are passed to
    * `wait`.

@@ -5,6 +5,8 @@
  */
 
 import type { State } from "../tla/search/state.ts";
+import { equal } from "../tla/values/equality.ts";
+import { LargeFunction } from "../tla/values/mapping.ts";
 import { imagesAt, type Value } from "../tla/values/values.ts";
 
 /** `\A x \in S : P`, or `\A x, y \in S : P`. */
@@ -16,6 +18,8 @@ export interface LawByElement {
   readonly at: ReadonlySet<string>;
   /** All other variables that P reads. */
   readonly whole: ReadonlySet<string>;
+  /** Whether P uses the bound names only to index the variables in `at`, and reads no other variable. */
+  readonly readsOnlyImages: boolean;
   /** Returns whether P is true for these elements. */
   holds(elements: readonly Value[], state: State, after?: State): boolean;
 }
@@ -32,6 +36,8 @@ export class ElementwiseCheck {
   readonly #whole: readonly number[];
   #checkedImages: CheckedImages = [];
   #checkedWhole: readonly Value[] = [];
+  /** The images of an element for which P was true, by the largest table among them. */
+  readonly #trueFor = new WeakMap<LargeFunction, readonly Value[]>();
 
   constructor(law: LawByElement, placeOf: (variable: string) => number) {
     this.#law = law;
@@ -50,9 +56,21 @@ export class ElementwiseCheck {
     if (old === undefined || now === undefined) return false;
     const { elements } = this.#law;
     for (let index = 0; index < elements.length; index += 1) {
-      if (!isSame(old, now, index) && !this.#holdsForElement(elements[index] as Value, after)) return false;
+      if (!isSame(old, now, index) && !this.#holdsAt(index, now, after)) return false;
     }
     return true;
+  }
+
+  /** Nodes reach the same tables one after another, and P is evaluated only for the first of them. */
+  #holdsAt(index: number, now: Images, after: State): boolean {
+    const { elements, names, readsOnlyImages } = this.#law;
+    const table = names === 1 && readsOnlyImages ? largestTable(now, index) : undefined;
+    if (table === undefined) return this.#holdsForElement(elements[index] as Value, after);
+    const own = now.map((images) => images[index] as Value);
+    if (this.#trueFor.get(table)?.every((image, variable) => equal(image, own[variable] as Value))) return true;
+    const holds = this.#holdsForElement(elements[index] as Value, after);
+    if (holds) this.#trueFor.set(table, own);
+    return holds;
   }
 
   #holdsForElement(one: Value, after: State): boolean {
@@ -112,6 +130,15 @@ export class ElementwiseCheck {
     }
     return images;
   }
+}
+
+function largestTable(all: Images, index: number): LargeFunction | undefined {
+  let largest: LargeFunction | undefined;
+  for (const images of all) {
+    const image = images[index];
+    if (image instanceof LargeFunction && image.size > (largest?.size ?? 0)) largest = image;
+  }
+  return largest;
 }
 
 function isSame(old: Images, now: Images, index: number): boolean {

@@ -17,8 +17,6 @@ export interface TraceOwner {
 
 /** Number of characters to hash at once, which costs little more than hashing one line. */
 const hashedAtOnce = 16_384;
-/** Number of lines after which a node traces its whole state, as it does in each file on disk. */
-const linesBetweenStates = 500;
 
 export class MemoryTrace {
   /** Lines that survive a crash, without those that `drain` has returned. */
@@ -28,11 +26,14 @@ export class MemoryTrace {
   /** The epoch of the cluster, for the lines of the next incarnation. */
   epoch = 1;
   readonly #owner: TraceOwner;
+  readonly #linesPerFile: number;
   readonly #hash = createHash("sha256");
   #unhashed = "";
   #last: TraceLine | undefined;
 
-  constructor(owner: TraceOwner) {
+  /** After `linesPerFile` lines a node traces its whole state, as it does in each file on disk. */
+  constructor(owner: TraceOwner, linesPerFile = 500) {
+    this.#linesPerFile = linesPerFile;
     this.#owner = owner;
   }
 
@@ -66,6 +67,7 @@ export class MemoryTrace {
   open(incarnation: number, timeMs: number, changeEvent: (event: TraceEvent) => TraceEvent): TraceWriter {
     const { node, name, cluster } = this.#owner;
     const { epoch } = this;
+    const linesPerFile = this.#linesPerFile;
     const last = this.#last;
     let clock = (last?.clock ?? 0) + 1;
     let seq = (last?.seq ?? 0) + 1;
@@ -89,7 +91,7 @@ export class MemoryTrace {
         return clock;
       },
       get files() {
-        return 1 + Math.floor(seq / linesBetweenStates);
+        return 1 + Math.floor(seq / linesPerFile);
       },
       observe(other) {
         if (other > clock) clock = other;

@@ -77,7 +77,7 @@ export class SimulatedNode extends SimulatedProcess {
   constructor(world: World, member: Member) {
     super(world, world.chance.stream(`node ${member.id}`));
     this.member = member;
-    this.trace = new MemoryTrace({ node: member.id, name: member.name, cluster: clusterId });
+    this.trace = new MemoryTrace({ node: member.id, name: member.name, cluster: clusterId }, world.linesPerFile);
     this.disk = world.openDisk(member.name);
     this.host = new Host(world, this);
     this.clock = new NodeClock(world.scheduler, this.chance.between(0, 1_000));

@@ -67,6 +67,7 @@ export interface World {
   readonly waiting: (() => Promise<void>)[];
   /** Virtual time between two pauses in which the caller may take the trace lines. */
   readonly windowMs: number;
+  readonly linesPerFile: number | undefined;
   /** Probability that a daemon crashes between the trace line about the start of a VM and the start itself. */
   launchCrashChance: number;
   /** Share of the requests about VMs that concern networks. Above 0, workers take part in networks. */

@@ -21,6 +21,8 @@ export interface Pointwise {
   readonly at: ReadonlySet<string>;
   /** All other variables that P reads. */
   readonly whole: ReadonlySet<string>;
+  /** Whether P uses the bound names only to index the variables in `at`, and reads no other variable. */
+  readonly readsOnlyImages: boolean;
   /** P, with the bound names as parameters. */
   readonly operator: Operator;
 }
@@ -46,6 +48,7 @@ function pointwiseIn(body: Expression, home: Scope): Pointwise | undefined {
     names: names.length,
     at: reads.at,
     whole: reads.whole,
+    readsOnlyImages: !reads.usesName && reads.whole.size === 0,
     operator: operatorOf(body.body, names, home),
   };
 }
@@ -73,6 +76,8 @@ class Reads {
   readonly whole = new Set<string>();
   /** False if the expression has a part that this analysis does not support. */
   known = true;
+  /** Whether a bound name occurs other than as the index of a variable. */
+  usesName = false;
   readonly #names: readonly string[];
 
   constructor(names: readonly string[]) {
@@ -90,7 +95,8 @@ class Reads {
         if (variableOf(node.body, scope, hidden) === undefined) this.known = false;
         break;
       case "apply":
-        if (!hidden.has(node.name) && !this.#names.includes(node.name)) this.#noteName(node, scope);
+        if (this.#names.includes(node.name)) this.usesName = true;
+        else if (!hidden.has(node.name)) this.#noteName(node, scope);
         break;
       case "let":
         if (node.definitions.some(({ kind }) => kind === "instance")) this.known = false;

@@ -15,6 +15,7 @@ import { functionOver, type Shape, SmallFunction } from "../values/mapping.ts";
 import { Sequence } from "../values/sequence.ts";
 import { filterSet, isVast, SetBuilder, setOf } from "../values/set-algebra.ts";
 import { FunctionValue, SetValue, type Value } from "../values/value-kinds.ts";
+import { canonical } from "./canonical.ts";
 
 /** One object for all, because a new error collects the stack. */
 const givenUp = new Fault("generated code has no value for this expression");
@@ -122,7 +123,7 @@ export function singleton(element: Value): Value {
 
 /** Returns `f` with `value` in place of `old` at `key`. */
 export function replaced(f: FunctionValue, key: Value, old: Value, value: Value): Value {
-  return value === old ? f : f.with(key, value);
+  return value === old ? f : f.with(key, canonical(value));
 }
 
 /** Only the interpreter has a shortcut for a long interval. */

@@ -282,6 +282,12 @@ function shapeOf(domain: SetValue): Shape {
   return domain.shape as Shape;
 }
 
+/** Several invariants ask for the images of the same function, before and after a step. */
+const knownImages = new WeakMap<
+  FunctionValue,
+  { readonly keys: readonly Value[]; readonly images: readonly Value[] }
+>();
+
 /**
  * Returns the values of `f` at `keys`, in that order, or undefined if `f` is not a function or lacks a key. The caller
  * must not change the array.
@@ -289,12 +295,15 @@ function shapeOf(domain: SetValue): Shape {
 export function imagesAt(f: Value, keys: readonly Value[]): readonly Value[] | undefined {
   if (f instanceof SmallFunction && f.shape.keys === keys) return f.values;
   if (!(f instanceof FunctionValue)) return undefined;
+  const known = knownImages.get(f);
+  if (known?.keys === keys) return known.images;
   const images: Value[] = [];
   for (const key of keys) {
     const image = f.get(key);
     if (image === undefined) return undefined;
     images.push(image);
   }
+  knownImages.set(f, { keys, images });
   return images;
 }
 

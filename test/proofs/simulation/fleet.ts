@@ -25,8 +25,6 @@ export function fleetRun(size: FleetSize, story: (fleet: Fleet) => Steps): Simul
   const { seed, workers, vms } = size;
   let isOver = false;
   function* steps(parts: SimulationParts): Steps {
-    // The check of a long run plays it a second time.
-    isOver = false;
     const fleet = new Fleet(parts.world, vms);
     yield* fleet.startVms();
     yield* story(fleet);
@@ -39,6 +37,7 @@ export function fleetRun(size: FleetSize, story: (fleet: Fleet) => Steps): Simul
     workerCpus: Math.max(16, Math.ceil((2 * vms) / workers)),
     raft: defaultRaftOptions,
     rows: { maxRows: 10_000, maxDelayMs: 5_000 },
+    linesPerFile: 50_000,
     leases: true,
     leaseTimes: { terms, policy },
     clients: 0,

@@ -1,7 +1,7 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { seededRandom } from "../../../src/raft/random.ts";
 import type { Specification, State } from "../../../src/tla/specification.ts";
-import { functionFrom, setOf, type Value } from "../../../src/tla/values/values.ts";
+import { functionFrom, record, setOf, type Value } from "../../../src/tla/values/values.ts";
 import type { LawByElement } from "../../../src/verify/law-by-element.ts";
 import { Laws, type LawRules } from "../../../src/verify/laws.ts";
 import { specify } from "../tla/specify.ts";
@@ -152,3 +152,37 @@ test("the laws about servers are evaluated for each server", () => {
     { names: 1, at: ["b"], whole: [] },
   ]);
 });
+
+test.for([
+  { law: "a[i].k1 <= b[i]", other: 0 },
+  { law: 'a[i].k1 = 0 \\/ i # "n2"', other: 1 },
+])("$law is checked again for a table that another server has", ({ law, other }) => {
+  const { breachAfter } = withLargeTables(law, other);
+  expect([breachAfter("n1"), breachAfter("n2")]).toEqual([undefined, "Small"]);
+});
+
+test("an invariant is evaluated once for servers with the same tables", () => {
+  const { breachAfter, specification } = withLargeTables("a[i].k1 <= b[i]", 1);
+  const evaluations = vi.spyOn(specification, "holdsOf");
+  expect([breachAfter("n1"), breachAfter("n2")]).toEqual([undefined, undefined]);
+  expect(evaluations).toHaveBeenCalledOnce();
+});
+
+/** Each server in turn sets `k1` in its own large table. `other` is `b` of the second server. */
+function withLargeTables(law: string, other: number) {
+  const text = `CONSTANT Server
+VARIABLES a, b
+Small == \\A i \\in Server : ${law}
+Set(i) == a' = [a EXCEPT ![i].k1 = 1] /\\ UNCHANGED b`;
+  const specification = specify(text, {}, { constants: new Map([["Server", setOf(["n1", "n2"])]]) });
+  const laws = new Laws(rulesOf(specification, true), named(["Small"]), []);
+  const table = () => functionFrom(Array.from({ length: 100 }, (_, at) => [`k${at}`, 0]));
+  const first = { a: record({ n1: table(), n2: table() }), b: record({ n1: 1, n2: other }) };
+  let state = specification.state(new Map(Object.entries(first)));
+  const breachAfter = (server: string) => {
+    const before = state;
+    state = specification.generated().step("Set", 1)(before, [server])!;
+    return laws.breach(before, state)?.law;
+  };
+  return { breachAfter, specification };
+}
