@@ -172,7 +172,7 @@ test("the figures of the README are those of the page that has their commands", 
   const [, section = ""] = textOf("README.md").split(/^## Figures$|^## Pages$/m);
   const figures = [...section.matchAll(/(?<=\| )\d[^|]*(?= \|)/g)].map(([figure]) => figure);
   expect(figures).not.toEqual([]);
-  const measured = textOf("docs/reference/performance.md") + textOf("docs/reference/vm-performance.md");
+  const measured = textOf("docs/reference/performance.md");
   expect(figures.filter((figure) => !measured.includes(`| ${figure} `))).toEqual([]);
 });
 
