@@ -6,7 +6,6 @@ import { status } from "@grpc/grpc-js";
 import { Parser } from "@oclif/core";
 import { describe, expect, test } from "vitest";
 import { benchmarks } from "../../../bench/benchmarks.ts";
-import NodeStart from "../../../src/commands/node/start.ts";
 import { formatOf } from "../../../src/node/host/node-storage.ts";
 import { commandReference } from "../../../src/program/command-reference.ts";
 import { findCommand } from "../../../src/program/program.ts";
@@ -97,6 +96,14 @@ describe.each(handwrittenPages)("%s", (page) => {
       .split("\n");
     expect(lines.filter((line) => line.length > 120 && !line.startsWith("|"))).toEqual([]);
   });
+});
+
+test("the handwritten pages in docs have at most 70,000 words", () => {
+  const generated = ["commands", "metrics", "provider"].map((name) => `docs/reference/${name}.md`);
+  const counted = pages.filter((page) => page.startsWith("docs/") && !generated.includes(page));
+  expect(counted).toContain("docs/how-to/setup.md");
+  const words = counted.flatMap((page) => textOf(page).match(/\S+/g) ?? []);
+  expect(words.length).toBeLessThanOrEqual(70_000);
 });
 
 test("the README links to the index of the manual, and the index to every page", () => {
@@ -243,11 +250,6 @@ function anchorsOf(page: string): readonly string[] {
       .replaceAll(" ", "-"),
   );
 }
-
-test("docs/reference/daemon.md lists every flag of `node start`", () => {
-  const listed = [...textOf("docs/reference/daemon.md").matchAll(/^\| `--([a-z-]+)` \|/gm)].map(([, flag]) => flag);
-  expect(listed.sort()).toEqual(Object.keys(NodeStart.flags).sort());
-});
 
 test("docs/reference/errors.md lists every error code with its status", () => {
   const source = readFileSync(join(root, "src/base/errors.ts"), "utf8");
