@@ -1,4 +1,4 @@
-/** The charts of the growth benchmark match the stored results, and the manual shows them. */
+/** The charts of the growth benchmark match the stored results, and their README shows them. */
 
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -34,8 +34,8 @@ test("every chart matches the current figures", () => {
 });
 
 test("every chart is shown in the text", () => {
-  const text = readFileSync(join(bench, "../docs/reference/growth.md"), "utf8");
-  for (const { name } of chartsIn(growth)) expect(text).toContain(`(../../bench/growth/${name}.svg)`);
+  const text = readFileSync(join(growth, "README.md"), "utf8");
+  for (const { name } of chartsIn(growth)) expect(text).toContain(`(${name}.svg)`);
 });
 
 test("every point of every axis was measured, at every number of clients", () => {
