@@ -50,9 +50,9 @@ async function carryOut({ restore, presentTags, ...target }: TargetTask): Promis
 }
 
 function failureOf(thrown: unknown): TargetLine {
-  const { code, message, place } =
+  const { code, message, place, phrase } =
     userErrorOf(thrown) ?? systemErrorOf(thrown) ?? new UserError("FAILED", String(thrown));
-  return { kind: "failed", code, message, next: place.next };
+  return { kind: "failed", code, message, phrase, next: place.next };
 }
 
 logUnexpectedErrors(sendToLog);

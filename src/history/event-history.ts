@@ -11,7 +11,7 @@
 import { assert } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
 import { SerialQueue } from "../base/serial-queue.ts";
-import { eventFloor, eventLimit, eventsAfter, type ShownEvent } from "../machine/state/events.ts";
+import { eventFloor, eventLimit, eventsAfter, type ShownEvent, withPhrase } from "../machine/state/events.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import { ignore, logUnexpected } from "../system/expected-errors.ts";
 import { HistoryDirectory, type Listing, type SegmentFile } from "./history-directory.ts";
@@ -22,6 +22,7 @@ import type { SearchKey } from "./search-keys.ts";
 import { DamagedSegment, decodeSegment, encodeSegment } from "./segment-format.ts";
 import { clipped, holesIn, overlaps, positionAfter, segmentOf } from "./segment.ts";
 import type { IndexRange, LoadedSegment, SegmentContent } from "./segment.ts";
+import { namesOthers } from "../machine/texts/wording.ts";
 
 export type KeptSegment = SegmentFile | LoadedSegment;
 
@@ -121,7 +122,8 @@ export class EventHistory {
       for (const event of events) {
         this.#notes = withEvent(this.#notes, event, this.#lastMs);
         this.#lastMs = event.timeMs;
-        tail.events.push(event);
+        const phrased = withPhrase(state, event);
+        tail.events.push(namesOthers(phrased.phrase) ? phrased : event);
       }
       tail.upTo = more ? reached : appliedIndex;
       if (tail.events.length >= segmentEvents) this.#closeTail();

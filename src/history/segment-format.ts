@@ -3,7 +3,7 @@
  *
  *     member 0        {"format":1,"after":120,"upTo":988,"counts":[131,127,…]}
  *     members 1 to 8  [index, place, timeMs, kind, what, subject, node, text, by, request, credential, source, vmUuid]
- *                     … with the project as a further item, if the VM has one
+ *                     … with the project as a further item, if the VM has one; then the phrase, if the event has one
  *
  * All events of a VM are in the same one of the eight buckets, so a search inflates an eighth of a file. The extra
  * field of the first header (RFC 1952, 2.3.1.1) is the index of the file. The checksum of gzip does not cover it:
@@ -18,6 +18,7 @@ import type { ShownEvent } from "../machine/state/events.ts";
 import { buildFilter } from "./key-filter.ts";
 import { bucketOf, buckets, keysOf, type SearchKey } from "./search-keys.ts";
 import type { IndexRange, SegmentContent } from "./segment.ts";
+import type { Phrase } from "../base/phrase.ts";
 
 const format = 1;
 const gzipHeaderBytes = 10;
@@ -152,13 +153,15 @@ function lineOf(event: ShownEvent): string {
   const { index, place, timeMs, kind, what, subject, node, text, by, request } = event;
   const { credential = null, source = null, vmUuid = null } = event;
   const line: Line = [index, place, timeMs, kind, what, subject, node, text, by, request, credential, source, vmUuid];
+  if (event.phrase !== undefined) return JSON.stringify([...line, event.project ?? "", event.phrase]);
   return JSON.stringify(event.project === undefined ? line : [...line, event.project]);
 }
 
 function eventIn(line: string, { after, upTo }: IndexRange): ShownEvent {
-  const fields = JSON.parse(line) as [...Line, string?];
-  const [index, place, timeMs, kind, what, subject, node, text, by, request, credential, source, vmUuid, project] =
+  const fields = JSON.parse(line) as [...Line, string?, Phrase?];
+  const [index, place, timeMs, kind, what, subject, node, text, by, request, credential, source, vmUuid, ...more] =
     fields;
+  const [project, phrase] = more;
   if (!(index > after && index <= upTo) || vmUuid === undefined) throw new Error("a line is not one of its events");
   return {
     index,
@@ -174,7 +177,8 @@ function eventIn(line: string, { after, upTo }: IndexRange): ShownEvent {
     ...(credential !== null && { credential }),
     ...(source !== null && { source }),
     ...(vmUuid !== null && { vmUuid }),
-    ...(project !== undefined && { project }),
+    ...(project && { project }),
+    ...(phrase && { phrase }),
   };
 }
 

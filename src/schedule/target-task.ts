@@ -1,6 +1,6 @@
 /** What a daemon and the process that reads the target of a schedule for it tell each other, as lines of JSON. */
 
-import type { ErrorCode } from "../base/errors.ts";
+import type { UserError } from "../base/errors.ts";
 import type { VmSpec } from "../machine/model/records.ts";
 import type { ScheduleRecord } from "../machine/model/disks/schedule-record.ts";
 import type { BackupOrigin } from "./backup-owner.ts";
@@ -85,4 +85,4 @@ export type TargetLine =
   | ({ readonly kind: "asks" } & SavedVmHead)
   | { readonly kind: "progress"; readonly text: string }
   | ({ readonly kind: "restored" } & RestoreResult)
-  | { readonly kind: "failed"; readonly code: ErrorCode; readonly message: string; readonly next?: string | undefined };
+  | ({ readonly kind: "failed"; readonly next?: string | undefined } & Pick<UserError, "code" | "message" | "phrase">);

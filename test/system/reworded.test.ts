@@ -62,6 +62,15 @@ describe.skipIf(missingForQemu() !== null)("with every phrase reworded", () => {
     await site.json("tina", "vm delete shop --yes --wait");
   });
 
+  step("a restore by a worker hides the foreign VM that has taken the port", async () => {
+    await site.json("tina", "vm create stall --image team --publish 31101:80 --wait");
+    await site.json("tina", "backup run team --vm stall --wait");
+    await site.json("tina", "vm delete stall --yes --wait");
+    await site.admin("vm create hush-port --project hush-team --image team --publish 31101:80 --no-start");
+    expect(await seen("vm restore stall --at latest")).toContain(`<31101> <${anotherVm}>`);
+    await site.admin("vm delete hush-port --yes --wait");
+  });
+
   step("the status and the history hide the foreign VM that has preempted one of the team", async () => {
     // A VM with a disk would wait for its own worker, and name nobody.
     await site.admin("vm create shop --project team --driver process --wait");

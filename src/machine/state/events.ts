@@ -159,7 +159,7 @@ export function settleEvents(store: Store): number {
 /** An event whose text was converted from a phrase. */
 export interface ShownEvent extends EventRecord {
   readonly text: string;
-  /** The history keeps only the text. */
+  /** The history keeps it only if it names a second workload. */
   readonly phrase?: Phrase;
 }
 

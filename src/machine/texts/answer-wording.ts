@@ -7,6 +7,7 @@ const choosesAgain = (why: string, vm: string): string => `${why}; ${startWithLo
 
 export const answerWordings = {
   clauses: (...clauses: string[]) => clauses.filter((clause) => clause !== "").join("; "),
+  advised: (message: string, next: string) => `${message}. ${next}`,
 
   "loss-start": (back: string, vm: string, copy: string | null) =>
     `${back}. To start it elsewhere ${copy === null ? "with an empty disk" : `from the older copy on ${copy}`}: ${startWithLoss(vm)}`,
@@ -19,6 +20,7 @@ export const answerWordings = {
 
   "room-after-preemption": (...vms: string[]) => `would have room when ${vms.join(", ")} made way`,
   "without-failover": (vm: string, why: string) => `VM ${vm} cannot fail over to a second copy: ${why}`,
+  "copy-worker-unfit": (worker: string, why: string) => `the worker of the copy, ${worker}, ${why}`,
   "round-member-silent": (member: string, why: string) =>
     `${member} does not answer: ${why}; start it, or leave it out with --only`,
   "round-move-blocked": (why: string, fallback: string) =>

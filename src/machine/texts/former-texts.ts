@@ -9,7 +9,7 @@
 import type { Rights } from "./rights-text.ts";
 import { anotherVm, fullName, type WorkloadKind } from "../../base/workload-name.ts";
 import { type Cause, causeTexts } from "./event-wording.ts";
-import { otherWorkloads, phrase, textOf, valueCount, type WordingName } from "./wording.ts";
+import { phrase, textOf, valueCount, type WordingName } from "./wording.ts";
 
 /** For wordings that vary, or stand inside other texts. The group `v1` is the first value. */
 const patterns: Partial<Record<WordingName, RegExp>> = {
@@ -42,8 +42,8 @@ const placeholder = /@(\d)@/g;
 const derived = new Map<WordingName, RegExp>();
 
 /** Returns the present wording as the source of a pattern, with `@1@` in place of the first value, and so on. */
-function template(name: WordingName, count = valueCount(name)): string {
-  const values = Array.from({ length: count }, (_, at) => `@${at + 1}@`);
+function template(name: WordingName): string {
+  const values = Array.from({ length: valueCount(name) }, (_, at) => `@${at + 1}@`);
   return textOf([name, ...values]).replaceAll(/[$()*+.?[\\\]^{|}]/g, "\\$&");
 }
 
@@ -127,28 +127,13 @@ const formerPlaces = [
   `(?<=\\b(?:waits until|room when) (?:${full}, )*)${full}(?=(?:, ${full})* made way)`,
 ];
 
-function presentPlace(name: WordingName, at: number | "all"): string {
-  if (at === "all") {
-    const [before, between, after] = template(name, 2).split(/(?:VM )?@\d@/);
-    const any = `(?:${title}|${full})`;
-    return `(?<=${before}(?:${any}${between})*)${any}(?=(?:${between}${any})*${after})`;
-  }
-  const [before = "", kind, after = ""] = template(name).split(new RegExp(`(VM )?@${at}@`));
-  const lead = before.replaceAll(placeholder, "\\S{1,80}(?: \\S{1,80})?");
-  return `(?<=${lead})${kind === undefined ? full : title}(?=${after.split(placeholder)[0]})`;
-}
-
-let workloads: RegExp | undefined;
+const workloads = new RegExp(`\\b(?!${anotherVm})(?:(${formerPlaces.join("|")})|${title})`, "g");
 
 /**
  * Replaces the workloads that `hides` chooses. `isCertain`: a wording has another workload at this place. Elsewhere,
  * the name may be an ordinary word, as in "the VM needs".
  */
 export function hideWorkloads(text: string, hides: (name: string, isCertain: boolean) => boolean): string {
-  if (workloads === undefined) {
-    const places = Object.entries(otherWorkloads).map(([name, at]) => presentPlace(name as WordingName, at));
-    workloads = new RegExp(`\\b(?!${anotherVm})(?:(${[...formerPlaces, ...places].join("|")})|${title})`, "g");
-  }
   return text.replace(workloads, (words, certain: string | undefined) => {
     const [kind = "", name] = words.split(" ");
     const workload = name === undefined ? words : fullName(kind.toLowerCase() as WorkloadKind, name);

@@ -11,6 +11,7 @@
  */
 
 import { present } from "../../base/assert.ts";
+import { phraseField } from "../../base/phrase.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import { credentialWordings } from "./credential-wording.ts";
 import { eventWordings } from "./event-wording.ts";
@@ -146,6 +147,19 @@ export const valueCount = (name: WordingName): number => wordings[name].length;
 /** Returns an error that has the text of a phrase, and the phrase beside it. */
 export function phrasedError(code: ErrorCode, said: Phrase, place: ErrorPlace = {}): UserError {
   return new UserError(code, textOf(said), place, said);
+}
+
+/** Returns whether a phrase names a second workload, at any depth. */
+export function namesOthers(text: Value | undefined): text is Phrase {
+  return Array.isArray(text) && (text[0] in otherWorkloads || text.some(namesOthers));
+}
+
+export type Worded<Key extends string> = Record<Key, string> & Partial<Record<`${Key}Phrase`, string>>;
+
+/** Returns a field of an answer. A text that names a second workload gets its phrase, so that the name can be hidden. */
+export function worded<Key extends string>(key: Key, text: Text, level: number): Worded<Key> {
+  const beside = level > 1 && namesOthers(text) && { [`${key}Phrase`]: phraseField(text) };
+  return { [key]: textOf(text, level), ...beside } as Worded<Key>;
 }
 
 /** Returns the form of a text that rows of a cluster at `level` store. */

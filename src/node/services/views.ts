@@ -17,7 +17,7 @@ import type { VmRecord } from "../../machine/model/records.ts";
 import type { ReservationRecord } from "../../machine/model/placement/reservation.ts";
 import { digest, type MachineState } from "../../machine/state/state.ts";
 import { vmInWords } from "../../machine/model/vms/vm-text.ts";
-import { textOf } from "../../machine/texts/wording.ts";
+import { textOf, worded } from "../../machine/texts/wording.ts";
 import { type Configuration, isJoint, isVoter, type Member, members, staysVoter } from "../../raft/configuration.ts";
 import { committedConfiguration, type RaftState } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";
@@ -44,6 +44,7 @@ import { defaultPool, presentPoolOf } from "../../machine/model/disks/pool-recor
 import { isOnSharedPool } from "../../machine/state/shared-volumes.ts";
 import { poolWait, sharedPoolOutage } from "./disks/pool-view.ts";
 import { phraseField } from "../../base/phrase.ts";
+import type { Text } from "../../machine/texts/phrase.ts";
 
 /** Role of this node as operators see it. A node outside of the configuration is `unknown` (row M9). */
 function roleOf(raft: RaftState): string {
@@ -163,8 +164,9 @@ export function vmView(
   const reported = unseen !== null ? "unreachable" : awaitsPool ? "waiting" : observedState(vm, wait, blocked);
   const doubt = doubtAbout(reported, ownerName, here);
   const isOutdated = doubt !== undefined || unseen !== null || wait !== null;
+  const obstacle = unseen ?? (wait === null ? (doubt?.reason ?? poolLack ?? blocked) : waitText(machine, vm, wait));
   const details: ViewDetails = Object.assign(
-    detailsOf(vm, unseen ?? (wait === null ? (doubt?.reason ?? poolLack ?? blocked) : waitText(machine, vm, wait))),
+    detailsOf(vm, obstacle ?? record.waiting?.reason, level),
     isOutdated ? doubtedDetails(vm, doubt) : {},
     { isolated, unconfined, secondCopy: secondCopyView(machine, record), guest: here.guest, scrub: here.scrub },
     here.diskStall === undefined ? {} : { diskStall: here.diskStall },
@@ -260,7 +262,7 @@ function observedState(vm: VmRecord, wait: string | null, blocked: string | unde
   return blocked === undefined ? vm.observed : "paused";
 }
 
-function detailsOf(vm: VmRecord, reason: string | undefined): ViewDetails {
+function detailsOf(vm: VmRecord, waiting: Text | undefined, level: number): ViewDetails {
   const { spec, attempts, graceMs, freshFrom, createdIndex, observedGeneration } = vm;
   const { health: healthCheck, timeoutMs, boot } = spec;
   const healthFields =
@@ -279,7 +281,7 @@ function detailsOf(vm: VmRecord, reason: string | undefined): ViewDetails {
     output: vm.output,
     addresses: addresses.length === 0 ? undefined : addresses,
     ...healthFields,
-    waiting: reason ?? (vm.waiting?.reason as string | undefined),
+    ...(waiting !== undefined && worded("waiting", waiting, level)),
     boot,
     rollbacks: vm.rollbacks,
     attempts,

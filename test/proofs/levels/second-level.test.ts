@@ -93,9 +93,18 @@ test("at level 2 rows and digests do not depend on the wording of texts", async 
   expect(differing, "refusals with another text").toBeGreaterThan(500);
 });
 
+/** Level 1 stores no phrases. */
+function withoutPhrases<View>(view: View): View {
+  const kept = (key: string, value: unknown): unknown => {
+    if (key === "details" || key === "placement") return JSON.stringify(JSON.parse(String(value)), kept);
+    return key.endsWith("Phrase") ? undefined : value;
+  };
+  return JSON.parse(JSON.stringify(view, kept));
+}
+
 test("at level 2 VMs and events are shown as at level 1, with some more facts", () => {
   const shown = ({ state }: GoldenPlayer, reworded = (text: string) => text): unknown => {
-    const vms = listVms(state).map((vm) => vmView(state, vm, "", { pid: 0 }));
+    const vms = listVms(state).map((vm) => withoutPhrases(vmView(state, vm, "", { pid: 0 })));
     const events = eventsAfter(state, 0, Infinity).events.map((event) => ({
       ...event,
       // At level 1, some events of services and tasks have the kind `vm` and the full name.
@@ -104,8 +113,7 @@ test("at level 2 VMs and events are shown as at level 1, with some more facts", 
       text: event.text.length > 390 ? "" : withoutNewFacts(reworded(event.text)),
     }));
     return {
-      // Level 1 stores no phrases.
-      vms: vms.map((vm) => ({ ...vm, failurePhrase: "", failure: withoutNewFacts(reworded(String(vm.failure))) })),
+      vms: vms.map((vm) => ({ ...vm, failure: withoutNewFacts(reworded(String(vm.failure))) })),
       events: events.filter(isNewOffer()),
     };
   };

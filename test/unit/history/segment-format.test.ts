@@ -26,6 +26,8 @@ test.each([1, 2, 3])("any text survives, and no damage changes an event or hides
       text: text(),
       vmUuid: `u${at}`,
       ...origin,
+      ...(at % 2 === 0 && { project: "team" }),
+      ...(at % 3 === 0 && { phrase: ["preempted", text(), 2, 1] as const }),
     };
   });
   const content = { after: 10, upTo: 60, events };

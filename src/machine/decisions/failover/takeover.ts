@@ -4,13 +4,12 @@
  */
 
 import type { ImageRecord } from "../../model/vms/image-record.ts";
-import { levelOf } from "../../model/level.ts";
 import type { NodeId, VmRecord, WorkerRecord } from "../../model/records.ts";
 import { withNextSettings } from "../../model/vms/vm-size.ts";
 import { copyInSync } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import type { Phrase } from "../../texts/phrase.ts";
-import { phrase, textOf } from "../../texts/wording.ts";
+import { phrase } from "../../texts/wording.ts";
 import { findImage } from "../vms/image.ts";
 import { equipmentMissing, tooSmall } from "../placement/placement.ts";
 import { firmwareMissing } from "../vms/processor.ts";
@@ -54,12 +53,6 @@ export function takeoverProblem(state: MachineState, vm: VmRecord): Phrase | nul
     poolUnavailable(state.workers.get(node), pool) ??
     (image === undefined ? null : phrase("without-image", image.name))
   );
-}
-
-/** Returns `takeoverProblem` in words. */
-export function takeoverLack(state: MachineState, vm: VmRecord): string | null {
-  const lack = takeoverProblem(state, vm);
-  return lack === null ? null : textOf(lack, levelOf(state));
 }
 
 /** Returns whether the VM would start from its second copy if its machine were lost. */

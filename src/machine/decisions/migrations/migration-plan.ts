@@ -5,18 +5,15 @@ import { levelOf, volumeLevel } from "../../model/level.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
 import { copyInSync } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
-import type { Phrase } from "../../texts/phrase.ts";
-import { textOf } from "../../texts/wording.ts";
+import type { Phrase, Text } from "../../texts/phrase.ts";
+import { type Worded, worded } from "../../texts/wording.ts";
 import { decideLiveMigration } from "./live-migration.ts";
 import { decideMigrate } from "./migration.ts";
 import { evaluateWorkers, needOf, placeElsewhere } from "../placement/placement.ts";
 import { type Guest, guestFieldOf, lastingObstacle, obstructingJob, refusalText } from "./planned-move.ts";
 
 /** An empty text means that the command would be accepted. */
-interface Refusals {
-  readonly refusal: string;
-  readonly liveRefusal: string;
-}
+type Refusals = Worded<"refusal" | "liveRefusal">;
 
 export interface MigrationTarget extends Refusals {
   readonly name: string;
@@ -51,14 +48,13 @@ function refusalsOf(state: MachineState, vm: VmRecord, to: NodeId, guest: Guest)
   const index = state.lastIndex + 1;
   const { name } = vm.spec;
   const live = { ...(level >= volumeLevel && { disk: true as const }), ...guestFieldOf(guest) };
-  const why = (decision: Decision, isLive: boolean): string => {
+  const why = (decision: Decision, isLive: boolean): Text => {
     if (decision.accepted) return (isLive ? (lastingObstacle(vm, guest) ?? obstructingJob(vm, guest)) : null) ?? "";
     const [wording, , , , reason] = decision.message;
-    if (wording === "no-room-there") return textOf(reason as Phrase, level);
-    return isLive ? refusalText(state, vm, decision) : textOf(decision.message, level);
+    if (wording === "no-room-there") return reason as Phrase;
+    return isLive ? refusalText(state, vm, decision) : decision.message;
   };
-  return {
-    refusal: why(decideMigrate(state, { kind: "vm-migrate", name, to }, index), false),
-    liveRefusal: why(decideLiveMigration(state, { kind: "vm-carry", name, to, ...live }, index), true),
-  };
+  const cold = decideMigrate(state, { kind: "vm-migrate", name, to }, index);
+  const carried = decideLiveMigration(state, { kind: "vm-carry", name, to, ...live }, index);
+  return { ...worded("refusal", why(cold, false), level), ...worded("liveRefusal", why(carried, true), level) };
 }

@@ -15,7 +15,7 @@ import { copyKey } from "../../model/disks/volume-record.ts";
 import { withRows } from "../../state/forecast.ts";
 import { copyInSync, secondCopyOf } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
-import type { Phrase } from "../../texts/phrase.ts";
+import type { Phrase, Text } from "../../texts/phrase.ts";
 import { textOf } from "../../texts/wording.ts";
 import { isExpired } from "../failover/lease.ts";
 import { decideLiveMigration } from "./live-migration.ts";
@@ -144,7 +144,8 @@ export function planLive(real: MachineState, vm: VmRecord, to: NodeId | undefine
     const place = node === undefined ? {} : { to: node };
     const command: MoveCommand = { kind: "vm-carry", name: vm.spec.name, disk: true, ...place, ...guest };
     const decision = decideLiveMigration(state, command, real.lastIndex + 1);
-    if (!decision.accepted) return { action: "blocked", reason: refusalText(state, vm, decision) };
+    if (!decision.accepted)
+      return { action: "blocked", reason: textOf(refusalText(state, vm, decision), levelOf(state)) };
     if (obstacle !== null) return { action: "blocked", reason: obstacle };
     const target = decision.writes.find((write) => write.table === "vm")?.record?.migration?.to ?? vm.owner;
     return { action: "live", to: target, reason: "", ...(waits === null ? { command } : { waits }) };
@@ -208,11 +209,11 @@ function bestOf(
 }
 
 /** Returns the reason of a refusal, without the advice for users of `vm migrate`. */
-export function refusalText(state: MachineState, { spec, desired }: VmRecord, { message }: Refused): string {
+export function refusalText(state: MachineState, { spec, desired }: VmRecord, { message }: Refused): Text {
   const title = titleOf(spec.name);
   const text = (value: unknown): string => textOf(value as Phrase, levelOf(state));
   const [wording, , first, second] = message;
   if (wording === "vm-not-live-movable") return `${title} ${text(first)}`;
   if (wording === "guest-not-continued") return `${title} cannot move live: worker ${text(first)} ${text(second)}`;
-  return desired === "paused" ? `${title} is paused, and only a running VM moves live` : text(message);
+  return desired === "paused" ? `${title} is paused, and only a running VM moves live` : message;
 }

@@ -2,7 +2,7 @@
 
 import type { Text } from "../../texts/phrase.ts";
 import type { Placement, Rejection, VmRecord } from "../records.ts";
-import { phrase, textOf } from "../../texts/wording.ts";
+import { phrase, textOf, worded } from "../../texts/wording.ts";
 
 /**
  * Keeps the fields and their order, because rows are compared byte by byte. Returns a record without phrases unchanged.
@@ -10,18 +10,16 @@ import { phrase, textOf } from "../../texts/wording.ts";
 export function vmInWords(vm: VmRecord, level: number): VmRecord {
   const { failure, waiting, migration } = vm;
   const placement = placementInWords(vm.placement, level);
-  let worded = placement === vm.placement ? vm : { ...vm, placement };
-  if (typeof failure === "object" && failure !== null) worded = { ...worded, failure: textOf(failure, level) };
+  let shown = placement === vm.placement ? vm : { ...vm, placement };
+  if (typeof failure === "object" && failure !== null) shown = { ...shown, ...worded("failure", failure, level) };
   if (typeof waiting?.reason === "object")
-    worded = { ...worded, waiting: { ...waiting, reason: textOf(waiting.reason, level) } };
+    shown = { ...shown, waiting: { ...waiting, ...worded("reason", waiting.reason, level) } };
   if (typeof migration?.unconfirmed === "object")
-    worded = { ...worded, migration: { ...migration, unconfirmed: textOf(migration.unconfirmed, level) } };
+    shown = { ...shown, migration: { ...migration, unconfirmed: textOf(migration.unconfirmed, level) } };
   const target = migration?.placement;
-  if (worded.migration === undefined || target === undefined) return worded;
+  if (shown.migration === undefined || target === undefined) return shown;
   const targetInWords = placementInWords(target, level);
-  return targetInWords === target
-    ? worded
-    : { ...worded, migration: { ...worded.migration, placement: targetInWords } };
+  return targetInWords === target ? shown : { ...shown, migration: { ...shown.migration, placement: targetInWords } };
 }
 
 function placementInWords(placement: Placement, level: number): Placement {
@@ -30,5 +28,5 @@ function placementInWords(placement: Placement, level: number): Placement {
   if (rank === undefined && typeof kept.rejected[0]?.reason !== "object") return placement;
   const whole = ({ reason, score }: Rejection): Text =>
     rank === undefined || score === undefined ? reason : phrase("passed-over", reason, rank);
-  return { ...kept, rejected: kept.rejected.map((one) => ({ ...one, reason: textOf(whole(one), level) })) };
+  return { ...kept, rejected: kept.rejected.map((one) => ({ ...one, ...worded("reason", whole(one), level) })) };
 }

@@ -24,6 +24,7 @@ import { isOwnFile, mayListFile, requireRestore } from "../projects/backup-right
 import { ProjectScope } from "../projects/project-scope.ts";
 import { maySeeSchedule, missingSchedule } from "../projects/schedule-rights.ts";
 import { type IdentifiedOrder, orderOf } from "./restore-order.ts";
+import { phraseField } from "../../../base/phrase.ts";
 
 export type RestoreHandlers = Pick<ServiceHandlers["cluster"], "listBackupFiles" | "restoreBackup" | "listRestores">;
 
@@ -228,6 +229,7 @@ function restoreView(parts: Parts, scope: ProjectScope | null, restore: Restore)
   // The reason may name the target.
   const isWithheld = state === "failed" && isHidden(scope, schedule);
   const text = isWithheld ? "the reason is hidden; an operator of the whole cluster sees it" : restore.text;
+  const phrase = isWithheld ? "" : phraseField(restore.phrase);
   const asked = { id, schedule, file, worker: parts.self.name, name, inPlace, isTest, by, begunMs };
-  return { ...asked, state, text, code, notes, leftOut, former, upAfterMs };
+  return { ...asked, state, text, phrase, code, notes, leftOut, former, upAfterMs };
 }

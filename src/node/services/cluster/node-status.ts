@@ -25,8 +25,10 @@ import type { Levels } from "../../membership/levels.ts";
 import type { NodeKeys } from "../../../transport/tls/node-keys.ts";
 import { groupStatus, treeSizeOf } from "../views.ts";
 import type { Shards } from "../../shards/shards.ts";
-import { takeoverLack } from "../../../machine/decisions/failover/takeover.ts";
+import { takeoverProblem } from "../../../machine/decisions/failover/takeover.ts";
 import type { TraceNotices } from "../../host/trace-notices.ts";
+import { worded } from "../../../machine/texts/wording.ts";
+import { levelOf } from "../../../machine/model/level.ts";
 
 export interface StatusParts {
   readonly config: Pick<DaemonConfig, "dataDir">;
@@ -100,7 +102,8 @@ export function secondCopiesOf(machine: MachineState, self: NodeId): readonly In
     // Only a running VM fills its copy.
     if (vm.desired !== "running" || hasNoProcess(vm)) return [];
     const inSync = copyInSync(machine, vm) !== undefined;
-    return [{ vm: vm.spec.name, ownerId: vm.owner, nodeId, inSync, lacks: takeoverLack(machine, vm) ?? "" }];
+    const lacks = worded("lacks", takeoverProblem(machine, vm) ?? "", levelOf(machine));
+    return [{ vm: vm.spec.name, ownerId: vm.owner, nodeId, inSync, ...lacks }];
   });
 }
 

@@ -1,6 +1,6 @@
 /** What users see of the second copies of volumes. */
 
-import { isProtected, lastingLack, takeoverLack } from "../../../machine/decisions/failover/takeover.ts";
+import { isProtected, lastingLack, takeoverProblem } from "../../../machine/decisions/failover/takeover.ts";
 import { copiesOn, type HeldCopy, lastCopiesOn } from "../../../machine/decisions/disks/copy-guard.ts";
 import { mayHaveData } from "../../../machine/decisions/disks/local-volume.ts";
 import { placeSecondCopy } from "../../../machine/decisions/placement/placement.ts";
@@ -8,11 +8,13 @@ import { levelOf } from "../../../machine/model/level.ts";
 import type { VmRecord, WorkerRecord } from "../../../machine/model/records.ts";
 import { usedMib } from "../../../machine/model/disks/volume-layout.ts";
 import { type CopyRecord, wantsSecondCopy } from "../../../machine/model/disks/volume-record.ts";
-import { getVmByUuid, isAlive, listVms, secondCopyOf } from "../../../machine/state/query.ts";
+import { getVmByUuid, isAlive, listVms, secondCopyOf, workerName } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
-import { textOf } from "../../../machine/texts/wording.ts";
+import { phrase, worded } from "../../../machine/texts/wording.ts";
 import type { MissingCopies, WorkerView } from "../../../transport/messages.generated.ts";
 import { slicesOf } from "../slices.ts";
+import type { Text } from "../../../machine/texts/phrase.ts";
+import type { Init } from "../../../transport/wire.ts";
 
 export interface SecondCopyView {
   readonly worker: string;
@@ -31,24 +33,28 @@ const namedLimit = 10;
 /** Returns undefined for a VM that needs no second copy. */
 export function secondCopyView(machine: MachineState, vm: VmRecord): SecondCopyView | undefined {
   if (!wantsSecondCopy(vm.spec)) return undefined;
-  const nameOf = (node: string): string => machine.workers.get(node)?.name ?? node;
   const copy = secondCopyOf(machine, vm.uuid);
   if (copy?.state !== undefined) {
-    const lacks = takeoverLack(machine, vm);
+    const lacks = takeoverProblem(machine, vm);
     const awaitsImage = lacks !== null && lastingLack(machine, vm, copy.node) === null;
     return {
-      worker: nameOf(copy.node),
+      worker: workerName(machine, copy.node),
       state: copy.state,
-      ...(lacks !== null && { lacks }),
+      ...(lacks !== null && worded("lacks", lacks, levelOf(machine))),
       ...(awaitsImage && { awaitsImage }),
     };
   }
+  return { worker: "", state: "none", ...worded("reason", whyUnprotected(machine, vm), levelOf(machine)) };
+}
+
+function whyUnprotected(machine: MachineState, vm: VmRecord): Text {
+  const copy = secondCopyOf(machine, vm.uuid);
+  if (copy?.state === "in-sync")
+    return phrase("copy-worker-unfit", workerName(machine, copy.node), takeoverProblem(machine, vm) ?? "");
+  if (copy?.state !== undefined) return `the copy on ${workerName(machine, copy.node)} is ${copy.state}`;
   const place = placeSecondCopy(machine, vm);
-  const reason =
-    typeof place === "string"
-      ? `${nameOf(place)} has room, but ${nameOf(vm.owner)} has not begun the copy yet`
-      : textOf(place.message, levelOf(machine));
-  return { worker: "", state: "none", reason };
+  if (typeof place !== "string") return place.message;
+  return `${workerName(machine, place)} has room, but ${workerName(machine, vm.owner)} has not begun the copy yet`;
 }
 
 /** A copy in sync grows with the volume. Its row has the size at which it was last filled. */
@@ -58,17 +64,14 @@ export function copySizeMib(machine: MachineState, { uuid, state, diskMib }: Cop
 }
 
 /** Finds the VMs that could not fail over although they should have a second copy. */
-export async function missingCopies(machine: MachineState): Promise<MissingCopies> {
+export async function missingCopies(machine: MachineState): Promise<Init<MissingCopies>> {
   const isMissing = (vm: VmRecord): boolean =>
     wantsSecondCopy(vm.spec) && vm.desired !== "deleted" && mayHaveData(vm) && !isProtected(machine, vm);
   const missing: VmRecord[] = [];
   for await (const vms of slicesOf(listVms(machine), 1_000)) missing.push(...vms.filter(isMissing));
-  const first = missing.slice(0, namedLimit).map((vm) => {
-    const { worker, state, reason, lacks } = secondCopyView(machine, vm) ?? {};
-    const why =
-      state === "in-sync" ? `the worker of the copy, ${worker}, ${lacks}` : `the copy on ${worker} is ${state}`;
-    return { vm: vm.spec.name, reason: reason ?? why };
-  });
+  const first = missing
+    .slice(0, namedLimit)
+    .map((vm) => ({ vm: vm.spec.name, ...worded("reason", whyUnprotected(machine, vm), levelOf(machine)) }));
   return { count: missing.length, first };
 }
 

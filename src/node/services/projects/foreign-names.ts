@@ -2,7 +2,8 @@
  * Removes the names of foreign workloads from the answers and refusals that a user of projects gets. The state of the
  * user's own VM can name them: a port is taken by one, or the VM was preempted by one.
  *
- * A phrase loses these values, and its text is made anew. A text without a phrase is searched by `former-texts.ts`.
+ * A phrase loses these values, and its text is made anew. Former daemons send only texts, so `former-texts.ts` also
+ * searches each text for their wordings.
  */
 
 import { UserError } from "../../../base/errors.ts";
@@ -19,7 +20,7 @@ type Scope = Pick<ProjectScope, "hasName" | "isForeign">;
 
 const unknownText = "the text is hidden, because this node cannot tell which workloads it names";
 /** Tells without parsing that a text of JSON has no field with names. */
-const namingField = /"preempt|[pP]hrase"/;
+const namingField = /"preempt|"stays"|[pP]hrase"/;
 
 /** Fields with the settings of a VM. They have the user's own text, which must return as it was sent. */
 const settings: ReadonlySet<string> = new Set([
@@ -105,6 +106,8 @@ export class ForeignNames {
     if (settings.has(key)) return field;
     if (key === "preempts" && Array.isArray(field))
       return (field as readonly { readonly vm: string }[]).filter(({ vm }) => this.#scope.hasName(vm));
+    // The log stores only as a text why a VM has not returned after a drain.
+    if (key === "stays" && typeof field === "object") return { ...field, reason: unknownText };
     if (key === "preemptedBy" && typeof field === "string") return this.#scope.hasName(field) ? field : anotherVm;
     return this.#fromValue(field);
   }

@@ -18,6 +18,7 @@ import type { ScrubProgress } from "../../../vm/replicas/scrub-progress.ts";
 import type { Init } from "../../../transport/wire.ts";
 import type { SecondCopyView } from "../disks/second-copy-view.ts";
 import type { SettingDetails } from "./setting-details.ts";
+import type { Worded } from "../../../machine/texts/wording.ts";
 
 /** The content of the field `details`. */
 export interface ViewDetails extends Omit<SettingDetails, "timeoutMs" | "boot"> {
@@ -30,6 +31,7 @@ export interface ViewDetails extends Omit<SettingDetails, "timeoutMs" | "boot"> 
   readonly health?: string | null | undefined;
   readonly healthDetail?: string | undefined;
   readonly waiting?: string | undefined;
+  readonly waitingPhrase?: string;
   readonly isolated?: string | undefined;
   readonly bridgeWarnings?: readonly string[] | undefined;
   readonly unconfined?: string | undefined;
@@ -121,10 +123,10 @@ function placedOf({ strategy, node, score, rejected, preempts }: Placement): Ini
     strategy,
     nodeId: node,
     freeMemoryMib: Math.max(0, score),
-    rejected: rejected.map((one) => ({
-      nodeId: one.node,
-      reason: one.reason as string,
-      freeMemoryMib: one.score === undefined ? null : Math.max(0, one.score),
+    rejected: rejected.map(({ node: nodeId, score: free, ...why }) => ({
+      nodeId,
+      ...(why as Worded<"reason">),
+      freeMemoryMib: free === undefined ? null : Math.max(0, free),
     })),
     preempts,
   };
@@ -138,6 +140,7 @@ function statusOf(details: ViewDetails): Init<VmStatus> {
     addresses,
     healthDetail,
     waiting,
+    waitingPhrase: details.waitingPhrase,
     isolated,
     bridgeWarnings: details.bridgeWarnings,
     unconfined: details.unconfined,

@@ -23,7 +23,10 @@ export function startTargetProcess(command: readonly string[], task: TargetTask,
   const input = createInterface(child.stdout);
   const lines = on(input, "line");
   const fail = (code: "FAILED" | "UNREACHABLE", message: string, next: string): void =>
-    void input.emit("line", JSON.stringify({ kind: "failed", code, message, next } satisfies TargetLine));
+    void input.emit(
+      "line",
+      JSON.stringify({ kind: "failed", code, message, next, phrase: undefined } satisfies TargetLine),
+    );
   const ended = child.ended.then(({ how }) =>
     fail("FAILED", `the process that reads the target ${how}`, "See the memory and the log of the worker."),
   );
@@ -34,7 +37,7 @@ export function startTargetProcess(command: readonly string[], task: TargetTask,
       const [text] = (await lines.next()).value as [string];
       const line = JSON.parse(text) as TargetLine;
       if (line.kind !== "failed") return line;
-      throw new UserError(line.code, line.message, line.next === undefined ? {} : { next: line.next });
+      throw new UserError(line.code, line.message, line.next === undefined ? {} : { next: line.next }, line.phrase);
     },
     permit: () => child.send("permitted"),
     kill: () => child.kill(),

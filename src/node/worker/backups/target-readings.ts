@@ -12,6 +12,8 @@ import type {
 } from "../../../schedule/target-task.ts";
 import { minuteMs } from "../../../schedule/time-zone.ts";
 import { startTargetProcess, type TargetProcess } from "./target-process.ts";
+import type { Phrase } from "../../../base/phrase.ts";
+import { phrase } from "../../../machine/texts/wording.ts";
 
 export interface Restore extends RestoreOrder {
   /** Stands for the request, which may be repeated. */
@@ -24,6 +26,7 @@ export interface Restore extends RestoreOrder {
   state: "running" | "done" | "failed";
   /** The progress, or why it has failed. */
   text: string;
+  phrase?: Phrase;
   /** The code of the error. */
   code?: string;
   result: RestoreResult;
@@ -135,6 +138,9 @@ async function follow(reader: TargetProcess, restore: Restore, recheck: () => vo
   } catch (error) {
     const code = error instanceof UserError ? error.code : "FAILED";
     Object.assign(restore, { state: "failed", text: withAdvice(error), code });
+    if (error instanceof UserError && error.phrase !== undefined)
+      restore.phrase =
+        error.place.next === undefined ? error.phrase : phrase("advised", error.phrase, error.place.next);
   } finally {
     reader.kill();
   }

@@ -120,7 +120,7 @@ function withCopy(
   second: Partial<MemberStatus>,
   lacks = "",
 ): readonly MemberStatus[] {
-  const secondCopies = [{ vm: "db", ownerId, nodeId: ownerId === "n1" ? "n2" : "n1", inSync, lacks }];
+  const secondCopies = [{ vm: "db", ownerId, nodeId: ownerId === "n1" ? "n2" : "n1", inSync, lacks, lacksPhrase: "" }];
   return [
     { name: "n1", secondCopies },
     { name: "n2", secondCopies, ...second },

@@ -1,7 +1,7 @@
 /** What the worker of a second copy needs to take over its VM (row D5). */
 
 import { expect, test } from "vitest";
-import { isProtected, takeoverLack } from "../../../../../src/machine/decisions/failover/takeover.ts";
+import { isProtected, takeoverProblem } from "../../../../../src/machine/decisions/failover/takeover.ts";
 import type { Command } from "../../../../../src/machine/model/commands.ts";
 import type { ImageManifest } from "../../../../../src/machine/model/vms/image-record.ts";
 import { takeoverLevel } from "../../../../../src/machine/model/level.ts";
@@ -9,6 +9,7 @@ import type { VmSpec } from "../../../../../src/machine/model/records.ts";
 import { getVm, listWorkers, secondCopyOf } from "../../../../../src/machine/state/query.ts";
 import { workerView } from "../../../../../src/node/services/views.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { textOf } from "../../../../../src/machine/texts/wording.ts";
 
 const db = name("db");
 const uuid = uuidFor("db");
@@ -46,7 +47,11 @@ function clusterWith(spec: Partial<VmSpec> = {}, manifest?: ImageManifest, level
     log.accept({ kind: "lease-expire", node: "n1", epoch: log.index });
     return log.run({ kind: "vm-reassign", name: db, uuid, from: "n1", generation: vm().generation });
   };
-  return { log, failOver, protection: () => isProtected(log.state, vm()) || takeoverLack(log.state, vm()) };
+  return {
+    log,
+    failOver,
+    protection: () => isProtected(log.state, vm()) || textOf(takeoverProblem(log.state, vm()) ?? ""),
+  };
 }
 
 test.for([
