@@ -5,7 +5,7 @@
 
 import { UserError } from "../base/errors.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { type ShownChange, titled, titleOfItem } from "./planned-change.ts";
+import { type ShownChange, titleOfItem } from "./planned-change.ts";
 import { type Change, changesFor, makeChange, type Wanted } from "./workload-changes.ts";
 import { nothingChanged, type WantedItem } from "./cluster-file.ts";
 import { installerWarnings } from "../client/vms/installer-disks.ts";
@@ -13,6 +13,7 @@ import { type CatalogueVm, catalogueVms, prepareVm } from "../importers/catalogu
 import { refusal, type ResourceChange } from "./resource.ts";
 import { clusterFacts, resourceKinds, type ResourceName } from "./resource-kinds.ts";
 import { type RequestOf, wantedWorkloads } from "./workloads.ts";
+import { titled } from "../machine/texts/former-texts.ts";
 
 export interface ClusterPlan {
   readonly foundations: readonly ResourceChange[];

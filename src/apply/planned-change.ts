@@ -27,10 +27,6 @@ export function titleOfItem({ kind, name }: Pick<ShownChange, "kind" | "name">):
   return kind === "vm" ? titleIn({ kind, name }) : `${kind} ${name}`;
 }
 
-export function titled(title: string, message: string): string {
-  return message.startsWith(title) ? message : `${title}: ${message}`;
-}
-
 /** Returns the value of a setting in a file for people. */
 export function wordText(word: unknown): string {
   return word === null ? "none" : word === true ? "yes" : Array.isArray(word) ? word.join(" ") : String(word);

@@ -8,11 +8,12 @@ import { isSettingName, type SettingName } from "../machine/model/vms/vm-setting
 import { rootDisk } from "../machine/model/disks/volume-layout.ts";
 import { titleIn } from "../base/workload-name.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { type ShownChange, type ShownDifference, titled } from "./planned-change.ts";
+import { type ShownChange, type ShownDifference } from "./planned-change.ts";
 import { ownFieldsOf, sendSettings, tooOld, waitingIn } from "../client/vms/vm-set.ts";
 import { hidden, secretsIn } from "../machine/model/access/hidden-secret.ts";
 import { newVmDefaults } from "../client/vms/new-vm-defaults.ts";
 import { nothingChanged } from "./cluster-file.ts";
+import { titled } from "../machine/texts/former-texts.ts";
 
 export interface Wanted {
   readonly kind: "vm" | "service";

@@ -118,6 +118,9 @@ export class UserError extends Error {
 export const oldDirectoryAdvice =
   "End the VMs of the old directory with `blixard node end-vms`, and keep it: it has their disks.";
 
+/** Only the command line gives this advice. */
+export const firstClusterAdvice = "If you have no cluster yet, run `blixard init`.";
+
 /** Advice for a member that has missed both a join and a change of the certificate authority. */
 export const strandedAdvice =
   "start a member that it knows from before it was off. If none is left, run `blixard cluster remove NAME --keep-disks`, then `blixard join TOKEN --keep-disks` on its machine";

@@ -6,6 +6,7 @@ import { type Need, settingNames, vmSettings } from "../machine/model/vms/vm-set
 import { completes, kindCompleted } from "./completes.ts";
 import { settingFlags } from "./setting-flags.ts";
 import { flagsOf } from "./setting-forms.ts";
+import { helpOf } from "./list-flag.ts";
 
 export const changeableSettings = settingNames.filter(
   (name) => vmSettings[name].needs !== "new-vm" && vmSettings[name].isOfServices !== true,
@@ -21,10 +22,8 @@ const sentences: Readonly<Partial<Record<Need, string>>> = {
 
 function changeFlag(name: string, needs: Need): object {
   const original = settingFlags[name as keyof typeof settingFlags] as Interfaces.OptionFlag<unknown>;
-  const { default: _, description = "", ...flag } = original;
-  const text = description
-    .replace(/ \[default: .*\]$/, "")
-    .replace("Can be repeated.", "Can be repeated, and replaces all.");
+  const { default: _, ...flag } = original;
+  const text = helpOf(original, "Can be repeated, and replaces all.").replace(/ \[default: .*\]$/, "");
   const copy = {
     ...flag,
     description: text + (sentences[needs] ?? ""),

@@ -10,15 +10,15 @@ import type { CloudInit } from "../transport/messages.generated.ts";
 import type { Init } from "../transport/wire.ts";
 import { checkCloudConfig } from "./cloud-config.ts";
 import { parseYaml } from "./yaml-document.ts";
+import { listOptions } from "./list-flag.ts";
 
 export const cloudInitFlags = {
   "ssh-key": Flags.string({
-    description:
-      "File with public SSH keys that may log in as the default user of the image. Can be repeated. [default: your own SSH key, for an image of the catalogue]",
+    ...listOptions(
+      "File with public SSH keys that may log in as the default user of the image.",
+      "your own SSH key, for an image of the catalogue",
+    ),
     helpValue: "FILE",
-    multiple: true,
-    multipleNonGreedy: true,
-    default: [],
   }),
   "password-file": Flags.string({
     description:

@@ -7,6 +7,7 @@ import type { Init } from "../transport/wire.ts";
 import { completes } from "./completes.ts";
 import { parseName, parseWholeNumber } from "../client/values/name.ts";
 import { withoutEmpty, type Words } from "./setting-forms.ts";
+import { listOptions } from "./list-flag.ts";
 
 const nameArgument = Args.custom<string>({ parse: async (text) => parseName(text, "network") });
 
@@ -54,11 +55,8 @@ export const networkFlags = {
   }),
   gateway: word({ description: "With --bridge: the router of the guests.", helpValue: "ADDRESS" }),
   dns: word({
-    description: "With --bridge: a name server of the guests. Can be repeated.",
+    ...listOptions("With --bridge: a name server of the guests."),
     helpValue: "ADDRESS",
-    multiple: true,
-    multipleNonGreedy: true,
-    default: [],
   }),
 };
 

@@ -4,6 +4,7 @@ import { Flags } from "@oclif/core";
 import { UserError } from "../base/errors.ts";
 import type { PlacementPolicy } from "../machine/model/records.ts";
 import { labelFlag } from "./value-flags.ts";
+import { listOptions } from "./list-flag.ts";
 
 const strategies = ["most-available", "bin-pack", "round-robin", "spread", "locality", "manual"] as const;
 
@@ -21,7 +22,7 @@ export const placementFlags = {
     description: "For the strategy locality: prefer workers with this label.",
     helpValue: "LABEL=VALUE",
   }),
-  label: labelFlag({ description: "Label of the VM, for --near and --apart of other VMs. Can be repeated." }),
+  label: labelFlag({ ...listOptions("Label of the VM, for --near and --apart of other VMs.") }),
   near: labelFlag({ description: "Use only workers that have a VM with this label." }),
   apart: labelFlag({ description: "Use only workers that have no VM with this label." }),
   "prefer-near": labelFlag({ description: "Prefer workers that have a VM with this label." }),

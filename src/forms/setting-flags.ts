@@ -19,6 +19,7 @@ import { pairFlag } from "./pair.ts";
 import { placementFlags, placementOf } from "./placement-flags.ts";
 import { parsePublishedPort } from "../client/values/published-port.ts";
 import { diskBounds, memoryBounds, parseMebibytes } from "../client/values/size.ts";
+import { listOptions } from "./list-flag.ts";
 
 type PlainFlags = { readonly [Name in PlainName]: Interfaces.OptionFlag<VmSpec[FieldOf<Name>]> };
 
@@ -64,11 +65,8 @@ export const settingFlags = {
     helpValue: "SIZE",
   }),
   volume: Flags.custom<NewDisk>({ parse: async (text) => parseNewDisk(text) })({
-    description: "Additional disk (a volume). The guest sees its name as serial number. Can be repeated.",
+    ...listOptions("Additional disk (a volume). The guest sees its name as serial number."),
     helpValue: "NAME=SIZE",
-    multiple: true,
-    multipleNonGreedy: true,
-    default: [],
   }),
   image: completes(
     "image",
@@ -79,36 +77,30 @@ export const settingFlags = {
     }),
   ),
   publish: Flags.custom<PublishedPort>({ parse: async (text) => parsePublishedPort(text) })({
-    description: "Forward a port of the worker to a port of the guest. Can be repeated.",
+    ...listOptions("Forward a port of the worker to a port of the guest."),
     helpValue: "[udp:][ADDRESS:]PORT:GUEST-PORT",
-    multiple: true,
-    multipleNonGreedy: true,
-    default: [],
   }),
   network: completes(
     "network",
     Flags.custom<Nic>({ parse: async (text) => parseNic(text) })({
-      description:
-        "Network interface of the VM: the name of a network; `user`, which can be reached only through published ports; or a bridge of the worker, with fixed addresses if they are given. Can be repeated. [default: user]",
+      ...listOptions(
+        "Network interface of the VM: the name of a network; `user`, which can be reached only through published ports; or a bridge of the worker, with fixed addresses if they are given.",
+        "user",
+      ),
       helpValue:
         "NETWORK[,address=ADDRESS]|user|bridge=NAME[,vlan=N][,mac=MAC][,address=ADDRESS/BITS][,gateway=ADDRESS][,dns=ADDRESS]",
-      multiple: true,
-      multipleNonGreedy: true,
-      default: [],
     }),
   ),
   share: pairFlag({
-    description:
-      "Folder of the worker that the guest can mount: `mount -t virtiofs NAME /mnt`. The VM then cannot move live. Can be repeated.",
+    ...listOptions(
+      "Folder of the worker that the guest can mount: `mount -t virtiofs NAME /mnt`. The VM then cannot move live.",
+    ),
     helpValue: "NAME=PATH",
     example: "data=/srv/data",
   }),
   device: Flags.string({
-    description: "PCI device of the worker that the guest controls. The VM then cannot move live. Can be repeated.",
+    ...listOptions("PCI device of the worker that the guest controls. The VM then cannot move live."),
     helpValue: "ADDRESS",
-    multiple: true,
-    multipleNonGreedy: true,
-    default: [],
   }),
   restart: restartFlag({ description: "Restart policy.", default: "never" }),
   ...lifeFlags,

@@ -8,6 +8,8 @@ import type { Interfaces } from "@oclif/core";
 import { UserError } from "../base/errors.ts";
 import type { Words } from "../forms/setting-forms.ts";
 import { isKnown, type Value, type Values } from "./values.ts";
+import { helpOf } from "../forms/list-flag.ts";
+import { titled } from "../machine/texts/former-texts.ts";
 
 /** A type as clients write it in JSON. */
 export type ValueType =
@@ -64,7 +66,7 @@ export class AttributeError extends UserError {
   readonly attribute: string;
 
   constructor(attribute: string, { code, message, place }: Pick<UserError, "code" | "message" | "place">) {
-    super(code, message.startsWith(attribute) ? message : `${attribute}: ${message}`, place);
+    super(code, titled(attribute, message), place);
     this.attribute = attribute;
   }
 }
@@ -83,7 +85,7 @@ export function attributesOf(
   return Object.entries(flags as unknown as Record<string, FlagDefinition>).map(([name, definition]) => ({
     name: name.replaceAll("-", "_"),
     type: typeOf(definition),
-    description: (definition.description ?? "").replace(" Can be repeated.", ""),
+    description: helpOf(definition, ""),
     use: definition.required === true ? "required" : "optional",
     flag: { name, definition },
     ...changes[name],

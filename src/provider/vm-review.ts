@@ -91,7 +91,7 @@ async function reviewUpdate(operation: Operation, view: VmView, { prior, planned
   const isComparable = isComplete(planned) && changed.some((name) => settingOf(name) !== undefined);
   const comparison = isComparable ? await compare(operation, view, (await wantedIn(planned)).request) : null;
   const ofFirstBoot = changed.filter((name) => isOfFirstBoot(settingOf(name)));
-  for (const note of withFirstBootNote(comparison?.notes ?? [], title, ofFirstBoot)) operation.warn(note);
+  for (const note of withFirstBootNote(comparison ?? {}, title, ofFirstBoot)) operation.warn(note);
   if (comparison === null) return;
   for (const disk of volumesIn(prior).filter((name) => !volumesIn(planned).includes(name)))
     operation.warn(`${title} keeps its disk ${disk}`, `\`blixard volume detach ${view.name} ${disk}\` takes it away.`);

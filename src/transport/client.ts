@@ -12,7 +12,7 @@ import {
   connectivityState,
   status,
 } from "@grpc/grpc-js";
-import { UserError } from "../base/errors.ts";
+import { UserError, firstClusterAdvice } from "../base/errors.ts";
 import { hungDaemonMs, machineSilenceMs, nextAddressAfterMs } from "../base/time-limits.ts";
 import type { NodeId } from "../raft/message.ts";
 import { type Caller, clientField, secretField, sourceField, writeCaller } from "./access/caller.ts";
@@ -146,8 +146,7 @@ const reads: ReadonlySet<AnyMethod> = new Set<AnyMethod>([
 /** Pause between the questions whether a daemon is alive, during a call that may move. */
 const probePauseMs = 1_000;
 
-const adviceAboutDaemon =
-  "Start it with `systemctl start blixard` or `blixard node start`, or name another with --addr. If you have no cluster yet, run `blixard init`.";
+const adviceAboutDaemon = `Start it with \`systemctl start blixard\` or \`blixard node start\`, or name another with --addr. ${firstClusterAdvice}`;
 const adviceIfSilent = "Its machine may be busy, off or behind a firewall. Try again, or name another with --addr.";
 const adviceIfBusy = "The daemon is busy or hangs. Give more time with --timeout, or name another with --addr.";
 const adviceAboutNode =

@@ -4,7 +4,7 @@
  * phrase anew, see `inOwnWords`.
  */
 
-import { type ErrorCode, UserError } from "../../base/errors.ts";
+import { type ErrorCode, UserError, firstClusterAdvice } from "../../base/errors.ts";
 
 /** Returns what a front end calls the thing that a flag sets; undefined if it has no such thing. */
 export type NameOfFlag = (flag: string) => string | undefined;
@@ -31,7 +31,7 @@ function renamed(text: string, nameOf?: NameOfFlag): string {
 }
 
 function isForCommandLine(text: string): boolean {
-  return text.includes("`blixard init`") || [...text.matchAll(quotedOrFlag)].some(([, flag]) => flag !== undefined);
+  return [...text.matchAll(quotedOrFlag)].some(([, flag]) => flag !== undefined);
 }
 
 /** Returns a message or a note without the advice that it has for the command line alone, behind a semicolon. */
@@ -53,6 +53,7 @@ export function withOwnAdvice(
   if (place.next === undefined) return new UserError(code, ownText(message, nameOf), place, phrase);
   const sentences = renamed(place.next, nameOf)
     .split(/(?<=\.) (?=[A-Z`])/)
+    .filter((sentence) => sentence !== firstClusterAdvice)
     .map((sentence) => (isForCommandLine(sentence) ? (advice?.[code] ?? otherChoices(sentence)) : sentence));
   const next = [...new Set(sentences)].filter(Boolean).join(" ") || otherwise;
   return new UserError(code, ownText(message, nameOf), { ...place, next }, phrase);

@@ -26,6 +26,13 @@ export const answerWordings = {
   "round-move-blocked": (why: string, fallback: string) =>
     `${why}; stop it, or choose --if-not-live ${fallback === "stop" ? "restart or --if-not-live shutdown" : "shutdown"}`,
 
+  /** `settings` are the names that the front end uses, such as `ssh-key` or `ssh_key`. */
+  "first-boot-only": (title: string, ...settings: string[]) => {
+    const logins = settings.some((name) => /ssh|password/i.test(name)) ? ": until then, the former login works" : "";
+    const fact = `the change of ${settings.join(", ")} does not reach the guest of ${title} if it has booted before`;
+    return `${fact}; cloud-init reads that only at the first boot, and not after a restart. Make the change in the guest, too${logins}`;
+  },
+
   "check-waits": (what: string) => `waiting for ${what}`,
   /** Lines have no time, so a check knows of those from before its start only how long it has worked on them. */
   "check-catches-up": () => "catching up with the lines from before its start",

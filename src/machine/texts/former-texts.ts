@@ -27,6 +27,7 @@ const patterns: Partial<Record<WordingName, RegExp>> = {
   "disk-not-moved": /it was to move .*/s,
   "loss-start": /--accept-data-loss`(?! is refused)/,
   "round-move-blocked": /^(?<v1>.*); stop it, or choose --if-not-live .*$/s,
+  "first-boot-only": /cloud-init reads that only at the first boot/,
   "check-waits": /waiting for/,
   "check-catches-up": /catching up with the lines from before its start/,
   "daemon-silent": /it does not answer$/,
@@ -102,6 +103,10 @@ export function subjectValue(subject: string, kind: keyof typeof subjects): stri
 
 /** Returns whether the reason for the state of a workload can follow its name. */
 export const isPredicate = (reason: string): boolean => reason.startsWith("waits");
+
+/** Puts a title before any message that does not begin with it. */
+export const titled = (title: string, message: string): string =>
+  message.startsWith(title) ? message : `${title}: ${message}`;
 
 /** The stored failure of a VM ends with the advice of its driver. */
 export const withoutLogsAdvice = (failure: string): string => failure.replace(/\. [^.]*vm logs \S+$/, "");

@@ -12,11 +12,7 @@ import { changedValues, flagWords, SettingSections, type Values, withoutPassword
 function usePlan(fields: object | null): PlanData | null {
   const { value, error } = useRead<PlanData>("Vm.Plan", fields);
   if (error === null) return value;
-  return {
-    workers: [],
-    notes: error.next.includes("--help") || !error.next ? [] : [error.next],
-    refusal: error.message,
-  };
+  return { workers: [], notes: error.next ? [error.next] : [], refusal: error.message };
 }
 
 /** `present` has the values of a VM that exists. */

@@ -99,7 +99,7 @@ async function planChange(parts: CallParts): Promise<PlanData> {
   const view = viewOf(parts);
   const { change } = await planOf(parts, await requestLike(view, await changeOf(parts.fields)));
   const ofFirstBoot = settingNames.filter((name) => vmSettings[name].needs === "first-boot" && parts.fields.has(name));
-  const notes = withFirstBootNote(change?.notes ?? [], `VM ${view.name}`, ofFirstBoot.map(labelOf));
+  const notes = withFirstBootNote(change ?? {}, `VM ${view.name}`, ofFirstBoot.map(labelOf));
   const later = change?.nextStart.length ? [`From its next start on: ${listed(change.nextStart.map(labelOf))}.`] : [];
   const refusal = refusalText(change?.refusal?.message ?? "", change?.refusal?.phrase);
   return { workers: [], refusal, notes: [...later, ...notes] };

@@ -11,6 +11,7 @@ import { comesFromFile, flagsOf, wordsOf } from "../../forms/setting-forms.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
 import { type SettingName, settingNames, settingValue, vmSettings } from "../../machine/model/vms/vm-settings.ts";
 import type { Choice, FormField, FormSection } from "../page-data.ts";
+import { helpOf } from "../../forms/list-flag.ts";
 
 export type Purpose = "create" | "change";
 /** What the cluster has, by flag. */
@@ -30,8 +31,8 @@ const looks: Readonly<Record<string, Readonly<Record<string, Look>>>> = {
     network: { initial: "user", takesOther: true, placeholder: "lan,address=10.100.0.5 bridge=br0" },
     project: {},
     cpus: { label: "CPUs", isKept: true },
-    memory: { is: "MiB", placeholder: "automatic", isKept: true },
-    disk: { is: "GiB", initial: "", placeholder: "automatic", isKept: true },
+    memory: { is: "MiB", help: "Memory.", placeholder: "automatic", isKept: true },
+    disk: { is: "GiB", help: "Disk; 0: none.", initial: "", placeholder: "automatic", isKept: true },
     storage: { label: "Pool", placeholder: "default" },
   },
   Login: {
@@ -132,7 +133,8 @@ export function formFields(purpose: Purpose, choices: Choices = {}): readonly Fo
 
 function fieldOf(flag: string, isFile: boolean): FormField {
   const known = formFlags[flag as keyof typeof formFlags] as Interfaces.OptionFlag<unknown>;
-  const { description = "", options, multiple, type } = known;
+  const { options, multiple, type } = known;
+  const description = helpOf(known, "Separate several with spaces.");
   const [, help = "", usual = ""] = /^(.*?)(?: \[default: (.*)\])?$/s.exec(description) ?? [];
   const initial = typeof known.default === "string" || typeof known.default === "number" ? String(known.default) : "";
   return {
@@ -141,7 +143,7 @@ function fieldOf(flag: string, isFile: boolean): FormField {
     initial,
     placeholder: usual.includes(" ") ? "" : usual,
     is: (type as string) === "boolean" ? "switch" : isFile ? "long" : multiple ? "list" : "text",
-    help: isFile ? "" : help.replace("Can be repeated.", "Separate several with spaces.").replace(/ in MiB\b/, ""),
+    help: isFile ? "" : help,
     ...(options && { options: choicesOf(initial === "" ? ["", ...options] : options) }),
     ...(isFile && { file: "FILE" }),
   };

@@ -21,7 +21,7 @@ import { memberTimeOf, requireLevel, type ServiceParts } from "../service-parts.
 import { isStarted } from "./setting-details.ts";
 import { changeNotes, patchFor } from "./vm-settings.ts";
 import { withAddresses } from "../../../machine/decisions/networks/network-addresses.ts";
-import type { Phrase } from "../../../base/phrase.ts";
+import type { Phrase, Text } from "../../../machine/texts/phrase.ts";
 
 type Parts = ServiceParts & RefusalParts;
 
@@ -45,6 +45,8 @@ export interface PlannedChange {
   /** The settings that would wait for the next start. */
   readonly nextStart: readonly SettingName[];
   readonly notes: readonly string[];
+  /** For each note, its phrase if it has one. */
+  readonly phrasedNotes?: readonly Text[];
   /** See `isStarted`. */
   readonly start: boolean | null;
   readonly isPaused: boolean;
@@ -94,13 +96,17 @@ async function outcomeOf(
   wanted: VmSpec,
   differences: readonly Difference[],
   context: CallContext,
-): Promise<Pick<PlannedChange, "refusal" | "nextStart" | "notes">> {
+): Promise<Pick<PlannedChange, "refusal" | "nextStart" | "notes" | "phrasedNotes">> {
   const { machine } = parts.replica;
-  const outcome = (after: VmRecord, refusal: PlannedChange["refusal"] = null) => ({
-    refusal,
-    nextStart: pendingSettings(after),
-    notes: changeNotes(machine, vm, after),
-  });
+  const outcome = (after: VmRecord, refusal: PlannedChange["refusal"] = null) => {
+    const phrasedNotes = changeNotes(machine, vm, after);
+    return {
+      refusal,
+      nextStart: pendingSettings(after),
+      notes: phrasedNotes.map((note) => textOf(note)),
+      phrasedNotes,
+    };
+  };
   if (differences.length === 0) return outcome(vm);
   const names = differences.map(({ setting }) => setting);
   try {

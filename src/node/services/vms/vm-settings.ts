@@ -2,7 +2,6 @@
 
 import { disksOf, rootDisk, usedMib } from "../../../machine/model/disks/volume-layout.ts";
 import { UserError } from "../../../base/errors.ts";
-import { firstBootNote } from "../../../machine/texts/first-boot-note.ts";
 import type { VmAnswered, VmCommand, VmSettings } from "../../../machine/model/commands.ts";
 import { builtInImage } from "../../../machine/model/vms/image-record.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
@@ -25,7 +24,7 @@ import { withNewDisk } from "../../../machine/model/disks/vm-disks.ts";
 import { pendingSettings, withNextSettings } from "../../../machine/model/vms/vm-size.ts";
 import { getVm } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
-import { textOf } from "../../../machine/texts/wording.ts";
+import { textOf, phrase } from "../../../machine/texts/wording.ts";
 import { nicsOf } from "../../../machine/model/networks/nic.ts";
 import {
   differingSettings,
@@ -42,6 +41,7 @@ import { requireHostAccess, requireResources } from "../consoles/host-access.ts"
 import { programOf, programSpecOf, vmSpecOf } from "./requested-spec.ts";
 import { wantsSecondCopy } from "../../../machine/model/disks/volume-record.ts";
 import { knownNodes, refuseNodeClaims } from "./node-claims.ts";
+import type { Text } from "../../../machine/texts/phrase.ts";
 
 /** The level of `vm set` and `vm rename`. */
 export const settingsLevel = 4;
@@ -97,7 +97,7 @@ export async function setVm(
     settings: request.settings,
     nextStart: pendingSettings(vm),
     notes: [
-      ...changeNotes(parts.replica.machine, before ?? vm, vm),
+      ...changeNotes(parts.replica.machine, before ?? vm, vm).map((note) => textOf(note)),
       ...ignoredValues(request),
       ...scheduleWarnings(name, value).map((text) => `warning: ${text}`),
     ],
@@ -185,18 +185,18 @@ function cloudInitWith(present: VmSpec, names: readonly SettingName[], wanted: V
 }
 
 /** Returns what a change does not achieve by itself, not even at the next start. */
-export function changeNotes(state: MachineState, before: VmRecord, after: VmRecord): readonly string[] {
+export function changeNotes(state: MachineState, before: VmRecord, after: VmRecord): readonly Text[] {
   const was = withNextSettings(before).spec;
   const spec = withNextSettings(after).spec;
   const changed = differingSettings(was, spec);
   const title = titleOf(spec.name);
-  const notes: string[] = [];
+  const notes: Text[] = [];
   const hasAddresses = [was, spec].some((one) => nicsOf(one).some(({ addresses }) => addresses !== undefined));
   const isSystem = (spec.boot ?? findImage(state, spec.image, spec.imageDigest)?.manifest.boot) !== undefined;
   const late = changed.filter((name) => vmSettings[name].needs === "first-boot");
   // The guest of a restored VM has booted in the original.
   const mayHaveBooted = after.generation > 1 || after.desired === "running" || originOf(spec.cloudInit) !== undefined;
-  if (late.length > 0 && mayHaveBooted) notes.push(firstBootNote(title, late));
+  if (late.length > 0 && mayHaveBooted) notes.push(phrase("first-boot-only", title, ...late));
   if (late.length > 0 && after.next?.settings?.cloudInit !== undefined && levelOf(state) < firstBootLevel)
     notes.push(`until the cluster is at level ${firstBootLevel}, ${title} cannot migrate live before its next start`);
   if (changed.includes("network") && hasAddresses && isSystem && mayHaveBooted)

@@ -8,6 +8,7 @@ import { causeIn, hideWorkloads, matchText, rightsIn } from "../../../../src/mac
 import { inOwnWords, received, says } from "../../../../src/machine/texts/phrase-match.ts";
 import { phrase, phrasedError, textOf, type WordingName } from "../../../../src/machine/texts/wording.ts";
 import { fromStatus, toStatus } from "../../../../src/transport/status.ts";
+import { withFirstBootNote } from "../../../../src/machine/texts/first-boot-note.ts";
 
 test.each<[WordingName, string, ...string[]]>([
   ["vm-placed", "placed by bin-pack, wanted running", "bin-pack", "running"],
@@ -89,4 +90,11 @@ test("a front end words a phrase inside another one, and leaves other texts alon
   const own = { "without-lease": () => "is offline" };
   expect(inOwnWords("any text", phrase("predicate", phrase("without-lease")), own)).toBe("it is offline");
   expect(inOwnWords("any text", phrase("again"), own)).toBe("any text");
+});
+
+test.each([
+  { notes: ["other words", "it stays"], phrasedNotes: [phrase("first-boot-only", "VM a", "ssh-key"), "it stays"] },
+  { notes: ["…; cloud-init reads that only at the first boot, and not after a restart", "it stays"] },
+])("a front end replaces the daemon's warning about the first boot: %j", (plan) => {
+  expect(withFirstBootNote(plan, "VM a", ["ssh_key"])).toEqual([expect.stringContaining("ssh_key"), "it stays"]);
 });

@@ -45,14 +45,6 @@ const exceptions: Readonly<Record<string, Readonly<Record<string, number>>>> = {
     "client/logins/login.ts": 1,
     "node/membership/seed.ts": 1,
   },
-  "it adapts the help of a flag, or drops advice about flags": {
-    "client/session/own-advice.ts": 1,
-    "forms/change-flags.ts": 1,
-    "provider/attributes.ts": 2,
-    "web/page/plan-dialogs.tsx": 1,
-    "web/views/vm-form.ts": 1,
-  },
-  "it avoids saying a title or a note twice": { "apply/planned-change.ts": 1, "machine/texts/first-boot-note.ts": 1 },
 };
 
 test("no other module parses the texts of blixard", () => {
