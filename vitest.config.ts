@@ -10,6 +10,7 @@ import { clusterTests, slowTests, tiers } from "./test/tiers.ts";
 
 /** These files change settings or modules of Node.js for the whole process, so each one gets its own. */
 const isolated = [
+  "test/unit/node/services/projects/reworded-views.test.ts",
   "test/unit/trace/writer-disk.test.ts",
   "test/unit/vm/pools/volume-relocation.test.ts",
   "test/unit/transport/socket-owner-errors.test.ts",

@@ -156,7 +156,7 @@ export function namesOthers(text: Value | undefined): text is Phrase {
 
 export type Worded<Key extends string> = Record<Key, string> & Partial<Record<`${Key}Phrase`, string>>;
 
-/** Returns a field of an answer. A text that names a second workload gets its phrase, so that the name can be hidden. */
+/** Returns a field of an answer. A text that names a second workload gets its phrase, for hiding the name. */
 export function worded<Key extends string>(key: Key, text: Text, level: number): Worded<Key> {
   const beside = level > 1 && namesOthers(text) && { [`${key}Phrase`]: phraseField(text) };
   return { [key]: textOf(text, level), ...beside } as Worded<Key>;

@@ -34,8 +34,8 @@ test("the placement and the end say the same as their JSON texts", () => {
     freeMemoryMib: 3_840,
     preempts: [],
     rejected: [
-      { nodeId: "n3", reason: third?.reason, freeMemoryMib: null },
-      { nodeId: "n2", reason: second?.reason, freeMemoryMib: 1_792 },
+      { nodeId: "n3", reason: third?.reason, reasonPhrase: "", freeMemoryMib: null },
+      { nodeId: "n2", reason: second?.reason, reasonPhrase: "", freeMemoryMib: 1_792 },
     ],
   });
   expect(ended).toEqual({ how: "exited", code: 0, signal: "" });
