@@ -79,7 +79,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value }} VMs would not survive the loss of their machine: their second copy is not in sync, or its worker could not start them."
+          summary: "{{ $value }} VMs would not survive the loss of their machine: their replica is not in sync, or its worker could not start them."
           next: Run `blixard volume list`; `blixard vm status` says why.
       - alert: BlixardBackupFailed
         expr: max without (instance) (blixard_cluster_backups{state=~"failed|missing"}) > 0

@@ -101,7 +101,7 @@ const rules: Readonly<Record<Exclude<SettingName, SameInCopies>, Rule | typeof s
     reason: "no worker has it, so the disks are in the data directory; `vm migrate --storage` moves them",
   },
   replicas: {
-    part: ({ replicas = 1 }) => (replicas > 1 ? "the second copy" : ""),
+    part: ({ replicas = 1 }) => (replicas > 1 ? "the replica" : ""),
     without: (spec) => patched(spec, { replicas: null }),
     verdict: ({ isPoolShared }) => (isPoolShared === true ? "drop" : "keep"),
     reason: "all workers reach its pool, whose storage keeps the replicas",

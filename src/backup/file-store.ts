@@ -99,8 +99,8 @@ export function directoryStore(beforePublish = async (): Promise<void> => {}): F
             next: "FAT32 ends at 4 GiB. Write to another file system, such as ext4 or exFAT, or raise `ulimit -f`.",
           });
         if (!isFull(error)) throw Object.assign(error, { path });
-        throw new UserError("DISK_FULL", `there is no room for ${path}`, {
-          next: "Make room there, or write elsewhere.",
+        throw new UserError("DISK_FULL", `there is no free space for ${path}`, {
+          next: "Free up space there, or write elsewhere.",
         });
       };
       let bytes = 0;

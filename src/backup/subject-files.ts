@@ -119,7 +119,7 @@ export function defectIn(error: unknown): Defect {
 export function retentionNotes(files: readonly KnownFile[], removals: readonly Removal[]): readonly string[] {
   const counted = (count: number, what: string): readonly string[] =>
     count === 0 ? [] : [`${count === 1 ? "1 older file stays" : `${count} older files stay`}: ${what}`];
-  const versioned = "the bucket keeps deleted files as former versions, so only its lifecycle rules free room";
+  const versioned = "the bucket keeps deleted files as former versions, so only its lifecycle rules free up space";
   return [
     ...counted(files.filter(({ isArchived }) => isArchived).length, "archived, so not readable"),
     ...counted(removals.filter((removal) => removal === "locked").length, "locked against deletion"),

@@ -12,7 +12,7 @@ export default class Demo extends LocalCommand {
   static override flags = {
     traces: Flags.string({ description: "Copy the traces to this directory.", helpValue: "DIR" }),
     web: Flags.boolean({
-      description: "Print the address of the web page when the cluster exists, and keep the cluster until Ctrl-C.",
+      description: "Print the address of the web console when the cluster exists, and keep the cluster until Ctrl-C.",
     }),
   };
 

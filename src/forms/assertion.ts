@@ -7,7 +7,11 @@ const assertionLimit = 160;
 export function parseAssertion(text: string): string {
   const said = text.trim();
   if (said !== "" && said.length <= assertionLimit && !/\p{Cc}/u.test(said)) return said;
-  throw new UserError("INVALID_ARGUMENT", `an assertion must be a line of 1 to ${assertionLimit} characters`, {
-    next: 'Say how you know that the machine is off, for example --assert "powered off, checked by hand".',
-  });
+  throw new UserError(
+    "INVALID_ARGUMENT",
+    `a fencing confirmation must be a line of 1 to ${assertionLimit} characters`,
+    {
+      next: 'Say how you know that the machine is off, for example --assert "powered off, checked by hand".',
+    },
+  );
 }

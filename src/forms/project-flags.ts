@@ -35,7 +35,7 @@ const size = Flags.custom<Limit>({
 const limitFlags = {
   cpus: count({ description: "Limit of the virtual CPUs." }),
   memory: size({ description: "Limit of the memory." }),
-  disk: size({ description: "Limit of the disks. One with a second copy counts twice." }),
+  disk: size({ description: "Limit of the disks. One with a replica counts twice." }),
   vms: count({ description: "Limit of the number of VMs, services and unfinished tasks." }),
 };
 

@@ -33,7 +33,7 @@ export function addressRefusal(url: URL, resolved: readonly string[]): UserError
   const addresses = parseIp(host) === null ? resolved : [host];
   if (!/(^|\.)localhost$/.test(host) && !addresses.some(isOffLimits)) return null;
   return new UserError("FORBIDDEN", `${shownUrl(url)} leads to a loopback or link-local address`, {
-    next: "The page downloads nothing from there. Upload the file instead.",
+    next: "The web console downloads nothing from there. Upload the file instead.",
   });
 }
 

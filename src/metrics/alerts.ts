@@ -101,7 +101,7 @@ export const alerts: readonly Alert[] = [
     expression: `${ofCluster("blixard_cluster_vms_without_copy")} > 0`,
     for: "15m",
     summary:
-      "{{ $value }} VMs would not survive the loss of their machine: their second copy is not in sync, or its worker could not start them.",
+      "{{ $value }} VMs would not survive the loss of their machine: their replica is not in sync, or its worker could not start them.",
     next: "Run `blixard volume list`; `blixard vm status` says why.",
   },
   {

@@ -256,7 +256,7 @@ export const sections = {
       type: "gauge",
       from: "cluster",
       labels: { state: 8 },
-      help: "Copies of disks besides the disk of the VM: copying, complete, failed (of a move), kept (from before a move), only (with data that the VM lacks); empty, behind, in-sync (second copies).",
+      help: "Copies of disks besides the disk of the VM: copying, complete, failed (of a move), kept (from before a move), only (with data that the VM lacks); empty, behind, in-sync (replicas).",
     },
     blixard_cluster_backups: {
       type: "gauge",
@@ -274,7 +274,7 @@ export const sections = {
       type: "gauge",
       from: "cluster",
       labels: {},
-      help: "VMs that should run with a second copy of their disk, and have none that is in sync and whose worker could start them.",
+      help: "VMs that should run with a replica of their disk, and have none that is in sync and whose worker could start them.",
     },
   },
   disk: {

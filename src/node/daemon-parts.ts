@@ -111,7 +111,7 @@ export function orderedParts(parts: RunningParts, runner: Runner): readonly Part
       close: unlessFailed(() => Promise.all([lastWrites(), executor.completeLaunches()])),
     },
     { name: "the connections to peers", close: () => network.transport.close() },
-    { name: "the links of second copies", close: unlessFailed(() => executor.shutdown.breakCopyLinks()) },
+    { name: "the links of replicas", close: unlessFailed(() => executor.shutdown.breakCopyLinks()) },
     clients.beforeTrace,
     { name: "the port for metrics", ...lastsThroughHandOver(() => monitoring.close()) },
     {

@@ -371,8 +371,7 @@ async function probedDrivers(
   });
   // If the trial fails, the next start of a VM repeats it.
   const obstacle = await confinementObstacle().catch(fallBack(null));
-  if (obstacle !== null)
-    log.info("VMs, second copies and networks run with the rights of the daemon", { reason: obstacle });
+  if (obstacle !== null) log.info("VMs, replicas and networks run with the rights of the daemon", { reason: obstacle });
   const probes = [...drivers].map(async ([name, driver]) => [name, await driver.probe()] as const);
   return { drivers, probes: new Map(await Promise.all(probes)) };
 }

@@ -41,8 +41,8 @@ const sentences: Readonly<Record<IncidentKind, Sentences>> = {
     "cluster health",
   ],
   "copy-missing": [
-    (it) => `VM ${it} has no second copy that could take over`,
-    (it) => `VM ${it} no longer lacks its second copy`,
+    (it) => `VM ${it} has no replica that could take over`,
+    (it) => `VM ${it} no longer lacks its replica`,
     "volume list",
   ],
   "disk-damaged": [
@@ -52,7 +52,7 @@ const sentences: Readonly<Record<IncidentKind, Sentences>> = {
   ],
   "pool-filling": [
     (it) => `pool ${it} fills up; guests pause when it is full`,
-    (it) => `pool ${it} has room again`,
+    (it) => `pool ${it} has free space again`,
     "pool list",
   ],
   "pool-unavailable": [(it) => `pool ${it} cannot be used`, (it) => `pool ${it} is back, or was removed`, "pool list"],

@@ -215,7 +215,7 @@ const ofDisks: Readonly<Record<string, LawEntry>> = {
     events: ["ReceiveDisk"],
   },
   NothingReturns: {
-    words: "a lost write does not return from the second copy",
+    words: "a lost write does not return from the replica",
     steps: ["start with two copies", "starts with two copies"],
     events: ["LaunchVm"],
     counts: writesTwoCopies,

@@ -40,8 +40,8 @@ export function refuseUnknownLaws(laws: readonly string[], specDirectory: string
   const known = new Set([...lawTable.keys(), ...listedLaws(specDirectory)]);
   const unknown = laws.find((law) => !known.has(law));
   if (unknown === undefined) return;
-  throw new UserError("INVALID_ARGUMENT", `--require: there is no law ${JSON.stringify(unknown)}`, {
-    next: `The laws are ${[...known].sort().join(", ")}.`,
+  throw new UserError("INVALID_ARGUMENT", `--require: there is no invariant ${JSON.stringify(unknown)}`, {
+    next: `The invariants are ${[...known].sort().join(", ")}.`,
   });
 }
 
@@ -54,6 +54,6 @@ export function unmetLaws(verdict: Verdict, required: readonly string[]): readon
 export function unmetError(unmet: readonly string[]): UserError | undefined {
   if (unmet.length === 0) return undefined;
   return new UserError("NOT_EXERCISED", `no step could have broken ${unmet.join(" or ")}, which --require names`, {
-    next: "Add a run with such a step. --details says which steps count for each law.",
+    next: "Add a run with such a step. --details says which steps count for each invariant.",
   });
 }

@@ -55,7 +55,7 @@ export class MachineNeed {
     const describe = (vm: VmRecord): string => `${titleOf(vm.spec.name)} on ${workerName(state, vm.owner)}`;
     const ending = others.flatMap((member) => this.#endingOn(member, view));
     const copied = ending.find((vm) => copyInSync(state, vm)?.node === this.#self);
-    if (copied !== undefined) return `${describe(copied)} is shutting down, and writes its second copy here`;
+    if (copied !== undefined) return `${describe(copied)} is shutting down, and writes its replica here`;
     if (!this.#takesQuorum(view)) return null;
     if (ending[0] !== undefined) return `${describe(ending[0])} is shutting down, and needs the quorum`;
     if (nowMs - this.#sinceMs >= signalSpreadMs) return null;

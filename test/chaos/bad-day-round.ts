@@ -168,7 +168,7 @@ export class BadDayRound {
 
   /** Lets the resync begin, and holds it by stopping the holder again. */
   async #beginResync(holder: TestNode): Promise<void> {
-    const fills = (): number => holder.log.split("a second copy is being filled").length;
+    const fills = (): number => holder.log.split("a replica is being filled").length;
     const before = fills();
     const endMs = performance.now() + settleWithinMs;
     this.#signal(holder, "SIGCONT");

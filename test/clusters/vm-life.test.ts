@@ -291,7 +291,7 @@ test("a create with a used name, too many resources or an unknown worker is refu
     await cluster.any.cli(["vm", "create", "huge", "--driver", "process", "--memory", "2GiB"]),
     6,
     "NO_CAPACITY",
-    /memory|room/i,
+    /no worker has capacity for VM huge/,
   );
   expectRefusal(
     await cluster.any.cli(["vm", "create", "huge", "--driver", "process", "--node", "n2", "--cpus", "65"]),

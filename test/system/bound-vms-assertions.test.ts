@@ -27,7 +27,7 @@ test("after a wrong assertion the returning worker ends its copy and keeps its d
   await eventually(async () => (await cluster.vm("db", other)).observed === "unreachable", waitMs, "db is unreachable");
   expectRefusal(await other.cli([...drain, "--confirm", owner.name]), 6, "WRONG_STATE", /is not off: .* accepts/);
   await owner.kill9();
-  expect(succeeded(await other.cli([...drain, "--yes"])).stderr).toMatch(/bound to n\d and stay: db/);
+  expect(succeeded(await other.cli([...drain, "--yes"])).stderr).toMatch(/pinned to n\d and stay: db/);
   expectRefusal(await other.cli(start), 6, "WRONG_STATE", /may still run/);
   expectRefusal(await other.cli([...drain, "--confirm", other.name]), 2, "INVALID_ARGUMENT");
 
@@ -106,7 +106,7 @@ test("after a restore, bound VMs are listed by machine, and each former machine 
   expect(stderr.match(/the former \S+ may still run [^:]+/g)?.sort()).toEqual(
     [`the former ${owner.name} may still run web`, `the former ${back.name} may still run db`].sort(),
   );
-  expect(stderr).toMatch(/bound or moved after index \d+.*node end-vms.* n1, n2, n3/);
+  expect(stderr).toMatch(/pinned or moved after index \d+.*node end-vms.* n1, n2, n3/);
   await node.start();
   await restored.leader(waitMs, [node]);
   await restored.work("--cpus", "8", "--memory", "1024", "--disk", "1024");

@@ -162,7 +162,7 @@ step("status, lists and `apply` do not place the disk on a worker", async () => 
   expect(await cluster.vm("db")).toMatchObject({ observed: "running", sharedPool: "big" });
   const status = await said("vm status db");
   expect(status).toMatch(/stored in +Ceph pool big/);
-  expect(status).not.toMatch(/second copy|has the disk|never/);
+  expect(status).not.toMatch(/\breplica\b|has the disk|never/);
   expect((await give("volume list")).volumes).toMatchObject([{ vm: "db", nodeName: "", sharedPool: "big" }]);
   expect(await said("cluster health")).not.toMatch(/\bdb\b|pool big/);
   writeFileSync(at("cluster.yaml"), succeeded(await cli("export")).stdout);

@@ -137,7 +137,7 @@ test.skipIf(!hasBrowser)("the overview shows a failed backup, and the command fo
   const { warnings } = JSON.parse((await n2.cli(["cluster", "health", "--json"])).stdout);
   expect(warnings).toContainEqual(expect.stringMatching(/^the backup of VM git by schedule nightly has failed/));
   const tab = await open(wide, "/");
-  await tab.sees(/a backup needs you$/, "h1");
+  await tab.sees(/a backup needs attention$/, "h1");
   for (const warning of warnings) await tab.sees(warning.split(/[;.] |`|\.$/)[0], ".needs li");
   expect(await tab.page.locator("main").innerText()).not.toContain("`");
   await n2.json(["backup", "remove", "nightly"]);
@@ -300,7 +300,7 @@ test.skipIf(!hasBrowser)("an action on several VMs goes on at another node after
     { name: "other", desired: "running" },
   ]);
   await tab.press("Timeline", "link");
-  await tab.sees(/app-3 is to be deleted.*by anna/, "[role=option]");
+  await tab.sees(/app-3 is marked for deletion.*by anna/, "[role=option]");
   // The web process outlives its killed daemon for a moment, and then answers with 503.
   expect(tab.errors.splice(0).filter((error) => !/net::ERR_|status of 503/.test(error))).toEqual([]);
   await n2.json(["vm", "delete", "other", "--yes", ...wait]);

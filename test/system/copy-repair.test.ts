@@ -305,7 +305,7 @@ describe.skipIf(reason !== null)(`the repair of a second copy${reason === null ?
       await write(6, 3);
       expect([await patch(), isEqual()]).toEqual([0, true]);
       await io("write -q -P 4 0 9M");
-      await expect(patch()).rejects.toThrow(/has no room for 82 MiB, which the changes of the disk need/);
+      await expect(patch()).rejects.toThrow(/has no free space for 82 MiB, which the changes of the disk need/);
     } finally {
       execFileSync("umount", ["--lazy", keeper]);
     }

@@ -90,7 +90,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a damaged disk", () => {
     await must("vm kill db", ...waits);
     damages.cut(on("n1", uuid));
     truncateSync(on("n2", uuid), 7 * mib);
-    expectRefusal(await give("vm start db", ...waits), 1, "DRIVER_FAILED", /Its second copy on n2 cannot take over/);
+    expectRefusal(await give("vm start db", ...waits), 1, "DRIVER_FAILED", /Its replica on n2 cannot take over/);
     expect(await health()).toMatch(/on n1: .* to 1 MiB.*on n2: .* to 7 MiB|on n2: .* to 7 MiB.*on n1: .* to 1 MiB/s);
     await must("vm start db --accept-data-loss", ...waits);
     await inSync();
@@ -138,14 +138,16 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a damaged disk", () => {
         writeFileSync(join(small, "filler"), Buffer.alloc(bavail * bsize - 66 * mib, 1));
         damages.changed(on("n1", uuid));
 
-        const refusal = /no room for both versions.* `blixard volume acknowledge db`/;
+        const refusal = /no free space for both versions.* `blixard volume acknowledge db`/;
         const isRefused = async (): Promise<boolean> => refusal.test((await give("vm status db")).stdout);
         await until(isRefused, "the status says why the copy is not filled");
         await cluster.node("n2").restart();
         await cluster.workersAreHealthy();
         await until(isRefused, "the restarted worker refuses, too");
         expect(goodFiles(cluster, uuid)).toEqual([on("n2", uuid), expect.stringMatching(/\/scrub-.*\.raw$/)]);
-        expect(await health()).toMatch(/acknowledge db`, which lets a worker without room delete the other version/);
+        expect(await health()).toMatch(
+          /acknowledge db`, which lets a worker without free space delete the other version/,
+        );
 
         await must("volume acknowledge db");
         await inSync();

@@ -23,7 +23,9 @@ test("the health names the VMs that could not fail over, and the dry run says wh
 
   const whatIf = ["cluster", "failover", "--what-if", name];
   const { stdout } = succeeded(await other!.cli(whatIf));
-  expect(stdout).toMatch(/has no quorum[^]*db1 +blocked[^]*small +restart[^]*has free only 72 of 128 MiB memory/);
+  expect(stdout).toMatch(
+    /has no quorum[^]*db1 +blocked[^]*small +restart[^]*has capacity for only 72 of 128 MiB memory/,
+  );
   expect(await other!.json(whatIf)).toMatchObject({
     worker: name,
     losesQuorum: true,

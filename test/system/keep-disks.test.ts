@@ -179,7 +179,7 @@ step("the VMs go on with every flushed write, and the snapshots and images are t
   expect((await json("n4", "snapshot list one")).snapshots).toMatchObject([{ snapshot: "kept", nodeName: "n5" }]);
   expect(succeeded(await on("n4", "image list")).stdout).toMatch(/^late /m);
   const events = succeeded(await on("n4", "events --kind vm")).stdout;
-  expect(events).toMatch(/copy disk-brought.*its second copy, which n5 has brought/);
+  expect(events).toMatch(/copy disk-brought.*continues with its replica on n5/);
 });
 
 step("the disks that the recovered log does not know are imported", async () => {

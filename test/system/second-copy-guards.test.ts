@@ -113,7 +113,7 @@ step("while the machine of the VM has just died, no client gives up its copy or 
 
   const kept = /n2 does not confirm that it has the disk of VM db, so the copy on n1 is kept/;
   expectRefusal(await ask("vm set db --replicas 1"), 6, "WRONG_STATE", kept);
-  expectRefusal(await ask("vm set db --failover never"), 6, "WRONG_STATE", /would be bound to n2/);
+  expectRefusal(await ask("vm set db --failover never"), 6, "WRONG_STATE", /would be pinned to n2/);
   const file = join(run.directory, "cluster.yaml");
   writeFileSync(file, "vms:\n  db:\n    image: loader\n    memory: 32MiB\n    replicas: 1\n");
   for (const flag of [" --dry-run", ""]) expectRefusal(await ask(`apply ${file}${flag}`), 6, "WRONG_STATE", kept);

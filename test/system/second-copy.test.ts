@@ -104,7 +104,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     const { node, server } = await inSync();
     const home = await owner();
     const logged = home.log.length;
-    await eventually(() => home.log.slice(logged).includes("is equal to its second copy"), waitMs, "a comparison");
+    await eventually(() => home.log.slice(logged).includes("is equal to its replica"), waitMs, "a comparison");
     expect(await events()).not.toContain("differs from the disk");
     const place = 33 * 2 ** 20 + 5;
     const before = node.log.length;
@@ -172,7 +172,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     for (const { pid } of serversOf(node)) killIfThere(pid, "SIGKILL");
     const says = (args: string, text: string) =>
       eventually(async () => (await home.cli(args.split(" "))).stderr.includes(text), waitMs, `${args}: ${text}`);
-    await says("cluster wait --caught-up --timeout 3s", "the second copy of VM db is not in sync");
+    await says("cluster wait --caught-up --timeout 3s", "the replica of VM db is not in sync");
     await eventually(async () => /cannot be stored in .*EISDIR/.test((await cluster.vm("db")).doing), waitMs, "why");
     await says("node stop --safely", `${node.name} has no copy in sync yet`);
     rmSync(obstacle, { recursive: true });
@@ -234,7 +234,7 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a VM with two copies of it
     ]);
     await cluster.any.json(["vm", "migrate", "db", "--wait"]);
     expect(await owner()).toBe(node);
-    expect(node.log).toContain("is here as its second copy");
+    expect(node.log).toContain("is here as its replica");
     await eventually(async () => (await cluster.vm("db")).secondCopy.state === "in-sync", waitMs, "the copy is filled");
   });
 

@@ -124,8 +124,8 @@ describe.skipIf(missingForQemu("qemu-nbd", "gcc") !== null)("two workers", () =>
       return ownerName === "n2" && observed === "running";
     };
     await eventually(runsOnCopy, waitMs, "db runs on n2");
-    expect(n2.log).toContain("is here as its second copy");
-    expect(succeeded(await n1.cli(["events"])).stdout).toContain("its disk fails, so it restarts from its second copy");
+    expect(n2.log).toContain("is here as its replica");
+    expect(succeeded(await n1.cli(["events"])).stdout).toContain("its disk fails, so it restarts from its replica");
     await writesOn(n2, uuid);
     const listed = async () => (await n2.json(["snapshot", "list", "db"])).snapshots[0];
     expect(await eventually(listed, waitMs, "n1 answers")).toMatchObject({ snapshot: "early", nodeName: "n1" });
@@ -168,7 +168,7 @@ describe.skipIf(missingForQemu("qemu-nbd", "gcc") !== null)("two workers", () =>
     for (const { pid, commandLine } of processesIn(n2.dataDir))
       if (commandLine[0] === "qemu-nbd") killIfThere(pid, "SIGKILL");
     await eventually(async () => /waits for its own disk/.test((await cluster.vm("stuck")).doing), waitMs, "unlinked");
-    await advises("stuck", /no second copy in sync/);
+    await advises("stuck", /no replica in sync/);
     expect(diskOn(n1, uuid).equals(before)).toBe(true);
     await restartAndDelete("stuck", uuid);
     await n1.json(["vm", "delete", "big", "--yes", "--wait"]);

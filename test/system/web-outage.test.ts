@@ -48,7 +48,7 @@ step("with a context, the page outlives its daemon; the user says that it is off
 
   // While n1 holds its lease, the cluster would refuse it. The button waits for the end.
   await tab.press("n1 is off…");
-  await tab.sees("These VMs are bound to it, and no lease ends them: pinned.", "dialog");
+  await tab.sees("These VMs are pinned to it, and no lease ends them: pinned.", "dialog");
   await tab.fill("Type n1 to confirm this in the cluster ops", "n1");
   expect(await tab.page.getByRole("button", { name: "It is off", exact: true }).isDisabled()).toBe(true);
   await tab.fill("How do you know?", "pulled <b>the plug</b>");
@@ -58,8 +58,8 @@ step("with a context, the page outlives its daemon; the user says that it is off
   await tab.find("pinned");
   await tab.sees(/running on n[23]/, ".lead");
   await tab.press("All steps, with the verdict", "link");
-  await tab.sees(/relies on what an operator has asserted: .*pulled <b>the plug<\/b>/, ".lead");
-  await tab.sees("An operator asserts that n1 is off", "[role=option]");
+  await tab.sees(/relies on an operator's fencing confirmation: .*pulled <b>the plug<\/b>/, ".lead");
+  await tab.sees("An operator confirms that n1 is off", "[role=option]");
   await tab.page.close();
   await n2.json(["vm", "delete", "pinned", "--yes", "--wait"]);
   expect(await stop()).toBe(0);

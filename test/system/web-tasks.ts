@@ -11,7 +11,7 @@ export async function manageVm({ cluster, n2, web }: WebCluster, tab: Tab, name:
   await keyboard.press("c");
   await tab.fill("Name", name);
   await tab.fill("Memory", "99 GiB");
-  await tab.sees(/n3.*has free only.*No worker has room/, "dialog");
+  await tab.sees(/n3.*has capacity for only.*No worker has capacity/, "dialog");
   await tab.fill("Memory", "2 GiB");
   await tab.reach(tab.page.locator("summary", { hasText: "Other settings" }));
   await keyboard.press("Enter");

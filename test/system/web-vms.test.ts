@@ -55,7 +55,7 @@ test.skipIf(!hasBrowser || !hasQemu)("a VM pauses, and moves with its memory, an
   await tab.press("Move");
   await tab.sees("running on n2", ".lead");
   await tab.press("All steps, with the verdict", "link");
-  await tab.sees(/n3 has paused hopper.*to n2 with its memory.*hopper continues on n2.*is running/, ".timeline");
+  await tab.sees(/n3 has paused hopper.*to n2 by live migration.*hopper continues on n2.*is running/, ".timeline");
   await tab.sees("hopper never ran on two nodes at once", "h1");
   const bars = await Promise.all((await tab.page.locator(".drawing .runs").all()).map((bar) => bar.boundingBox()));
   expect(bars).toHaveLength(2);

@@ -60,7 +60,7 @@ test("a worker without KVM says why, and that its guests are slower", async ({ s
 test("a drain that cannot go on says which VM stays, and why", async () => {
   await other.json(["worker", "register", "--memory", "200"]);
   await one.json(["vm", "create", "large", "--driver", "process", "--memory", "300", "--node", one.name, "--wait"]);
-  const why = /no worker has room for VM large: .*has free only 200 of 300 MiB memory/;
+  const why = /no worker has capacity for VM large: .*has capacity for only 200 of 300 MiB memory/;
   expect(succeeded(await other.cli(["worker", "drain", one.name])).stderr).toMatch(why);
   expectRefusal(await other.cli(["worker", "drain", one.name, "--monitor", "--timeout", "2s"]), 5, "TIMEOUT", why);
   expect(succeeded(await other.cli(["worker", "status", one.name])).stdout).toMatch(why);

@@ -67,7 +67,7 @@ export function conclusionOf(findings: Findings): Conclusion {
       return { tone: "bad", title: "No verdict", sentence, reservations };
     }
     const law = verdict.explanation?.law ?? verdict.law;
-    const which = law !== undefined && lawTable.has(law) ? `the law “${lawWords(law)}”` : "the specification";
+    const which = law !== undefined && lawTable.has(law) ? `the invariant “${lawWords(law)}”` : "the specification";
     const sentence = `A recorded step violates ${which}, and the steps after it were not checked.`;
     return { tone: "bad", title: "Violation found", sentence, reservations };
   }

@@ -17,7 +17,7 @@ const topics = {
       "of their log. The entry is then committed, and each node applies it. After its restart, a node " +
       "is in doubt whether the process of a VM still runs.",
   ],
-  disks: ["Disks", "A disk can have a second copy on another node. A resync makes the two copies equal."],
+  disks: ["Disks", "A disk can have a replica on another node. A resync makes the two copies equal."],
   images: [
     "Disks in Ceph",
     "Every worker can open a disk in Ceph, which is called an image. Before a process writes it, Ceph blocks " +
@@ -41,18 +41,18 @@ function topicOf(law: string): keyof typeof topics {
 export function lawSection({ verdict }: Findings): Markup {
   const exercised = verdict.kind === "rejected" ? undefined : verdict.exercised;
   if (exercised === undefined)
-    return section("laws", "Laws", paragraph("The check did not reach the end, so it confirms no law."));
+    return section("laws", "Invariants", paragraph("The check did not reach the end, so it confirms no invariant."));
   const laws = Object.keys(exercised);
   const held = laws.filter((law) => exercised[law] !== 0).length;
   return section(
     "laws",
-    "Laws",
+    "Invariants",
     paragraph(
-      markup`<b>The checked steps exercised ${held} of ${counted(laws.length, "law")}.</b> `,
-      "A step exercises a law if it could have broken it. About a law that was not exercised, this export shows ",
+      markup`<b>The checked steps exercised ${held} of ${counted(laws.length, "invariant")}.</b> `,
+      "A step exercises an invariant if it could have broken it. About an invariant that was not exercised, this export shows ",
       "nothing. Each node counts separately, so a change that three nodes apply counts three times.",
     ),
-    table("laws", ["Law", "Result", "Name in the specification"], topicRows(exercised, verdict)),
+    table("laws", ["Invariant", "Result", "Name in the specification"], topicRows(exercised, verdict)),
   );
 }
 

@@ -28,12 +28,12 @@ const contents = [
   ["changes", "Other changes"],
   ["export", "The export"],
   ["limits", "What this page does not prove"],
-  ["laws", "Laws"],
+  ["laws", "Invariants"],
 ] as const;
 
 const terms = markup`<p>The cluster runs virtual machines (VMs) on several computers, its <i>nodes</i>. Each node
   records its decisions as <i>steps</i>, one in each line of its <i>trace</i>. The <i>specification</i> says formally
-  which steps are allowed, and which <i>laws</i> must always hold. The check has replayed the steps against it. The
+  which steps are allowed, and which <i>invariants</i> must always hold. The check has replayed the steps against it. The
   cluster also records <i>events</i>, which say what happened when, and at whose request.</p>`;
 
 export function reportPage(findings: Findings): string {

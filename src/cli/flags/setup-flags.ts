@@ -19,6 +19,6 @@ export function setupFlags(defaultName: string) {
       description: "Directory for persistent data. [default: /var/lib/blixard for root, else ~/.local/share/blixard]",
       helpValue: "DIR",
     }),
-    "no-qemu": Flags.boolean({ description: "Do not require QEMU: this machine is to run only services and tasks." }),
+    "no-qemu": Flags.boolean({ description: "Do not require QEMU: this machine will run only services and tasks." }),
   };
 }

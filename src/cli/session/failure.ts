@@ -6,6 +6,7 @@ import { adviceFor } from "./advice.ts";
 import { mayNameNodes, type NodeNames, withNodeNames } from "../../client/session/node-names.ts";
 import { type FailureDetail, detailOf, userErrorOf, mayRepeat } from "../../client/session/user-error.ts";
 import { inputErrorOf } from "../../forms/usage-error.ts";
+import { inStandardWords } from "../../machine/texts/phrase-match.ts";
 
 export interface Failure {
   readonly exit: number;
@@ -41,7 +42,7 @@ function renderError(error: UserError): string {
     .join(", ");
   const again = mayRepeat(error) ? " (the command can be repeated safely)" : "";
   return [
-    `error: ${multiline(error.message)}`,
+    `error: ${multiline(inStandardWords(error.message, error.phrase))}`,
     ...(where ? [`  where  ${printable(where)}`] : []),
     ...(next ? [`  next   ${printable(next)}`] : []),
     `  code   ${error.code}${again}`,

@@ -56,7 +56,7 @@ export function checksShown(
   const setting = on ? `on${none}` : "off; `blixard cluster verify --on` starts it";
   const isStopped = checks.some(({ violation }) => violation !== null);
   const lines = [
-    `the permanent check is ${setting}`,
+    `continuous verification is ${setting}`,
     ...checks.flatMap((check) => [memberCheckText(check), ...evidenceText(check)]),
     ...acknowledgements.flatMap((one) => acknowledgementText(one, nameOf)),
     ...(isStopped
@@ -94,6 +94,6 @@ function acknowledgementText({ lines, by, text, timeMs }: Acknowledgement, nameO
 export function checkSwitched(on: boolean, changed: boolean): Answer {
   return {
     json: { on, changed },
-    text: () => `the permanent check is ${on ? "on" : "off"}${changed ? "" : " already"}`,
+    text: () => `continuous verification is ${on ? "on" : "off"}${changed ? "" : " already"}`,
   };
 }

@@ -6,6 +6,7 @@ import { mayNameNodes, type NodeNames, withNodeNames } from "../../client/sessio
 import { notify, writeLine } from "../terminal/output.ts";
 import { shortened } from "../../client/values/printable.ts";
 import { isShard } from "../../client/cluster/shard-health.ts";
+import { standardDetails } from "../../client/vms/vm-words.ts";
 
 /** Prints changes. With `json`, there is one line with an object for each entry and for each marker. */
 export function writeChanges(messages: AsyncIterable<KvWatchResponse>, json: boolean): Promise<void> {
@@ -82,7 +83,7 @@ async function addNames(
 
 export function namedEvent(event: ClusterEvent, names: NodeNames): ClusterEvent {
   const named = (text: string): string => withNodeNames(text, names);
-  return { ...event, nodeId: named(event.nodeId), subject: named(event.subject), text: named(event.text) };
+  return { ...event, nodeId: named(event.nodeId), subject: named(event.subject), text: named(standardDetails(event)) };
 }
 
 interface View<Message> {

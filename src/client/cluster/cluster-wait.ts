@@ -139,7 +139,7 @@ function copiesBehind(nodes: readonly ReachedNode[]): readonly string[] {
     .filter(({ inSync, lacks }) => !inSync || lacks);
   if (first === undefined) return [];
   const why = first.inSync ? `cannot take over: its worker ${first.lacks}` : "is not in sync";
-  return [`the second copy of VM ${first.vm} ${why}${others.length > 0 ? `, and ${others.length} more` : ""}`];
+  return [`the replica of VM ${first.vm} ${why}${others.length > 0 ? `, and ${others.length} more` : ""}`];
 }
 
 const countOf = ({ members }: GroupStatus, wanted: string): number =>

@@ -8,7 +8,7 @@ export function damageText({ worker, detail, timeMs }: DiskDamage): string {
 
 /** The cluster may have repaired the file since. */
 export function damageWarning(one: DiskDamage): string {
-  const effect = one.kind === "differs" ? ", which lets a worker without room delete the other version" : "";
+  const effect = one.kind === "differs" ? ", which lets a worker without free space delete the other version" : "";
   const next = `Check its data and that worker, then run \`blixard volume acknowledge ${one.vm}\`${effect}`;
   const finding = one.kind === "unverified" ? "could not be verified" : "was found damaged";
   return `a disk of VM ${one.vm} ${finding}; ${damageText(one)}. ${next}`;

@@ -54,7 +54,7 @@ function cephWarnings(name: string, views: readonly PoolView[]): readonly string
   const filling = views.find(({ state }) => state === "filling");
   if (filling !== undefined)
     warnings.push(
-      `pool ${name} has only ${freeText(filling)}, and guests wait when it is full; see \`ceph df\`, and give Ceph more room`,
+      `pool ${name} has only ${freeText(filling)}, and guests wait when it is full; see \`ceph df\`, and give Ceph more capacity`,
     );
   return warnings;
 }

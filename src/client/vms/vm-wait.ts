@@ -11,7 +11,7 @@ import type { CheckResult } from "../session/poll.ts";
 import { kindOf, shortName, titleOf } from "../../base/workload-name.ts";
 import { exitText } from "./vm-details.ts";
 import { stopWaitMs } from "./stop-time.ts";
-import { matchPhrase, received } from "../../machine/texts/phrase-match.ts";
+import { inStandardWords, matchPhrase, received } from "../../machine/texts/phrase-match.ts";
 
 export type VmGoal = "running" | "paused" | "stopped" | "gone";
 export const vmGoals = ["running", "paused", "stopped", "gone"] as const satisfies readonly VmGoal[];
@@ -55,7 +55,7 @@ export function waitForNewVm(daemon: DaemonSession, name: string, created: VmRes
     if (state === "in-sync") return result;
     return {
       done: false,
-      state: `${titleOf(name)} runs, but ${seen.vm?.doing || "its second copy is not in sync yet"}`,
+      state: `${titleOf(name)} runs, but ${seen.vm?.doing || "its replica is not in sync yet"}`,
     };
   });
 }
@@ -146,8 +146,8 @@ async function failureSince(daemon: DaemonSession, name: string, since: number):
   const names = ["disk-not-moved", "moved-without-place", "moved-without-return"] as const;
   const failures = events
     .filter(({ index }) => index > since)
-    .map(({ text, phrase }) => matchPhrase(received(text, phrase), ...names)?.[0]);
-  return failures.findLast((text) => text !== undefined) ?? "";
+    .map(({ text, phrase }) => inStandardWords(matchPhrase(received(text, phrase), ...names)?.[0] ?? "", phrase));
+  return failures.findLast((text) => text !== "") ?? "";
 }
 
 export function watchVm(

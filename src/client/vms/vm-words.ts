@@ -3,7 +3,9 @@
 import type { Placement, VmExit } from "../../machine/model/records.ts";
 import { exitText, parsed } from "./vm-details.ts";
 import type { Phrase } from "../../base/phrase.ts";
-import { matchPhrase, received } from "../../machine/texts/phrase-match.ts";
+import { inStandardWords, matchPhrase, received } from "../../machine/texts/phrase-match.ts";
+import type { ClusterEvent } from "../../transport/messages.generated.ts";
+import { causeIn } from "../../machine/texts/former-texts.ts";
 
 const endings: Readonly<Record<VmExit["how"], string>> = {
   exited: "its program has exited",
@@ -23,7 +25,7 @@ const choices: Readonly<Record<Placement["strategy"], string>> = {
   manual: "chosen by a user",
   "most-available": "chosen for its free memory",
   "bin-pack": "chosen to fill one worker after the other",
-  "round-robin": "chosen because it was its turn",
+  "round-robin": "chosen by round-robin",
   spread: "chosen to keep similar VMs apart",
   locality: "chosen with a preference for a label",
 };
@@ -54,9 +56,26 @@ export function eventWords(text: string, phrase: Phrase | string | undefined): s
   const said = received(text, phrase);
   const [, strategy, desired] = matchPhrase(said, "vm-placed") ?? [];
   if (strategy !== undefined)
-    return `its worker was ${choiceText(strategy, false)}; it is to ${desired === "running" ? "run" : `stay ${desired}`}`;
+    return `its worker was ${choiceText(strategy, false)}; it should ${desired === "running" ? "run" : `stay ${desired}`}`;
   const [, how = "", code, signal, reason] = matchPhrase(said, "vm-end") ?? [];
   const ending = endingText(how, Number(code), signal);
   // A reason says all by itself.
-  return ending === undefined ? text : reason || ending;
+  return inStandardWords(ending === undefined ? text : reason || ending, phrase || storedPhrase(text));
+}
+
+/** Returns the details of any event in the terms of the glossary. */
+export function standardDetails({ kind, text, phrase }: Pick<ClusterEvent, "kind" | "text" | "phrase">): string {
+  const isOfWorkload = kind === "vm" || kind === "service" || kind === "task";
+  return inStandardWords(text, phrase || (isOfWorkload ? storedPhrase(text) : undefined));
+}
+
+/** The history and exports keep only the text of an event about a workload. */
+function storedPhrase(text: string): Phrase | undefined {
+  const cause = causeIn(text);
+  if (cause !== undefined) return ["asked-for", cause];
+  for (const name of ["copy-placed", "copy-brought", "disk-failed"] as const) {
+    const [whole, ...values] = matchPhrase(text, name) ?? [];
+    if (whole !== undefined) return [name, ...values];
+  }
+  return undefined;
 }

@@ -16,7 +16,7 @@ const ofRound = ["run", "reboot", "only", "if-not-live", "step-timeout", "dry-ru
 export default class ClusterMaintain extends DaemonCommand {
   static override summary = "Run a command on each machine and reboot it, one at a time, while the VMs run on.";
   static override description =
-    "For each member in turn, the leader last: waits until the cluster keeps its quorum without it, moves its VMs away live, runs the command, reboots it, waits until it is back and all second copies are in sync, and moves its VMs back. The cluster does this by itself, so the round continues if this command ends. A command that fails, or a machine that does not return, ends the round. The settings of each node must allow --run (`maintenance-run`) and name the command for --reboot (`reboot-command`).";
+    "For each member in turn, the leader last: waits until the cluster keeps its quorum without it, moves its VMs away live, runs the command, reboots it, waits until it is back and all replicas are in sync, and moves its VMs back. The cluster does this by itself, so the round continues if this command ends. A command that fails, or a machine that does not return, ends the round. The settings of each node must allow --run (`maintenance-run`) and name the command for --reboot (`reboot-command`).";
   static override examples = [
     `<%= config.bin %> cluster maintain --run '${patchCommand}' --reboot --dry-run`,
     `<%= config.bin %> cluster maintain --run '${patchCommand}' --reboot`,

@@ -14,7 +14,7 @@ import { exitStatus } from "../../base/errors.ts";
 import type { Acknowledgement } from "../../transport/messages.generated.ts";
 
 export default class ClusterVerify extends DaemonCommand {
-  static override summary = "Show the permanent check of the traces, or switch it on or off.";
+  static override summary = "Show the continuous verification of the traces, or switch it on or off.";
   static override description =
     "In a new cluster, one member checks the traces of all against the specification while they are written. If it fails, another one continues. The exit status is 8 if a check has found a violation that is not acknowledged.";
   static override examples = [

@@ -22,7 +22,7 @@ export default class ClusterWait extends DaemonCommand {
     leader: Flags.boolean({ description: "Wait until there is a leader." }),
     "caught-up": Flags.boolean({
       description:
-        "Wait until every member has applied what is committed now, and the second copies of running VMs are in sync.",
+        "Wait until every member has applied what is committed now, and the replicas of running VMs are in sync.",
     }),
   };
 

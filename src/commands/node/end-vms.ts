@@ -7,7 +7,7 @@ import { titleOf } from "../../base/workload-name.ts";
 export default class NodeEndVms extends LocalCommand {
   static override summary = "Shut down the VMs of a stopped node, without the cluster.";
   static override description =
-    "VMs that are bound to their worker run on without its daemon. End them before you give up the data directory, or when the cluster has no quorum to stop them. Their disks stay. The networks of the node end, too, with their published ports. Offline: no daemon may run on the directory.";
+    "VMs that are pinned to their worker run on without its daemon. End them before you give up the data directory, or when the cluster has no quorum to stop them. Their disks stay. The networks of the node end, too, with their published ports. Offline: no daemon may run on the directory.";
   static override examples = ["<%= config.bin %> node end-vms --data-dir ./n1"];
   static override flags = {
     "data-dir": Flags.string({ description: "Data directory of the node.", required: true, helpValue: "DIR" }),

@@ -17,7 +17,7 @@ export default class NodeStop extends DaemonCommand {
     }),
     safely: Flags.boolean({
       description:
-        "Refuse to stop the node if the cluster would have no quorum without it, if another voter has not caught up, or if no other worker could run a VM that has a second copy.",
+        "Refuse to stop the node if the cluster would have no quorum without it, if another voter has not caught up, or if no other worker could run a VM that has a replica.",
     }),
   };
 

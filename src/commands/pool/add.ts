@@ -10,7 +10,7 @@ export default class PoolAdd extends DaemonCommand {
   static override summary =
     "Keep disks of VMs in a directory of a worker, such as the mount point of a data disk, or in Ceph.";
   static override description =
-    "VMs choose the pool with --storage. Give a directory the same name on each worker, so that VMs can move and have a second copy. On XFS and Btrfs, snapshots and clones are instant. The command names the disks that other nodes have left in the path, and says how to use them. A Ceph pool is added once for the cluster, after each worker has tried it. Run the command again to change the size, or the key and the monitors of Ceph.";
+    "VMs choose the pool with --storage. Give a directory the same name on each worker, so that VMs can move and have a replica. On XFS and Btrfs, snapshots and clones are instant. The command names the disks that other nodes have left in the path, and says how to use them. A Ceph pool is added once for the cluster, after each worker has tried it. Run the command again to change the size, or the key and the monitors of Ceph.";
   static override examples = [
     "<%= config.bin %> pool add fast /mnt/nvme",
     "<%= config.bin %> pool add fast /mnt/nvme --node n2 --size 2TiB",
@@ -24,7 +24,7 @@ export default class PoolAdd extends DaemonCommand {
   static override flags = {
     node: poolNodeFlag,
     size: Flags.custom<number>({ parse: async (text) => parseMebibytes(text, { ...diskBounds, least: 1 }) })({
-      description: "Room that the disks of VMs may have in all. [default: the free space]",
+      description: "Total capacity for the disks of VMs. [default: the free space]",
       helpValue: "SIZE",
     }),
     "new-disk": Flags.boolean({

@@ -4,7 +4,7 @@ import { listingFlags } from "../../cli/views/listing.ts";
 import { poolList, poolListing } from "../../cli/views/disks/pool-view.ts";
 
 export default class PoolList extends ListCommand {
-  static override summary = "List the pools of all workers with their state and their room.";
+  static override summary = "List the pools of all workers with their state and their capacity.";
   static override examples = ["<%= config.bin %> pool list"];
   static override flags = { ...listingFlags(poolListing), consistent: consistentFlag };
 

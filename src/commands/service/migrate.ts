@@ -6,7 +6,7 @@ import { awaitColdMove } from "../../client/vms/vm-wait.ts";
 export default class ServiceMigrate extends DaemonCommand {
   static override summary = "Move a service to another worker, with a restart.";
   static override description =
-    "The service is stopped on its worker before it starts on the other one. If no other worker has room, it is not stopped.";
+    "The service is stopped on its worker before it starts on the other one. If no other worker has capacity, it is not stopped.";
   static override examples = [
     "<%= config.bin %> service migrate web",
     "<%= config.bin %> service migrate web --to n2 --wait",
@@ -29,7 +29,7 @@ export default class ServiceMigrate extends DaemonCommand {
       flags,
       serviceChanged(
         name,
-        wait ? "moved" : "is to move",
+        wait ? "moved" : "will move",
         wait ? await awaitColdMove(daemon, `service/${name}`, changed) : changed,
       ),
     );

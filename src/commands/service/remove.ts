@@ -25,7 +25,7 @@ export default class ServiceRemove extends DaemonCommand {
         : `${names.length} services and their logs are lost.`,
     );
     const answer = (name: string, seen: Parameters<typeof serviceChanged>[2]) =>
-      serviceChanged(name, flags.wait ? "removed" : "is to be removed", seen);
+      serviceChanged(name, flags.wait ? "removed" : "will be removed", seen);
     await this.print(
       flags,
       await removeWorkloads(this.daemon(flags), { kind: "service", names, wait: flags.wait, answer }),

@@ -23,6 +23,6 @@ export default class ServiceRestart extends DaemonCommand {
       wait ? "running" : null,
       (asked, request, options) => asked.service.restart({ request, name, force, graceMs }, options),
     );
-    await this.print(flags, serviceChanged(name, wait ? "restarted" : "is to be restarted", seen));
+    await this.print(flags, serviceChanged(name, wait ? "restarted" : "will be restarted", seen));
   }
 }

@@ -53,6 +53,6 @@ export default class ServiceStart extends DaemonCommand {
       wait ? "running" : null,
       (asked, request, options) => asked.service.start({ ...spec, request }, options),
     );
-    await this.print(flags, serviceChanged(name, wait ? "started" : "is to start", seen));
+    await this.print(flags, serviceChanged(name, wait ? "started" : "will start", seen));
   }
 }

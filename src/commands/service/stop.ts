@@ -23,6 +23,6 @@ export default class ServiceStop extends DaemonCommand {
       wait ? "stopped" : null,
       (asked, request, options) => asked.service.stop({ request, name, force, graceMs }, options),
     );
-    await this.print(flags, serviceChanged(name, wait ? "stopped" : "is to stop", seen));
+    await this.print(flags, serviceChanged(name, wait ? "stopped" : "will stop", seen));
   }
 }

@@ -31,7 +31,7 @@ export default class TaskCancel extends DaemonCommand {
     );
     await this.print(
       flags,
-      taskChanged(name, wait ? "was cancelled" : "is to be cancelled", wait ? await awaitTask(daemon, name) : changed),
+      taskChanged(name, wait ? "was cancelled" : "will be cancelled", wait ? await awaitTask(daemon, name) : changed),
     );
   }
 }

@@ -27,7 +27,7 @@ export default class TaskRemove extends DaemonCommand {
         : `${names.length} tasks are ended, if they run; their results and logs are lost.`;
     await confirmRemoval(names, flags, lost);
     const answer = (name: string, seen: Parameters<typeof taskChanged>[2]) =>
-      taskChanged(name, flags.wait || seen.vm === null ? "removed" : "is to be removed", seen);
+      taskChanged(name, flags.wait || seen.vm === null ? "removed" : "will be removed", seen);
     await this.print(
       flags,
       await removeWorkloads(this.daemon(flags), { kind: "task", names, wait: flags.wait, answer }),

@@ -13,7 +13,7 @@ import { projectFlag } from "../../forms/project-flags.ts";
 export default class TaskSubmit extends DaemonCommand {
   static override summary = "Submit a task: a program that a worker runs to completion.";
   static override description =
-    "After an attempt that fails, exceeds its time limit or loses its worker, the next one starts, on another worker if there is one. Two attempts never run at the same time. With --attempts 1 the task runs at most once. Without room on any worker it waits. With --wait, the exit status is 0 if the task completed and 1 otherwise.";
+    "After an attempt that fails, exceeds its time limit or loses its worker, the next one starts, on another worker if there is one. Two attempts never run at the same time. With --attempts 1 the task runs at most once. Without capacity on any worker it waits. With --wait, the exit status is 0 if the task completed and 1 otherwise.";
   static override examples = [
     "<%= config.bin %> task submit --wait -- make -C /srv/app all",
     "<%= config.bin %> task submit --name report --attempts 1 --time-limit 10m --env DAY=monday -- /usr/local/bin/report",

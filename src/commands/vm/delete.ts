@@ -26,7 +26,7 @@ export default class VmDelete extends DaemonCommand {
       names.length === 1 ? `VM ${names[0]} and its disk are lost.` : `${names.length} VMs and their disks are lost.`,
     );
     const answer = (name: string, seen: Parameters<typeof vmChanged>[2]) =>
-      vmChanged(name, flags.wait ? "deleted" : "is to be deleted", seen);
+      vmChanged(name, flags.wait ? "deleted" : "will be deleted", seen);
     await this.print(flags, await removeWorkloads(this.daemon(flags), { kind: "vm", names, wait: flags.wait, answer }));
   }
 }

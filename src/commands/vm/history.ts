@@ -6,7 +6,7 @@ import { parsePeriod } from "../../client/values/period.ts";
 import type { HistoryResponse } from "../../transport/messages.generated.ts";
 
 export default class VmHistory extends DaemonCommand {
-  static override summary = "Show the life of a VM: who changed it, when and from where, also after its deletion.";
+  static override summary = "Show the history of a VM: who changed it, when and from where, also after its deletion.";
   static override description =
     "It follows the VM through renames. If several VMs had the name, it shows the last one and lists the others; give a uuid in place of the name to see one of them. Only admins see source addresses.";
   static override examples = [

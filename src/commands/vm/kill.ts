@@ -18,6 +18,6 @@ export default class VmKill extends DaemonCommand {
     const seen = await changeVm(this.daemon(flags), name, wait ? "stopped" : null, (asked, request, options) =>
       asked.vm.stop({ request, name, force: true }, options),
     );
-    await this.print(flags, vmChanged(name, wait ? "killed" : "is to be killed", seen));
+    await this.print(flags, vmChanged(name, wait ? "killed" : "will be killed", seen));
   }
 }

@@ -11,7 +11,7 @@ import { storageFlag } from "../../cli/flags/pool-arguments.ts";
 export default class VmMigrate extends DaemonCommand {
   static override summary = "Migrate a VM to another worker or pool, live or with a restart.";
   static override description =
-    "The VM is stopped on its worker before it starts on the other one. If no other worker has room, it is not stopped. Its disk is copied while it is stopped. With --live, its disk and its memory are sent while it runs, and it pauses only for the last part; if that fails, it stays on its worker. The former worker keeps the old copy of the disk until `volume forget`. With --storage alone, the VM stays on its worker, and is stopped while its disks and snapshots move.";
+    "The VM is stopped on its worker before it starts on the other one. If no other worker has capacity, it is not stopped. Its disk is copied while it is stopped. With --live, its disk and its memory are sent while it runs, and it pauses only for the last part; if that fails, it stays on its worker. The former worker keeps the old copy of the disk until `volume forget`. With --storage alone, the VM stays on its worker, and is stopped while its disks and snapshots move.";
   static override examples = [
     "<%= config.bin %> vm migrate web",
     "<%= config.bin %> vm migrate web --to n2 --wait",
@@ -20,9 +20,9 @@ export default class VmMigrate extends DaemonCommand {
   ];
   static override args = { name: vmArgument };
   static override flags = {
-    to: nodeFlag({ description: "The worker to move it to. [default: that of its second copy, or the best one]" }),
+    to: nodeFlag({ description: "The worker to move it to. [default: that of its replica, or the best one]" }),
     live: Flags.boolean({
-      description: "Move the VM while it runs, with its memory and its disk. If that fails, it stays.",
+      description: "Live migration: move the VM and its disk while it runs. If that fails, the VM stays.",
     }),
     storage: storageFlag("The pool to move its disks to. With --live, the VM also moves to another worker."),
     wait: waitFlag,
@@ -48,10 +48,10 @@ export default class VmMigrate extends DaemonCommand {
         : changed;
       return this.print(
         flags,
-        vmChanged(name, wait ? "has moved with its memory" : "is to move with its memory", seen, wait ? "to" : "from"),
+        vmChanged(name, wait ? "has migrated live" : "will migrate live", seen, wait ? "to" : "from"),
       );
     }
-    if (!wait) return this.print(flags, vmChanged(name, "is to move", changed, "from"));
+    if (!wait) return this.print(flags, vmChanged(name, "will move", changed, "from"));
     const seen = await awaitColdMove(this.waitingDaemon(flags, startWaitMs()), name, changed);
     await this.print(flags, {
       ...vmChanged(name, "has moved", seen, "to"),

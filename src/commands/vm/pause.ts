@@ -16,6 +16,6 @@ export default class VmPause extends DaemonCommand {
     const seen = await changeVm(this.daemon(flags), name, wait ? "paused" : null, (asked, request, options) =>
       asked.vm.pause({ request, name }, options),
     );
-    await this.print(flags, vmChanged(name, wait ? "paused" : "is to be paused", seen));
+    await this.print(flags, vmChanged(name, wait ? "paused" : "will be paused", seen));
   }
 }

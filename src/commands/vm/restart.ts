@@ -26,7 +26,7 @@ export default class VmRestart extends DaemonCommand {
     const changed = await daemon.write((asked, request, options) =>
       asked.vm.restart({ request, name, force, graceMs }, options),
     );
-    if (!wait) return this.print(flags, vmChanged(name, "is to be restarted", changed));
+    if (!wait) return this.print(flags, vmChanged(name, "will be restarted", changed));
     const seen = await waitForVm(this.waitingDaemon(flags, startWaitMs()), name, "running", changed);
     const notes = graceNotes(killWarnings([seen.vm], changed.index), graceMs, flags);
     await this.print(flags, { ...vmChanged(name, "restarted", seen), notes });

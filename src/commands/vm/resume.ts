@@ -16,6 +16,6 @@ export default class VmResume extends DaemonCommand {
     const seen = await changeVm(this.daemon(flags), name, wait ? "running" : null, (asked, request, options) =>
       asked.vm.resume({ request, name }, options),
     );
-    await this.print(flags, vmChanged(name, wait ? "resumed" : "is to be resumed", seen));
+    await this.print(flags, vmChanged(name, wait ? "resumed" : "will be resumed", seen));
   }
 }

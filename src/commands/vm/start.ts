@@ -47,7 +47,7 @@ export default class VmStart extends DaemonCommand {
     // A VM whose file is damaged starts from its second copy.
     const details = result.vm === null ? null : detailsIn<{ damages?: readonly DiskDamage[] }>(result.vm);
     for (const damage of details?.damages ?? []) this.notify(damageWarning(damage));
-    await this.print(flags, vmChanged(name, flags.wait ? "started" : "is to start", result));
+    await this.print(flags, vmChanged(name, flags.wait ? "started" : "will start", result));
   }
 }
 

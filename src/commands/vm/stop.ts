@@ -24,7 +24,7 @@ export default class VmStop extends DaemonCommand {
     const changed = await daemon.write((asked, request, options) =>
       asked.vm.stop({ request, name, force, graceMs }, options),
     );
-    if (!wait) return this.print(flags, vmChanged(name, "is to stop", changed));
+    if (!wait) return this.print(flags, vmChanged(name, "will stop", changed));
     const seen = await waitForVm(daemon, name, "stopped", changed);
     const notes = graceNotes(force ? [] : stopWarnings(changed, seen), graceMs, flags);
     await this.print(flags, { ...vmChanged(name, "stopped", seen), notes });

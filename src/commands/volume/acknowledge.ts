@@ -5,7 +5,7 @@ import { damageText } from "../../client/disks/damage-text.ts";
 export default class VolumeAcknowledge extends DaemonCommand {
   static override summary = "End the warnings about the damaged disk of a VM.";
   static override description =
-    "Use it after you have checked the data of the VM. The snapshots with the other versions stay, with one exception: a worker that has no room for the resync after a scrub deletes the version of its copy. Damage that is found again is reported again.";
+    "Use it after you have checked the data of the VM. The snapshots with the other versions stay, with one exception: a worker that has no free space for the resync after a scrub deletes the version of its copy. Damage that is found again is reported again.";
   static override examples = ["<%= config.bin %> volume acknowledge db"];
   static override args = { vm: vmArgument };
 

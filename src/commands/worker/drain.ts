@@ -10,7 +10,7 @@ import { workerChanged } from "../../cli/views/cluster/worker-view.ts";
 export default class WorkerDrain extends DaemonCommand {
   static override summary = "Move all VMs of a worker to other workers, and allow no new ones.";
   static override description =
-    "Moves each running VM live if it can. Other VMs and services restart on another worker, and do not run while their disks are copied; --dry-run names them, with the reason. The worker is drained when none is left. A VM that has no place elsewhere, or is paused, stays. Running tasks are not moved: the drain waits until they end. Snapshots follow their VMs; the command names those that stay. With --dead, VMs that have no disk and are not bound to the worker start elsewhere at once, without waiting for the machine: only your statement then guarantees that no VM runs twice.";
+    "Moves each running VM live if it can. Other VMs and services restart on another worker, and do not run while their disks are copied; --dry-run names them, with the reason. The worker is drained when none is left. A VM that fits on no other worker, or is paused, stays. Running tasks are not moved: the drain waits until they end. Snapshots follow their VMs; the command names those that stay. With --dead, VMs that have no disk and are not pinned to the worker start elsewhere at once, without waiting for the machine: only your statement then guarantees that no VM runs twice.";
   static override examples = [
     "<%= config.bin %> worker drain n2 --dry-run",
     "<%= config.bin %> worker drain n2 --monitor",
@@ -36,11 +36,11 @@ export default class WorkerDrain extends DaemonCommand {
     }),
     yes: Flags.boolean({
       char: "y",
-      description: "Do not ask for confirmation, which only --dead does. VMs that are bound to the worker then stay.",
+      description: "Do not ask for confirmation, which only --dead does. VMs that are pinned to the worker then stay.",
     }),
     confirm: Flags.string({
       description:
-        "The name of the worker, instead of typing it. VMs that are bound to the worker may then leave, too.",
+        "The name of the worker, instead of typing it. VMs that are pinned to the worker may then leave, too.",
       helpValue: "NODE",
       dependsOn: ["dead"],
     }),

@@ -12,7 +12,7 @@ export const copyGuardWordings = {
   "await-owner": (vm: string, owner: string) => `Try again when ${owner} answers. See \`blixard vm status ${vm}\`.`,
   "failover-cancelled": (vm: string, owner: string, why: string) =>
     `worker ${owner} does not answer, and with these settings ${titleOf(vm)} could not fail over: ${why}`,
-  "would-be-bound": (owner: string) => `it would be bound to ${owner}`,
+  "would-be-bound": (owner: string) => `it would be pinned to ${owner}`,
   "await-failover": (vm: string, owner: string) =>
     `Try again when ${owner} answers, or when ${titleOf(vm)} has another worker. See \`blixard ${kindOf(vm)} status ${shortName(vm)}\`.`,
   "last-copy-there": (worker: string, vms: string, silent: string) =>
@@ -26,11 +26,11 @@ export const copyGuardWordings = {
   "clone-or-forget": (vm: string, worker: string) =>
     `\`blixard vm clone ${vm} NEW-NAME --from ${worker}\` creates a VM with that disk. \`blixard vm status ${vm}\` says how to release it afterwards.`,
   "failover-there": (worker: string, vms: string) =>
-    `${vms} could not fail over any more: worker ${worker} has the second copy, and no other worker can take it`,
+    `${vms} could not fail over any more: worker ${worker} has the replica, and no other worker can take it`,
   "add-worker-for-copy": (vm: string) =>
-    `Add a worker with room for the copy, or start one that has failed. A VM needs none after \`blixard vm set ${vm} --replicas 1\`.`,
+    `Add a worker with capacity for the copy, or start one that has failed. A VM needs none after \`blixard vm set ${vm} --replicas 1\`.`,
   "copy-to-silent": (vms: string, worker: string) =>
-    `the second copy of ${vms} is in sync, and might move to worker ${worker}, which does not answer`,
+    `the replica of ${vms} is in sync, and might move to worker ${worker}, which does not answer`,
   "await-worker": (worker: string) =>
     `Start ${worker}, or wait until \`blixard worker list\` shows that it has failed.`,
   "source-missing": (vm: string, worker: string, others: string) =>
@@ -40,7 +40,7 @@ export const copyGuardWordings = {
   "source-unfit": (vm: string, worker: string, why: string) =>
     `VM ${vm} cannot start from its copy on ${worker}, which ${why}. Give ${worker} what it lacks, for example by stopping other VMs there, or with \`blixard worker undrain ${worker}\``,
   "not-registered": () => "is not registered as a worker",
-  "source-differs": (vm: string, worker: string) => `VM ${vm} is to start from its copy on worker ${worker}`,
+  "source-differs": (vm: string, worker: string) => `VM ${vm} must start from its copy on worker ${worker}`,
   "disk-given-up-for": (worker: string, source: string) =>
     `it may start from the copy on worker ${source}; its disk is kept on worker ${worker}`,
 } as const satisfies Readonly<Record<string, Wording>>;

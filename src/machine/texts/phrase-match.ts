@@ -4,6 +4,7 @@ import { readPhrase } from "../../base/phrase.ts";
 import { matchText } from "./former-texts.ts";
 import type { Phrase, Text, Value } from "./phrase.ts";
 import { isKnown, type OwnWordings, textOf, type WordingName } from "./wording.ts";
+import { standardWordings } from "./standard-wording.ts";
 
 /** Returns the phrase that has come beside a text. If there is none that this release knows, returns the text. */
 export function received(text: string, field: Phrase | string | undefined): Text {
@@ -26,14 +27,29 @@ export function says(text: Text, ...names: readonly WordingName[]): boolean {
   return matchPhrase(text, ...names) !== undefined;
 }
 
-/** Words a text anew if `own` has a wording for its phrase, or for one inside. Other texts stay as they have come. */
+/** Words a text anew if `own` has a wording for its phrase, or for one inside. The rest gets the standard words. */
 export function inOwnWords(text: string, field: Phrase | string | undefined, own: OwnWordings): string {
   const said = received(text, field);
   for (const name of Object.keys(own) as WordingName[]) {
     const [part, ...values] = matchPhrase(said, name) ?? [];
     if (part === undefined) continue;
-    if (typeof said !== "string") return textOf(said, Infinity, own);
+    if (typeof said !== "string") return textOf(said, Infinity, { ...standardWordings, ...own });
     return text.replace(part, () => textOf([name, ...values], Infinity, own));
   }
-  return text;
+  return inStandardWords(text, field);
+}
+
+/**
+ * Words a phrase as `standard-wording.ts` does. `text` may have more than the phrase, or only a phrase inside it.
+ * A text without a phrase stays as it is, because a user may have written it.
+ */
+export function inStandardWords(text: string, field: Phrase | string | undefined): string {
+  return withStandardPart(text, received(text, field));
+}
+
+function withStandardPart(text: string, part: Value): string {
+  if (typeof part !== "object" || part === null) return text;
+  const sent = textOf(part);
+  if (text.includes(sent)) return text.replace(sent, () => textOf(part, Infinity, standardWordings));
+  return part.reduce<string>(withStandardPart, text);
 }

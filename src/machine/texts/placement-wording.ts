@@ -25,7 +25,7 @@ export const placementWordings = {
   "without-label": (label: string) => `lacks the label ${label}`,
   "port-taken": (protocol: string, address: string, port: number, vm: string) =>
     `publishes ${protocol} ${address}:${port} for ${titleOf(vm)}`,
-  "port-kept": (port: string, vm: string) => `keeps ${port} for ${titleOf(vm)}, whose second copy it has`,
+  "port-kept": (port: string, vm: string) => `keeps ${port} for ${titleOf(vm)}, whose replica it has`,
   "without-image": (image: string) => `has not fetched the image ${image} yet`,
   "without-removed-image": (image: string) => `lacks the image ${image}, which was removed from the catalogue`,
   "too-small": (cpus: number, memoryMib: number, neededCpus: number, neededMib: number) =>

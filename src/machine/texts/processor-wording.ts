@@ -9,7 +9,7 @@ export const processorWordings = {
   "guest-not-continued": (vm: string, worker: string, why: string) =>
     `${titleOf(vm)} cannot move with its memory: worker ${worker} ${why}; move it without --live, which restarts it`,
   "guest-unknown": (vm: string, worker: string) =>
-    `${titleOf(vm)} cannot move with its memory now: its worker ${worker} has not said which machine the guest has; see \`blixard worker list\`, and try again`,
+    `${titleOf(vm)} cannot migrate live now: its worker ${worker} has not said which machine the guest has; see \`blixard worker list\`, and try again`,
   "setting-needs-pc": (vm: string, setting: string) =>
     `${titleOf(vm)} cannot have the setting ${setting}: it needs a VM that boots from a disk image or an ISO image; give one with --image`,
   "nvram-needs-disk": (vm: string) =>

@@ -41,9 +41,9 @@ export const refusalWordings = {
   "lease-epoch-differs": (node: string, epoch: number, given: number) =>
     `the lease of node ${node} has epoch ${epoch}, not ${given}`,
   "vm-may-run": (vm: string, worker: string) =>
-    `${worker} may still run ${titleOf(vm)}, which is bound to it. Turn ${worker} off, then say so: blixard worker drain ${worker} --dead --assert "powered off" --confirm ${worker}`,
+    `${worker} may still run ${titleOf(vm)}, which is pinned to it. Turn ${worker} off, then say so: blixard worker drain ${worker} --dead --assert "powered off" --confirm ${worker}`,
   "off-with-lease": (worker: string) =>
-    `worker ${worker} still holds its lease, so its bound VMs stay. Try again when \`blixard worker list\` shows it as failed`,
+    `worker ${worker} still holds its lease, so its pinned VMs stay. Try again when \`blixard worker list\` shows it as failed`,
   "lease-not-expired": (node: string, vm: string) =>
     `node ${node} may still run ${titleOf(vm)}: its lease has not expired`,
   "lease-expired": (node: string) => `node ${node} has lost its lease`,
@@ -111,7 +111,7 @@ export const refusalWordings = {
   "bridge-without-live-move": (bridge: string) =>
     `is on the bridge ${bridge} of its worker, which cannot be moved with its memory`,
   "vm-without-memory": (vm: string, observed: string, desired: string) =>
-    `${transitionText(vm, observed, desired, "running")}: only one that runs has a memory to move`,
+    `${transitionText(vm, observed, desired, "running")}: only a running VM can migrate live`,
   "move-ended": (vm: string, move: number) => `${titleOf(vm)} is not moved by the move of entry ${move} any more`,
   "move-differs": (vm: string, generation: number, node: string) =>
     `${titleOf(vm)} is at generation ${generation} and moves to node ${node}`,

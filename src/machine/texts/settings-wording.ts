@@ -16,9 +16,8 @@ export const settingsWordings = {
   "iso-removed": (image: string) => `without the ISO image ${image}`,
   "size-without-room": (vm: string, worker: string, why: string) =>
     `${titleOf(vm)} cannot become larger: its worker ${worker} ${why}`,
-  "size-without-live-move": () =>
-    "gets other CPUs or memory at its next start, and cannot be moved with its memory before",
-  "resources-without-live-move": () => "uses folders or devices of its worker, so it cannot be moved with its memory",
+  "size-without-live-move": () => "gets other CPUs or memory at its next start, and cannot migrate live until then",
+  "resources-without-live-move": () => "uses folders or devices of its worker, so it cannot migrate live",
   "resources-need-pc": (image: string) =>
     `only VMs that boot from a disk image or an ISO image can use folders and devices of a worker; ${image} has a kernel of its own`,
   "disk-not-named": (vm: string) => `${titleOf(vm)} has several disks; name one with --volume`,
@@ -43,8 +42,7 @@ export const settingsWordings = {
   "settings-contradict": (vm: string, problem: string) => `${titleOf(vm)} cannot have these settings: ${problem}`,
   "settings-without-place": (vm: string, worker: string, why: string) =>
     `${titleOf(vm)} cannot have these settings on its worker: ${worker} ${why}; choose others, or move it first`,
-  "settings-without-live-move": () =>
-    "gets other settings at its next start, and cannot be moved with its memory before",
+  "settings-without-live-move": () => "gets other settings at its next start, and cannot migrate live until then",
   "image-stays": (vm: string, image: string) =>
     `${titleOf(vm)} cannot change to the image ${image}: only a kernel can replace a kernel, and an ISO image another one with the same firmware; \`vm set --eject\` removes an ISO image; for others, create a second VM`,
   "settings-changed": (atOnce: string, later: string) =>

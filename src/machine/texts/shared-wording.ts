@@ -26,7 +26,7 @@ export const sharedWordings = {
     `pool ${pool} has ${freeMib} MiB that are not assigned, and the disks need ${neededMib} MiB`,
 
   "copies-in-ceph": (vm: string, pool: string) =>
-    `${titleOf(vm)} cannot have a second copy in pool ${pool}: Ceph replicates its disks, and every worker that reaches the pool can take it over; use --replicas 1`,
+    `${titleOf(vm)} cannot have a replica in pool ${pool}: Ceph replicates its disks, and every worker that reaches the pool can take it over; use --replicas 1`,
   "ceph-of-driver": (vm: string, pool: string, driver: string) =>
     `${titleOf(vm)} cannot have its disks in pool ${pool}: only the driver qemu can use Ceph, not ${driver}`,
   "move-across-ceph": (vm: string, pool: string) =>

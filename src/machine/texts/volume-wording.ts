@@ -28,7 +28,7 @@ export const volumeWordings = {
   "disk-without-room": (vm: string, worker: string, freeMib: number, neededMib: number) =>
     `the disk of ${titleOf(vm)} needs ${neededMib} MiB more, and worker ${worker} has ${freeMib} MiB left`,
   "copy-without-room": (vm: string, worker: string, freeMib: number, neededMib: number) =>
-    `the second copy of the disk of ${titleOf(vm)} needs ${neededMib} MiB more, and its worker ${worker} has ${freeMib} MiB left; offer more with \`blixard worker register\` there, or drain that worker, so that another one gets the copy`,
+    `the replica of the disk of ${titleOf(vm)} needs ${neededMib} MiB more, and its worker ${worker} has ${freeMib} MiB left; offer more with \`blixard worker register\` there, or drain that worker, so that another one gets the copy`,
   "disk-not-revived": (vm: string, disk: string) =>
     `${titleOf(vm)} got another disk ${disk} meanwhile, so nothing was rolled back. Repeat the command`,
   "disk-grown": (diskMib: number) => `its disk has ${diskMib} MiB`,
@@ -39,10 +39,10 @@ export const volumeWordings = {
   "copy-excluded": (worker: string, why: string) => `the copy of its disk on worker ${worker} falls behind: ${why}`,
   "disk-failed": (fault: string, worker: string) =>
     `its disk ${fault === "full" ? "stays full" : "fails"}, so it restarts from its second copy on worker ${worker}`,
-  "no-copy-in-sync": (vm: string) => `${titleOf(vm)} has no second copy in sync`,
-  "copy-changed": (vm: string, since: number) => `the second copy of ${titleOf(vm)} has changed since entry ${since}`,
+  "no-copy-in-sync": (vm: string) => `${titleOf(vm)} has no replica in sync`,
+  "copy-changed": (vm: string, since: number) => `the replica of ${titleOf(vm)} has changed since entry ${since}`,
   "copy-is-second": (vm: string, node: string) =>
-    `node ${node} has the second copy of the disk of ${titleOf(vm)}; set --replicas 1 first`,
+    `node ${node} has the replica of the disk of ${titleOf(vm)}; set --replicas 1 first`,
   "has-volume": () => "has the disk itself",
   "has-other-copy": () => "has another copy of this disk, or is no member",
   "no-room-for-copy": (vm: string, ...reasons: string[]) =>
@@ -50,8 +50,8 @@ export const volumeWordings = {
   "copies-of-driver": (vm: string, driver: string) =>
     `${titleOf(vm)} has the driver ${driver}, and only the driver qemu can write two copies of a disk`,
   "copies-without-disk": (vm: string) =>
-    `${titleOf(vm)} has no disk that could have a second copy; give it one with --disk`,
-  "copies-without-live-move": () => "has a second copy of its disk; move it without --live, or set --replicas 1 first",
+    `${titleOf(vm)} has no disk that could have a replica; give it one with --disk`,
+  "copies-without-live-move": () => "has a replica of its disk; move it without --live, or set --replicas 1 first",
 
   // Damaged and replaced disks, from level 7 on.
   "disk-damaged": (worker: string, detail: string) => `on ${worker}, ${detail}`,

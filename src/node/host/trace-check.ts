@@ -177,7 +177,7 @@ export class TraceCheck {
 
 function detailOf(report: Report): Pick<TraceCheckStatus, "detail" | "detailPhrase"> {
   const { waitingFor = [], without = [], resuming = [], silent = [], isFull = false } = report;
-  const full = isFull ? ["no room for more copies of traces until the failed member returns or is removed"] : [];
+  const full = isFull ? ["no free space for more copies of traces until the failed member returns or is removed"] : [];
   const provisional =
     without.length === 0 ? [] : [`provisionally checked, without the last lines of ${without.join(" and ")}`];
   const unknown =

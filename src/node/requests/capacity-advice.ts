@@ -15,11 +15,11 @@ const advice: readonly (readonly [readonly WordingName[], string])[] = [
   ],
   [
     ["without-pool", "pool-unavailable", "free-in-pool"],
-    "`blixard pool list` shows the pools of each worker with their state and their room. `blixard pool add` adds one, or changes its size.",
+    "`blixard pool list` shows the pools of each worker with their state and their capacity. `blixard pool add` adds one, or changes its size.",
   ],
   [
     ["no-room-for-copy"],
-    "A second copy needs another worker with enough free disk. `blixard worker list` shows what is free. Add a worker, or use one replica.",
+    "A replica needs another worker with enough free disk. `blixard worker list` shows what is free. Add a worker, or keep only one copy of the disk.",
   ],
   [
     ["lacks-room", "disk-without-room"],

@@ -47,7 +47,7 @@ export class SharedStates {
   /** Inserts the fingerprint. Returns whether it is new. Throws `RangeError` if the memory is full. */
   add(print: Fingerprint): boolean {
     const found = this.#find(print, true);
-    if (found === "full") throw new RangeError("there is no room for more states");
+    if (found === "full") throw new RangeError("there is no memory for more states");
     return found === "free";
   }
 

@@ -75,7 +75,7 @@ export function dataOf(frame: Buffer): Buffer {
 
 function withoutPadding(payload: Buffer): Buffer {
   const padding = payload[0] ?? payload.length;
-  if (padding >= payload.length) throw new Http2Error(errorCode.protocol, "a frame has more padding than room");
+  if (padding >= payload.length) throw new Http2Error(errorCode.protocol, "a frame has more padding than payload");
   return payload.subarray(1, payload.length - padding);
 }
 

@@ -77,7 +77,7 @@ function ofFiles(line: TraceLine & { readonly vm: string }, conjunct: string): B
   if (conjunct.includes("IsTarget"))
     return law("InSyncMeansAll", `${node} has copied ${disk}, which does not move there`);
   if (conjunct.includes("MaySync"))
-    return law("InSyncHasFlushed", `${node} has filled a file that is not the present second copy of ${disk}`);
+    return law("InSyncHasFlushed", `${node} has filled a file that is not the present replica of ${disk}`);
   if (conjunct.includes("MayBeEqual"))
     return law("NothingReturns", `${node} takes both copies of ${disk} as equal, although its last guest was killed`);
   if (conjunct.includes("MayDelete"))

@@ -42,7 +42,7 @@ export function brokenLaw(line: TraceLine, state: State, conjunct = ""): BrokenL
     case "EndSurvivor":
       return law(
         "AssertionsWereTrue",
-        `${line.node} still ran \`${line.vm}\`, although an operator had asserted that it was off: ${JSON.stringify(line.asserted)}`,
+        `${line.node} still ran \`${line.vm}\`, although an operator had confirmed that it was off: ${JSON.stringify(line.asserted)}`,
       );
     case "Restart":
       return forgotten(line, facts);

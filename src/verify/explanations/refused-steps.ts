@@ -94,7 +94,7 @@ const stepsByLaw: Readonly<Record<string, Partial<Record<Event, string>>>> = {
   InSyncMeansAll: { ReceiveDisk: "has received the disk of {vm}" },
   InSyncHasFlushed: {
     SyncCopy: "has resynced the copy of {vm} on {to}",
-    UnlinkCopy: "lets {vm} write without its second copy",
+    UnlinkCopy: "lets {vm} write without its replica",
   },
   NoLostReplacement: { ReplaceDisk: "replaces the disk of {vm}" },
   NeverDeleteLast: { DeleteDisk: "deletes its copy of the disk of {vm}" },

@@ -16,8 +16,8 @@ export function mainLawsText(verdict: AcceptedVerdict): string[] {
   const main = chosen.length === 0 ? all : chosen;
   const others = all.filter((entry) => !main.includes(entry) && entry[1] > 0);
   const { laws, actions } = unexercisedBy(verdict);
-  const held = others.length === 0 ? "" : `${counted(others.length, "other law")} held; `;
-  const absent = `${counted(laws.length, "law")} and ${counted(actions.length, "action")} never came up`;
+  const held = others.length === 0 ? "" : `${counted(others.length, "other invariant")} held; `;
+  const absent = `${counted(laws.length, "invariant")} and ${counted(actions.length, "action")} never came up`;
   return [...main.map(([law, count]) => `  ${lawText(law, count, verdict)}`), `  ${held}${absent} (see --details)`];
 }
 
@@ -32,9 +32,9 @@ export function allLawsText(verdict: AcceptedVerdict): string[] {
   const { laws, actions } = unexercisedBy(verdict);
   const absent = laws.map((law) => row(law, `${lawWords(law)}: ${stepsText(law, 0)}`));
   return [
-    ...section("laws that are not confirmed", unconfirmed.map(lawRow)),
-    ...section(`laws that held (${counted(verdict.evaluations, "evaluation")})`, held),
-    ...section("laws that never came up", absent),
+    ...section("invariants that are not confirmed", unconfirmed.map(lawRow)),
+    ...section(`invariants that held (${counted(verdict.evaluations, "evaluation")})`, held),
+    ...section("invariants that never came up", absent),
     ...section("actions that never came up", wrapped("    ", actions)),
   ];
 }

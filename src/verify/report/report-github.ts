@@ -40,7 +40,7 @@ function errorLine(verdict: Verdict, directory: string): string {
       ? []
       : [`${event.event} of node ${shortName(event.node, names)}, group ${event.group}, clock ${event.clock}`]),
     ...(explanation === undefined ? [] : [explanation.sentence]),
-    ...(law === undefined ? [] : [`law: ${law}`]),
+    ...(law === undefined ? [] : [`invariant: ${law}`]),
     ...(first === undefined ? [] : [`false: ${first.conjunct} (${first.at})`]),
     ...(next === undefined ? [] : [next]),
   ].join("\n");

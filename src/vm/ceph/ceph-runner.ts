@@ -113,7 +113,12 @@ export class CephRunner {
       .catch((error: Error) => {
         this.#written = null;
         const message = `the files for the pool ${this.access.name} cannot be written: ${error.message}`;
-        throw new CephError("refused", null, message, "Check that the disk of the data directory works and has room.");
+        throw new CephError(
+          "refused",
+          null,
+          message,
+          "Check that the disk of the data directory works and has free space.",
+        );
       });
     return this.#written;
   }

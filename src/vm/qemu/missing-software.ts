@@ -23,7 +23,7 @@ export interface MissingPackage {
 
 const programs = [
   { program: "qemu-system-x86_64", name: "qemu-system-x86", purpose: "VMs", isRequired: true },
-  { program: "qemu-img", name: "qemu-utils", purpose: "cloud images and second copies", isRequired: false },
+  { program: "qemu-img", name: "qemu-utils", purpose: "cloud images and replicas", isRequired: false },
   { program: "nft", name: "nftables", purpose: "outbound traffic of guests", isRequired: false },
   { program: "ip", name: "iproute2", purpose: "private networks and bridges", isRequired: false },
   { program: "swtpm", name: "swtpm", purpose: "VMs with a TPM", isRequired: false },

@@ -299,7 +299,7 @@ export async function completeCopy<T>(path: string, work: () => Promise<T>): Pro
 }
 
 function diskFull(): UserError {
-  return new UserError("DISK_FULL", "the worker has no room for another copy of the disk", {
-    next: "Make room there, or write a backup to another machine with `blixard vm backup`.",
+  return new UserError("DISK_FULL", "the worker has no free space for another copy of the disk", {
+    next: "Free up space there, or write a backup to another machine with `blixard vm backup`.",
   });
 }

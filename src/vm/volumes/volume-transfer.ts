@@ -186,7 +186,7 @@ export async function receiveVolume(options: ReceiveOptions): Promise<VolumeProg
     await rm(part, { force: true });
     if (!isFull) throw unwritable(directory, error as Error, other);
     throw new UserError("DISK_FULL", `its disk does not fit into ${directory}`, {
-      next: `Make room there, or ${other}.`,
+      next: `Free up space there, or ${other}.`,
     });
   } finally {
     await copy.close();
@@ -312,7 +312,7 @@ class IncompleteCopy {
 
   async #checkRoom(): Promise<void> {
     const free = this.#options.freeBytes ?? (() => freeAt(dirname(this.#options.path)));
-    if ((await free()) < sparedBytes) throw new UserError("DISK_FULL", "too little room is left");
+    if ((await free()) < sparedBytes) throw new UserError("DISK_FULL", "too little free space is left");
   }
 }
 

@@ -46,7 +46,7 @@ export function Maintenance() {
       <section>
         <h2>Install updates in a round</h2>
         <p class="quiet">
-          The page starts no programs on the machines. Start such a round in a terminal, and follow it here:
+          The web console starts no programs on the machines. Start such a round in a terminal, and follow it here:
         </p>
         <div class="note">
           <Command words={["cluster", "maintain", "--run", patchCommand, "--reboot"]} />

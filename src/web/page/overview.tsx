@@ -31,7 +31,7 @@ export function Overview({ page }: { page: OverviewPage }) {
         {hasVms && <CreateButton />}
       </div>
       {needs.length > 0 && (
-        <ul class="needs" aria-label="What needs you">
+        <ul class="needs" aria-label="What needs attention">
           {needs.map((need) => (
             <NeedItem need={need} />
           ))}

@@ -80,7 +80,7 @@ function App() {
 
 function frameOf({ update, lostMs }: Live): Frame | null {
   if (update === null || lostMs === null) return update?.frame ?? null;
-  const refusal = "The page has no connection.";
+  const refusal = "The web console has no connection.";
   return {
     ...update.frame,
     summary: "No connection",

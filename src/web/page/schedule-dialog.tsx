@@ -114,8 +114,8 @@ function KeyDialog({ name, recoveryKey }: { name: string; recoveryKey: string })
   return (
     <Dialog title={`Recovery key of ${name}`} showsSecret>
       <p>
-        <b>Keep this key outside the cluster and the target.</b> The page shows it only now. If the cluster is lost,
-        nothing can be restored without it.
+        <b>Keep this key outside the cluster and the target.</b> The web console shows it only now. If the cluster is
+        lost, nothing can be restored without it.
       </p>
       <Secret label="Recovery key" text={recoveryKey} />
       <div class="bar">

@@ -121,7 +121,7 @@ function WorkerButtons({ worker }: { worker: WorkerRow }) {
     >
       <p>
         All its VMs and services move to other workers, and it takes no new ones. VMs move live if they can; the others
-        restart. One that has no place elsewhere stays.
+        restart. One that fits on no other worker stays.
       </p>
     </CallDialog>
   );
@@ -147,7 +147,7 @@ function OffDialog({ worker: { name: node, bound } }: { worker: WorkerRow }) {
       <p>
         Its VMs start elsewhere at once, except those whose only disk is there. If the machine still runs, they run
         twice: only your statement prevents that.
-        {bound && ` These VMs are bound to it, and no lease ends them: ${bound}.`}
+        {bound && ` These VMs are pinned to it, and no lease ends them: ${bound}.`}
       </p>
       <Field label="How do you know?" placeholder="powered off, checked by hand" value={assert} onInput={setAssert} />
     </CallDialog>

@@ -8,8 +8,8 @@ const localHost = /^(127\.0\.0\.1|localhost)(:\d{1,5})?$/;
 
 /** Returns why the request may come from another site, or null. A name that leads to 127.0.0.1 is another site. */
 export function foreignSite({ host = "", origin }: IncomingHttpHeaders): string | null {
-  if (!localHost.test(host)) return "the page answers only at 127.0.0.1 and localhost";
-  return origin === undefined || origin === `http://${host}` ? null : "the page answers no other site";
+  if (!localHost.test(host)) return "this web console answers only at 127.0.0.1 and localhost";
+  return origin === undefined || origin === `http://${host}` ? null : "this web console answers no other site";
 }
 
 export function hasToken({ authorization = "" }: IncomingHttpHeaders, token: string): boolean {

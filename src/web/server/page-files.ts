@@ -21,7 +21,7 @@ export class PageFiles {
       );
     } catch (error) {
       const next = "Run `node bin/setup.js` in the directory of blixard.";
-      throw new UserError("FAILED", `the web page is not built: ${(error as Error).message}`, { next });
+      throw new UserError("FAILED", `the web console is not built: ${(error as Error).message}`, { next });
     }
   }
 

@@ -26,7 +26,7 @@ export async function requireRoom(file: string, bytes: number): Promise<void> {
   if (bytes <= free) return;
   throw new UserError(
     "DISK_FULL",
-    `${file} has ${formatBytes(bytes)}, and ${scratchParent()} has room for ${formatBytes(free)}`,
+    `${file} has ${formatBytes(bytes)}, and ${scratchParent()} has free space for ${formatBytes(free)}`,
     {
       next: "Upload it in a compressed form, or use `blixard image import` on your machine.",
     },

@@ -45,7 +45,7 @@ async function parsedFlags(fields: Fields, form: readonly FormField[]): Promise<
 function textsIn(fields: Fields): TextSource {
   const read = (name: string): string => {
     const field = formFields("create").find((one) => one.file !== undefined && sourceName(one) === name);
-    if (field === undefined) throw new UserError("INVALID_ARGUMENT", "the page reads no files");
+    if (field === undefined) throw new UserError("INVALID_ARGUMENT", "the web console reads no files");
     return fields.text(field.flag).replaceAll("\r\n", "\n");
   };
   const next = "Paste the line of a file like ~/.ssh/id_ed25519.pub.";

@@ -67,7 +67,8 @@ function siteOf(visitor: Visitor, token: string, files: PageFiles, { isReadOnly 
       const next = "Open the whole address that `blixard web` has printed. Each start makes a new one.";
       if (!hasToken(request.headers, token))
         throw new UserError("UNAUTHENTICATED", "the token is missing or wrong", { next });
-      if (isReadOnly && may !== "viewer") throw new UserError("FORBIDDEN", "this page was started with --read-only");
+      if (isReadOnly && may !== "viewer")
+        throw new UserError("FORBIDDEN", "this web console was started with --read-only");
       return visitor;
     },
     statuses: { MESSAGE_TOO_LARGE: 400 },

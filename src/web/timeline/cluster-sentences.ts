@@ -44,8 +44,8 @@ const sentences: Readonly<Record<string, string>> = {
   "member moved": "@ gets another address",
   "member removed": "@ leaves the cluster",
   "member brought-disks": "@ brings the disks of a former member",
-  "member traces-filling": "@ has little room for traces",
-  "member traces-removed": "@ has no room for traces",
+  "member traces-filling": "@ has little free space for traces",
+  "member traces-removed": "@ has no free space for traces",
   "token created": "A join token for @ is created",
   "token used": "The join token for @ is used",
   "image imported": "The image @ is imported",
@@ -61,7 +61,7 @@ const sentences: Readonly<Record<string, string>> = {
   "trace acknowledged": "@ was violated, which is acknowledged",
   "cluster switched-on": "The @ is switched on",
   "cluster switched-off": "The @ is switched off",
-  "cluster planned": "@ is to be founded by #",
+  "cluster planned": "@ will be founded by #",
   "cluster opened": "@ is open",
   "cluster recovered": "@ is recovered",
   "cluster pool-added": "The Ceph pool @ is added",
@@ -101,7 +101,7 @@ const sentences: Readonly<Record<string, string>> = {
 /** Returns the sentence without the details of the event, or null for an unknown event. */
 export function clusterSentence({ kind, what, subject }: ClusterEvent, node: string): Sentence | null {
   if (kind === "cluster" && what === "wanted" && subjectValue(subject, "shards"))
-    return say`The keys are to be in ${bold(subject)}`;
+    return say`The keys will be in ${bold(subject)}`;
   if (kind === "cluster" && what === "wanted" && subjectValue(subject, "region"))
     return say`The cluster prefers a ${bold(subject)}`;
   if (kind === "cluster" && what === "wanted" && subjectValue(subject, "keyLimit"))

@@ -2,7 +2,7 @@
 
 import type { ClusterEvent } from "../../transport/messages.generated.ts";
 import { fullName } from "../../base/workload-name.ts";
-import { eventWords } from "../../client/vms/vm-words.ts";
+import { eventWords, standardDetails } from "../../client/vms/vm-words.ts";
 import type { Kind, Link, Sentence, Timeline } from "../page-data.ts";
 import { bold, hrefOf, say, timelineHref } from "../sentence.ts";
 import { accessSentence } from "./access-sentences.ts";
@@ -27,17 +27,17 @@ const ofWorkloads: Readonly<Record<string, string>> = {
   stopped: "has stopped",
   failed: "has failed",
   paused: "is paused",
-  "paused-asked": "is to pause",
-  "start-asked": "is to start",
-  "stop-asked": "is to stop",
-  "delete-asked": "is to be deleted",
+  "paused-asked": "is asked to pause",
+  "start-asked": "is asked to start",
+  "stop-asked": "is asked to stop",
+  "delete-asked": "is marked for deletion",
   "disk-added": "gets a disk",
   "disk-grown": "gets a larger disk",
   "disk-given-up": "gives up its disk",
-  "copy-placed": "gets a second copy",
-  "copy-in-sync": "has its second copy in sync",
+  "copy-placed": "gets a replica",
+  "copy-in-sync": "has its replica in sync",
   stays: "stays on @",
-  "copy-excluded": "runs without its second copy",
+  "copy-excluded": "runs without its replica",
   "ended-twice": "may have run twice",
   "disk-attached": "has a disk attached",
   "disk-detached": "has a disk detached",
@@ -59,10 +59,10 @@ const ofWorkloads: Readonly<Record<string, string>> = {
 };
 /** In place of the words for a stop or a start. */
 const ofCauses: Readonly<Record<Cause, string>> = {
-  migration: "is to migrate, and stops on @ for that",
-  preemption: "is to make room for another workload, and stops on @ for that",
-  arrival: "is to start on @ after its migration",
-  resumption: "is to resume",
+  migration: "is asked to migrate, and stops on @ for that",
+  preemption: "is preempted by another workload, and stops on @ for that",
+  arrival: "is asked to start on @ after its migration",
+  resumption: "is asked to resume",
 };
 const bad = ["failed", "violation", "ended-twice", "unhealthy", "maintenance-failed"];
 /** Their texts repeat what the sentence says. */
@@ -84,7 +84,7 @@ export function workloadKindOf({ kind }: ClusterEvent): Kind | null {
 }
 
 const detailsOf = (event: ClusterEvent): string =>
-  workloadKindOf(event) === null ? event.text : eventWords(event.text, event.phrase);
+  workloadKindOf(event) === null ? standardDetails(event) : eventWords(event.text, event.phrase);
 
 function causeOf({ text, phrase }: ClusterEvent): Cause | undefined {
   const said = received(text, phrase);

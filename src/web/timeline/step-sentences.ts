@@ -19,7 +19,7 @@ const killReasons: Readonly<Record<KillReason, string>> = {
   "move-over": "its live migration is over",
   "reported-ended": "it was reported as ended",
   "not-owner": "it belongs to another worker",
-  survivor: "it is not bound to this worker",
+  survivor: "it is not pinned to this worker",
 };
 
 /** Returns null for a line that is not about a workload or a lease. */
@@ -44,7 +44,7 @@ export function workloadSentence(line: TraceLine, nameOf: NameOf): Sentence | nu
     LaunchVm: say`${node} starts the process of ${vm}`,
     VmReady: say`The ${kindOf(line.vm) === "vm" ? "guest" : "program"} of ${vm} is up`,
     AdoptVm: say`${node} finds ${vm} still running`,
-    FreeVm: say`${vm} is bound to ${node}, and runs on without a lease`,
+    FreeVm: say`${vm} is pinned to ${node}, and runs on without a lease`,
     EndSurvivor: say`${node} still runs ${vm}, although its machine was said to be off`,
     PauseVm: say`${node} has paused ${vm}`,
     StopVm: say`${node} stops ${vm}`,
@@ -58,7 +58,7 @@ export function workloadSentence(line: TraceLine, nameOf: NameOf): Sentence | nu
     MakeDisk: say`${node} creates the disk of ${vm}`,
     ReceiveDisk: say`${node} has all of the disk of ${vm}`,
     OpenDisk: say`${node} gives ${vm} its disk`,
-    UnlinkCopy: say`${node} lets ${vm} write without its second copy`,
+    UnlinkCopy: say`${node} lets ${vm} write without its replica`,
     ReplaceDisk: say`${node} replaces the disk of ${vm}`,
     DeleteDisk: say`${node} deletes its copy of the disk of ${vm}`,
     MakeImage: say`${node} creates the disk of ${vm} in Ceph`,

@@ -12,6 +12,7 @@ import { type Decision, type Happening, happeningsOf } from "./happenings.ts";
 import type { Landmark } from "./landmarks.ts";
 import { isViolation, lineStep, mostRows, type NodeStep, type StepContext, stepId, withLanes } from "./step-context.ts";
 import { workloadSentence } from "./step-sentences.ts";
+import { standardDetails } from "../../client/vms/vm-words.ts";
 
 export interface Story {
   readonly timeline: Timeline;
@@ -175,7 +176,7 @@ class Teller {
       return;
     }
     this.#expired.add(node);
-    const text = off ? say`An operator asserts that ${bold(name)} is off` : say`The lease of ${bold(name)} has ended`;
+    const text = off ? say`An operator confirms that ${bold(name)} is off` : say`The lease of ${bold(name)} has ended`;
     const row = this.#decided(decision, text);
     if (off) this.#assertions.add(this.#eventAt(decision.index)?.text ?? `${name} is off`);
     if (off || !this.#free.has(node)) this.#runs.end(node, row);
@@ -194,7 +195,7 @@ class Teller {
     const event = this.#eventAt(decision.index);
     const row = this.#decided(
       decision,
-      text ?? say`${bold(shortName(this.#vm))} changes${event?.text ? `: ${event.text}` : ""}`,
+      text ?? say`${bold(shortName(this.#vm))} changes${event?.text ? `: ${standardDetails(event)}` : ""}`,
     );
     for (const node of this.#reported) {
       const isOver = node !== owner || toDesired === "absent" || !alive.includes(toObserved);
@@ -248,11 +249,11 @@ function changeSentence(
   if (fromDesired === "absent" || (before !== undefined && before.owner !== owner))
     return owner === "" ? say`${vm} waits for a worker` : say`${vm} is assigned to ${bold(nameOf(owner))}`;
   if (move?.index === change.index)
-    return say`${vm} is to move${move.to && ` to ${nameOf(move.to)}`}${move.live ? " with its memory" : ""}`;
+    return say`${vm} is asked to move${move.to && ` to ${nameOf(move.to)}`}${move.live ? " by live migration" : ""}`;
   const verbs: Readonly<Record<string, string>> = { running: "run", stopped: "stop", paused: "pause" };
-  if (fromDesired !== toDesired) return say`${vm} is to ${verbs[toDesired] ?? `be ${toDesired}`}`;
+  if (fromDesired !== toDesired) return say`${vm} is asked to ${verbs[toDesired] ?? `be ${toDesired}`}`;
   if (before !== undefined && before.generation !== generation && toDesired === "running")
-    return say`${vm} is to start again`;
+    return say`${vm} is asked to start again`;
   if (fromObserved === toObserved) return null;
   return say`${nameOf(owner)} reports: ${vm} ${toObserved === "failed" ? "has" : "is"} ${toObserved}`;
 }
@@ -268,11 +269,11 @@ function expiryReason(line: Expiry, nameOf: (node: string) => string): string {
   const { failoverAfterMs, leaseMs, killBudgetMs, driftPermille, asserted } = line;
   const leader = nameOf(line.node);
   const worker = nameOf(line.worker);
-  if (asserted) return `An operator has asserted that the machine of ${worker} is off: ${asserted}`;
+  if (asserted) return `An operator has confirmed that the machine of ${worker} is off: ${asserted}`;
   const factor = (1000 + driftPermille) / 1000;
   const sum = `${seconds(leaseMs)} × ${factor} + ${seconds(killBudgetMs)} = ${seconds(leaseMs * factor + killBudgetMs)}`;
   return (
     `${leader} may give up ${worker} after ${seconds(failoverAfterMs)} of silence. By then ${worker} has itself ` +
-    `ended the VMs that are not bound to it, even if its clock is ${driftPermille / 10} % slow: ${sum}.`
+    `ended the VMs that are not pinned to it, even if its clock is ${driftPermille / 10} % slow: ${sum}.`
   );
 }

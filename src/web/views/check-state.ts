@@ -60,7 +60,7 @@ function noCheck({ isCheckOn }: ClusterState, [check]: readonly TraceCheck[]): s
   if (check !== undefined) return "The check is starting.";
   return isCheckOn
     ? "No member checks the traces yet. One begins within two minutes after the start of its daemon."
-    : "Start the permanent check with `blixard cluster verify --on`";
+    : "Start continuous verification with `blixard cluster verify --on`";
 }
 
 function violationIn({ events }: ClusterState): Violation | null {

@@ -61,7 +61,7 @@ function connectionNotices(state: ClusterState): Frame["notices"] {
     : "there is no leader";
   const names = silent.map(({ name }) => name);
   const next = lacksQuorum ? `Start ${listed(names, "or")}.` : "Look at the network between the nodes.";
-  const vms = "VMs end with their leases, by default within 20 s; those that are bound to their worker run on.";
+  const vms = "VMs end with their leases, by default within 20 s; those that are pinned to their worker run on.";
   return [{ text: say`${bold("Nothing can be changed:")} ${why}. ${vms} ${next}` }];
 }
 
@@ -76,7 +76,11 @@ function refusalsOf({ own, lost, lacksLeader }: ClusterState, { isReadOnly }: We
   const role = own.caller?.role ?? "admin";
   const needs = (what: string, needed: string): string =>
     `You are ${role} in this cluster. To ${what}, you need the role ${needed}.`;
-  const closed = isReadOnly ? "This page was started with --read-only." : lost === null ? "" : "No daemon answers.";
+  const closed = isReadOnly
+    ? "This web console was started with --read-only."
+    : lost === null
+      ? ""
+      : "No daemon answers.";
   const ofProjects =
     projectsOf({ own }).length === 0 ? "" : "This concerns the whole cluster, and you are a user of projects.";
   const stopped = lacksLeader ? "Nothing can be changed without a leader." : "";

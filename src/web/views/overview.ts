@@ -70,7 +70,7 @@ function headOf(state: ClusterState): Pick<OverviewPage, "headline" | "lead"> {
   const backups = (state.warnings ?? []).filter(({ topic }) => topic === "backups").length;
   const troubles = [
     ...(silent.length === 0 ? [] : [`${listed(silent)} ${silent.length === 1 ? "does" : "do"} not answer`]),
-    ...(backups === 0 ? [] : [`${backups === 1 ? "a backup needs" : "backups need"} you`]),
+    ...(backups === 0 ? [] : [`${backups === 1 ? "a backup needs" : "backups need"} attention`]),
   ];
   if (troubles.length === 0) return { headline, lead };
   return { headline: `${headline}, ${isWell ? "but" : "and"} ${troubles.join(", and ")}`, lead };
@@ -167,7 +167,7 @@ function workloadNeeds(state: ClusterState): readonly Need[] {
     if (shown.tone === "good")
       return {
         tone: "wait",
-        text: say`${bold(name)} runs without a second copy in sync`,
+        text: say`${bold(name)} runs without a replica in sync`,
         advice: asSentence(one.view.doing),
         link,
       };

@@ -15,14 +15,14 @@ const nameOf: NameOfFlag = (flag) => (Object.hasOwn(settingFlags, flag) ? `the f
 
 const wording: Wording = {
   nameOf,
-  advice: { UNREACHABLE: "Try again in a moment, or open the page of another node.", TIMEOUT: "Try again." },
+  advice: { UNREACHABLE: "Try again in a moment, or open the web console of another node.", TIMEOUT: "Try again." },
   otherwise: "Change your input, or use the command line, which has more choices.",
 };
 
 const ownWordings: OwnWordings = {
   "vm-not-live-movable": (vm, why) => `${titleOf(vm)} ${why}; it can move with a restart`,
   "guest-not-continued": (vm, worker, why) =>
-    `${titleOf(vm)} cannot move with its memory: worker ${worker} ${why}; it can move with a restart`,
+    `${titleOf(vm)} cannot migrate live: worker ${worker} ${why}; it can move with a restart`,
 };
 
 /** Returns the error as the page shows it. */

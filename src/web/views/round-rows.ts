@@ -23,7 +23,7 @@ const stepWords: Readonly<Record<RoundStep, string>> = {
   ran: "checking that the cluster can spare it",
   reboot: "starting the reboot",
   rebooting: "rebooting",
-  resync: "syncing its second copies",
+  resync: "syncing its replicas",
   return: "moving its VMs back",
 };
 
@@ -75,7 +75,7 @@ export function roundPlan({ turns, moves, problems, problemPhrases }: Maintenanc
   const more = Math.max(0, all.length - mostMoves) + omitted;
   const unprotected = turns.flatMap(({ name, unprotected: vms, unprotectedCount }) => {
     const which = unprotectedCount > vms.length ? counted(unprotectedCount, "VM") : listed(vms);
-    return vms.length === 0 ? [] : [`Without a second copy while ${name} reboots: ${which}.`];
+    return vms.length === 0 ? [] : [`Without a replica while ${name} reboots: ${which}.`];
   });
   // What is more than a live migration must be in sight.
   const sorted = all.toSorted((one, other) => Number(one.action === "live") - Number(other.action === "live"));

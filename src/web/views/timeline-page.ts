@@ -165,7 +165,7 @@ export function decisionsPage(
   return {
     ...common(state, check, about, "decisions"),
     headline: mayHaveRunTwice ? `${name} may have run on two nodes at once` : claim,
-    lead: assertions.length === 0 ? "" : `This relies on what an operator has asserted: ${assertions.join("; ")}.`,
+    lead: assertions.length === 0 ? "" : `This relies on an operator's fencing confirmation: ${assertions.join("; ")}.`,
     notes: [
       ...missingNotes(read, check),
       ...(timeline.rows.length === 0 ? [`The traces that the nodes keep have no step about ${about}.`] : []),

@@ -39,13 +39,13 @@ export function workerRows(state: ClusterState, shown: readonly WorkerView[]): r
       free: isSilent ? { memory: "", cpus: "", disk: "" } : free,
       isDraining: worker.admin !== "active",
       bound,
-      offRefusal: isEarly ? "Its bound VMs cannot leave before its lease has ended." : "",
+      offRefusal: isEarly ? "Its pinned VMs cannot leave before its lease has ended." : "",
     };
   });
 }
 
 function stateOf(state: ClusterState, worker: WorkerView): State {
-  if (state.lost !== null) return { word: "unknown", tone: "", reason: "the page has no connection" };
+  if (state.lost !== null) return { word: "unknown", tone: "", reason: "the web console has no connection" };
   const { nodeId, health, silentMs, admin, vms, staying } = worker;
   const left = vms === 0 ? (stayingSnapshots(worker)[0] ?? "") : `${digits(vms)} still to move`;
   const reason = admin === "active" ? "" : staying[0]?.reason || left;

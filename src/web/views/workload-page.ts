@@ -133,9 +133,9 @@ function placementOf(workload: Workload, nameOf: (node: string) => string): Work
 function secondCopyOf({ details: { secondCopy } }: Workload): State | null {
   if (secondCopy === undefined) return null;
   const { worker, state, lacks, reason = "" } = secondCopy;
-  if (state === "none") return { word: "no second copy", tone: "wait", reason };
+  if (state === "none") return { word: "no replica", tone: "wait", reason };
   return {
-    word: `second copy on ${worker} is ${state.replace("-", " ")}`,
+    word: `replica on ${worker} is ${state.replace("-", " ")}`,
     tone: state === "in-sync" && lacks === undefined ? "good" : "wait",
     reason: lacks === undefined ? "" : `it cannot take over: ${worker} ${lacks}`,
   };

@@ -231,7 +231,7 @@ export class LeaderDuties {
     const { name: vm, from } = command;
     if (reply.ok) return [log("info", "a VM moves to another worker", { vm, from })];
     this.#busyUntilMs.set(about, nowMs + this.#noRoomPauseMs);
-    return [log("warn", "no worker has room for a VM", { vm, from, code: reply.code, reason: reply.message })];
+    return [log("warn", "no worker has capacity for a VM", { vm, from, code: reply.code, reason: reply.message })];
   }
 }
 

@@ -73,7 +73,7 @@ function spareProblem({ state, round, survey }: RoundView, node: NodeId, targets
 function copyProblem(state: MachineState): string | null {
   const vms = [...state.secondCopies.keys()].flatMap((uuid) => getVmByUuid(state, uuid) ?? []);
   const [name] = vms.flatMap((vm) => (isUp(vm) && copyInSync(state, vm) === undefined ? [vm.spec.name] : [])).sort();
-  return name === undefined ? null : `the second copy of VM ${name} is not in sync`;
+  return name === undefined ? null : `the replica of VM ${name} is not in sync`;
 }
 
 function returning(state: MachineState, node: NodeId): number {

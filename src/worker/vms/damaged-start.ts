@@ -30,7 +30,7 @@ export function* leaveDamagedDisk(worker: Worker, read: VmRecord, damage: Damage
   const hasReturned = vm.observed === "pending" && vm.failure !== null;
   if (hasReturned || !decideRescue(machine, rescue, 0).accepted)
     return `${damage.detail}. ${damageAdvice(machine, vm, damage)}`.slice(0, failureLimit);
-  log(worker, "warn", "a VM cannot use its disk, and moves to its second copy", { vm: vm.spec.name });
+  log(worker, "warn", "a VM cannot use its disk, and moves to its replica", { vm: vm.spec.name });
   const { rescue: _, ...move } = rescue;
   const reply = yield* request(worker, { kind: "submit", command: levelOf(machine) < rescueLevel ? move : rescue });
   if (!reply.ok) throw new CommandRefused(reply.message);

@@ -46,7 +46,7 @@ function* endSurvivor(worker: Worker, running: Process): Steps {
   const vm = presentName(worker, uuid, running.name);
   const { self: node } = worker.options;
   const asserted = worker.machine.leases.get(node)?.off;
-  log(worker, "error", "a VM ran here although it is not bound to this worker; it is ended", { vm, uuid });
+  log(worker, "error", "a VM ran here although it is not pinned to this worker; it is ended", { vm, uuid });
   if (asserted !== undefined) {
     trace(worker, { event: "EndSurvivor", vm, uuid, asserted });
     const command = { kind: "survivor-report", name: parseWorkload("vm", vm), node, asserted } as const;

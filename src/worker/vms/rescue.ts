@@ -29,7 +29,7 @@ export function rescueVms(worker: Worker, own: readonly VmRecord[]): void {
 
 function* rescue(worker: Worker, running: Process, command: Command): Steps {
   running.isBeingRescued = true;
-  log(worker, "warn", "a VM cannot use its disk, and moves to its second copy", { vm: running.name });
+  log(worker, "warn", "a VM cannot use its disk, and moves to its replica", { vm: running.name });
   try {
     yield* request(worker, { kind: "submit", command });
   } finally {

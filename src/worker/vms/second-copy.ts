@@ -148,7 +148,7 @@ function* keepSecondCopy(worker: Worker, running: Process): Steps {
       );
       pauseMs = nextBackoffMs(pause, pauseMs);
       if (ownVm(worker, running) !== undefined)
-        log(worker, "warn", "the second copy of a disk is not in sync", { vm: vm.spec.name, error: error.message });
+        log(worker, "warn", "the replica of a disk is not in sync", { vm: vm.spec.name, error: error.message });
     }
   }
 }
@@ -181,7 +181,7 @@ export function mustMove({ machine, nowMs }: Worker, vm: VmRecord, copy: CopyRec
 
 export function* place(worker: Worker, vm: VmRecord, copy: CopyRecord | undefined): Steps {
   const { spec, uuid, owner: node } = vm;
-  if (typeof placeSecondCopy(worker.machine, vm) !== "string") throw new RequestFailed("no other worker has room");
+  if (typeof placeSecondCopy(worker.machine, vm) !== "string") throw new RequestFailed("no other worker has capacity");
   yield* report(worker, { kind: "volume-place", name: spec.name, uuid, node, since: copy?.sinceIndex ?? 0 });
 }
 

@@ -53,7 +53,7 @@ function* keepCopy(worker: Worker, uuid: string): Steps {
       yield* sleep(worker, pauseMs, () => isOver() || isExpired(worker.machine, copy.node) !== wasAway);
       pauseMs = nextBackoffMs(pause, pauseMs);
       if (!isOver() && copy.state !== "in-sync")
-        log(worker, "warn", "the second copy of a disk is not in sync", { vm: vm.spec.name, error: error.message });
+        log(worker, "warn", "the replica of a disk is not in sync", { vm: vm.spec.name, error: error.message });
     }
   }
 }

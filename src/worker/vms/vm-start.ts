@@ -87,7 +87,7 @@ function* continueWithMemory(worker: Worker, vm: VmRecord, running: Process | un
   // The run goes on, so the guest does not wait for this.
   workBeside(worker, renewStamp(worker, vm.uuid, "handover"));
   const stillMs = Math.round(worker.nowMs - (running.stillSinceMs ?? worker.nowMs));
-  log(worker, "info", "a VM continues here with its memory", { vm: vm.spec.name, stillMs });
+  log(worker, "info", "a VM continues here after its live migration", { vm: vm.spec.name, stillMs });
   reportMeasurement(worker, vm.uuid, { pauseMs: stillMs });
   return running;
 }

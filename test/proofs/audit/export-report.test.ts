@@ -87,7 +87,7 @@ describe("an export that the specification accepts", () => {
       "No guest starts from a stale disk not exercised",
       `Ran on ${nameOf(n1)} from 2021-09-30 00:00:02 until 2021-09-30 00:00:03 at the latest, because the node failed`,
       "Deleted at 2021-09-30 00:00:07 at the request of bob , from 2001:db8::5",
-      "2021-09-30 00:00:06 db is to be deleted bob token:0f0e0d0c 2001:db8::5",
+      "2021-09-30 00:00:06 db is marked for deletion bob token:0f0e0d0c 2001:db8::5",
       `db on ${nameOf(n2)} unknown 2 s over 2 s`,
     ])
       expect(text).toContain(part);
@@ -147,7 +147,7 @@ describe("an export that the specification accepts", () => {
     const { exit, text } = await checkText(exportOf({ head: { ...head, redacted: true } }));
     expect(exit).toBe(0);
     expect(text).toContain("The export is redacted");
-    expect(text).toMatch(/vm-\d is to be deleted user-\d token:\d address-\d/);
+    expect(text).toMatch(/vm-\d is marked for deletion user-\d token:\d address-\d/);
     expect(text).not.toMatch(/\b(?:alice|bob|db|n1)\b/);
   });
 
@@ -233,7 +233,7 @@ describe("the page", () => {
     for (let round = 0; round < 600; round++)
       story.entry("vm-stop", refused).entry("several", { ...refused, subject: "", vm: "" });
     const { text } = await checkText(exportOf({ events: story.events }));
-    for (const part of ["db is to stop alice", "The user eve is added", "48,000 requests", "the first 700 rows"])
+    for (const part of ["db is asked to stop alice", "The user eve is added", "48,000 requests", "the first 700 rows"])
       expect(text).toContain(part);
   });
 
@@ -296,7 +296,7 @@ describe("the exit code is 8", () => {
       check: { kind: "rejected" },
       error: { code: "TRACE_REFUSED" },
     });
-    expect(text).toContain("violates the law “one leader per term”");
+    expect(text).toContain("violates the invariant “one leader per term”");
     expect(text).toContain("n3 leads term 3 with the votes of n3 only");
     expect(text).not.toContain("held in");
   });

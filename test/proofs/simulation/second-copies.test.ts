@@ -150,7 +150,7 @@ test.each(["runs", "is stopped"])("a drain ends when the copy of a VM that %s is
       yield 2;
     }
     expect(copyInSync(ops.machine!, { uuid })?.node).not.toBeOneOf([node, undefined]);
-    expect([...reasons].at(-1)).toMatch(/the second copy of VM db is not in sync on n. yet/);
+    expect([...reasons].at(-1)).toMatch(/the replica of VM db is not in sync on n. yet/);
   }
   await expectValidResult(play(steps));
 });

@@ -124,12 +124,14 @@ test("the text has a line for each main law, and the rest only with --details", 
     expect.stringMatching(/^ {2}no VM changes without a committed entry: held in \d+ applied changes$/),
     expect.stringMatching(/^ {2}no VM runs on two nodes: held in \d+ starts?$/),
     expect.stringMatching(/^ {2}no read is stale: held in \d+ reads$/),
-    expect.stringMatching(/^ {2}\d+ other laws held; \d+ laws and \d+ actions never came up \(see --details\)$/),
+    expect.stringMatching(
+      /^ {2}\d+ other invariants held; \d+ invariants and \d+ actions never came up \(see --details\)$/,
+    ),
   ]);
   const { stdout } = await blixard("verify", run, sample("reads"), "--details");
   expect(stdout).toMatch(new RegExp(`^ +OneLeaderPerTerm +one leader per term: held in ${elections} elections$`, "m"));
   expect(stdout).toMatch(
-    /laws that never came up\n[^]*AddressesAreUnique[^]*actions that never came up\n[^]*ExpireLease/,
+    /invariants that never came up\n[^]*AddressesAreUnique[^]*actions that never came up\n[^]*ExpireLease/,
   );
   expect(stdout).toMatch(/ {2}steps {3}\w+ \d+, [^]*2 of 2 runs judged accepted/);
   expect(stdout.split("\n").filter((line) => line.length > 120 && !line.includes(run))).toEqual([]);
@@ -175,7 +177,7 @@ test("the check of a running cluster counts in the same way, and knows --require
     printing.mockRestore(),
   );
   expect(stdout).toContain(`one leader per term: held in ${countOf("reads", "BecomeLeader")} elections`);
-  expect(stdout).toContain("laws that never came up");
+  expect(stdout).toContain("invariants that never came up");
   expect([exit, stdout]).toEqual([8, expect.stringContaining("no step could have broken OneHome,")]);
 });
 

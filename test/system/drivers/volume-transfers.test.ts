@@ -143,7 +143,7 @@ describe("a target without room", () => {
     expect(vm()).toMatchObject({ owner: "n1", desired: "running", disk: "made" });
     expect(textOf(vm().failure ?? "", volumeLevel)).toBe(
       `it was to move to worker n2 and stays where its disk is: its disk does not fit into ${join(root, "n2", "vms")}. ` +
-        "Make room there, or move the VM to another worker.",
+        "Free up space there, or move the VM to another worker.",
     );
     expect(readFileSync(diskOn("n1")).equals(disk)).toBe(true);
     expect(execFileSync("find", [join(root, "n2"), "-type", "f"]).toString()).toBe("");

@@ -26,7 +26,7 @@ const placeOfConversion = () => withRawDisk(join(root, "disk.gz"), async ({ path
 test("disks are converted and uploaded in /var/tmp, because /tmp may be memory", async () => {
   vi.stubEnv("TMPDIR", undefined);
   expect(await placeOfConversion()).toBe("/var/tmp");
-  await expect(requireRoom("huge.iso", 2 ** 60)).rejects.toThrow("and /var/tmp has room for");
+  await expect(requireRoom("huge.iso", 2 ** 60)).rejects.toThrow("and /var/tmp has free space for");
 });
 
 test("TMPDIR names another place", async () => {

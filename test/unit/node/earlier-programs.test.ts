@@ -55,8 +55,8 @@ test("a watch of all keys continues by its index after the keys were divided", a
 
 test("`cluster upgrade` says that the permanent check is off", async () => {
   const { run } = await startedCluster();
-  expect((await run("cluster upgrade")).stderr).not.toContain("permanent check");
+  expect((await run("cluster upgrade")).stderr).not.toContain("continuous verification");
   await run("cluster verify --off");
   for (const line of ["cluster upgrade", "cluster upgrade --finish"])
-    expect((await run(line)).stderr).toMatch(/permanent check .* is off.*cluster verify --on/);
+    expect((await run(line)).stderr).toMatch(/continuous verification is off.*cluster verify --on/);
 });

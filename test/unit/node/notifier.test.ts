@@ -154,7 +154,7 @@ const incidents: Readonly<Record<string, [Change, Change]>> = {
     (site) => (site.log.accept(create("db", { node: "n1" })), site.toggleLease("n1"), site.reassign("db")),
     ({ log }) => log.accept({ ...report("db", "running", getVm(log.state, "db")!.generation), node: "n2" } as Command),
   ],
-  "VM db has no second copy that could take over": [
+  "VM db has no replica that could take over": [
     ({ log }) => {
       log.accept(create("db", { node: "n1", diskMib: 100, driver: "qemu", replicas: 2 }));
       log.accept({ kind: "volume-made", ...db, made: true });

@@ -61,13 +61,15 @@ test("a migration, a resumption and a stop differ", () => {
     const { events } = eventsAfter(log.state, log.index - 1, 9);
     return events.filter(({ what }) => what.endsWith("-asked")).map((event) => sentenceOf(eventOf(event, local)));
   };
-  expect(requests({ kind: "vm-migrate", name: db, to: "n2" })).toEqual(["db is to migrate, and stops on n1 for that"]);
+  expect(requests({ kind: "vm-migrate", name: db, to: "n2" })).toEqual([
+    "db is asked to migrate, and stops on n1 for that",
+  ]);
   log.accept(report("db", "stopped", 2, { exit: { how: "host-stop", code: 0, signal: null } }));
   const arrival = requests({ kind: "vm-switch", name: db, uuid: uuidFor("db"), generation: 2 });
-  expect(arrival).toEqual(["db is to start on n2 after its migration"]);
+  expect(arrival).toEqual(["db is asked to start on n2 after its migration"]);
   log.accept(report("db", "running", 3, { node: "n2" }));
-  expect(requests({ kind: "vm-pause", name: db })).toEqual(["db is to pause"]);
-  expect(requests({ kind: "vm-resume", name: db })).toEqual(["db is to resume"]);
-  expect(requests({ kind: "vm-stop", name: db, force: false })).toEqual(["db is to stop"]);
-  expect(requests({ kind: "vm-start", name: db })).toEqual(["db is to start"]);
+  expect(requests({ kind: "vm-pause", name: db })).toEqual(["db is asked to pause"]);
+  expect(requests({ kind: "vm-resume", name: db })).toEqual(["db is asked to resume"]);
+  expect(requests({ kind: "vm-stop", name: db, force: false })).toEqual(["db is asked to stop"]);
+  expect(requests({ kind: "vm-start", name: db })).toEqual(["db is asked to start"]);
 });

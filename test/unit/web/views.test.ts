@@ -45,7 +45,7 @@ test("the overview promises capacity for a failover by the plan of the daemon, w
 test("the overview names a second copy that is behind", () => {
   const vms = [vmOf("db", { diskMib: 1 }, { secondCopy: { worker: "n2", state: "behind" } })];
   const { needs } = overviewPage(stateOf(vms));
-  expect(needs.map(({ text }) => plainText(text))).toEqual(["db runs without a second copy in sync"]);
+  expect(needs.map(({ text }) => plainText(text))).toEqual(["db runs without a replica in sync"]);
 });
 
 test("the overview names the VMs that could not fail over, although the sums of the workers would suffice", () => {
@@ -276,8 +276,8 @@ test("events about shards are sentences", () => {
   const textOf = (subject: string, what: string): string =>
     plainText(eventSentence(eventOf({ kind: "cluster", subject, what, nodeId: "n2" }), String));
   expect([textOf("2 shards", "wanted"), textOf("shard-2", "planned"), textOf("shard-2", "opened")]).toEqual([
-    "The keys are to be in 2 shards",
-    "shard-2 is to be founded by n2",
+    "The keys will be in 2 shards",
+    "shard-2 will be founded by n2",
     "shard-2 is open",
   ]);
 });
@@ -294,7 +294,7 @@ test.each([
   ["cluster", "level 6", "level-raised", "", "The cluster reaches level 6"],
   ["cluster", "5 voters", "wanted", "", "The cluster is set to 5 voters"],
   ["cluster", "failover after 10 s", "wanted", "", "The cluster is set to failover after 10 s"],
-  ["cluster", "1 shard", "wanted", "", "The keys are to be in 1 shard"],
+  ["cluster", "1 shard", "wanted", "", "The keys will be in 1 shard"],
   ["vm", "db", "disk-detached", "disk data", "db has a disk detached: disk data"],
   ["access", "cluster", "web-set", "", "The settings of the web console change"],
 ])("the event %s %s %s is a sentence", (kind, subject, what, text, words) => {
@@ -342,13 +342,13 @@ test("the overview has each warning of `cluster health`, and its first line name
   const warnings = [
     { topic: "certificates", text: "the certificate of n2 expires in 3 days; see its log" },
     { topic: "backups", text: "the backup of VM a by schedule nightly has failed: the target is full" },
-    { topic: "redundancy", text: "VM db cannot fail over to a second copy: it is behind" },
+    { topic: "redundancy", text: "VM db cannot fail over to a replica: it is behind" },
   ] as const;
   const db = vmOf("db", { diskMib: 1 }, { secondCopy: { worker: "n2", state: "behind" } });
   const { headline, needs } = overviewPage(stateOf([vmOf("a"), db], { warnings }));
-  expect(headline).toBe("Both VMs run, but a backup needs you");
+  expect(headline).toBe("Both VMs run, but a backup needs attention");
   expect(needs.map(({ tone, text, advice }) => [tone, plainText(text), advice])).toEqual([
-    ["wait", "db runs without a second copy in sync", ""],
+    ["wait", "db runs without a replica in sync", ""],
     ["bad", "The backup of VM a by schedule nightly has failed: the target is full", ""],
     ["wait", "The certificate of n2 expires in 3 days", "See its log."],
   ]);
@@ -371,7 +371,7 @@ test.each([
     "The request “cluster backup” is refused 9 times: no admin",
   ],
   ["several", "", "refused 70 times: too many (FORBIDDEN)", "Requests are refused 70 times: too many"],
-  ["vm-carry", "git", "", "git is to migrate live"],
+  ["vm-carry", "git", "", "git is asked to migrate live"],
   ["worker-admin", "id-2", "", "A request about n2 is carried out (worker admin)"],
 ])("the access %s is a sentence", (what, subject, text, words) => {
   const nameOf = (node: string): string => (node === "id-2" ? "n2" : node);

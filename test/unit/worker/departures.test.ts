@@ -52,7 +52,7 @@ test("a drain moves live what can and restarts the rest, as its dry run has said
   expect(dryRun()).toEqual([
     "idle offline n2",
     "paused blocked - VM paused is paused and cannot be moved without losing its memory",
-    "plain restart n3 VM plain is run by the driver process, which cannot move it with its memory",
+    "plain restart n3 VM plain is run by the driver process, which does not support live migration",
     "web live n2",
   ]);
   expect(digest(cluster.state)).toBe(before);

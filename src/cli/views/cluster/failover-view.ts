@@ -13,7 +13,7 @@ export function failoverAnswer({ afterMs, leaseMs, killBudgetMs, workers }: Fail
       ? ["The settings of each node decide the failover time (failover-after, by default 30 s)."]
       : [
           `The VMs of a silent worker start elsewhere after ${seconds(afterMs)}.`,
-          `The price: a worker stops all VMs that are not bound if it has no daemon or no quorum for ${seconds(leaseMs)}, and must end them within ${seconds(killBudgetMs)}.`,
+          `The price: a worker stops all VMs that are not pinned if it has no daemon or no quorum for ${seconds(leaseMs)}, and must end them within ${seconds(killBudgetMs)}.`,
         ];
   const lines = workers.map(
     ({ name, leaseMs: ms, isSettled }) =>
@@ -25,8 +25,8 @@ export function failoverAnswer({ afterMs, leaseMs, killBudgetMs, workers }: Fail
 
 export function failoverPlanAnswer({ worker, moves, losesQuorum, secondCopies }: FailoverPlan): Answer {
   const plan = moves ?? { moves: [], omitted: 0 };
-  const quorum = `Without ${worker} the cluster has no quorum, so nothing fails over, and all VMs that are not bound stop. The plan below applies only when it has a quorum again; see \`blixard cluster voters\`.`;
-  const copies = `${counted(secondCopies, "VM")} of other workers would lose the second copy.`;
+  const quorum = `Without ${worker} the cluster has no quorum, so nothing fails over, and all VMs that are not pinned stop. The plan below applies only when it has a quorum again; see \`blixard cluster voters\`.`;
+  const copies = `${counted(secondCopies, "VM")} of other workers would lose the replica.`;
   return {
     json: { worker, ...plan, losesQuorum, secondCopies },
     notes: ["nothing was changed"],

@@ -12,7 +12,7 @@ import { leftDrained } from "../../../client/workers/maintenance-round.ts";
 export function renderPlan({ turns, moves, problems }: MaintenancePlan, paint: Paint): string {
   const unprotected = turns.flatMap(({ name, unprotected: vms, unprotectedCount }) => {
     const more = unprotectedCount > vms.length ? ` and ${unprotectedCount - vms.length} more` : "";
-    return vms.length === 0 ? [] : [`without a second copy while ${name} reboots: ${vms.join(", ")}${more}`];
+    return vms.length === 0 ? [] : [`without a replica while ${name} reboots: ${vms.join(", ")}${more}`];
   });
   return [
     `order: ${turns.map(({ name }) => name).join(", ")}`,

@@ -212,7 +212,7 @@ export function founded(done: Founded, verb: "recovered" | "restored", evidence:
     unconfirmedPools = [],
   } = done;
   // With shards, the index continues above those of all groups.
-  const unlisted = `VMs that were bound or moved after index ${merged?.metaIndex ?? index - 1} are not known here, and could run twice: before you start ${name}, turn off or run \`blixard node end-vms\` on ${formerWorkers.join(", ")}`;
+  const unlisted = `VMs that were pinned or moved after index ${merged?.metaIndex ?? index - 1} are not known here, and could run twice: before you start ${name}, turn off or run \`blixard node end-vms\` on ${formerWorkers.join(", ")}`;
   return {
     json: { ...(evidence === null ? {} : { evidence }), [verb]: done },
     text: () => `cluster ${clusterId} ${verb} with ${name} alone: epoch ${epoch}, index ${index}, term ${term}`,

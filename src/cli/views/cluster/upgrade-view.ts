@@ -81,7 +81,7 @@ export function levelRaised(level: number): Answer {
 /** Adds a note if no member checks the traces, which is so after every upgrade. */
 export function withCheckNote(answer: Answer, checkOn: boolean): Answer {
   if (checkOn) return answer;
-  const note = "the permanent check of the traces is off; after the upgrade, `blixard cluster verify --on` starts it";
+  const note = "continuous verification is off; after the upgrade, `blixard cluster verify --on` starts it";
   return { ...answer, notes: [...(answer.notes ?? []), note] };
 }
 

@@ -114,8 +114,7 @@ function stayingNotes(worker: WorkerView): readonly string[] {
   const waits = worker.staying.map(({ reason }) => `the drain of ${worker.name} waits: ${reason}`);
   const undrain = `\`blixard worker undrain ${worker.name}\``;
   const blocked = worker.blockedFailovers.map(
-    (vm) =>
-      `VM ${vm} cannot fail over until ${undrain}: its second copy stays there, because no other worker can take it`,
+    (vm) => `VM ${vm} cannot fail over until ${undrain}: its replica stays there, because no other worker can take it`,
   );
   return [...waits, ...blocked, ...stayingSnapshots(worker)];
 }

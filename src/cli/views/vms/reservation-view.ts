@@ -53,5 +53,5 @@ export function renderRoomTaken(
     { columns: ["vm", "state", "cpus", "memory", "until"] },
     paint,
   );
-  return table === null ? [] : [paint("quiet", "room taken"), ...table.split("\n").map((line) => `  ${line}`)];
+  return table === null ? [] : [paint("quiet", "reserved"), ...table.split("\n").map((line) => `  ${line}`)];
 }

@@ -129,7 +129,7 @@ export function programFields(run: Program): readonly (readonly [string, Cell])[
 }
 
 export function roomFields({ cpus, memoryMib }: VmView): readonly (readonly [string, Cell])[] {
-  return [["room taken", `${counted(cpus, "CPU")}, ${formatMebibytes(memoryMib)} memory`]];
+  return [["reserved", `${counted(cpus, "CPU")}, ${formatMebibytes(memoryMib)} memory`]];
 }
 
 /** Shows one of the four states, and an operation in progress. */

@@ -8,6 +8,7 @@ import { freshnessJson } from "../freshness.ts";
 import type { Tone } from "../../terminal/paint.ts";
 import { formatMebibytes } from "../../../client/values/size.ts";
 import { renderTable } from "../table.ts";
+import { inStandardWords } from "../../../machine/texts/phrase-match.ts";
 
 const tones: Readonly<Record<PlannedWorker["verdict"], Tone>> = {
   chosen: "good",
@@ -30,7 +31,9 @@ export function vmPlanned(
         ? `VM ${name} would be refused: ${plan.refusal?.code ?? ""}`
         : `VM ${name} would go to ${chosen.name} by ${plan.strategy}, and nothing else would change`;
   const why =
-    plan.refusal === null || plan.workers.some(({ verdict }) => verdict === "rejected") ? [] : [plan.refusal.message];
+    plan.refusal === null || plan.workers.some(({ verdict }) => verdict === "rejected")
+      ? []
+      : [inStandardWords(plan.refusal.message, plan.refusal.phrase)];
   const advice = adviceFor(plan.refusal?.message ?? "", plan.refusal?.phrase);
   return {
     fits: plan.fits,
@@ -48,7 +51,7 @@ function tableOf(workers: readonly PlannedWorker[], paint: Parameters<Answer["te
       { heading: "WORKER", cell: ({ name }) => name },
       { heading: "VERDICT", cell: ({ verdict }) => ({ text: verdict, tone: tones[verdict] }) },
       { heading: "FREE AFTER", cell: ({ score }) => (score === null ? null : formatMebibytes(score)), right: true },
-      { heading: "WHY", cell: ({ reason }) => reason },
+      { heading: "WHY", cell: ({ reason, reasonPhrase }) => inStandardWords(reason, reasonPhrase) },
     ],
     workers,
     paint,

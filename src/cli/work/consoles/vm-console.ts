@@ -26,7 +26,7 @@ export function openTyping(): Typing {
     "INVALID_ARGUMENT",
     "stdin is neither a terminal nor a pipe, so the console would have no input",
     {
-      next: "Read the console with `blixard vm logs -f NAME`, or pipe in what is to be typed.",
+      next: "Read the console with `blixard vm logs -f NAME`, or pipe in the input.",
     },
   );
 }

@@ -64,7 +64,7 @@ function missingData({ dataDir }: NodePlace): Missing | null {
   const why = isUnmounted(dataDir, note) ? `${note.mountPoint} is not mounted` : "the directory is empty";
   return {
     what: `the data of its node in ${dataDir}: ${why}`,
-    next: `Mount its disk. If the node is lost, and a new one is to start there, remove the note ${note.path}.`,
+    next: `Mount its disk. If the node is lost, and a new one should start there, remove the note ${note.path}.`,
   };
 }
 

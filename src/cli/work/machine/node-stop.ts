@@ -44,7 +44,7 @@ function leaseNote(leftMs: number): string {
 }
 
 function bondNote(vms: readonly string[]): string {
-  return `these VMs are bound to it and run on: ${vms.join(", ")}. \`blixard node end-vms\` ends them`;
+  return `these VMs are pinned to it and run on: ${vms.join(", ")}. \`blixard node end-vms\` ends them`;
 }
 
 /** Ignores the errors of a daemon that is stopping. */

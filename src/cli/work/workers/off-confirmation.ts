@@ -24,12 +24,12 @@ export async function confirmOff(
   // Without a terminal the question is refused, and no daemon needs to be asked.
   const bound = flags.yes || flags.confirm !== undefined || process.stdin.isTTY ? await boundVms(daemon, node) : "";
   if (flags.confirm === undefined && flags.yes) {
-    const stay = `these VMs are bound to ${node} and stay: ${bound}. To let them leave, add --confirm ${node}`;
+    const stay = `these VMs are pinned to ${node} and stay: ${bound}. To let them leave, add --confirm ${node}`;
     return { notes: bound === "" ? [] : [stay] };
   }
-  const leave = bound === "" ? "" : ` These VMs are bound to it, and no lease ends them: ${bound}.`;
+  const leave = bound === "" ? "" : ` These VMs are pinned to it, and no lease ends them: ${bound}.`;
   if (flags.confirm === undefined) await confirmByTyping(node, inCluster(flags, `${offMeaning(node)}${leave}`));
-  const released = `no longer held back by their bond: ${bound}. One with a disk waits for \`blixard vm start NAME --accept-data-loss\``;
+  const released = `these pinned VMs may now fail over: ${bound}. One with a disk waits for \`blixard vm start NAME --accept-data-loss\``;
   return { releasesBound: true, notes: bound === "" ? [] : [released] };
 }
 

@@ -12,7 +12,7 @@ import { listVms, workerName } from "../../state/query.ts";
 import { awaitedMachines, shutdownOf } from "../../state/shutdown.ts";
 import type { MachineState } from "../../state/state.ts";
 import { killText } from "../../texts/event-wording.ts";
-import { textOf } from "../../texts/wording.ts";
+import { standardText } from "../../texts/wording.ts";
 import { isExpired } from "../failover/lease.ts";
 import { startProblem } from "../placement/placement.ts";
 import { bootingVms, lastGroup, liveGuests, orderOf, unstartedVms } from "./start-order.ts";
@@ -93,6 +93,6 @@ function endWarnings(state: MachineState, sinceIndex: number): readonly string[]
 
 function unstartedWarning(state: MachineState, vm: VmRecord): string {
   const problem = startProblem(state, vm);
-  const why = problem === null ? "" : `: ${textOf(problem.message, levelOf(state))}`;
+  const why = problem === null ? "" : `: ${standardText(problem.message, levelOf(state))}`;
   return `${titleOf(vm.spec.name)} ran before the shutdown of the cluster, and could not be started${why}. \`blixard cluster startup\` tries again, and a stop of it ends this warning`;
 }

@@ -41,7 +41,7 @@ function copyAdvice(state: MachineState, { uuid, spec: { name } }: VmRecord, age
     .map(({ node, state: copyState }) => {
       const worker = workerName(state, node);
       return copyState === "in-sync"
-        ? `Its second copy on ${worker} cannot take over now; \`blixard vm migrate ${name} --to ${worker} --wait\` says why.`
+        ? `Its replica on ${worker} cannot take over now; \`blixard vm migrate ${name} --to ${worker} --wait\` says why.`
         : `Worker ${worker} has ${age} copy: \`blixard vm clone ${name} NEW-NAME --from ${worker}\`.`;
     });
 }

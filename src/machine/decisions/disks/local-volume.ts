@@ -48,8 +48,8 @@ export function volumeWait(state: MachineState, vm: VmRecord): string | null {
   const worker = `worker ${state.workers.get(vm.owner)?.name ?? vm.owner}`;
   if (isHeldBack(state, vm) && requiredAction(vm) === "start" && !isExpired(state, vm.owner))
     return `the newest disk, which ${worker} may not have after the recovery`;
-  if (!mayHaveData(vm)) return isBound(vm) && isGivingWay(vm) ? `room on ${worker}, to which it is bound` : null;
-  if (isGivingWay(vm)) return `room on ${worker}, which holds its disk`;
+  if (!mayHaveData(vm)) return isBound(vm) && isGivingWay(vm) ? `capacity on ${worker}, to which it is pinned` : null;
+  if (isGivingWay(vm)) return `capacity on ${worker}, which holds its disk`;
   const isToRun = vm.desired === "running" || (vm.migration?.disk?.state === "copying" && vm.migration.restart);
   if (!isToRun || !isExpired(state, vm.owner)) return null;
   const copy = copyInSync(state, vm);

@@ -13,7 +13,7 @@ import { wantsSecondCopy } from "../../model/disks/volume-record.ts";
 import { Forecast } from "../../state/forecast.ts";
 import { isAlive, listVms, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
-import { textOf } from "../../texts/wording.ts";
+import { standardText } from "../../texts/wording.ts";
 import { inFailoverOrder, mustLeave, reassignOf } from "./failover-order.ts";
 import { decideReassign } from "./lease.ts";
 import { missingImage } from "./takeover.ts";
@@ -78,9 +78,9 @@ const isStopped = (vm: VmRecord): boolean => vm.desired === "stopped" && vm.migr
 function stayOf(state: MachineState, vm: VmRecord): FailoverOutcome {
   if (isStopped(vm)) return { vm, action: "stay", reason: "" };
   const worker = workerName(state, vm.owner);
-  const disk = wantsSecondCopy(vm.spec) ? "its second copy is not in sync" : "its disk has no second copy";
+  const disk = wantsSecondCopy(vm.spec) ? "its replica is not in sync" : "its disk has no replica";
   const couldLeave = vm.spec.diskMib === 0 || wantsSecondCopy(vm.spec) || isOnSharedPool(state, vm);
-  const why = isBound(vm) && couldLeave ? "it is bound to it" : disk;
+  const why = isBound(vm) && couldLeave ? "it is pinned to it" : disk;
   return { vm, action: "down", reason: `${titleOf(vm.spec.name)} waits for worker ${worker}, because ${why}` };
 }
 
@@ -91,7 +91,7 @@ function outcomeOf(state: MachineState, vm: VmRecord, decision: Decision): Failo
     return {
       vm,
       action: vm.desired === "paused" ? "down" : "blocked",
-      reason: textOf(decision.message, levelOf(state)),
+      reason: standardText(decision.message, levelOf(state)),
     };
   }
   const moved = decision.writes.find((write) => write.table === "vm")?.record;

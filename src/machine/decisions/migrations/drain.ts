@@ -7,7 +7,7 @@ import type { Name, NodeId, VmRecord } from "../../model/records.ts";
 import { isOver, isTask } from "../../model/vms/task-state.ts";
 import { copyInSync, listVms, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
-import { textOf } from "../../texts/wording.ts";
+import { standardText } from "../../texts/wording.ts";
 import { bondProblem } from "../failover/bond.ts";
 import { isExpired } from "../failover/lease.ts";
 import { volumeWait, mayHaveData } from "../disks/local-volume.ts";
@@ -37,7 +37,7 @@ export function drainObstacles(state: MachineState, node: NodeId, limit: number)
     const there = workerName(state, copy.node);
     const filling = isExpired(state, copy.node) ? `${there}, which has failed` : `${there} yet`;
     const what = copy.node === node ? "has not left yet" : `is not in sync on ${filling}`;
-    if (obstacles.push({ name, reason: `the second copy of ${titleOf(name)} ${what}` }) === limit) return obstacles;
+    if (obstacles.push({ name, reason: `the replica of ${titleOf(name)} ${what}` }) === limit) return obstacles;
   }
   for (const { vm } of strandedCopies(state, node)) {
     const { name } = vm.spec;
@@ -59,7 +59,7 @@ function obstacleOf(state: MachineState, vm: VmRecord): string | null {
   const title = titleOf(name);
   const level = levelOf(state);
   const bond = bondProblem(state, vm);
-  if (bond !== null) return textOf(bond.message, level);
+  if (bond !== null) return standardText(bond.message, level);
   if (isStranded(state, vm))
     return `${title} cannot move, because its disk is on a worker that was removed from the cluster. \`blixard vm start ${name} --accept-data-loss\` starts it elsewhere, from the newest copy that can be reached, or else with an empty disk`;
   const wait = volumeWait(state, vm);
@@ -70,12 +70,12 @@ function obstacleOf(state: MachineState, vm: VmRecord): string | null {
   if (vm.desired === "deleted") return null;
   const drain = drainOf(state.workers.get(vm.owner));
   if (drain?.fallback !== undefined && (isUp(vm) || drain.by !== "operator")) return liveObstacleOf(state, vm, drain);
-  if (vm.waiting !== undefined) return `${title} ${textOf(vm.waiting.reason, level)}`;
+  if (vm.waiting !== undefined) return `${title} ${standardText(vm.waiting.reason, level)}`;
   // The leader tries again and again to move a VM whose volume did not arrive.
-  if (vm.failure?.[0] === "disk-not-moved") return `${title}: ${textOf(vm.failure, level)}`;
+  if (vm.failure?.[0] === "disk-not-moved") return `${title}: ${standardText(vm.failure, level)}`;
   if (vm.migration !== undefined) return null;
   const decision = decideMigrate(state, { kind: "vm-migrate", name }, vm.changedIndex);
-  if (!decision.accepted) return textOf(decision.message, level);
+  if (!decision.accepted) return standardText(decision.message, level);
   return mayHaveData(vm) && vm.disk !== "made" ? `${title} has a disk, which cannot move at level ${level}` : null;
 }
 
@@ -83,7 +83,7 @@ function liveObstacleOf(state: MachineState, vm: VmRecord, drain: Drain): string
   const { action, reason, waits } = planDeparture(state, vm, drain);
   if (action === "blocked") return reason;
   if (action === "stay" || action === "shutdown") return null;
-  const failure = `${titleOf(vm.spec.name)}: ${textOf(vm.failure ?? "", levelOf(state))}`;
+  const failure = `${titleOf(vm.spec.name)}: ${standardText(vm.failure ?? "", levelOf(state))}`;
   if (vm.failure?.[0] === "live-move-failed") return `${failure}; its worker tries again`;
   if (vm.failure?.[0] === "disk-not-moved") return failure;
   return vm.migration === undefined ? (waits ?? null) : null;

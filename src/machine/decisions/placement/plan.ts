@@ -9,7 +9,7 @@ import type { NodeId, Victim, VmSpec } from "../../model/records.ts";
 import { placeNew, evaluateWorkers } from "./placement.ts";
 import type { MachineState } from "../../state/state.ts";
 import { levelOf } from "../../model/level.ts";
-import { phrase, textOf } from "../../texts/wording.ts";
+import { phrase, standardText, textOf } from "../../texts/wording.ts";
 import { withAddresses } from "../networks/network-addresses.ts";
 import { withPcSettings } from "../vms/pc.ts";
 import type { Phrase } from "../../texts/phrase.ts";
@@ -69,14 +69,14 @@ export function planVm(state: MachineState, asked: VmSpec, node?: NodeId): Plan 
     const verdict = worker.node === chosen ? "chosen" : "alternative";
     const passed =
       node === undefined && best !== undefined
-        ? textOf(phrase("passed-over", words, best.words), level)
+        ? standardText(phrase("passed-over", words, best.words), level)
         : "is not the worker that was named";
     return {
       node: worker.node,
       name: worker.name,
       verdict,
       score,
-      reason: verdict === "chosen" ? `would have ${textOf(words, level)}` : passed,
+      reason: verdict === "chosen" ? `would have ${standardText(words, level)}` : passed,
     };
   });
   for (const { node: id, reason } of unfit) {

@@ -189,7 +189,7 @@ function placeFor(parts: VmServiceParts, { spec: text, node, likeNodeId }: Recei
   const plan = planVm(parts.replica.machine, spec, node === "" ? undefined : parts.resolveNode(node));
   if (plan.refusal !== null) throw new UserError(plan.refusal.code, plan.refusal.message, {}, plan.refusal.phrase);
   if (plan.fits && plan.node !== null) return plan.node;
-  throw new UserError("NO_CAPACITY", `no worker has room for ${titleOf(spec.name)}`, {
+  throw new UserError("NO_CAPACITY", `no worker has capacity for ${titleOf(spec.name)}`, {
     next: `See \`blixard worker list\`.`,
   });
 }

@@ -15,7 +15,7 @@ export function formerWorkerAdvice(machine: MachineState, vm: VmRecord): string 
   const source = broughtSource(machine, vm);
   switch (source?.kind) {
     case "found":
-      return `it starts by itself from the disk on ${workerName(machine, source.node)}, when that node is a worker with room for it`;
+      return `it starts by itself from the disk on ${workerName(machine, source.node)}, when that node is a worker with capacity for it`;
     case "own":
       return "it starts by itself from its own disk, which is the newest";
     case "waiting": {

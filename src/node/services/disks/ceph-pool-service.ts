@@ -69,7 +69,7 @@ export async function addCephPool(
   if (found.problem) throw unusable(name, [{ worker: examiner, problem: found.problem }]);
   const sizeMib = asked.sizeMib || parts.replica.machine.sharedPools.get(name)?.sizeMib || found.freeMib;
   if (!sizeMib)
-    throw new UserError("INVALID_ARGUMENT", `Ceph does not say how much room its pool ${cephPool} has`, {
+    throw new UserError("INVALID_ARGUMENT", `Ceph does not say how much capacity its pool ${cephPool} has`, {
       next: "Check with `ceph df` that a manager runs, or give --size.",
     });
   const command = { name, fsid: found.fsid ?? "", cephPool, user, secretKey: key, config, sizeMib };
@@ -116,7 +116,7 @@ async function claimAnywhere(parts: CephParts, name: Name, endMs: number): Promi
     problems.push(`on ${node === self.id ? self.name : workerName(machine, node)}, it ${problem}`);
   }
   throw new UserError("POOL_UNAVAILABLE", `pool ${name} must be confirmed in Ceph, too: ${problems.join("; ")}`, {
-    next: "Run the command again when a worker reaches Ceph, and Ceph has room.",
+    next: "Run the command again when a worker reaches Ceph, and Ceph has free space.",
   });
 }
 

@@ -47,14 +47,14 @@ export function faultAdvice(machine: MachineState, vm: VmRecord, fault: DiskFaul
   const level = levelOf(machine);
   const command = rescueOf(machine, vm, fault);
   const decision = decideRescue(machine, command, 0);
-  const to = `its second copy on ${workerName(machine, command.to ?? "")}`;
+  const to = `its replica on ${workerName(machine, command.to ?? "")}`;
   if (decision.accepted)
     return level < rescueLevel
       ? `\`blixard vm migrate ${name}\` restarts it from ${to}`
       : `it restarts from ${to} by itself`;
   if (vm.migration !== undefined) return "";
   const why = wantsSecondCopy(vm.spec) ? decision.message : "";
-  if (fault === "full") return phrase("clauses", why, `make room on ${worker}, and the guest continues by itself`);
+  if (fault === "full") return phrase("clauses", why, `free up space on ${worker}, and the guest continues by itself`);
   const repair = `look for the cause in the kernel log of ${worker}, and correct it. If the guest still waits, a flush has failed, which QEMU never repeats: \`blixard vm restart ${name} --force\` starts it with all that it had flushed before`;
   return phrase("clauses", why, repair);
 }

@@ -66,7 +66,7 @@ async function importFromPool(parts: Parts, request: VolumeImportRequest, contex
   const refusal = validateCommand(replica.machine, command, wallClock());
   if (refusal !== undefined)
     throw new UserError(refusal.code, `VM ${name} cannot have its former settings: ${refusal.message}`, {
-      next: "Give the cluster what the VM had, such as its image, its network, its project or room in its pool. Then repeat the command.",
+      next: "Give the cluster what the VM had, such as its image, its network, its project or capacity in its pool. Then repeat the command.",
     });
   await poolDuty.left.take(disk, disk.pool, uuid).catch((error: unknown) => Promise.reject(atNode(node, error)));
   const answer = await changeVm(parts, request, command, context);

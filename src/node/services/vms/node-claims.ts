@@ -79,9 +79,7 @@ function useOf({ machine, members: all, config }: KnownNodes, { protocol, port }
   const web = webSettingsOf(machine);
   if (web.isOn && web.port === port) return "the web console listens on this port";
   const { first, last } = config.diskPorts;
-  return first <= port && port <= last
-    ? `workers receive second copies on ports ${first} to ${last} (--disk-ports)`
-    : null;
+  return first <= port && port <= last ? `workers receive replicas on ports ${first} to ${last} (--disk-ports)` : null;
 }
 
 /** A private network is an Ethernet of its own, in which no node has its address. */

@@ -124,7 +124,7 @@ export class DiskChecks {
       node: this.#options.self,
       next: volume.isShared
         ? "Check the storage of its pool. `blixard vm restore` creates a new VM from a backup."
-        : `\`blixard vm restart ${name} --wait\` starts the VM from its second copy, or says what is left.`,
+        : `\`blixard vm restart ${name} --wait\` starts the VM from its replica, or says what is left.`,
     });
   }
 
@@ -239,7 +239,7 @@ export class DiskChecks {
     const { runs, log } = this.#options;
     const snapshots = await giveUpVolume(runs.of(uuid), "scrub-", usedBytes);
     if (snapshots === null) return false;
-    log.warn("an acknowledged version of a disk is deleted for lack of room", { uuid, snapshots: snapshots.join() });
+    log.warn("an acknowledged version of a disk is deleted for lack of space", { uuid, snapshots: snapshots.join() });
     this.#users.onSnapshot(uuid);
     return true;
   }

@@ -24,7 +24,7 @@ export function salvageVolume(
     const damage = await vms.disks.findBeforeUse(uuid);
     if (damage === null) return "";
     if ((await vms.disks.sizeOfCopy(uuid)) !== null)
-      return `VM ${spec.name} loses nothing: ${damage.detail}, but its second copy is in sync`;
+      return `VM ${spec.name} loses nothing: ${damage.detail}, but its replica is in sync`;
     requireSalvageable(options.machine(), vm, damage);
     // The exclusion follows the report, so no worker accepts a resync before it knows that it must keep its copy.
     await vms.disks.report(uuid, damage, { keepsCopies: true });

@@ -107,7 +107,7 @@ async function scrub(options: Options, disks: DiskChecks, copy: LinkedCopy, sign
   }
   await noteScrubProgress(dir, { nextMib: 0, completedMs: wallClock() });
   await link.noteCompared();
-  if (isReadable) log.info("a disk is equal to its second copy", { uuid });
+  if (isReadable) log.info("a disk is equal to its replica", { uuid });
   return null;
 }
 

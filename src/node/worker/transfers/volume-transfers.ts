@@ -63,7 +63,7 @@ export class VolumeTransfers {
     const { from, name, uuid, move } = request;
     const { dialNode, runs, log } = this.#options;
     if (request.isInSync && (await this.#isHere(uuid))) {
-      log.info("the disk of a VM is here as its second copy", { vm: name, uuid });
+      log.info("the disk of a VM is here as its replica", { vm: name, uuid });
       return { kind: "complete" };
     }
     const source = dialNode(from, dialMs);

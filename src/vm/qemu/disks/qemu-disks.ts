@@ -48,7 +48,7 @@ const reasons = {
   noPorts: "microVMs get and lose disks when they start",
   sata: "disks on SATA are added and removed when the VM starts",
   scsi: "QEMU would remove a disk on SCSI without asking the guest",
-  linked: "a disk with a second copy grows when the VM starts, until the cluster is at level 6",
+  linked: "a disk with a replica grows when the VM starts, until the cluster is at level 6",
   noRoom: "another disk is behind it, so its content is copied to a larger place",
 } as const;
 

@@ -204,7 +204,11 @@ async function attach(qmp: Qmp, node: string): Promise<void> {
 }
 
 function noRoom(): UserError {
-  return new UserError("DRIVER_FAILED", "the worker has no room for what the VM overwrites while its disk is read", {
-    next: "Make room there, or stop the VM. Then give the command again.",
-  });
+  return new UserError(
+    "DRIVER_FAILED",
+    "the worker has no free space for what the VM overwrites while its disk is read",
+    {
+      next: "Free up space there, or stop the VM. Then give the command again.",
+    },
+  );
 }

@@ -33,7 +33,7 @@ const known: readonly (readonly [title: string, story: RegExp])[] = [
   ["the owner of a stopped VM has just died, and returns: vm start db --accept-data-loss", /done/],
   ["the owner is frozen, and returns: volume forget db spare", /does not confirm/],
   ["the owner has just died, and never returns: vm set db --replicas 1", /does not confirm[^]*--replicas 1: done/],
-  ["the owner has just died, and never returns: vm set db --failover never", /would be bound[^]*never: done/],
+  ["the owner has just died, and never returns: vm set db --failover never", /would be pinned[^]*never: done/],
   ["the owner of a stopped VM is long dead, and never returns: vm set db --replicas 1", /does not confirm/],
 ];
 

@@ -118,7 +118,7 @@ describe("the dry run", () => {
     cluster.run("db2", 128, { ...replicated, node: "n2" });
     expect(cluster.blocked).toEqual(["n1: db1", "n2: db2"]);
     expect(lines(cluster, "n1")).toEqual([
-      "db1 blocked |VM db1 cannot go to worker n2 (n2): it has free only 72 of 128 MiB memory",
+      "db1 blocked |VM db1 cannot go to worker n2 (n2): it has capacity for only 72 of 128 MiB memory",
     ]);
   });
 
@@ -139,11 +139,11 @@ describe("the dry run", () => {
     log.accept({ kind: "vm-pause", name: name("paused") });
     const before = [digest(log.state), structuredClone([log.state.usage, log.state.failoverLoads])];
     expect(lines(cluster, "n1")).toEqual([
-      "behind down |VM behind waits for worker n1, because its second copy is not in sync",
-      "bound down |VM bound waits for worker n1, because it is bound to it",
+      "behind down |VM behind waits for worker n1, because its replica is not in sync",
+      "bound down |VM bound waits for worker n1, because it is pinned to it",
       "db restart n2|",
       "idle offline n2|",
-      "lone down |VM lone waits for worker n1, because its disk has no second copy",
+      "lone down |VM lone waits for worker n1, because its disk has no replica",
       "paused offline n2|VM paused is paused, so it loses its memory and is not started",
       "web restart n2|",
     ]);

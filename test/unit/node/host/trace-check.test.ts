@@ -78,7 +78,9 @@ test.each([
       state: "following",
       without: ["n3"],
       hasGaps: false,
-      detail: expect.stringMatching(/^provisionally checked, without the last lines of n3; no room for more copies/),
+      detail: expect.stringMatching(
+        /^provisionally checked, without the last lines of n3; no free space for more copies/,
+      ),
     },
   ],
   [

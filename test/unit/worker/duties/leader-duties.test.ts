@@ -129,7 +129,7 @@ test("placing a VM without room is repeated after a pause", () => {
   const reply = { ok: false, index: 0, code: "NO_CAPACITY", message: "no room" } as const;
   const [submission] = submissions.splice(0);
   expect(at(30_300, { kind: "submit-answered", submission: submission!, answer: { kind: "replied", reply } })).toEqual([
-    'warn no worker has room for a VM {"vm":"big","from":"b","code":"NO_CAPACITY","reason":"no room"}',
+    'warn no worker has capacity for a VM {"vm":"big","from":"b","code":"NO_CAPACITY","reason":"no room"}',
   ]);
   expect(at(32_299)).toEqual([]);
   expect(at(32_300)).toEqual(reassign);

@@ -23,7 +23,7 @@ function running(level = rescueLevel, replicas = 2) {
 
 test("the VM is stopped by force, and its copy stays in sync for the move", () => {
   const { run, vm, advice } = running();
-  expect(advice("failed")).toBe("it restarts from its second copy on n2 by itself");
+  expect(advice("failed")).toBe("it restarts from its replica on n2 by itself");
   expect(run.handle(failure).filter((line) => /^(submit|stop)/.test(line))).toEqual([
     "submit vm-migrate",
     "stop by force",
@@ -36,7 +36,7 @@ test("while the worker of the copy has no room, the VM says so and writes no ent
   const { run, advice } = running();
   run.ask(create("big", { node: "n2", memoryMib: 1_000 }));
   expect([run.handle(failure), run.pass(60_000)]).toEqual([[], []]);
-  expect(advice("full")).toMatch(/cannot go to worker n2 .* MiB memory; make room on n1/);
+  expect(advice("full")).toMatch(/cannot go to worker n2 .* MiB memory; free up space on n1/);
   expect(run.ask(worker("n2", { drivers: ["qemu"], memoryMib: 2_000 }))).toContain("submit vm-migrate");
 });
 
@@ -52,7 +52,7 @@ test("a late request moves nothing after an exclusion or another request of a us
   const { run, vm } = running();
   const late = rescueOf(run.log.state, vm(), "full");
   run.log.accept({ kind: "volume-exclude", name: db, uuid, node: "n1", reason: "it hangs" });
-  expect(run.log.refuse(late)).toContain("no second copy in sync");
+  expect(run.log.refuse(late)).toContain("no replica in sync");
   run.log.accept({ kind: "vm-restart", name: db, force: true });
   expect(run.log.refuse(late)).toMatch(/^CONFLICT/);
 });
@@ -60,6 +60,6 @@ test("a late request moves nothing after an exclusion or another request of a us
 test("below the level, and without a copy, the status says what to do", () => {
   const older = running(rescueLevel - 1);
   expect(older.run.handle(failure)).toEqual([]);
-  expect(older.advice("failed")).toContain("`blixard vm migrate db` restarts it from its second copy on n2");
+  expect(older.advice("failed")).toContain("`blixard vm migrate db` restarts it from its replica on n2");
   expect(running(rescueLevel, 1).advice("failed")).toMatch(/^look .* log of n1.*`blixard vm restart db --force`/);
 });

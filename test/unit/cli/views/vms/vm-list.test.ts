@@ -299,7 +299,7 @@ test("worker status includes the resources that live migrations reserve", () => 
     freshness: { appliedIndex: 7 },
   });
   expect(status.text(plain)?.split("\n").slice(-4)).toEqual([
-    "room taken",
+    "reserved",
     "  VM     STATE                  CPUS   MEMORY  UNTIL",
     "  web    held                      2  512 MiB  1970-01-01T00:00:01.000Z",
     "  moves  confirmed, comes here     2  512 MiB  -",
@@ -308,7 +308,7 @@ test("worker status includes the resources that live migrations reserve", () => 
   const free = workerStatus("n1", workers, { ...taken, reservations: [] });
   expect([free.json, free.text(plain)]).toEqual([
     expect.objectContaining({ reservations: [] }),
-    expect.not.stringContaining("room taken"),
+    expect.not.stringContaining("reserved"),
   ]);
   expect(() => workerStatus("n3", workers, taken)).toThrow(expect.objectContaining({ code: "NOT_FOUND" }));
 });

@@ -95,10 +95,10 @@ describe("a VM in Ceph", () => {
     log.accept({ kind: "worker-remove", node: "n1" });
   });
 
-  test("waits for its worker if it is bound to it", () => {
+  test("waits for its worker if it is pinned to it", () => {
     const cluster = SharedCluster.withRunningVm({ failover: "never" });
     const { log } = cluster;
-    expect(resultOf(planFailover(log.state, "n1"))[0]?.reason).toContain("because it is bound to it");
+    expect(resultOf(planFailover(log.state, "n1"))[0]?.reason).toContain("because it is pinned to it");
     cluster.expire("n1");
     expect(log.refuse(cluster.reassignment())).toMatch(/^WRONG_STATE/);
     log.accept({ kind: "lease-off", node: "n1", epoch: log.state.leases.get("n1")!.epoch, asserted: "it is off" });

@@ -58,7 +58,7 @@ test("a copy in sync is not traded for one on a worker that has just died", () =
   const story = new CopyStory(copyOrderLevel, ["n1", "n2", "n3"]);
   for (const node of ["n1", "n2"])
     expect(objection(story, { kind: "drain", node }, "n3")).toMatch(
-      /second copy of VM db .* worker n3, which does not answer/,
+      /replica of VM db .* worker n3, which does not answer/,
     );
 });
 
@@ -102,7 +102,7 @@ test.each([6, copyOrderLevel])("at level %i, a drain does not end while its work
   traded.lose("n3");
   expect([isOver(traded), reasons(traded)]).toEqual([
     false,
-    "the second copy of VM db is not in sync on n3, which has failed",
+    "the replica of VM db is not in sync on n3, which has failed",
   ]);
   traded.renew("n3");
   traded.include();

@@ -63,7 +63,7 @@ describe("a preempted VM with a disk", () => {
     expect([vm("urgent").waiting, vm("db").owner, vm("db").desired]).toEqual([undefined, "n1", "stopped"]);
     expect([pendingMigrations(log.state), volumeWait(log.state, vm("db"))]).toEqual([
       [],
-      "room on worker n1, which holds its disk",
+      "capacity on worker n1, which holds its disk",
     ]);
     log.accept(report("urgent", "running", vm("urgent").generation));
     log.accept({ kind: "vm-stop", name: name("urgent"), force: false });

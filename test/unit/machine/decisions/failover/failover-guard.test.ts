@@ -29,7 +29,7 @@ function askDaemon({ log }: CopyStory, settings: VmSettings, hasData?: boolean):
 const losses: readonly (readonly [string, VmSettings, RegExp])[] = [
   ["--replicas 1", { settings: { replicas: 1 } }, /n1 does not confirm .* the copy on n2 is kept/],
   ["--unset replicas", { settings: { replicas: null } }, /n1 does not confirm .* the copy on n2 is kept/],
-  ["--failover never", { settings: { failover: "never" } }, /n1 does not answer.* would be bound to n1/],
+  ["--failover never", { settings: { failover: "never" } }, /n1 does not answer.* would be pinned to n1/],
   ["--cpus 6", { cpus: 6 }, /n1 does not answer.* n2/],
 ];
 
@@ -88,5 +88,5 @@ test("a VM without a disk is not bound to a worker that has failed", () => {
   const story = storyAt(failoverGuardLevel);
   story.log.accept(create("web", { node: "n1", driver: "qemu", diskMib: 0 }));
   story.lose("n1");
-  expect(story.log.refuse(set({ settings: { failover: "never" } }, name("web")))).toMatch(/would be bound to n1/);
+  expect(story.log.refuse(set({ settings: { failover: "never" } }, name("web")))).toMatch(/would be pinned to n1/);
 });

@@ -34,7 +34,7 @@ test("every workload has either a move or a reason to stay", () => {
   drain();
   expect(pendingMigrations(log.state)).toEqual([{ kind: "vm-migrate", name: "fits" }]);
   expect(reasons()).toEqual([
-    expect.stringMatching(/VM large: .*n2 \(n2\) has free only 200 of 300 MiB memory/),
+    expect.stringMatching(/VM large: .*n2 \(n2\) has capacity for only 200 of 300 MiB memory/),
     expect.stringMatching(/VM micro: .*n2 \(n2\) lacks the driver qemu/),
     expect.stringMatching(/VM paused is paused/),
     expect.stringMatching(/task long is not moved/),

@@ -139,6 +139,6 @@ test("a refusal during a restart does not say that the VM is running as wanted, 
   log.accept({ kind: "vm-restart", name: name("web"), force: false });
   expect(log.refuse(migrateLive("n2"))).toMatch(/VM web is running, wanted running: only one that runs/);
   expect(textOf(["vm-without-memory", "web", "running", "running"], 2)).toMatch(
-    /^VM web is not running yet after its latest change: only one that runs/,
+    /^VM web is not running yet after its latest change: only a running VM can migrate live/,
   );
 });

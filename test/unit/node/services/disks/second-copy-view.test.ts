@@ -41,10 +41,12 @@ test("a copy is missing from when the VM has data until it is in sync", async ()
 
 test("a VM without a copy says whether a worker has room for one", async () => {
   log.accept({ ...create("web", { ...withCopy, diskMib: 300 }), hasDisk: true } as Command);
-  expect(statusOf("web")).toMatch(/second copy +none: no worker can keep .*n2/);
+  expect(statusOf("web")).toMatch(/replica +none: no worker can keep .*n2/);
   register("n3", 1_000);
-  expect(statusOf("web")).toMatch(/second copy +none: n3 has room/);
-  expect((await missingCopies(log.state)).first).toEqual([{ vm: "web", reason: expect.stringContaining("has room") }]);
+  expect(statusOf("web")).toMatch(/replica +none: n3 has capacity/);
+  expect((await missingCopies(log.state)).first).toEqual([
+    { vm: "web", reason: expect.stringContaining("has capacity") },
+  ]);
 });
 
 test("a copy in sync has the size of a disk that has grown", () => {

@@ -2,7 +2,7 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { otherWorkloads, phrase, textOf } from "../../../../../src/machine/texts/wording.ts";
+import { otherWorkloads, phrase, standardText, textOf } from "../../../../../src/machine/texts/wording.ts";
 import { ForeignNames } from "../../../../../src/node/services/projects/foreign-names.ts";
 import { anotherVm } from "../../../../../src/base/workload-name.ts";
 import { UserError } from "../../../../../src/base/errors.ts";
@@ -32,9 +32,9 @@ test.each(["theirs", "deleted-since", "service/of-admin"])("no wording names %s"
 });
 
 test.each(["theirs", "deleted-since", "service/of-admin"])("no phrase names %s, whatever its text is", (other) => {
-  const answers = (text: string, said: Phrase) => ({
+  const answers = (text: string, said: Phrase, advice = text) => ({
     event: { text, phrase: JSON.stringify(said) },
-    view: { advice: text, advicePhrase: JSON.stringify(said) },
+    view: { advice, advicePhrase: JSON.stringify(said) },
     plan: JSON.stringify({ refusal: { message: text, phrase: said } }),
   });
   for (const [at, inner] of phrasesAbout(other).entries()) {
@@ -42,7 +42,7 @@ test.each(["theirs", "deleted-since", "service/of-admin"])("no phrase names %s, 
     const hidden = phrase("predicate", phrasesAbout(anotherVm)[at]!);
     const text = `${other} is in the way`;
     const shown = names.fromMessage(answers(text, said));
-    expect(shown).toEqual(answers(textOf(hidden), hidden));
+    expect(shown).toEqual(answers(textOf(hidden), hidden, standardText(hidden)));
     // A call that is passed on crosses two walls.
     expect(names.fromMessage(shown)).toEqual(shown);
     const error = names.fromError(new UserError("CONFLICT", text, {}, said));

@@ -80,7 +80,7 @@ test("a held disk is released before the log of the daemon runs out of space", a
   expect(vm.drive()).toBe("held-filter");
   room.bytes = sparedBytes - 1;
   await vi.waitFor(() => expect(vm.drive()).toBe("top"));
-  await expect(disk.read(1, bytes)).rejects.toThrow("no room for what the VM overwrites");
+  await expect(disk.read(1, bytes)).rejects.toThrow("no free space for what the VM overwrites");
   const deleted = (): number => vm.commands.filter((command) => command === "blockdev-del").length;
   await disk.release();
   const before = deleted();
@@ -101,7 +101,7 @@ test("the disk of a running VM is not held if there is too little space", async 
   const vm = runningVm();
   room.bytes = sparedBytes - 1;
   const hold = vi.fn<(take: () => Promise<void>) => Promise<void>>();
-  await expect(holdRunningVolume(vm, vm.qmp, hold)).rejects.toThrow("no room for what the VM overwrites");
+  await expect(holdRunningVolume(vm, vm.qmp, hold)).rejects.toThrow("no free space for what the VM overwrites");
   expect(hold).not.toHaveBeenCalled();
   expect(existsSync(join(vm.path, "held.raw"))).toBe(false);
   expect(readdirSync(vm.path)).toEqual(["disk.raw"]);
