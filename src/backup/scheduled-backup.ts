@@ -90,7 +90,7 @@ export async function runJob(
 function throwNamed(error: unknown, { schedule, settings: { to, s3 } }: BackupJob): never {
   if (!isFullTarget(error)) throw error;
   throw new UserError("DISK_FULL", `the target ${to}${s3 === undefined ? "" : ` at ${s3.endpoint}`} is full`, {
-    next: `Give it more room. \`blixard backup prune ${schedule} --dry-run\` shows what the schedule does not need.`,
+    next: `Give it more space. \`blixard backup prune ${schedule} --dry-run\` shows what the schedule does not need.`,
   });
 }
 

@@ -7,7 +7,7 @@ import { DaemonCommand, defaultAddress } from "../cli/session/command.ts";
 export default class Web extends DaemonCommand {
   static override summary = "Show the cluster in a browser.";
   static override description =
-    "Serves the page on 127.0.0.1 and prints its address, which contains a secret token. Whoever has the address acts with your role. Runs until you interrupt it, or until --timeout is over. From another machine, use `ssh -L`.";
+    "Serves the web console on 127.0.0.1 and prints its address, which contains a secret token. Whoever has the address acts with your role. Runs until you interrupt it, or until --timeout is over. From another machine, use `ssh -L`.";
   static override examples = ["<%= config.bin %> web", "<%= config.bin %> web --context prod --port 8100 --read-only"];
   static override flags = {
     port: Flags.custom<number>({ parse: async (text) => parseWholeNumber(text, "a port", 1, 65_535) })({
@@ -32,7 +32,7 @@ export default class Web extends DaemonCommand {
     });
     try {
       await this.print(flags, { json: { url: web.url }, text: () => web.url });
-      this.notify("open this address in a browser, and keep it secret; Ctrl-C ends the page");
+      this.notify("open this address in a browser, and keep it secret; Ctrl-C ends the web console");
       await within(timeout ?? Infinity, Promise.race(signals), null);
     } finally {
       web.close();

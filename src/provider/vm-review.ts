@@ -23,6 +23,7 @@ import {
   wantedIn,
 } from "./vm-attributes.ts";
 import { askPlan, compare, requireVm, vmNamed } from "./vm-lookup.ts";
+import { inStandardWords } from "../machine/texts/phrase-match.ts";
 
 export async function reviewVm(operation: Operation, plan: Plan): Promise<Plan> {
   const { prior, planned, changed } = plan;
@@ -53,7 +54,7 @@ export function reviewRemoval(operation: Operation, state: Values): void {
 }
 
 function warnOfLoss(operation: Operation, name: string, fate: string): void {
-  const detail = `Its snapshots and any second copy are deleted, too. \`blixard vm backup ${name}\` saves the data.`;
+  const detail = `Its snapshots and any replica are deleted, too. \`blixard vm backup ${name}\` saves the data.`;
   operation.warn(`VM ${name} is ${fate}: ${dataLoss}`, detail);
 }
 
@@ -115,7 +116,7 @@ function report(operation: Operation, name: string, refusal: PlannedChange["refu
   if (refusal === null || refusal.code === "NOT_FOUND") return;
   const { code, message, next = "" } = refusal;
   if (code === "INVALID_ARGUMENT") throw new UserError(code, message, { next });
-  operation.warn(`the cluster would refuse VM ${name} at present: ${message}`, next);
+  operation.warn(`the cluster would refuse VM ${name} at present: ${inStandardWords(message, refusal.phrase)}`, next);
 }
 
 /** Returns whether only a new VM can have the planned image. */

@@ -87,7 +87,7 @@ describe.skipIf(missingForQemu() !== null)("with every phrase reworded", () => {
   step("advice, the words for events and the search for a former name stay", async () => {
     expect(await seen("vm create other --image team --memory 99GiB")).toMatch(/NO-ROOM.*`blixard worker list`/s);
     expect(await seen("vm plan other --image absent")).toMatch("`blixard image list`");
-    expect(await seen("vm inspect shop")).toContain("its worker was chosen for its free memory; it is to run");
+    expect(await seen("vm inspect shop")).toContain("its worker was chosen for its free memory; it should run");
     await site.json("tina", "vm delete shop --yes --wait");
     const { events } = await site.json("tina", "vm history basket");
     expect(events.filter(({ what }: Json) => what === "created")).toMatchObject([{ subject: "cart" }]);

@@ -139,7 +139,7 @@ class Demo {
 
   async #servePage(): Promise<string> {
     let url = "";
-    await this.#report.step("serve the web page: open this address in a browser", async () => {
+    await this.#report.step("serve the web console: open this address in a browser", async () => {
       url = await this.#processes.start(["web", "--addr", this.#first.address]);
       return url;
     });
@@ -185,7 +185,7 @@ class Demo {
       assertResult(vm.observed === "running" && isAlive(vm.pid), `VM web is ${vm.observed}, pid ${vm.pid}`);
       pid = vm.pid;
       const running = `running on ${vm.ownerName}, pid ${pid}`;
-      if (hasCopy) return `${running}; ${vm.secondCopy?.worker} has a second copy of its disk`;
+      if (hasCopy) return `${running}; ${vm.secondCopy?.worker} has a replica of its disk`;
       return driver === "qemu" ? `${running}; install qemu-utils to see it survive the loss of its machine` : running;
     });
     return { pid, owner };

@@ -7,6 +7,7 @@ import { notify, writeLine } from "../terminal/output.ts";
 import { printable } from "../../client/values/printable.ts";
 import { eventJson, eventLine, namedEvent } from "./follow-view.ts";
 import { type Column, renderTable } from "./table.ts";
+import { standardDetails } from "../../client/vms/vm-words.ts";
 
 const withoutSources = "source addresses are omitted, because only admins see them";
 
@@ -103,7 +104,7 @@ function columnsOf(names: NodeNames, events: readonly ClusterEvent[]): readonly 
     { heading: "BY", cell: ({ by }) => by || null, isWhole: true },
     { heading: "FROM", cell: ({ source }) => source || null, isWhole: true },
     { heading: "CREDENTIAL", cell: ({ credential }) => credential || null, isWhole: true },
-    { heading: "DETAILS", cell: ({ text }) => withNodeNames(text, names) || null },
+    { heading: "DETAILS", cell: (event) => withNodeNames(standardDetails(event), names) || null },
   ];
   return columns.filter(({ cell }) => events.some((event) => cell(event) !== null));
 }

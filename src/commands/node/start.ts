@@ -71,10 +71,10 @@ export default class NodeStart extends LocalCommand {
       allowNo: true,
     }),
     "disk-ports": Flags.custom<string>({ parse: async (text) => (parsePortRange(text), text) })({
-      description: "Ports at which this worker receives second copies of disks, one for each. [default: 7200-7299]",
+      description: "Ports at which this worker receives replicas of disks, one for each. [default: 7200-7299]",
       helpValue: "FIRST-LAST",
     }),
-    "scrub-every": duration("How often the disk of a running VM is compared with its second copy. [default: 7d]"),
+    "scrub-every": duration("How often the disk of a running VM is compared with its replica. [default: 7d]"),
     "transfer-bandwidth": Flags.custom<number>({ parse: async (text) => parseTransferBandwidth(text) })({
       description:
         "Most data that this node sends for migrations, resyncs and images together, such as 100MiB/s or 800Mbit. Writes of guests are not limited. [default: none]",

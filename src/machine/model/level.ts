@@ -154,7 +154,7 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   5: {
     summary:
-      "disks can have a second copy, projects and keys have limits, keys can be in shards, a region can have the leader, backups have schedules, networks give addresses, VMs can be bound to their worker, all their settings can change, the log records every start, and guests get a processor that all workers have",
+      "disks can have a replica, projects and keys have limits, keys can be in shards, a region can have the leader, backups have schedules, networks give addresses, VMs can be pinned to their worker, all their settings can change, the log records every start, and guests get a processor that all workers have",
     commands: [
       "worker-report",
       "lease-off",
@@ -210,7 +210,7 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   6: {
     summary:
-      "VMs with a second copy migrate live, the worker of a second copy keeps what its VM needs, a VM whose disk fails moves to its copy, pools pass over the addresses of workers, the room of snapshots is counted and drains move them, drains move VMs live and back, machines are maintained in rounds, members change their addresses, the cluster sends notifications, voters serve a web console, backups can be encrypted, limited and tested, leases change while VMs run, VMs keep UEFI variables and a TPM, and guests get the mitigations of their processor",
+      "VMs with a replica migrate live, the worker of a replica keeps what its VM needs, a VM whose disk fails moves to its copy, pools pass over the addresses of workers, the space of snapshots is counted and drains move them, drains move VMs live and back, machines are maintained in rounds, members change their addresses, the cluster sends notifications, voters serve a web console, backups can be encrypted, limited and tested, leases change while VMs run, VMs keep UEFI variables and a TPM, and guests get the mitigations of their processor",
     commands: [
       "api-token-create",
       "api-token-revoke",

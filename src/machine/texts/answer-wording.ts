@@ -19,7 +19,7 @@ export const answerWordings = {
   "loss-start-later": choosesAgain,
 
   "room-after-preemption": (...vms: string[]) => `would have room when ${vms.join(", ")} made way`,
-  "without-failover": (vm: string, why: string) => `VM ${vm} cannot fail over to a second copy: ${why}`,
+  "without-failover": (vm: string, why: string) => `VM ${vm} cannot fail over to a replica: ${why}`,
   "copy-worker-unfit": (worker: string, why: string) => `the worker of the copy, ${worker}, ${why}`,
   "round-member-silent": (member: string, why: string) =>
     `${member} does not answer: ${why}; start it, or leave it out with --only`,

@@ -25,6 +25,7 @@ const patterns: Partial<Record<WordingName, RegExp>> = {
   "pool-unavailable": /cannot use its pool/,
   "free-in-pool": /MiB in pool/,
   "disk-not-moved": /it was to move .*/s,
+  "disk-failed": /^its disk (?:stays )?(?<v1>full|fails), so it restarts from its second copy on worker (?<v2>\S+)$/,
   "loss-start": /--accept-data-loss`(?! is refused)/,
   "round-move-blocked": /^(?<v1>.*); stop it, or choose --if-not-live .*$/s,
   "first-boot-only": /cloud-init reads that only at the first boot/,

@@ -33,6 +33,7 @@ import { sharedWordings } from "./shared-wording.ts";
 import { answerWordings } from "./answer-wording.ts";
 import { type ErrorCode, type ErrorPlace, UserError } from "../../base/errors.ts";
 import { validationWordings } from "./validation-wording.ts";
+import { standardWordings } from "./standard-wording.ts";
 
 const wordings = {
   ...refusalWordings,
@@ -159,12 +160,17 @@ export type Worded<Key extends string> = Record<Key, string> & Partial<Record<`$
 /** Returns a field of an answer. A text that names a second workload gets its phrase, for hiding the name. */
 export function worded<Key extends string>(key: Key, text: Text, level: number): Worded<Key> {
   const beside = level > 1 && namesOthers(text) && { [`${key}Phrase`]: phraseField(text) };
-  return { [key]: textOf(text, level), ...beside } as Worded<Key>;
+  return { [key]: standardText(text, level), ...beside } as Worded<Key>;
 }
 
 /** Returns the form of a text that rows of a cluster at `level` store. */
 export function storedText(text: Text, level: number): Text {
   return level === 1 ? textOf(text, level) : text;
+}
+
+/** Returns a reason for a status or a plan, which no release parses. Rows of level 1 store it in the first wording. */
+export function standardText(text: Text, level = Infinity): string {
+  return textOf(text, level, level === 1 ? undefined : standardWordings);
 }
 
 /** Returns the text as a cluster at `level` shows it. */

@@ -76,7 +76,7 @@ export async function diagnose(ceph: CephRunner, failure: CephError, options: Ru
   } catch (error) {
     return problemOf(ceph, error);
   }
-  if (isFull(health, cephPool)) return "is full: Ceph takes no writes until it has room";
+  if (isFull(health, cephPool)) return "is full: Ceph takes no writes until it has free space";
   if (failure.failure !== "no-answer") return problemOf(ceph, failure);
   const reported = outageChecks.filter((check) => health.checks[check] !== undefined);
   return `gets no answer from the OSDs of Ceph${reported.length === 0 ? "" : ` (${reported.join(", ")})`}`;

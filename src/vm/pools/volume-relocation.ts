@@ -164,6 +164,6 @@ async function switchLink(dir: RunDir, pool: string | null, copied: readonly Mov
 
 function noRoom(directory: string): UserError {
   return new UserError("DISK_FULL", `the disks and their snapshots do not fit into ${directory}`, {
-    next: "Make room there, or choose another pool.",
+    next: "Free up space there, or choose another pool.",
   });
 }

@@ -209,9 +209,7 @@ export class QemuControl implements VmControl {
 
   get blocked(): string | null {
     if (this.diskFault === "failed") return "its disk fails on its worker";
-    return this.link.hasFailed
-      ? "the second copy of its disk has failed, and is being excluded"
-      : this.#diskErrors.reason;
+    return this.link.hasFailed ? "the replica of its disk has failed, and is being excluded" : this.#diskErrors.reason;
   }
 
   get diskStall(): string | null {

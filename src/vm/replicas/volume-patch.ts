@@ -108,9 +108,9 @@ export async function requirePatchRoom(volume: string, bytes: number): Promise<v
   const mib = Math.ceil((bytes + sparedBytes) / chunkBytes);
   throw new UserError(
     "DISK_FULL",
-    `${dirname(volume)} has no room for ${mib} MiB, which the changes of the disk need`,
+    `${dirname(volume)} has no free space for ${mib} MiB, which the changes of the disk need`,
     {
-      next: "Make room on this worker.",
+      next: "Free up space on this worker.",
     },
   );
 }
@@ -205,8 +205,8 @@ async function apply(volume: string, mark: PatchMark): Promise<void> {
     await copy.sync();
   } catch (error) {
     if (!isDiskFull(error)) throw error;
-    throw new UserError("DISK_FULL", `${dirname(volume)} has no room to complete the resync of ${volume}`, {
-      next: "Make room on this worker. The resync is completed before the disk is used.",
+    throw new UserError("DISK_FULL", `${dirname(volume)} has no free space to complete the resync of ${volume}`, {
+      next: "Free up space on this worker. The resync is completed before the disk is used.",
     });
   } finally {
     await copy.close();

@@ -247,6 +247,6 @@ function explain(error: unknown, draft: RunDir): unknown {
 
 function diskFull(why: string): UserError {
   return new UserError("DISK_FULL", `the disk of the VM does not fit on this worker: ${why}`, {
-    next: `Make room there, or ${otherWorker}.`,
+    next: `Free up space there, or ${otherWorker}.`,
   });
 }

@@ -77,7 +77,7 @@ function TargetDialog({ before, taken = [] }: { before?: TargetRow; taken?: read
     >
       {before ? (
         <p>
-          This replaces all settings. The page cannot read{" "}
+          This replaces all settings. The web console cannot read{" "}
           {before.form["kind"] === "mail" ? "the sender and the login" : "the URL"}
           {before.hasAuthorities && ", nor the certificate authority,"} of {name}: enter what it needs again.
         </p>
@@ -139,7 +139,8 @@ function TestDialog({ name }: { name: string }) {
       onDone={({ nodeName }) => open(<SentDialog name={name} node={nodeName} />)}
     >
       <p>
-        The node that serves this page sends a test message. Real ones come from the leader, which any voter can be.
+        The node that serves this web console sends a test message. Real ones come from the leader, which any voter can
+        be.
       </p>
     </CallDialog>
   );

@@ -63,7 +63,7 @@ export function ChangeButton({ needs = "change", label, refusal: own = "", ...pr
 
 export function ActionOutcome({ action: { error, isBusy } }: { action: Action }) {
   if (error === null) return null;
-  const next = isBusy ? "The page asks again and shows the result here." : error.next;
+  const next = isBusy ? "The web console asks again and shows the result here." : error.next;
   return (
     <div class="outcome" role="alert">
       <p class={`state ${error.mayRepeat ? "wait" : "bad"}`}>

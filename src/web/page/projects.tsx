@@ -124,8 +124,7 @@ function ProjectDialog({ project }: { project?: ProjectRow }) {
         <Field label="Pools" {...field("pools")} />
       </div>
       <p class="quiet">
-        An empty field means no limit. A disk with a second copy counts twice. A limit below the present use stops
-        nothing.
+        An empty field means no limit. A disk with a replica counts twice. A limit below the present use stops nothing.
       </p>
       <Field label="Ports that its users may publish" {...field("ports")} />
       <p class={valueOf("ports") === "" ? "quiet" : "state wait"}>

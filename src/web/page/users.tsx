@@ -50,7 +50,7 @@ export function Users() {
   const read = useRead<readonly UserRow[]>("User.Rows", {});
   return (
     <>
-      <ClusterHead section="users" lead="Each user has one role for the page, the command line and the API.">
+      <ClusterHead section="users" lead="Each user has one role for the web console, the command line and the API.">
         <Opener text="Add user" dialog={<AddDialog />} />
       </ClusterHead>
       <section>

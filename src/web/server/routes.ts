@@ -27,7 +27,7 @@ export function fileRoute(files: PageFiles, onSent: () => void = () => {}): Rout
 }
 
 export function missing({ request, address }: Pick<Exchange, "request" | "address">): UserError {
-  return new UserError("NOT_FOUND", `the page has no ${request.method} ${address.pathname.slice(0, 80)}`);
+  return new UserError("NOT_FOUND", `the web console has no ${request.method} ${address.pathname.slice(0, 80)}`);
 }
 
 function live({ response, address }: Exchange, { pages, mirror }: Visitor): void {

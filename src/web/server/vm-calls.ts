@@ -23,7 +23,7 @@ import { changeOf, createRequest, requestLike } from "./vm-forms.ts";
 import { withFirstBootNote } from "../../machine/texts/first-boot-note.ts";
 import { settingNames, vmSettings } from "../../machine/model/vms/vm-settings.ts";
 import { copyNotes } from "../../backup/copy-notes.ts";
-import { received, says } from "../../machine/texts/phrase-match.ts";
+import { inStandardWords, received, says } from "../../machine/texts/phrase-match.ts";
 
 const mostWorkers = 50;
 
@@ -79,14 +79,14 @@ async function planCreate(parts: CallParts): Promise<PlanData> {
   // The reasons are beside the workers.
   const isSaid = refusal?.code === "NO_CAPACITY" && says(received(refusal.message, refusal.phrase), "no-room");
   return {
-    workers: workers.slice(0, mostWorkers).map(({ name, verdict, reason, score }) => ({
+    workers: workers.slice(0, mostWorkers).map(({ name, verdict, reason, reasonPhrase, score }) => ({
       name,
       fits: verdict !== "rejected",
-      reason: verdict === "rejected" ? reason : "",
+      reason: verdict === "rejected" ? inStandardWords(reason, reasonPhrase) : "",
       free: score === null ? "" : formatMebibytes(score),
     })),
     refusal: isSaid
-      ? "No worker has room. Choose less, or add a worker."
+      ? "No worker has capacity. Choose less, or add a worker."
       : refusalText(refusal?.message ?? "", refusal?.phrase),
     notes: [
       ...(preempts.length === 0 ? [] : [`It preempts ${listed(preempts.map(({ vm }) => vm))}.`]),
@@ -113,7 +113,7 @@ async function planMove({ fields, session }: CallParts): Promise<MovePlanData> {
     fits: refusal === "",
     liveRefusal,
     free: formatMebibytes(freeMemoryMib),
-    reason: refusal === refusals.refusal ? (hasCopy ? "has its second copy" : "") : refusal,
+    reason: refusal === refusals.refusal ? (hasCopy ? "has its replica" : "") : refusal,
   }));
   return { ...refusals, workers };
 }

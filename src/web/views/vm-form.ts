@@ -45,13 +45,13 @@ const looks: Readonly<Record<string, Readonly<Record<string, Look>>>> = {
     label: { label: "Labels", placeholder: "app=shop" },
     description: { is: "long" },
   },
-  "Second copy, restart and health check": {
+  "Replica, restart and health check": {
     replicas: { label: "Copies of the disk", initial: "1", options: choicesOf(["1", "2"]) },
     failover: {
       options: [
         { value: "", label: "default", hint: "Off for a disk with one copy." },
         { value: "lease", label: "on" },
-        { value: "never", label: "off", hint: "It is bound to its worker." },
+        { value: "never", label: "off", hint: "It is pinned to its worker." },
       ],
     },
     restart: {},
@@ -71,7 +71,7 @@ const looks: Readonly<Record<string, Readonly<Record<string, Look>>>> = {
     "prefer-near": { placeholder: "app=db" },
     "prefer-apart": { label: "Prefer apart from", placeholder: "app=db" },
     priority: {},
-    preempt: { label: "Stop VMs of lower priority if there is no room" },
+    preempt: { label: "Stop VMs of lower priority if no worker has capacity" },
   },
   "Firmware and devices": {
     os: { label: "Preset for" },

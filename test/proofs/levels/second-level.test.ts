@@ -24,6 +24,7 @@ import {
   secondLevelPlayer,
   type SecondLevelLog,
 } from "../../upgrade/second-level.ts";
+import { counted } from "../../../src/base/counted.ts";
 
 /** An absolute path gives the sources, whose modules can be replaced. */
 const folder = fileURLToPath(new URL("../../../src/machine", import.meta.url));
@@ -81,6 +82,9 @@ test("at level 2 rows and digests do not depend on the wording of texts", async 
     "level-unknown",
     "vm-may-run",
     "off-with-lease",
+    "target-missing",
+    "target-changed",
+    "too-many-targets",
     "passed-over",
     "rank-risk",
     "asked-for",
@@ -102,9 +106,25 @@ function withoutPhrases<View>(view: View): View {
   return JSON.parse(JSON.stringify(view, kept));
 }
 
+/** Words the reasons that level 1 stores as `standard-wording.ts` does. */
+function withStandardWords<View>(view: View): View {
+  const text = JSON.stringify(view)
+    .replaceAll("no worker has room", "no worker has capacity")
+    .replaceAll("has free only", "has capacity for only")
+    .replaceAll("it was to move and has no other place", "its migration has found no target")
+    .replaceAll(
+      ", since a VM that does not run keeps no room; it can be moved",
+      "; a stopped VM reserves no CPUs or memory; migrate it to another worker",
+    )
+    .replaceAll(/\bturn (\d+)/g, "position $1 in the round-robin")
+    .replaceAll(/(\d+) of the soft wishes open/g, (_, count) => counted(Number(count), "unmet preference"));
+  return JSON.parse(text);
+}
+
 test("at level 2 VMs and events are shown as at level 1, with some more facts", () => {
   const shown = ({ state }: GoldenPlayer, reworded = (text: string) => text): unknown => {
-    const vms = listVms(state).map((vm) => withoutPhrases(vmView(state, vm, "", { pid: 0 })));
+    const views = listVms(state).map((vm) => withoutPhrases(vmView(state, vm, "", { pid: 0 })));
+    const vms = levelOf(state) === 1 ? withStandardWords(views) : views;
     const events = eventsAfter(state, 0, Infinity).events.map((event) => ({
       ...event,
       // At level 1, some events of services and tasks have the kind `vm` and the full name.

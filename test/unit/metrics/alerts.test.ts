@@ -101,7 +101,7 @@ const causes: Readonly<Record<string, Omit<Case, "fired"> & Fired>> = {
     at: "16m",
     labels: {},
     summary:
-      "2 VMs would not survive the loss of their machine: their second copy is not in sync, or its worker could not start them.",
+      "2 VMs would not survive the loss of their machine: their replica is not in sync, or its worker could not start them.",
   },
   BlixardBackupFailed: {
     series: {

@@ -16,7 +16,7 @@ import { withRows } from "../../state/forecast.ts";
 import { copyInSync, secondCopyOf } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import type { Phrase, Text } from "../../texts/phrase.ts";
-import { textOf } from "../../texts/wording.ts";
+import { standardText } from "../../texts/wording.ts";
 import { isExpired } from "../failover/lease.ts";
 import { decideLiveMigration } from "./live-migration.ts";
 import { decideMigrate } from "./migration.ts";
@@ -145,7 +145,7 @@ export function planLive(real: MachineState, vm: VmRecord, to: NodeId | undefine
     const command: MoveCommand = { kind: "vm-carry", name: vm.spec.name, disk: true, ...place, ...guest };
     const decision = decideLiveMigration(state, command, real.lastIndex + 1);
     if (!decision.accepted)
-      return { action: "blocked", reason: textOf(refusalText(state, vm, decision), levelOf(state)) };
+      return { action: "blocked", reason: standardText(refusalText(state, vm, decision), levelOf(state)) };
     if (obstacle !== null) return { action: "blocked", reason: obstacle };
     const target = decision.writes.find((write) => write.table === "vm")?.record?.migration?.to ?? vm.owner;
     return { action: "live", to: target, reason: "", ...(waits === null ? { command } : { waits }) };
@@ -164,7 +164,7 @@ function whenReady(state: MachineState, vm: VmRecord, { guest, isUrgent = false 
     (
       [
         [isStarting, "has not started yet"],
-        [isFilling, "waits until its second copy is in sync"],
+        [isFilling, "waits until its replica is in sync"],
         [hasBackup && !isUrgent, "waits for the end of its backup"],
         [guest?.obstacle?.passes === true, guest?.obstacle?.text],
         [guest === null, "waits until its worker has described its guest"],
@@ -184,7 +184,7 @@ function planCold(state: MachineState, vm: VmRecord, reason: string, options: Mo
     const command: MoveCommand = { kind: "vm-migrate", name: vm.spec.name, ...(node !== undefined && { to: node }) };
     const decision = decideMigrate(state, command, state.lastIndex + 1);
     const placed = decision.accepted ? placeElsewhere(state, vm, node) : decision;
-    if ("accepted" in placed) return { action: "blocked", reason: textOf(placed.message, levelOf(state)) };
+    if ("accepted" in placed) return { action: "blocked", reason: standardText(placed.message, levelOf(state)) };
     return { action: isUp(vm) ? "restart" : "offline", to: placed.placement.node, reason, command };
   };
   // The worker of a copy in sync is the only one to which no disk must be sent.
@@ -211,7 +211,7 @@ function bestOf(
 /** Returns the reason of a refusal, without the advice for users of `vm migrate`. */
 export function refusalText(state: MachineState, { spec, desired }: VmRecord, { message }: Refused): Text {
   const title = titleOf(spec.name);
-  const text = (value: unknown): string => textOf(value as Phrase, levelOf(state));
+  const text = (value: unknown): string => standardText(value as Phrase, levelOf(state));
   const [wording, , first, second] = message;
   if (wording === "vm-not-live-movable") return `${title} ${text(first)}`;
   if (wording === "guest-not-continued") return `${title} cannot move live: worker ${text(first)} ${text(second)}`;

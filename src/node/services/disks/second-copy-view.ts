@@ -54,7 +54,7 @@ function whyUnprotected(machine: MachineState, vm: VmRecord): Text {
   if (copy?.state !== undefined) return `the copy on ${workerName(machine, copy.node)} is ${copy.state}`;
   const place = placeSecondCopy(machine, vm);
   if (typeof place !== "string") return place.message;
-  return `${workerName(machine, place)} has room, but ${workerName(machine, vm.owner)} has not begun the copy yet`;
+  return `${workerName(machine, place)} has capacity, but ${workerName(machine, vm.owner)} has not begun the copy yet`;
 }
 
 /** A copy in sync grows with the volume. Its row has the size at which it was last filled. */

@@ -14,7 +14,7 @@ import type { ProjectScope } from "./project-scope.ts";
 import { type Phrase, phraseField, readPhrase } from "../../../base/phrase.ts";
 import { hideWorkloads } from "../../../machine/texts/former-texts.ts";
 import { isSameText } from "../../../machine/texts/phrase.ts";
-import { isKnown, otherWorkloads, textOf, type WordingName } from "../../../machine/texts/wording.ts";
+import { isKnown, otherWorkloads, standardText, textOf, type WordingName } from "../../../machine/texts/wording.ts";
 
 type Scope = Pick<ProjectScope, "hasName" | "isForeign">;
 
@@ -61,12 +61,16 @@ export class ForeignNames {
   }
 
   /** Takes a text and the field with its phrase. In case of doubt, the user gets no phrase. */
-  #fromPair(text: string, field: unknown): { readonly text: string; readonly phrase: Phrase | undefined } {
+  #fromPair(
+    text: string,
+    field: unknown,
+    word = textOf,
+  ): { readonly text: string; readonly phrase: Phrase | undefined } {
     if (!field) return { text: this.fromText(text), phrase: undefined };
     const whole = readPhrase(field);
     if (whole === undefined || !isKnown(whole)) return { text: unknownText, phrase: undefined };
     const phrase = this.#fromPhrase(whole);
-    const worded = textOf(phrase);
+    const worded = word(phrase);
     // A value may be a plain text that names a workload, such as the report of a worker.
     const isClean = this.fromText(worded) === worded;
     return { text: this.fromText(isSameText(phrase, whole) ? text : worded), phrase: isClean ? phrase : undefined };
@@ -94,8 +98,10 @@ export class ForeignNames {
     for (const [key, field] of Object.entries(value)) {
       if (!field || !/^phrase$|Phrases?$/.test(key)) continue;
       const beside = key === "phrase" ? ("text" in shown ? "text" : "message") : key.replace(/Phrases?$/, "");
+      // Former commands parse events and refusals.
+      const word = key === "phrase" ? textOf : standardText;
       // A rule that has removed a text has not allowed its phrase.
-      const pair = shown[beside] ? this.#fromPair(String(shown[beside]), field) : undefined;
+      const pair = shown[beside] ? this.#fromPair(String(shown[beside]), field, word) : undefined;
       if (pair !== undefined) shown[beside] = pair.text;
       shown[key] = typeof field === "string" ? phraseField(pair?.phrase) : pair?.phrase;
     }

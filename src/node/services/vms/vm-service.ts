@@ -70,7 +70,7 @@ import { scheduleWarnings } from "../backups/schedule-warnings.ts";
 import { ProjectScope } from "../projects/project-scope.ts";
 import { derivedUuid } from "../../../system/derived-uuid.ts";
 import { phraseField } from "../../../base/phrase.ts";
-import { textOf } from "../../../machine/texts/wording.ts";
+import { standardText } from "../../../machine/texts/wording.ts";
 
 type Create = Extract<VmCommand, { kind: "vm-create" }>;
 
@@ -381,7 +381,7 @@ function respond(
       observed,
       doing: here.doing,
       jobs: jobViews(replica.machine, vm, here),
-      advice: textOf(advice),
+      advice: standardText(advice),
       advicePhrase: phraseField(advice),
     },
   };

@@ -213,7 +213,7 @@ export function changeNotes(state: MachineState, before: VmRecord, after: VmReco
   if (changed.includes("firmware") && (after.generation > 1 || after.desired === "running"))
     notes.push(`the disk of ${title} needs a boot loader for this firmware, and boot entries are not carried over`);
   if (changed.includes("replicas") && wantsSecondCopy(spec) && spec.failover === "never")
-    notes.push(`${title} is bound to its worker; its second copy takes over by itself only with --failover lease`);
+    notes.push(`${title} is pinned to its worker; its replica takes over by itself only with --failover lease`);
   return notes;
 }
 

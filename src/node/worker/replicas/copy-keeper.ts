@@ -165,7 +165,7 @@ export class CopyKeeper {
     const fetchData = levelOf(this.#options.machine()) >= sparseSectionLevel ? fetch : undefined;
     const target = patch ?? (await this.#withRoom(request, () => server.start({ ...order, fetchData }, over)));
     const from = target.base === "" ? "nothing" : isNew ? "comparison" : isPatch ? "changes" : "duplicate";
-    log.info("a second copy is being filled", { uuid, from, into: isPatch ? "patch" : "new file" });
+    log.info("a replica is being filled", { uuid, from, into: isPatch ? "patch" : "new file" });
     return { link, ...target, isPatch };
   }
 
@@ -178,8 +178,8 @@ export class CopyKeeper {
       if (!(error instanceof UserError && error.code === "DISK_FULL")) throw error;
       const vm = getVmByUuid(machine(), uuid);
       if (vm?.damages?.every(({ kind }) => kind === "differs") === true)
-        throw new UserError("DISK_FULL", `${runs.of(uuid).path} has no room for both versions of the disk`, {
-          next: `Make room. Or compare the versions, and run \`blixard volume acknowledge ${vm.spec.name}\`, which gives up that of the copy.`,
+        throw new UserError("DISK_FULL", `${runs.of(uuid).path} has no free space for both versions of the disk`, {
+          next: `Free up space. Or compare the versions, and run \`blixard volume acknowledge ${vm.spec.name}\`, which gives up that of the copy.`,
         });
       if (!isGivenUp(machine(), uuid, self)) throw error;
       // An incomplete file takes room, too.

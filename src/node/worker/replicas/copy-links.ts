@@ -312,7 +312,7 @@ export class CopyLinks {
       const step = { step: "grow", uuid, owner: this.#options.self, since, link: name, bytes: growth.bytes };
       const { link: next, port, key, base } = await peer.vm.linkCopy(step);
       const server = { link: next, port, key, bytes: growth.bytes, base, since };
-      if (watching.aborted) throw new UserError("CONFLICT", "the second copy of the disk has just failed");
+      if (watching.aborted) throw new UserError("CONFLICT", "the replica of the disk has just failed");
       // The upkeep ends first, because it changes the marks of writes.
       relinked = damage.then(() => this.#relink(copy, server, growth, signal));
       over.abort();

@@ -94,9 +94,9 @@ export class CopyServer {
     if ((await freeAt(volumeDirectory(this.#dir))) < order.usedBytes + sparedBytes)
       throw new UserError(
         "DISK_FULL",
-        `${poolOf(this.#dir) ?? this.#dir.path} has no room for ${Math.ceil(order.usedBytes / 2 ** 20)} MiB`,
+        `${poolOf(this.#dir) ?? this.#dir.path} has no free space for ${Math.ceil(order.usedBytes / 2 ** 20)} MiB`,
         {
-          next: "Make room on this worker.",
+          next: "Free up space on this worker.",
         },
       );
     await mkdir(this.#own, { recursive: true, mode: 0o700 });

@@ -177,7 +177,7 @@ export class QemuLink implements VmLink {
     });
     if (isDone) return true;
     if (this.onGrowth !== null) return this.onGrowth({ bytes, relink: (target) => this.#relink(target, work) });
-    throw new UserError("CONFLICT", "the second copy of the disk is being filled", {
+    throw new UserError("CONFLICT", "the replica of the disk is being filled", {
       next: "The VM gets its disks as soon as that has ended.",
     });
   }

@@ -154,7 +154,7 @@ test("`cluster wait --caught-up` waits for second copies, and other goals do not
       { formed: 5, leader: true, caughtUp },
       new Map(),
     );
-  expect(check(false, true)).toEqual({ done: false, state: "the second copy of VM db is not in sync" });
+  expect(check(false, true)).toEqual({ done: false, state: "the replica of VM db is not in sync" });
   expect([check(true, true).done, check(false, false).done]).toEqual([true, true]);
 });
 
@@ -167,6 +167,6 @@ test("a copy in sync whose worker could not start the VM keeps the owner from st
   const survey = { nodes: reachedNodes(lacking("n1")), wantedVoters: 0 };
   expect(checkGoals(survey, { formed: 5, leader: true, caughtUp: true }, new Map())).toEqual({
     done: false,
-    state: "the second copy of VM db cannot take over: its worker has no bridge br0",
+    state: "the replica of VM db cannot take over: its worker has no bridge br0",
   });
 });

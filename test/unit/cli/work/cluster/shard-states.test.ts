@@ -173,7 +173,7 @@ test("health warns of groups with two voters, and of missing second copies", () 
   ]);
   const missingCopies = { count: 3, first: [{ vm: "db", reason: "the copy on n2 is behind", reasonPhrase: "" }] };
   expect(redundancyWarnings({ ...surveyOf(), missingCopies }).map((said) => textOf(said))).toEqual([
-    "VM db cannot fail over to a second copy: the copy on n2 is behind",
+    "VM db cannot fail over to a replica: the copy on n2 is behind",
     expect.stringContaining("2 more"),
   ]);
 });
