@@ -1,13 +1,14 @@
 /** Answers one question from the history. It holds a few segments at a time, however long the period is. */
 
 import { setImmediate } from "node:timers/promises";
+import { formerNameIn, isNaming } from "../machine/model/vms/life-index.ts";
 import { workloadOf } from "../machine/state/event-subject.ts";
 import type { ShownEvent } from "../machine/state/events.ts";
 import { reportedElsewhere } from "../system/expected-errors.ts";
 import type { EventHistory, KeptSegment } from "./event-history.ts";
 import { type Gap, gap, gapsOfHole, gapsOfRecoveries } from "./gaps.ts";
 import { epochAt } from "./notes.ts";
-import { eventKey, formerNameIn, isNaming, namingKey, type SearchKey } from "./search-keys.ts";
+import { eventKey, namingKey, type SearchKey } from "./search-keys.ts";
 import { type LoadedSegment, positionAfter, type Segment } from "./segment.ts";
 import { isOfLife, type Life, livesOf, type PresentVm } from "./vm-lives.ts";
 

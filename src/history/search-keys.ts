@@ -1,10 +1,10 @@
 /** The keys by which a search finds the events of a VM without reading all files. */
 
 import { shortName } from "../base/workload-name.ts";
+import { formerNameIn, isNaming } from "../machine/model/vms/life-index.ts";
 import { workloadOf } from "../machine/state/event-subject.ts";
 import type { ShownEvent } from "../machine/state/events.ts";
 import { hashOfKey } from "./key-filter.ts";
-import { renamedFrom } from "../machine/texts/former-texts.ts";
 
 export interface SearchKey {
   /** Its form in the filter of a file. */
@@ -19,19 +19,6 @@ export const buckets = 8;
 
 export function bucketOf(key: string): number {
   return (hashOfKey(key) >>> 16) % buckets;
-}
-
-const workloadKinds: ReadonlySet<string> = new Set(["vm", "service", "task"]);
-const namingEvents: ReadonlySet<string> = new Set(["created", "renamed", "deleted"]);
-
-/** Returns true if a workload gets or loses a name with this event. */
-export function isNaming({ kind, what }: ShownEvent): boolean {
-  return workloadKinds.has(kind) && namingEvents.has(what);
-}
-
-/** Returns the full name that the workload had before a naming event. */
-export function formerNameIn(event: ShownEvent): string {
-  return (event.what === "renamed" ? renamedFrom(event) : workloadOf(event)) ?? "";
 }
 
 /** Finds the events with this uuid, or those without a uuid that are about this full name. */

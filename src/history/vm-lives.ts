@@ -5,8 +5,7 @@
 
 import { workloadOf } from "../machine/state/event-subject.ts";
 import type { ShownEvent } from "../machine/state/events.ts";
-import { LifeIndex } from "../machine/model/vms/life-index.ts";
-import { formerNameIn } from "./search-keys.ts";
+import { formerNameIn, LifeIndex, type Lifetime } from "../machine/model/vms/life-index.ts";
 
 export interface NameSpan {
   readonly name: string;
@@ -15,11 +14,9 @@ export interface NameSpan {
   last: number;
 }
 
-export interface Life {
+export interface Life extends Lifetime<ShownEvent> {
   uuid: string | null;
   readonly spans: NameSpan[];
-  created: ShownEvent | null;
-  deleted: ShownEvent | null;
 }
 
 /** A VM that exists now. */
@@ -46,23 +43,17 @@ export function isOfLife(event: ShownEvent, { uuid, spans }: Life): boolean {
 
 class Lives {
   readonly all: Life[] = [];
-  readonly #index = new LifeIndex<Life>();
+  readonly #index = new LifeIndex<ShownEvent, Life>();
   /** The latest span of each name. */
   readonly #spans = new Map<string, NameSpan>();
 
   follow(event: ShownEvent): void {
     const { index, what, vmUuid = null } = event;
-    const name = workloadOf(event) ?? "";
-    if (what === "created") {
-      const life = this.#begin(vmUuid);
-      life.created = event;
-      return this.#name(life, name, index);
-    }
-    const life = this.find(vmUuid, formerNameIn(event), index);
-    if (what === "renamed") return this.#name(life, name, index);
-    life.deleted = event;
-    this.#index.setName(life, null);
-    endLastSpan(life, index);
+    const life = what === "created" ? this.#begin(vmUuid) : this.find(vmUuid, formerNameIn(event), index);
+    this.#index.follow(life, event);
+    const name = this.#index.nameOf(life);
+    if (name === null) endLastSpan(life, index);
+    else this.#beginSpan(life, name, index);
   }
 
   /** Returns the VM that has `name` at the entry `index`. A gap may hide how it got the name. */
@@ -73,19 +64,18 @@ class Lives {
     if (life.spans.at(-1)?.name === name) return life;
     const span = this.#spans.get(name);
     const isFirst = span === undefined && life.spans.length === 0;
-    this.#name(life, name, isFirst ? 0 : Math.min(index, (span?.last ?? index) + 1));
+    this.#index.setName(life, name);
+    this.#beginSpan(life, name, isFirst ? 0 : Math.min(index, (span?.last ?? index) + 1));
     return life;
   }
 
   #begin(uuid: string | null): Life {
-    const life: Life = { uuid, spans: [], created: null, deleted: null };
+    const life: Life = { uuid, spans: [] };
     this.all.push(life);
-    this.#index.add(life);
     return life;
   }
 
-  #name(life: Life, name: string, first: number): void {
-    this.#index.setName(life, name);
+  #beginSpan(life: Life, name: string, first: number): void {
     const former = this.#spans.get(name);
     if (former?.last === Infinity) former.last = first - 1;
     endLastSpan(life, first - 1);

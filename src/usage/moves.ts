@@ -1,9 +1,9 @@
 /** Finds the moves and failovers of VMs in the events of the cluster. */
 
 import type { LeaseRecord, NodeId } from "../machine/model/records.ts";
-import { LifeIndex } from "../machine/model/vms/life-index.ts";
+import { LifeIndex, type Lifetime } from "../machine/model/vms/life-index.ts";
 import type { ShownEvent } from "../machine/state/events.ts";
-import { matchText, renamedFrom } from "../machine/texts/former-texts.ts";
+import { matchText } from "../machine/texts/former-texts.ts";
 
 export interface Move {
   readonly index: number;
@@ -24,13 +24,14 @@ export class MoveFinder {
 
   /** `events` follow those of the last call, and end with the latest one. */
   find(events: readonly ShownEvent[], leaseOf: (node: NodeId) => LeaseRecord | undefined): readonly Move[] {
-    const moves: { readonly move: Omit<Move, "nameNow">; readonly life: { uuid: null } }[] = [];
-    const lives = new LifeIndex<{ uuid: null }>();
-    for (const { index, timeMs, kind, what, subject, node, text } of events) {
+    const moves: { readonly move: Omit<Move, "nameNow">; readonly life: Lifetime<ShownEvent> }[] = [];
+    const lives = new LifeIndex<ShownEvent>();
+    for (const event of events) {
+      const { index, timeMs, kind, what, subject, node, text } = event;
       if (kind === "worker" && what === "failed" && node !== null) this.#failed.set(node, index);
       if (kind !== "vm") continue;
-      const life = lives.find(null, renamedFrom({ what, text }) ?? subject) ?? { uuid: null };
-      lives.setName(life, what === "deleted" ? null : subject);
+      const life = lives.about(event, null) ?? { uuid: null };
+      lives.follow(life, event);
       const from = what === "moved" ? matchText(text, "vm-moved")?.[1] : undefined;
       if (from === undefined || node === null) continue;
       const failed = this.#failed.get(from);

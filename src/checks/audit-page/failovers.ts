@@ -1,6 +1,7 @@
 /** Derives from the events which workers failed, and when their workloads ran again on other workers. */
 
 import type { ExportEvent } from "../../audit/records.ts";
+import { isWorkloadKind } from "../../machine/model/vms/life-index.ts";
 import { Latest } from "./latest.ts";
 import { matchText } from "../../machine/texts/former-texts.ts";
 
@@ -48,7 +49,7 @@ export class Failovers {
     } else if (what === "asserted-off") {
       const failover = this.#failed.get(node);
       if (failover !== undefined) failover.assertion = event;
-    } else if (kind === "vm" || kind === "service" || kind === "task") this.#followWorkload(event, formerNode);
+    } else if (isWorkloadKind(kind)) this.#followWorkload(event, formerNode);
   }
 
   #followWorkload(event: ExportEvent, formerNode: string | undefined): void {

@@ -4,11 +4,10 @@
  */
 
 import { kindOf, shortName, type WorkloadKind } from "../../base/workload-name.ts";
-import { LifeIndex } from "../../machine/model/vms/life-index.ts";
+import { isWorkloadKind, LifeIndex, type Lifetime } from "../../machine/model/vms/life-index.ts";
 import type { ExportEvent } from "../../audit/records.ts";
 import { Latest } from "./latest.ts";
 import type { TracedWorkload } from "./traced-workloads.ts";
-import { renamedFrom } from "../../machine/texts/former-texts.ts";
 
 export interface LifeLimits {
   /** Each kind has its own limit, so that many short tasks cannot displace the VMs. */
@@ -38,7 +37,7 @@ export interface Run {
   readonly silence?: { readonly from?: Moment; readonly until?: Moment };
 }
 
-export interface VmLife {
+export interface VmLife extends Lifetime<ExportEvent> {
   readonly kind: WorkloadKind;
   /** Empty in events of former releases. */
   readonly uuid: string;
@@ -47,10 +46,8 @@ export interface VmLife {
   /** The worker that has it, or `""`. */
   node: string;
   hasEvents: boolean;
-  /** These three events are kept however many others there are. */
-  created?: ExportEvent;
+  /** Like `created` and `deleted`, it is kept however many other events there are. */
   deleteRequest?: ExportEvent;
-  deleted?: ExportEvent;
   /** The other requests of people. */
   readonly changes: Latest<ExportEvent>;
   readonly endedRuns: Latest<Run>;
@@ -80,7 +77,7 @@ const vmAccess = /^(?:vm-|snapshot-|backup-restore$)/;
 export class VmLives {
   readonly #limits: LifeLimits;
   readonly #lives: VmLife[] = [];
-  readonly #index = new LifeIndex<VmLife>();
+  readonly #index = new LifeIndex<ExportEvent, VmLife>();
   readonly #counts: Record<WorkloadKind, number> = { vm: 0, service: 0, task: 0 };
   #rows = 0;
   #rowsOfOne = mostRowsOfOne;
@@ -100,13 +97,15 @@ export class VmLives {
   begin({ name, uuid, node, isRunning }: TracedWorkload, isLost: boolean): void {
     const life = this.#create(kindOf(name), shortName(name), uuid);
     if (life === undefined) return;
+    this.#index.add(life);
+    this.#index.setName(life, name);
     life.node = node;
     if (isRunning) life.openRun = { node, ...(isLost && { silence: {} }) };
   }
 
   /** Returns the workload that the event is about, as it is before the event. */
   find(event: ExportEvent): VmLife | undefined {
-    return this.#index.find(event.vm, event.what === "created" ? undefined : nameKeyOf(event));
+    return this.#index.about(event, event.vm);
   }
 
   /** Returns false if the event is about no workload. `failure` is that of the workload's node, if it is not back. */
@@ -114,10 +113,11 @@ export class VmLives {
     const { kind, subject, vm } = event;
     if (kind === "access") return this.#addAccess(event);
     if (kind === "worker" || kind === "member") this.#followNode(event);
-    if (kind !== "vm" && kind !== "service" && kind !== "task") return false;
+    if (!isWorkloadKind(kind)) return false;
     const life = this.find(event) ?? this.#create(kind, subject, vm);
     if (life === undefined) return true;
     life.hasEvents = true;
+    this.#index.follow(life, event);
     if (event.what === "renamed") this.#rename(life, subject);
     this.#followRuns(life, event, failure);
     this.#addChange(life, event);
@@ -164,14 +164,11 @@ export class VmLives {
       nodes: { values: [], hasMore: false },
     };
     this.#lives.push(life);
-    this.#index.add(life);
-    this.#index.setName(life, nameKey(kind, name));
     return life;
   }
 
   #rename(life: VmLife, name: string): void {
     if (life.name === name) return;
-    this.#index.setName(life, nameKey(life.kind, name));
     life.formerNames.add(life.name);
     life.name = name;
   }
@@ -203,12 +200,9 @@ export class VmLives {
   }
 
   #addChange(life: VmLife, event: ExportEvent): void {
-    if (event.what === "created") life.created = event;
-    else if (event.what === "delete-asked" && life.deleteRequest === undefined) life.deleteRequest = event;
-    else if (event.what === "deleted") {
-      life.deleted = event;
-      this.#index.setName(life, null);
-    } else if (event.what.endsWith("-asked") || (event.by !== "" && !reports.has(event.what)))
+    if (event === life.created || event === life.deleted) return;
+    if (event.what === "delete-asked" && life.deleteRequest === undefined) life.deleteRequest = event;
+    else if (event.what.endsWith("-asked") || (event.by !== "" && !reports.has(event.what)))
       this.#addRequest(life, event);
   }
 
@@ -252,15 +246,4 @@ function addDistinct(distinct: Distinct, value: string): void {
   if (distinct.values.includes(value)) return;
   if (distinct.values.length < mostNames) distinct.values.push(value);
   else distinct.hasMore = true;
-}
-
-function nameKey(kind: string, name: string): string {
-  return `${kind} ${name}`;
-}
-
-/** Returns the key of the name that the workload had before the event. */
-function nameKeyOf({ kind, what, subject, text }: ExportEvent): string {
-  if (kind === "access") return nameKey(kindOf(subject), shortName(subject));
-  const former = renamedFrom({ what, text });
-  return nameKey(kind, former === undefined ? subject : shortName(former));
 }

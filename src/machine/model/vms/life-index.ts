@@ -1,9 +1,47 @@
 /**
- * Decides which workload an event is about, for all that read the past from events. Names change and are used again,
- * so the uuid decides. Events from before level 7 have none: then the present holder of the name is meant.
+ * Decides which workload an event is about, and whether it creates, renames or deletes that workload. The history, the
+ * report of an export and the graphs all follow their events with it. Names change and are used again, so the uuid
+ * decides. Events from before level 7 have none: then the present holder of the name is meant.
  */
 
-export class LifeIndex<Life extends { readonly uuid: string | null }> {
+import { fullName, type WorkloadKind } from "../../../base/workload-name.ts";
+import { renamedFrom } from "../../texts/former-texts.ts";
+
+/** The fields that stored and exported events have in common. */
+export interface LifeEvent {
+  readonly kind: string;
+  readonly what: string;
+  readonly subject: string;
+  readonly text: string;
+}
+
+/** A workload from its creation to its deletion. Each reader adds the fields that it shows. */
+export interface Lifetime<Event> {
+  readonly uuid: string | null;
+  created?: Event;
+  deleted?: Event;
+}
+
+export function isWorkloadKind(kind: string): kind is WorkloadKind {
+  return kind === "vm" || kind === "service" || kind === "task";
+}
+
+/** Returns true if a workload gets or loses a name with this event. */
+export function isNaming({ kind, what }: LifeEvent): boolean {
+  return isWorkloadKind(kind) && (what === "created" || what === "renamed" || what === "deleted");
+}
+
+/** Returns the full name in the subject of an event about a workload. */
+function nameIn({ kind, subject }: LifeEvent): string {
+  return isWorkloadKind(kind) ? fullName(kind, subject) : subject;
+}
+
+/** Returns the full name that the workload had before the event. */
+export function formerNameIn(event: LifeEvent): string {
+  return renamedFrom(event) ?? nameIn(event);
+}
+
+export class LifeIndex<Event extends LifeEvent, Life extends Lifetime<Event> = Lifetime<Event>> {
   readonly #byUuid = new Map<string | null, Life>();
   readonly #byName = new Map<string, Life>();
   readonly #names = new Map<Life, string>();
@@ -14,7 +52,23 @@ export class LifeIndex<Life extends { readonly uuid: string | null }> {
     return this.#byUuid.get(uuid) ?? (uuid && holder?.uuid ? undefined : holder);
   }
 
-  /** Must be called for a new life, and when its uuid becomes known. */
+  /** Returns the workload that the event is about. A new one is never the former holder of its name. */
+  about(event: Event, uuid: string | null): Life | undefined {
+    const hasName = isWorkloadKind(event.kind) ? event.what !== "created" : event.kind === "access";
+    return this.find(uuid, hasName ? formerNameIn(event) : undefined);
+  }
+
+  /** Applies an event to the life that it is about, which may be new. */
+  follow(life: Life, event: Event): void {
+    this.add(life);
+    if (event.what === "created") life.created = event;
+    if (event.what === "renamed" || !this.#names.has(life)) this.setName(life, nameIn(event));
+    if (event.what !== "deleted") return;
+    life.deleted = event;
+    this.setName(life, null);
+  }
+
+  /** Must be called for a life that is known without an event, and when its uuid becomes known. */
   add(life: Life): void {
     if (life.uuid) this.#byUuid.set(life.uuid, life);
   }

@@ -120,7 +120,7 @@ async function findLives(
 
 /** A deleted VM belongs to the project that it had last. */
 function hasLife(scope: ProjectScope, { uuid, deleted }: Life): boolean {
-  return scope.hasUuid(uuid ?? "") || (deleted !== null && scope.hasEvent(deleted));
+  return scope.hasUuid(uuid ?? "") || (deleted !== undefined && scope.hasEvent(deleted));
 }
 
 /** Tries the next voter only before the first message, because a second answer would repeat events. */
