@@ -20,17 +20,13 @@ export async function continueCopy(
   for (const copies of files) {
     const [best] = copies;
     if (best.lastSeq <= lastSeq) continue;
-    if (best.firstSeq > lastSeq + 1 || !(await fetchFile(copy, copies, survey))) return;
+    if (best.firstSeq > lastSeq + 1) return;
+    const fetched = await survey.fetch(copies, async (held) => {
+      const { file, offset } = copy.resume();
+      for await (const piece of survey.read(held, file === held.file ? offset : 0)) copy.add(piece);
+      return held;
+    });
+    if (fetched?.lastSeq !== best.lastSeq) return;
     lastSeq = best.lastSeq;
   }
-}
-
-/** Returns false if no member has sent all lines. */
-async function fetchFile(copy: TraceCopy, copies: Copies<HeldTrace>, survey: HeldSurvey): Promise<boolean> {
-  for (const held of copies) {
-    const { file, offset } = copy.resume();
-    if (await survey.fetch(held, (piece) => copy.add(piece), file === held.file ? offset : 0))
-      return held.lastSeq === copies[0].lastSeq;
-  }
-  return false;
 }

@@ -65,15 +65,16 @@ export class PeriodFiles {
     if (firstClock > this.#endClock) return this.#noteLater(node, firstSeq);
     if (isOriginal && this.#files.get(node)?.has(file) === true) return;
     const arriving = join(this.#directory, ".arriving");
-    for (const copy of copies) {
-      if (copy.lastSeq <= Math.max(this.#afterSeq(node), this.#files.get(node)?.get(file)?.lastSeq ?? 0)) return;
+    await survey.fetch(copies, async (copy) => {
+      if (copy.lastSeq <= Math.max(this.#afterSeq(node), this.#files.get(node)?.get(file)?.lastSeq ?? 0)) return "done";
       try {
-        const isSent = await survey.fetch(copy, ({ data }) => appendFileSync(arriving, data, { mode: 0o600 }));
-        if (isSent && existsSync(arriving)) this.#take(node, file, arriving);
+        for await (const { data } of survey.read(copy)) appendFileSync(arriving, data, { mode: 0o600 });
+        if (existsSync(arriving)) this.#take(node, file, arriving);
+        return undefined;
       } finally {
         rmSync(arriving, { force: true });
       }
-    }
+    });
   }
 
   /** Returns the files of a node. Call it when all are there: it cuts each file to where the next one begins. */

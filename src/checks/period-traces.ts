@@ -145,16 +145,15 @@ async function boundsOf({ fromMs, toMs }: PeriodOptions, session: DaemonSession,
 }
 
 /** Returns undefined if no member has an undamaged copy. */
-async function fetchCheckpoint(copies: Copies<HeldCheckpoint>, survey: HeldSurvey): Promise<Bounds["checkpoint"]> {
+function fetchCheckpoint(copies: Copies<HeldCheckpoint>, survey: HeldSurvey): Promise<Bounds["checkpoint"]> {
   const [{ hash, timeMs }] = copies;
-  for (const copy of copies) {
+  return survey.fetch(copies, async (copy) => {
     const pieces: Buffer[] = [];
-    await survey.fetch(copy, ({ data }) => pieces.push(gunzipSync(data)));
+    for await (const { data } of survey.read(copy)) pieces.push(gunzipSync(data));
     const text = Buffer.concat(pieces).toString();
     const places = checkpointOf(text);
-    if (places?.hash === hash) return { text, hash, timeMs, places };
-  }
-  return undefined;
+    return places?.hash === hash ? { text, hash, timeMs, places } : undefined;
+  });
 }
 
 /** Adds the files that the nodes themselves have not sent. Returns the warnings. */

@@ -7,11 +7,12 @@
 
 import { SerialQueue } from "../../base/serial-queue.ts";
 import { hungDaemonMs, within } from "../../base/time-limits.ts";
-import { allVoters, type Configuration, isMember, isVoter, members } from "../../raft/configuration.ts";
+import { type Configuration, isMember, isVoter, members } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type { Clock } from "../../shell/ports.ts";
+import { firstCopy } from "../../system/first-copy.ts";
 import { type ArchiveRules, missingFiles, surplusFiles, type WantedFile } from "../../trace/archive/archive-plan.ts";
 import type { Offers } from "../../trace/archive/held-file.ts";
 import { type HeldStore, StoreError } from "../../trace/archive/held-store.ts";
@@ -19,9 +20,9 @@ import { type HeldCalls, HeldSurvey } from "../../trace/archive/held-survey.ts";
 import type { DaemonConfig } from "../host/config.ts";
 import type { DialNode } from "../host/connections.ts";
 import type { Log } from "../host/log.ts";
-import { tryCall } from "../host/member-call.ts";
 import type { TraceNotices } from "../host/trace-notices.ts";
 import { ClosingWatch } from "./closing-watch.ts";
+import { askNextVoters } from "./next-voters.ts";
 import { longestClosingMs, TraceClosing, type TraceClosingOptions } from "./trace-closing.ts";
 
 export interface TraceArchiveOptions extends TraceClosingOptions {
@@ -90,15 +91,17 @@ export class TraceArchive {
    * `timeoutMs`: lines that are not copied by then become a gap that exports name.
    */
   async beforeRemoval(leaving: readonly NodeId[], entering: readonly NodeId[], timeoutMs: number): Promise<void> {
-    const { self, dialNode, log } = this.#options;
+    const { log } = this.#options;
     const waitMs = Math.ceil(Math.min(longestWaitMs, timeoutMs * waitShare));
-    const voters = allVoters(this.#configuration).map(({ id }) => id);
-    const ask = async (node: NodeId): Promise<void> => {
-      if (node === self) return this.keep(leaving);
-      await tryCall(dialNode(node, waitMs), ({ cluster }) => cluster.keepTraces({ leaving: [...leaving] }));
-    };
-    const asked = [...new Set([...voters, ...entering])].filter((node) => !leaving.includes(node)).map(ask);
-    if ((await within(waitMs, Promise.allSettled(asked), null)) === null)
+    const asked = askNextVoters<unknown>(this.#options, {
+      configuration: this.#configuration,
+      leaving,
+      entering,
+      timeoutMs: waitMs,
+      copyHere: () => this.keep(leaving),
+      copyThere: ({ cluster }) => cluster.keepTraces({ leaving: [...leaving] }),
+    });
+    if ((await within(waitMs, Promise.allSettled(asked.values()), null)) === null)
       log.warn("not all voters have copied the traces of the members that leave", { leaving, waitMs });
   }
 
@@ -220,17 +223,17 @@ export class TraceArchive {
   /** Tries one copy after the other. `failed` has the members that have fallen silent, and are not asked again. */
   async #fetchFile(survey: HeldSurvey, copies: WantedFile, failed: Set<NodeId>): Promise<void> {
     const { traceReading, log } = this.#options;
-    for (const copy of copies.filter(({ holder }) => !failed.has(holder))) {
-      const { holder: member, path } = copy;
-      try {
-        if (await traceReading.store.add(copy, survey.read(copy))) return;
-        log.warn("a member has sent a damaged or incomplete trace file", { member, path });
-      } catch (error) {
-        if (error instanceof StoreError) throw error;
-        log.debug("a trace file was not copied", { member, path, reason: survey.reasonOf(error) });
-        if ((error as StoreError).code !== "DISK_FAILED") failed.add(member);
-      }
-    }
+    const add = async (copy: WantedFile[number]): Promise<"done" | undefined> => {
+      if (await traceReading.store.add(copy, survey.read(copy))) return "done";
+      log.warn("a member has sent a damaged or incomplete trace file", { member: copy.holder, path: copy.path });
+      return undefined;
+    };
+    const reachable = copies.filter(({ holder }) => !failed.has(holder));
+    await firstCopy(reachable, add, (error, { holder: member, path }) => {
+      if (error instanceof StoreError) throw error;
+      log.debug("a trace file was not copied", { member, path, reason: survey.reasonOf(error) });
+      if ((error as StoreError).code !== "DISK_FAILED") failed.add(member);
+    });
   }
 
   async #prune(): Promise<void> {

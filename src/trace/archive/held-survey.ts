@@ -2,6 +2,7 @@
 
 import { setMaxListeners } from "node:events";
 import { inParallel } from "../../base/serial-queue.ts";
+import { firstCopy } from "../../system/first-copy.ts";
 import { withSilenceLimit } from "../../system/silence-limit.ts";
 import type { TracePiece } from "../transfer/trace-pieces.ts";
 import {
@@ -63,15 +64,12 @@ export class HeldSurvey {
     return this.#watched((signal) => this.#calls.read({ holder, path, offset }, signal));
   }
 
-  /** Passes the pieces of a file to `take`. Returns false if its holder fails; another member may have the file. */
-  async fetch(file: Offer<{ readonly path: string }>, take: (piece: TracePiece) => void, offset = 0): Promise<boolean> {
-    try {
-      for await (const piece of this.read(file, offset)) take(piece);
-      return true;
-    } catch (error) {
-      this.reasonOf(error);
-      return false;
-    }
+  /** Like `firstCopy`. It skips the members that cannot be read, and throws all other errors. */
+  fetch<Copy, Result>(
+    copies: readonly Copy[],
+    take: (copy: Copy) => Promise<Result | undefined>,
+  ): Promise<Result | undefined> {
+    return firstCopy(copies, take, (error) => this.reasonOf(error));
   }
 
   /** Returns the text of an error that says that a member cannot be read. Throws all others. */

@@ -6,9 +6,8 @@ import { eventFloor } from "../../../machine/state/events.ts";
 import { allVoters, members } from "../../../raft/configuration.ts";
 import { configurationInForce } from "../../../raft/state.ts";
 import { succeeds } from "../../../system/expected-errors.ts";
-import type { CopyHistoryResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
-import { tryCall } from "../../host/member-call.ts";
+import { askNextVoters } from "../../membership/next-voters.ts";
 import { memberTimeOf } from "../service-parts.ts";
 import { copyHistory, type HistoryParts } from "./history-service.ts";
 
@@ -35,18 +34,27 @@ async function handOver(
 ): Promise<CallContext> {
   const { replica, requests } = parts;
   const { configuration } = configurationInForce(replica.raft);
-  const named = (names: readonly string[]) =>
-    members(configuration).filter(({ id, name }) => names.includes(id) || names.includes(name));
-  const voters = allVoters(configuration);
-  const staying = voters.filter((voter) => named(leaving).every(({ id }) => id !== voter.id));
+  const nameOf = new Map(members(configuration).map(({ id, name }) => [id, name]));
+  const named = (names: readonly string[]): readonly NodeId[] =>
+    [...nameOf].filter(([id, name]) => names.includes(id) || names.includes(name)).map(([id]) => id);
+  const losesVoter = allVoters(configuration).some(({ id }) => named(leaving).includes(id));
   // Until the state deletes events, every member has all of them.
-  if (staying.length === voters.length || eventFloor(replica.machine) === 0) return context;
+  if (!losesVoter || eventFloor(replica.machine) === 0) return context;
   const beganMs = requests.clock();
+  const timeoutMs = memberTimeOf(context);
+  const asked = askNextVoters(parts, {
+    configuration,
+    leaving: named(leaving),
+    entering: named(entering),
+    timeoutMs,
+    copyHere: () => copyHistory(parts, { deadlineMs: timeoutMs }),
+    copyThere: ({ cluster }) => cluster.copyHistory({}),
+  });
   const copying: string[] = [];
-  const copies = [...staying, ...named(entering)].map(async ({ id, name }) => {
-    const { isDone, isCopying } = await askToCopy(parts, id, memberTimeOf(context));
-    if (isCopying) copying.push(name);
-    if (!isDone) throw new Error(`${name} does not have the whole history`);
+  const copies = [...asked].map(async ([id, answer]) => {
+    const { isDone, isCopying } = (await answer) ?? {};
+    if (isCopying) copying.push(nameOf.get(id) ?? id);
+    if (!isDone) throw new Error(`${id} does not have the whole history`);
   });
   const isKept = await succeeds(Promise.any(copies), AggregateError);
   if (!isKept && copying.length > 0)
@@ -55,10 +63,4 @@ async function handOver(
     });
   const { caller, signal, deadlineMs } = context;
   return { caller, signal, deadlineMs: Math.max(1, deadlineMs - (requests.clock() - beganMs)) };
-}
-
-async function askToCopy(parts: HistoryParts, node: NodeId, timeoutMs: number): Promise<CopyHistoryResponse> {
-  if (node === parts.replica.raft.self) return copyHistory(parts, { deadlineMs: timeoutMs });
-  const member = parts.dialNode(node, timeoutMs);
-  return (await tryCall(member, ({ cluster }) => cluster.copyHistory({}))) ?? { isDone: false, isCopying: false };
 }

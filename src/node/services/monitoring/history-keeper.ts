@@ -16,6 +16,7 @@ import { allVoters } from "../../../raft/configuration.ts";
 import { configurationInForce } from "../../../raft/state.ts";
 import type { Replica } from "../../../replica/replica.ts";
 import type { Clock } from "../../../shell/ports.ts";
+import { firstCopy } from "../../../system/first-copy.ts";
 import { withSilenceLimit } from "../../../system/silence-limit.ts";
 import type { Connection } from "../../../transport/client.ts";
 import type { DialNode } from "../../host/connections.ts";
@@ -175,18 +176,18 @@ export class HistoryKeeper {
     const before = this.#causesOfHoles();
     let hasFailed = false;
     let hasNotes = false;
-    for (const node of this.#holders()) {
+    const ask = async (node: NodeId): Promise<"done" | undefined> => {
       const wanted = this.history.wanted(this.#retention);
-      if (this.#stopped.signal.aborted || (hasNotes && wanted.length === 0)) break;
-      try {
-        const member = dialNode(node, hungDaemonMs);
-        if (member !== null) await callAndClose(member, () => this.#copyFrom(member, wanted));
-        hasNotes = true;
-      } catch (error) {
-        hasFailed = true;
-        log.debug("a member did not send its history", { member: node, error: withAdvice(error) });
-      }
-    }
+      if (this.#stopped.signal.aborted || (hasNotes && wanted.length === 0)) return "done";
+      const member = dialNode(node, hungDaemonMs);
+      if (member !== null) await callAndClose(member, () => this.#copyFrom(member, wanted));
+      hasNotes = true;
+      return undefined;
+    };
+    await firstCopy(this.#holders(), ask, (error, member) => {
+      hasFailed = true;
+      log.debug("a member did not send its history", { member, error: withAdvice(error) });
+    });
     const situation = this.#situationNow();
     this.#situation = before === this.#causesOfHoles() ? situation : null;
     const pauseMs = hasFailed && situation !== "" ? this.#retry.pauseMs : retryPause.lastMs;
