@@ -43,7 +43,7 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 import { basename, dirname, join } from "node:path";
 
 import { assert } from "../base/assert.ts";
-import { fallBack, isError, logUnexpected, recover } from "../system/expected-errors.ts";
+import { fallBack, ignore, isError, logUnexpected, recover, tryOr } from "../system/expected-errors.ts";
 import type { VmExit } from "../machine/model/records.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 import { writeWhole } from "../system/whole-file.ts";
@@ -216,12 +216,7 @@ export function readUnconfined(dir: RunDir): string | null {
 }
 
 function readReason(dir: RunDir, file: string): string | null {
-  try {
-    return readFileSync(join(dir.path, file), "utf8");
-  } catch (error) {
-    if (!isError(error, "absent")) logUnexpected(error);
-    return null;
-  }
+  return tryOr(() => readFileSync(join(dir.path, file), "utf8"), fallBack(null, "absent"));
 }
 
 /** Makes the directory and that of the volume, with mode 0700, and syncs their names. */
@@ -374,12 +369,8 @@ export async function listenIn(dir: RunDir, socketName: string): Promise<Server>
 /** Closes a server of `listenIn`, and removes its socket before another server can take the name. */
 export function closeIn(dir: RunDir, socketName: string, server: Server): void {
   server.close();
-  try {
-    unlinkSync(join(dir.path, socketName));
-  } catch (error) {
-    if (!isError(error, "absent")) logUnexpected(error);
-    // The next server removes it.
-  }
+  // If this fails, the next server removes it.
+  tryOr(() => unlinkSync(join(dir.path, socketName)), ignore("absent"));
 }
 
 const stopTimeoutFile = "stop-timeout.json";

@@ -7,7 +7,7 @@ import { constants } from "node:os";
 import { resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
-import { isError, logUnexpected } from "../system/expected-errors.ts";
+import { fallBack, ignore, tryOr } from "../system/expected-errors.ts";
 import { confinedUser } from "./confinement/confined-directory.ts";
 import { runsAs } from "./confinement/confined-user.ts";
 import type { RunDir, VmIdentity } from "./driver.ts";
@@ -141,13 +141,7 @@ export async function endStragglers(directory: string): Promise<void> {
       .map(Number)
       .filter((pid) => Number.isInteger(pid) && hasVariable(pid, mark));
     if (left.length === 0 || performance.now() >= end) return;
-    for (const pid of left) {
-      try {
-        process.kill(pid, "SIGKILL");
-      } catch (error) {
-        if (!isError(error, "ESRCH")) logUnexpected(error);
-      }
-    }
+    for (const pid of left) tryOr(() => process.kill(pid, "SIGKILL"), ignore("ESRCH"));
     await delay(20);
   }
 }
@@ -159,12 +153,7 @@ function hasVariable(pid: number, mark: string): boolean {
 }
 
 function realPath(directory: string): string {
-  try {
-    return realpathSync(directory);
-  } catch (error) {
-    if (!isError(error, "absent")) logUnexpected(error);
-    return resolve(directory);
-  }
+  return tryOr(() => realpathSync(directory), fallBack(resolve(directory), "absent"));
 }
 
 /**
@@ -172,12 +161,10 @@ function realPath(directory: string): string {
  * removed.
  */
 function workingDirectory(pid: number): string | null {
-  try {
-    return readlinkSync(`/proc/${pid}/cwd`).replace(/ \(deleted\)$/, "");
-  } catch (error) {
-    if (!isError(error, "process-ended", "denied")) logUnexpected(error);
-    return null;
-  }
+  return tryOr(
+    () => readlinkSync(`/proc/${pid}/cwd`).replace(/ \(deleted\)$/, ""),
+    fallBack(null, "process-ended", "denied"),
+  );
 }
 
 /**
@@ -245,10 +232,5 @@ function guestName(argv: readonly string[]): string {
 }
 
 function readProc(pid: number, file: string): string | null {
-  try {
-    return readFileSync(`/proc/${pid}/${file}`, "utf8");
-  } catch (error) {
-    if (!isError(error, "process-ended", "denied")) logUnexpected(error);
-    return null;
-  }
+  return tryOr(() => readFileSync(`/proc/${pid}/${file}`, "utf8"), fallBack(null, "process-ended", "denied"));
 }

@@ -10,12 +10,13 @@
 
 import { execFile } from "node:child_process";
 import { closeSync, constants, fstatSync, openSync, statSync } from "node:fs";
-import { chmod, chown, mkdir, open, readdir, rmdir, stat, unlink } from "node:fs/promises";
+import { chmod, chown, mkdir, readdir, rmdir, stat, unlink } from "node:fs/promises";
 import { connect, Socket } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
 import { fallBack, ignore } from "../../system/expected-errors.ts";
+import { withFile } from "../../system/open-file.ts";
 import { removeAcls } from "./acl-removal.ts";
 import { fileGroup, isConfinedId, killProcessesOf } from "./confined-user.ts";
 import type { RunDir } from "../driver.ts";
@@ -119,14 +120,11 @@ export function connectOwn(dir: RunDir, socketName: string, user: number): Socke
 export async function readOwn(dir: RunDir, name: string, mostBytes: number): Promise<Buffer> {
   const user = confinedUser(dir);
   const path = join(dir.path, ownPath(dir, name));
-  const file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
-  try {
+  return withFile(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK, async (file) => {
     const found = await file.stat();
     if (!found.isFile() || (user !== null && found.uid !== user) || found.size > mostBytes)
       throw new Error(`${path} is not a file of this VM with at most ${mostBytes} bytes`);
     const { buffer, bytesRead } = await file.read(Buffer.alloc(found.size), 0, found.size, 0);
     return buffer.subarray(0, bytesRead);
-  } finally {
-    await file.close();
-  }
+  });
 }

@@ -7,7 +7,7 @@ import { randomInt } from "node:crypto";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { setImmediate } from "node:timers/promises";
 
-import { isError, logUnexpected } from "../../system/expected-errors.ts";
+import { isError, logUnexpected, recover, tryOr } from "../../system/expected-errors.ts";
 
 /** Above the subordinate ids of `useradd` and the containers of systemd, and below 2^31. */
 export const confinedIds = { first: 2_100_000_000, last: 2_139_999_999 } as const;
@@ -60,11 +60,7 @@ export async function killProcessesOf(user: number): Promise<void> {
 }
 
 export function kill(pid: number): void {
-  try {
-    process.kill(pid, "SIGKILL");
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
-  }
+  tryOr(() => process.kill(pid, "SIGKILL"), recover(undefined, "ESRCH"));
 }
 
 function processesOf(user: number): readonly number[] {

@@ -2,10 +2,11 @@
  * The console output of a guest. Only the VM process writes this file; here it is read, searched and limited in size.
  */
 
-import { copyFile, open, stat, truncate } from "node:fs/promises";
+import { copyFile, stat, truncate } from "node:fs/promises";
 import { join } from "node:path";
 
 import { fallBack } from "../../system/expected-errors.ts";
+import { withFile } from "../../system/open-file.ts";
 import type { RunDir } from "../driver.ts";
 
 /** The guest prints this line when it has booted. A running process alone does not prove that. */
@@ -148,13 +149,10 @@ async function consoleSize(dir: RunDir): Promise<number> {
 /** Reads up to `length` bytes of a file, beginning at `start`. */
 export async function readRange(path: string, start: number, length: number): Promise<Buffer> {
   if (length <= 0) return Buffer.alloc(0);
-  const file = await open(path, "r");
-  try {
+  return withFile(path, "r", async (file) => {
     const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, start);
     return buffer.subarray(0, bytesRead);
-  } finally {
-    await file.close();
-  }
+  });
 }
 
 /** Returns the end of a VM's console: valid text of at most `characters`. */

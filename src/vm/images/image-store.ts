@@ -15,6 +15,8 @@ import { UserError } from "../../base/errors.ts";
 import { fallBack } from "../../system/expected-errors.ts";
 import { SerialQueues } from "../../base/serial-queue.ts";
 import type { ImageBlob } from "../../machine/model/vms/image-record.ts";
+import { withFile } from "../../system/open-file.ts";
+import { syncDirectory } from "../../system/own-directory.ts";
 import { writeAll } from "../../system/write-all.ts";
 
 /** Size of the pieces in which files are read and sent. It limits the memory that a transfer needs. */
@@ -207,9 +209,9 @@ export class ImageStore {
       await rm(path, { force: true });
       throw damaged(sha256, `its content is sha256:${found}`);
     }
-    await synced(path);
+    await withFile(path, "r", (file) => file.sync());
     await rename(path, this.pathOf(sha256));
-    await synced(join(this.#directory, "blobs"));
+    await syncDirectory(join(this.#directory, "blobs"));
     return bytes;
   }
 }
@@ -217,15 +219,12 @@ export class ImageStore {
 /** Returns the SHA-256 of a file in hexadecimal digits. */
 export async function hashOf(path: string, signal?: AbortSignal): Promise<string> {
   const hash = createHash("sha256");
-  const file = await open(path, "r");
-  try {
+  await withFile(path, "r", async (file) => {
     for await (const piece of piecesOf(file, 0)) {
       signal?.throwIfAborted();
       hash.update(piece);
     }
-  } finally {
-    await file.close();
-  }
+  });
   return hash.digest("hex");
 }
 
@@ -266,15 +265,6 @@ async function* piecesOf(file: FileHandle, offset: number): AsyncGenerator<Buffe
     if (bytesRead === 0) return;
     position += bytesRead;
     yield piece.subarray(0, bytesRead);
-  }
-}
-
-async function synced(path: string): Promise<void> {
-  const file = await open(path, "r");
-  try {
-    await file.sync();
-  } finally {
-    await file.close();
   }
 }
 

@@ -12,6 +12,7 @@ import { join } from "node:path";
 import type { Readable } from "node:stream";
 
 import { fallBack, ignore, tryOr } from "../../system/expected-errors.ts";
+import { kill } from "../confinement/confined-user.ts";
 import { runTool, ToolError, toolPath } from "./tools.ts";
 
 const marker = "BLIXARD_NETWORK";
@@ -52,7 +53,7 @@ export class Namespace {
     // The kernel takes its time, and the next network may need the port of the tunnel.
     for (const { pid } of found.slice(0, 1))
       await runTool(["nsenter", `--net=/proc/${pid}/ns/net`, "ip", "link", "del", "vx"]).catch(ignore(ToolError));
-    for (const { pid } of found) killIfThere(pid);
+    for (const { pid } of found) kill(pid);
     await rm(path, { recursive: true, force: true });
   }
 
@@ -133,12 +134,4 @@ async function processesOf(directory: string): Promise<readonly { readonly pid: 
 
 function linkOf(path: string): string | null {
   return tryOr(() => readlinkSync(path), fallBack(null, "process-ended", "denied"));
-}
-
-function killIfThere(pid: number): void {
-  try {
-    process.kill(pid, "SIGKILL");
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
-  }
 }

@@ -8,12 +8,13 @@
  */
 
 import { constants } from "node:fs";
-import { chmod, mkdir, open, readdir, readFile, rm, rmdir, statfs } from "node:fs/promises";
+import { chmod, mkdir, readdir, readFile, rm, rmdir, statfs } from "node:fs/promises";
 import { join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
 import { parseJson } from "../../base/json.ts";
 import { ignore, recover } from "../../system/expected-errors.ts";
+import { withFile } from "../../system/open-file.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { writeWhole } from "../../system/whole-file.ts";
 
@@ -108,11 +109,8 @@ export async function readMarker(directory: string): Promise<PoolMarker | undefi
 
 /** The page cache would answer a read, also if the disk hangs. */
 async function writeProbe(directory: string): Promise<void> {
-  const file = await open(join(directory, probeFile), constants.O_WRONLY | constants.O_CREAT, 0o600);
-  try {
+  await withFile(join(directory, probeFile), constants.O_WRONLY | constants.O_CREAT, async (file) => {
     await file.write("\n", 0);
     await file.datasync();
-  } finally {
-    await file.close();
-  }
+  });
 }

@@ -8,11 +8,12 @@
  */
 
 import { existsSync, renameSync } from "node:fs";
-import { copyFile, mkdir, open, readdir, rm, stat, symlink, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, readdir, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
 import { ignore, recover } from "../../system/expected-errors.ts";
+import { withFile } from "../../system/open-file.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { dropRestingMarks } from "../snapshots/backup-marks.ts";
 import type { RunDir } from "../driver.ts";
@@ -132,15 +133,12 @@ async function copyOne(from: string, to: string, { mtimeMs }: MovedFile, options
     const source = await holdStillVolume(from, () => false);
     await copyHeldVolume(source, to, { ...options, requireRoom }).finally(() => source.release());
   }
-  const file = await open(to, "r+");
-  try {
+  await withFile(to, "r+", async (file) => {
     // The middle of the millisecond, so that no rounding changes it.
     const seconds = (Math.floor(mtimeMs) + 0.5) / 1_000;
     await file.utimes(seconds, seconds);
     await file.sync();
-  } finally {
-    await file.close();
-  }
+  });
 }
 
 async function switchLink(dir: RunDir, pool: string | null, copied: readonly MovedFile[], signal: AbortSignal) {

@@ -4,10 +4,11 @@
  */
 
 import type { BigIntStats } from "node:fs";
-import { open, rm, stat } from "node:fs/promises";
+import { rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 
 import { fallBack, ignore, isError, logUnexpected } from "../../system/expected-errors.ts";
+import { withFile } from "../../system/open-file.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import type { RunDir } from "../driver.ts";
 import { readJson, writeJson, volumePath } from "../run-directory.ts";
@@ -60,13 +61,10 @@ export async function removeEqualMark(dir: RunDir): Promise<void> {
 }
 
 async function stampOf(dir: RunDir): Promise<string> {
-  const volume = await open(volumePath(dir), "r");
-  try {
+  return withFile(volumePath(dir), "r", async (volume) => {
     await volume.sync();
     return stampText(await volume.stat({ bigint: true }));
-  } finally {
-    await volume.close();
-  }
+  });
 }
 
 function stampText({ ino, size, mtimeNs, ctimeNs }: BigIntStats): string {

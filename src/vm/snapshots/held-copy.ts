@@ -5,6 +5,7 @@
 
 import { open } from "node:fs/promises";
 
+import { withFile } from "../../system/open-file.ts";
 import { writeAll } from "../../system/write-all.ts";
 import { chunkBytes, nextDataIn } from "../volumes/chunk-reader.ts";
 import { isZero, readChunk } from "../volumes/volume-transfer.ts";
@@ -30,13 +31,10 @@ export interface HeldCopyOptions {
  */
 export async function copyHeldVolume(volume: HeldVolume, path: string, options: HeldCopyOptions): Promise<void> {
   const isShared = (await volume.shareTo?.(path)) === true;
-  const file = await open(path, isShared ? "r+" : "wx", 0o600);
-  try {
+  await withFile(path, isShared ? "r+" : "wx", async (file) => {
     if (!isShared) await copyData(volume, file, options);
     await file.sync();
-  } finally {
-    await file.close();
-  }
+  });
   await volume.check();
 }
 

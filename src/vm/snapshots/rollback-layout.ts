@@ -4,6 +4,7 @@ import { type FileHandle, open } from "node:fs/promises";
 
 import { type DiskTransfer, rangeIn, transfersOf } from "../../machine/model/disks/snapshot-layout.ts";
 import type { Volume } from "../../machine/model/disks/volume-layout.ts";
+import { withFile } from "../../system/open-file.ts";
 import { fileDevice } from "../volumes/block-device.ts";
 import type { RunDir } from "../driver.ts";
 import { volumePath } from "../run-directory.ts";
@@ -20,8 +21,7 @@ export async function arrangeDisks(dir: RunDir, path: string, saved: Volume, pre
   const transfers = transfersOf(present, saved);
   if (transfers.length === 0) return [];
   const incomplete: string[] = [];
-  const copy = await open(path, "r+");
-  try {
+  await withFile(path, "r+", async (copy) => {
     const savedMib = (await copy.stat()).size / mebibyte;
     await fitVolume(fileDevice(copy), present);
     for (const transfer of transfers) {
@@ -29,9 +29,7 @@ export async function arrangeDisks(dir: RunDir, path: string, saved: Volume, pre
       else if (!(await takeFromVolume(dir, copy, transfer))) incomplete.push(transfer.disk.name);
     }
     await copy.sync();
-  } finally {
-    await copy.close();
-  }
+  });
   return incomplete;
 }
 

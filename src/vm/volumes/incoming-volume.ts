@@ -13,6 +13,7 @@ import { basename, dirname, join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
 import { fallBack, ignore, reportedElsewhere } from "../../system/expected-errors.ts";
+import { withFile } from "../../system/open-file.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { writeAll } from "../../system/write-all.ts";
 import { chunkBytes, lengthOf } from "./chunk-reader.ts";
@@ -207,12 +208,7 @@ async function fill(
 }
 
 async function createSparse(path: string, bytes: number): Promise<void> {
-  const file = await open(path, "wx", 0o600);
-  try {
-    await file.truncate(bytes);
-  } finally {
-    await file.close();
-  }
+  await withFile(path, "wx", (file) => file.truncate(bytes));
 }
 
 function draftOf(dir: RunDir): RunDir {

@@ -4,11 +4,12 @@
  */
 
 import { constants, existsSync, readdirSync } from "node:fs";
-import { open, rm, stat, statfs } from "node:fs/promises";
+import { rm, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { UserError } from "../../base/errors.ts";
-import { ignore, isError, logUnexpected } from "../../system/expected-errors.ts";
+import { fallBack, ignore, tryOr } from "../../system/expected-errors.ts";
+import { withFile } from "../../system/open-file.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import type { PcSettings } from "../../machine/model/vms/pc-settings.ts";
 import type { VmSpec } from "../../machine/model/records.ts";
@@ -28,12 +29,10 @@ const arrivingPath = (dir: RunDir): string => join(volumeDirectory(dir), arrivin
 /** True when the run directory contains data of the VM: its volume, or the files that a runner created. */
 export function holdsData(dir: RunDir, { driver }: Pick<VmSpec, "driver">): boolean {
   if (driver !== "runner") return existsSync(join(dir.path, volumeFile));
-  try {
-    return readdirSync(dir.path, { withFileTypes: true }).some((file) => file.isFile() && !isRunFile(file.name));
-  } catch (error) {
-    if (!isError(error, "absent")) logUnexpected(error);
-    return false;
-  }
+  return tryOr(
+    () => readdirSync(dir.path, { withFileTypes: true }).some((file) => file.isFile() && !isRunFile(file.name)),
+    fallBack(false, "absent"),
+  );
 }
 
 /** Like `holdsData`, but looks into the pool. Throws if that is unavailable. */
@@ -72,22 +71,12 @@ export async function requireWholeCopy(dir: RunDir, { diskMib }: Volume): Promis
 /** Creates an empty file for the volume that a VM brings along in a live migration. */
 export async function makeArrivingVolume(dir: RunDir, diskMib: number): Promise<void> {
   if (diskMib === 0) return;
-  const file = await open(arrivingPath(dir), "w", 0o600);
-  try {
-    await file.truncate(diskMib * 1024 * 1024);
-  } finally {
-    await file.close();
-  }
+  await withFile(arrivingPath(dir), "w", (file) => file.truncate(diskMib * 1024 * 1024));
 }
 
 /** Makes what has arrived so far durable. Returns the free space beside it. */
 export async function syncArrivingVolume(dir: RunDir): Promise<number> {
-  const file = await open(arrivingPath(dir), "r+");
-  try {
-    await file.sync();
-  } finally {
-    await file.close();
-  }
+  await withFile(arrivingPath(dir), "r+", (file) => file.sync());
   const { bavail, bsize } = await statfs(volumeDirectory(dir));
   return bavail * bsize;
 }
@@ -107,14 +96,11 @@ export async function removeArrivingVolume(dir: RunDir): Promise<void> {
  */
 export async function ensureVolume(dir: RunDir, volume: Volume & PcSettings): Promise<void> {
   if (volume.diskMib === 0) return;
-  const file = await open(volumePath(dir), constants.O_RDWR | constants.O_CREAT, 0o600);
-  try {
+  await withFile(volumePath(dir), constants.O_RDWR | constants.O_CREAT, async (file) => {
     await fitVolume(fileDevice(file), volume);
     await prepareVariables(fileDevice(file), volume);
     await file.sync();
-  } finally {
-    await file.close();
-  }
+  });
   for (const directory of [volumeDirectory(dir), dirname(dir.path)]) await syncDirectory(directory);
   await noteSize(dir);
   await freeGaps(volumePath(dir), volume);

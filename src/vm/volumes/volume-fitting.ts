@@ -1,7 +1,6 @@
 /** Changes a volume so that it has the disks of its VM (`volume-layout.ts`). */
 
 import { execFile } from "node:child_process";
-import { open } from "node:fs/promises";
 import { promisify } from "node:util";
 
 import { isError, logUnexpected } from "../../system/expected-errors.ts";
@@ -13,6 +12,7 @@ import {
   relocationsOf,
   type Volume,
 } from "../../machine/model/disks/volume-layout.ts";
+import { withFile } from "../../system/open-file.ts";
 import type { BlockDevice } from "./block-device.ts";
 import { isZero } from "./volume-transfer.ts";
 
@@ -80,14 +80,11 @@ export async function freeGaps(path: string, volume: Volume): Promise<void> {
 export async function gapsWithData(path: string, volume: Volume): Promise<readonly Range[]> {
   const found: Range[] = [];
   if (gapsOf(volume).length === 0) return found;
-  const file = await open(path, "r");
-  try {
+  return withFile(path, "r", async (file) => {
     for (const gap of gapsOf(volume, (await file.stat()).size / mebibyte))
       if (!(await isHoleOfFile(file, gap.offsetMib * mebibyte, gap.diskMib * mebibyte))) found.push(gap);
     return found;
-  } finally {
-    await file.close();
-  }
+  });
 }
 
 /** Makes these ranges holes, durably. Returns false if the file system cannot do that. */

@@ -14,6 +14,7 @@ import { assert } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
 import { fallBack, ignore, isError, logUnexpected } from "../../system/expected-errors.ts";
 import type { Damage } from "../../machine/model/disks/damage-record.ts";
+import { withFile } from "../../system/open-file.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import type { RunDir } from "../driver.ts";
 import { isKeptByFormerRelease, isSmallerSuccessor, type RecordedSize } from "./outdated-record.ts";
@@ -90,13 +91,10 @@ async function recordedSize(dir: RunDir): Promise<RecordedSize | null> {
 }
 
 async function probe(path: string): Promise<{ readonly size: bigint; readonly ino: bigint }> {
-  const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
-  try {
+  return withFile(path, constants.O_RDONLY | constants.O_NONBLOCK, async (file) => {
     await file.read(Buffer.alloc(1), 0, 1, 0);
     return await file.stat({ bigint: true });
-  } finally {
-    await file.close();
-  }
+  });
 }
 
 export function truncation(path: string, bytes: number, wholeBytes: number): Damage {
@@ -116,15 +114,12 @@ export async function requireIntactVolume(dir: RunDir, isWritten = false): Promi
 export async function noteSize(dir: RunDir): Promise<void> {
   try {
     const record = await readRecord(dir);
-    const file = await open(volumePath(dir), "r");
-    try {
+    await withFile(volumePath(dir), "r", async (file) => {
       const { size } = await file.stat();
       if (size <= (record?.bytes ?? -1)) return;
       await file.sync();
       await writeJson(dir, recordFile, { ...record, bytes: size });
-    } finally {
-      await file.close();
-    }
+    });
   } catch (error) {
     if (!isError(error, "absent", "disk-full", "POOL_UNAVAILABLE")) logUnexpected(error); // the next use tries again
   }

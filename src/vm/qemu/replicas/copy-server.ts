@@ -22,6 +22,7 @@ import { promisify } from "node:util";
 
 import { UserError } from "../../../base/errors.ts";
 import { fallBack, ignore } from "../../../system/expected-errors.ts";
+import { withFile } from "../../../system/open-file.ts";
 import type { CopyTarget, RunDir } from "../../driver.ts";
 import { makeRunDirectory, volumePath } from "../../run-directory.ts";
 import { PatchDraft } from "../../replicas/patch-draft.ts";
@@ -384,13 +385,10 @@ function isMostlyHoles({ bytes, usedBytes }: CopyOrder): boolean {
 }
 
 async function enlarge(path: string, bytes: number): Promise<void> {
-  const file = await open(path, "r+");
-  try {
+  await withFile(path, "r+", async (file) => {
     await file.truncate(bytes);
     await file.sync();
-  } finally {
-    await file.close();
-  }
+  });
 }
 
 /** `cp` shares the blocks where the file system can, and otherwise skips holes without reading them. */
