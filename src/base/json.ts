@@ -7,3 +7,9 @@ export function parseJson<T = unknown>(text: string): T | null | undefined {
     return undefined;
   }
 }
+
+/** Returns undefined if the text is no JSON, or a value without fields. */
+export function parseObject(text: string): Record<string, unknown> | undefined {
+  const value = parseJson(text);
+  return typeof value === "object" && value !== null ? { ...value } : undefined;
+}

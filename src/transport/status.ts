@@ -5,7 +5,7 @@
 
 import { Metadata, status } from "@grpc/grpc-js";
 import { type ErrorCode, type ErrorPlace, UserError, isErrorCode } from "../base/errors.ts";
-import { parseJson } from "../base/json.ts";
+import { parseObject } from "../base/json.ts";
 import type { ErrorDetail } from "./messages.generated.ts";
 import type { Init } from "./wire.ts";
 import { phraseField, readPhrase } from "../base/phrase.ts";
@@ -123,9 +123,4 @@ export function fromStatus(error: { readonly metadata?: Metadata }): UserError |
     next: text("next"),
     phrase: text("phrase"),
   });
-}
-
-function parseObject(json: string): Record<string, unknown> | undefined {
-  const value = parseJson(json);
-  return typeof value === "object" && value !== null ? { ...value } : undefined;
 }

@@ -5,7 +5,6 @@
 
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
-import { readFile } from "node:fs/promises";
 import { constants } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -14,11 +13,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 
 import { UserError } from "../base/errors.ts";
-import { fallBack } from "../system/expected-errors.ts";
 import { hangMs } from "../base/time-limits.ts";
 import type { RunDir } from "./driver.ts";
 import type { VmCommand } from "./mechanism.ts";
-import { uuidOf } from "./run-directory.ts";
+import { readText, uuidOf } from "./run-directory.ts";
 import type { Evidence } from "./vm-exit.ts";
 import { commandLine, parseStat, processState } from "./vm-process.ts";
 import { titleOf } from "../base/workload-name.ts";
@@ -178,8 +176,4 @@ export async function runningGuard(dir: RunDir): Promise<number | null> {
 function isGuard(pid: number, dir: RunDir): boolean {
   const isThere = ![undefined, "Z", "X"].includes(processState(pid)?.state);
   return isThere && commandLine(pid).includes(uuidOf(dir));
-}
-
-async function readText(dir: RunDir, file: string): Promise<string> {
-  return readFile(join(dir.path, file), "utf8").catch(fallBack("", "absent"));
 }

@@ -37,13 +37,14 @@
  */
 
 import { closeSync, constants, existsSync, openSync, readFileSync, unlinkSync } from "node:fs";
-import { chmod, mkdir, readFile, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
+import { chmod, mkdir, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { basename, dirname, join } from "node:path";
 
 import { assert } from "../base/assert.ts";
-import { fallBack, ignore, isError, logUnexpected, recover, tryOr } from "../system/expected-errors.ts";
+import { parseObject } from "../base/json.ts";
+import { fallBack, ignore, recover, tryOr } from "../system/expected-errors.ts";
 import type { VmExit } from "../machine/model/records.ts";
 import { syncDirectory } from "../system/own-directory.ts";
 import { writeWhole } from "../system/whole-file.ts";
@@ -271,13 +272,7 @@ let drafts = 0;
 
 /** Returns the parsed file; null if it is missing or damaged. */
 export async function readJson(dir: RunDir, file: string): Promise<Readonly<Record<string, unknown>> | null> {
-  try {
-    const value: unknown = JSON.parse(await readFile(join(dir.path, file), "utf8"));
-    return typeof value === "object" && value !== null ? { ...value } : null;
-  } catch (error) {
-    if (!isError(error, "absent", SyntaxError)) logUnexpected(error);
-    return null;
-  }
+  return parseObject(await readText(dir, file)) ?? null;
 }
 
 /** Returns the stored identity; null if it is missing or damaged. */
@@ -383,4 +378,8 @@ export async function noteStopTimeout(dir: RunDir, stopTimeoutMs: number | undef
 export async function notedStopTimeout(dir: RunDir): Promise<number | undefined> {
   const stopTimeoutMs = (await readJson(dir, stopTimeoutFile))?.["stopTimeoutMs"];
   return typeof stopTimeoutMs === "number" ? stopTimeoutMs : undefined;
+}
+
+export async function readText(dir: RunDir, file: string): Promise<string> {
+  return readFile(join(dir.path, file), "utf8").catch(fallBack("", "absent"));
 }

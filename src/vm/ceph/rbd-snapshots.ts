@@ -6,7 +6,7 @@
 import { randomUUID } from "node:crypto";
 
 import { UserError } from "../../base/errors.ts";
-import { parseJson } from "../../base/json.ts";
+import { parseObject } from "../../base/json.ts";
 import { ignore } from "../../system/expected-errors.ts";
 import type { Holes } from "../../system/holes.ts";
 import { chunkBytes, lengthOf, zeros } from "../volumes/chunk-reader.ts";
@@ -171,7 +171,7 @@ export class RbdSnapshots {
 function snapshotOf({ id, name, size }: RbdSnapshot, notes: Notes | null): VolumeSnapshot | null {
   const text = notes?.get(notePrefix + id);
   if (text === undefined) return null;
-  const note = parseNote(text);
+  const note: Partial<Record<keyof SnapshotNote, unknown>> = parseObject(text) ?? {};
   const count = (value: unknown, otherwise: number): number =>
     typeof value === "number" && Number.isSafeInteger(value) && value >= 0 ? value : otherwise;
   const description = parseDescription(JSON.stringify(note.description ?? null));
@@ -182,10 +182,6 @@ function snapshotOf({ id, name, size }: RbdSnapshot, notes: Notes | null): Volum
     usedBytes: count(note.usedBytes, size),
     ...(description && { description }),
   };
-}
-
-function parseNote(text: string): Partial<Record<keyof SnapshotNote, unknown>> {
-  return { ...parseJson<object>(text) };
 }
 
 function endedHold(): UserError {

@@ -2,7 +2,7 @@
 
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
-import { open, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { open, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
@@ -45,7 +45,7 @@ import { describeQemu, lackingPackages } from "./qemu-description.ts";
 import { QemuGuestAgent } from "./guests/qemu-guest-agent.ts";
 import { guestNics, needsSeed } from "../../machine/model/vms/guest-identity.ts";
 import { seedFile, seedImage } from "./guests/seed.ts";
-import { writeIsolation, volumeName } from "../run-directory.ts";
+import { readText, volumeName, writeIsolation } from "../run-directory.ts";
 import { makeTaps, removeTaps } from "./network/tap.ts";
 import { type Access as NetworkAccess, UserNetwork } from "./network/user-network.ts";
 import { setMarksCeph } from "./network/ceph-connections.ts";
@@ -462,10 +462,6 @@ const signalNames: Readonly<Record<string, string>> = { "1": "SIGHUP", "2": "SIG
 /** Returns the signal that terminated QEMU, according to its stderr. */
 export function terminatingSignal(stderr: string): string | null {
   return signalNames[/terminating on signal (\d+)/.exec(stderr)?.[1] ?? ""] ?? null;
-}
-
-async function readText(dir: RunDir, file: string): Promise<string> {
-  return readFile(join(dir.path, file), "utf8").catch(fallBack("", "absent"));
 }
 
 /** VMs have a PATH of their own. The QEMU that runs them must be the one that the daemon has asked. */

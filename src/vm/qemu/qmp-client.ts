@@ -5,7 +5,7 @@
 
 import type { Socket } from "node:net";
 
-import { parseJson } from "../../base/json.ts";
+import { parseObject } from "../../base/json.ts";
 import type { RunDir } from "../driver.ts";
 import { connectIn } from "../run-directory.ts";
 import { type QmpAnswer, type QmpArguments, QmpError } from "./qmp-commands.ts";
@@ -138,7 +138,7 @@ export class QmpClient {
 
   #handle(line: string): void {
     const message = parseObject(line);
-    if (message === null) {
+    if (message === undefined) {
       this.#socket.destroy(new Error(`not a QMP message: ${line.slice(0, 80)}`));
     } else if ("QMP" in message) {
       this.#greetingReceived();
@@ -178,9 +178,4 @@ export class QmpClient {
     }
     this.#waiting.clear();
   }
-}
-
-function parseObject(line: string): Readonly<Record<string, unknown>> | null {
-  const value = parseJson(line);
-  return typeof value === "object" && value !== null ? { ...value } : null;
 }
