@@ -5,7 +5,7 @@
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { TraceLine } from "../trace/event.ts";
+import { groupBy } from "../base/lists.ts";
 import type { SimulationResult } from "./simulate.ts";
 
 /** Writes `directory/<name>/trace-<incarnation>-0001.jsonl` and returns the paths. */
@@ -14,21 +14,11 @@ export function writeTraces(result: SimulationResult, directory: string): readon
   for (const { name, lines } of result.lines) {
     const home = join(directory, name);
     mkdirSync(home, { recursive: true });
-    for (const [incarnation, part] of byIncarnation(lines)) {
+    for (const [incarnation, part] of groupBy(lines, (line) => line.incarnation)) {
       const path = join(home, `trace-${String(incarnation).padStart(6, "0")}-0001.jsonl`);
       writeFileSync(path, part.map((line) => `${JSON.stringify(line)}\n`).join(""));
       paths.push(path);
     }
   }
   return paths;
-}
-
-function byIncarnation(lines: readonly TraceLine[]): ReadonlyMap<number, readonly TraceLine[]> {
-  const parts = new Map<number, TraceLine[]>();
-  for (const line of lines) {
-    const part = parts.get(line.incarnation);
-    if (part === undefined) parts.set(line.incarnation, [line]);
-    else part.push(line);
-  }
-  return parts;
 }

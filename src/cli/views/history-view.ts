@@ -1,5 +1,6 @@
 /** Prints the history of events: a period as lines, and the life of a VM as a table. */
 
+import { groupBy } from "../../base/lists.ts";
 import { type NodeNames, withNodeNames } from "../../client/session/node-names.ts";
 import type { ClusterEvent, HistoryGap, HistoryResponse, HistoryVm } from "../../transport/messages.generated.ts";
 import type { Answer } from "../terminal/answer.ts";
@@ -24,7 +25,7 @@ export async function writePeriod(messages: AsyncIterable<HistoryResponse>, json
       await writeLine(json ? JSON.stringify({ progress: false, events: [], gap: gapJson(gap) }) : gapLine(gap));
     }
     const lines = json
-      ? byEntry(events).map(([index, own]) =>
+      ? [...groupBy(events, ({ index }) => index)].map(([index, own]) =>
           JSON.stringify({ index, epoch, progress: false, events: own.map(eventJson) }),
         )
       : events.map((event) => lineWithOrigin(namedEvent(event, known)));
@@ -51,16 +52,6 @@ async function* wholeEntries(messages: AsyncIterable<HistoryResponse>): AsyncIte
     held = last === undefined ? null : { ...message, events: events.filter(({ index }) => index === last) };
   }
   if (held !== null) yield held;
-}
-
-function byEntry(events: readonly ClusterEvent[]): readonly (readonly [number, readonly ClusterEvent[]])[] {
-  const entries = new Map<number, ClusterEvent[]>();
-  for (const event of events) {
-    const others = entries.get(event.index);
-    if (others === undefined) entries.set(event.index, [event]);
-    else others.push(event);
-  }
-  return [...entries];
 }
 
 /** `messages` are the whole answer to a question about the VM `asked`. */

@@ -3,6 +3,7 @@
  * counts them, so it gives the order of all operations on this key. This order must agree with real time.
  */
 
+import { groupBy } from "../../base/lists.ts";
 import type { KvOperation, Reply } from "../../machine/model/commands.ts";
 import type { KvRecord } from "../../machine/model/records.ts";
 
@@ -58,12 +59,7 @@ export class History {
 
   /** Returns all violations: registers that are not linearizable, and lost writes. */
   problems(finalVersion: (key: string) => { version: number; value: string } | undefined): string[] {
-    const byKey = new Map<string, Observation[]>();
-    for (const observation of this.#observations) {
-      const list = byKey.get(observation.key);
-      if (list === undefined) byKey.set(observation.key, [observation]);
-      else list.push(observation);
-    }
+    const byKey = groupBy(this.#observations, ({ key }) => key);
     const problems: string[] = [];
     for (const [key, list] of byKey) problems.push(...registerProblems(key, list));
     for (const [key, list] of byKey) {

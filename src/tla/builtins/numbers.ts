@@ -1,5 +1,6 @@
 /** The community modules about numbers: Bitwise, Combinatorics, DyadicRationals and Statistics. */
 
+import { sum } from "../../base/lists.ts";
 import { integer, plain } from "./arithmetic.ts";
 import { field, fn } from "./sequences.ts";
 import { Fault } from "../values/fault.ts";
@@ -107,10 +108,6 @@ function fitsDistribution(expected: FunctionValue, actual: FunctionValue, alpha:
     throw new Fault("ChiSquare needs expected counts above 0, and at least one observation");
   const due = weights.map((weight) => (weight * sum(seen)) / sum(weights));
   return chiSquaredTail(sum(due.map((count, at) => (seen[at]! - count) ** 2 / count)), keys.length - 1) >= level;
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, number) => total + number, 0);
 }
 
 /** Makes the modules. Results beyond `largest` are errors. */

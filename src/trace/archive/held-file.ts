@@ -8,6 +8,7 @@
  *     trace-archive/checkpoints/ on a voter, the last checkpoint of each day
  */
 
+import { groupBy } from "../../base/lists.ts";
 import { isBefore, parseTraceFileName, type TraceFileName } from "../trace-file-name.ts";
 
 export const archiveDirectory = "trace-archive";
@@ -89,10 +90,5 @@ export function compareFiles(one: string, other: string): number {
 }
 
 function grouped<File>(offers: readonly Offer<File>[], keyOf: (offer: File) => string): Copies<File>[] {
-  const groups = new Map<string, Copies<File>>();
-  for (const offer of offers) {
-    const group = groups.get(keyOf(offer));
-    groups.set(keyOf(offer), group === undefined ? [offer] : [...group, offer]);
-  }
-  return [...groups.values()];
+  return [...groupBy(offers, keyOf).values()];
 }

@@ -5,6 +5,7 @@
  */
 
 import { assert } from "../../base/assert.ts";
+import { groupBy } from "../../base/lists.ts";
 import type { HistoryOperation } from "./history-operation.ts";
 import { type KeyHistory, keyHistory } from "./linear-key-history.ts";
 import { type SearchBounds, type SearchOutcome, searchOrder } from "./linear-search.ts";
@@ -51,7 +52,6 @@ export function checkLinearizability(
 
 /** Groups the operations by key, in the order in which the keys first occur. */
 function byKey(history: readonly HistoryOperation[]): [string, HistoryOperation[]][] {
-  const keys = new Map<string, HistoryOperation[]>();
   for (const operation of history) {
     assert(
       (operation.returnedAt === null) === (operation.result === null),
@@ -61,12 +61,8 @@ function byKey(history: readonly HistoryOperation[]): [string, HistoryOperation[
       operation.returnedAt === null || operation.returnedAt >= operation.invokedAt,
       "an operation returns after it is invoked",
     );
-    const { key } = operation.operation;
-    const operations = keys.get(key);
-    if (operations === undefined) keys.set(key, [operation]);
-    else operations.push(operation);
   }
-  return [...keys];
+  return [...groupBy(history, ({ operation }) => operation.key)];
 }
 
 function earliest(violated: readonly CheckedKey[], bounds: SearchBounds): KeyViolation | undefined {

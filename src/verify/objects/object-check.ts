@@ -3,6 +3,7 @@
  * Wing 1990, theorem 1).
  */
 
+import { groupBy } from "../../base/lists.ts";
 import type { SearchBounds } from "../history/linear-search.ts";
 import type { ObjectHistory } from "./object-history.ts";
 import type { ObjectModel } from "./object-models.ts";
@@ -65,7 +66,7 @@ export async function checkObjects(
   const objects: CheckedObject[] = [];
   let steps = 0;
   let isStopped = false;
-  for (const [key, own] of byKey(operations)) {
+  for (const [key, own] of groupBy(operations, (operation) => operation.key)) {
     try {
       const outcome = await searchObject(own, model, within, pause);
       steps += outcome.steps;
@@ -88,17 +89,6 @@ export async function checkObjects(
   const has = (kind: CheckedObject["kind"]): boolean => objects.some((object) => object.kind === kind);
   const worst = has("violated") ? "violated" : isStopped ? "stopped" : has("undecided") ? "undecided" : "linearizable";
   return { kind: worst, model: model.name, operations: operations.length, unknown, steps, objects };
-}
-
-/** Groups the operations by object, in the order in which the objects first occur. */
-function byKey(operations: readonly ObjectOperation[]): ReadonlyMap<string, readonly ObjectOperation[]> {
-  const keys = new Map<string, ObjectOperation[]>();
-  for (const operation of operations) {
-    const own = keys.get(operation.key);
-    if (own === undefined) keys.set(operation.key, [operation]);
-    else own.push(operation);
-  }
-  return keys;
 }
 
 /** Lets the event loop handle signals now and then. */

@@ -1,6 +1,7 @@
 /** The stream of the events of the cluster. Every node serves it (row S3). */
 
 import { UserError } from "../../../base/errors.ts";
+import { groupBy } from "../../../base/lists.ts";
 import { waitingForVolumesOf } from "../../../machine/decisions/disks/local-volume.ts";
 import { keyEventsOf } from "../../../machine/key-requests.ts";
 import { eventFloor, eventsAfter, type ShownEvent, withPhrase } from "../../../machine/state/events.ts";
@@ -143,11 +144,6 @@ function withWaiting(machine: MachineState, event: ShownEvent): ShownEvent {
 
 /** Groups events by log entry, in order. */
 function byEntry(events: readonly ShownEvent[]): EventPage["entries"] {
-  const entries = new Map<number, ShownEvent[]>();
-  for (const event of events) {
-    const others = entries.get(event.index);
-    if (others === undefined) entries.set(event.index, [event]);
-    else others.push(event);
-  }
+  const entries = groupBy(events, ({ index }) => index);
   return [...entries].sort(([one], [other]) => one - other).map(([, ofEntry]) => ofEntry);
 }

@@ -2,6 +2,7 @@
 
 import { readFile, readdir, statfs } from "node:fs/promises";
 import { cpus, freemem, totalmem } from "node:os";
+import { groupBy, sum } from "../../../base/lists.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
 import { fallBack } from "../../../system/expected-errors.ts";
 import type { MachineUse, VmUse } from "../../../transport/messages.generated.ts";
@@ -28,7 +29,7 @@ export async function machineUse(
     statfs(dataDir),
     readFile("/proc/meminfo", "utf8").catch(fallBack("", "absent")),
   ]);
-  const children = childrenOf(processes);
+  const children = groupBy(processes.keys(), (pid) => processes.get(pid)?.parent ?? 0);
   // Memory that only caches files is free for programs.
   const available = /^MemAvailable: +(\d+) kB$/m.exec(memory)?.[1];
   const times = cpus().map(({ times: { idle, ...busy } }) => ({ idle, busy: Object.values(busy) }));
@@ -47,8 +48,6 @@ export async function machineUse(
     }),
   };
 }
-
-const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
 
 async function readProcesses(): Promise<ReadonlyMap<number, Counted>> {
   const pids = (await readdir("/proc").catch(fallBack([], "absent"))).map(Number).filter((pid) => pid > 0);
@@ -70,16 +69,6 @@ export function parseStat(text: string): Counted | null {
   if (fields.length < 22) return null;
   const field = (number: number): number => Number(fields[number - 3]);
   return { parent: field(4), cpuSeconds: (field(14) + field(15)) / ticksPerSecond, memoryBytes: field(24) * pageBytes };
-}
-
-function childrenOf(processes: ReadonlyMap<number, Counted>): ReadonlyMap<number, readonly number[]> {
-  const children = new Map<number, number[]>();
-  for (const [pid, { parent }] of processes) {
-    const siblings = children.get(parent);
-    if (siblings === undefined) children.set(parent, [pid]);
-    else siblings.push(pid);
-  }
-  return children;
 }
 
 /** Returns the process and all that it has started, directly or not. */

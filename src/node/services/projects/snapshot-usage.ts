@@ -1,5 +1,6 @@
 /** Measures the space of snapshots. The rows of pools lag behind, and those of workers name only the first ones. */
 
+import { sum } from "../../../base/lists.ts";
 import { snapshotWorkers } from "../../../machine/decisions/migrations/snapshot-drain.ts";
 import { presentPoolOf, storageOf } from "../../../machine/model/disks/pool-record.ts";
 import type { Name, NodeId, VmRecord } from "../../../machine/model/records.ts";
@@ -11,7 +12,6 @@ import type { VmServiceParts } from "../vms/vm-service-parts.ts";
 const mebibyte = 2 ** 20;
 const searchesAtOnce = 8;
 
-const sum = (amounts: readonly number[]): number => amounts.reduce((total, amount) => total + amount, 0);
 const mibOf = (snapshots: readonly { readonly usedBytes: number }[]): number =>
   sum(snapshots.map(({ usedBytes }) => Math.ceil(usedBytes / mebibyte)));
 

@@ -11,6 +11,7 @@ import { type Duplex, pipeline } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { UserError } from "../../../base/errors.ts";
+import { sum } from "../../../base/lists.ts";
 import { hangMs } from "../../../base/time-limits.ts";
 import type { OnProgress, RunDir } from "../../driver.ts";
 import { closeIn, connectIn, listenIn } from "../../run-directory.ts";
@@ -239,10 +240,6 @@ async function targetsOf(qmp: Qmp): Promise<readonly string[]> {
 /** Both sides have the same names for ranges. A single disk may have another one at the source. */
 function exportOf(node: string): string {
   return node.startsWith(rangePrefix) ? node : volumeNode;
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, one) => total + one, 0);
 }
 
 /** Passes data in both directions, until one side ends or fails. */
