@@ -45,6 +45,11 @@ export interface Asked {
   readonly request: RequestId | null;
 }
 
+/** Commits the command of a request within the time of its call. Throws if the state machine refuses it. */
+export function executeAsked<Value>(parts: ServiceParts, asked: Asked, command: Command, context: CallContext) {
+  return parts.requests.execute<Value>(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
+}
+
 /**
  * Wraps a command in an envelope, with a hash of the whole request. With the hash the cluster detects that a request id
  * is used for two different requests.

@@ -28,7 +28,7 @@ import { BackupKey } from "../../../system/backup-key.ts";
 import type { BackupView, ScheduleView, SetScheduleRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import { recordAccess } from "../logins/access-record.ts";
-import { type Asked, hashedEnvelope, readAs, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { type Asked, executeAsked, readAs, requireLevel, type ServiceParts } from "../service-parts.ts";
 import { uuidOf } from "../vms/vm-service.ts";
 
 export type ScheduleHandlers = Pick<
@@ -39,13 +39,14 @@ export type ScheduleHandlers = Pick<
 const pageRows = 500;
 
 export function scheduleHandlers(parts: ServiceParts): ScheduleHandlers {
-  const { replica, requests } = parts;
+  const { replica } = parts;
   const execute = async (asked: Asked, command: BackupCommand, context: CallContext) => {
     requireLevel(parts, backupLevel, "there are schedules of backups");
-    const envelope = hashedEnvelope(parts, asked, command, context);
-    const { index, value } = await requests.execute<{ changed?: boolean; runMs?: number; newKeyId?: string }>(
-      envelope,
-      timeoutOf(context),
+    const { index, value } = await executeAsked<{ changed?: boolean; runMs?: number; newKeyId?: string }>(
+      parts,
+      asked,
+      command,
+      context,
     );
     return { index, changed: true, ...value };
   };

@@ -29,7 +29,7 @@ import { formerDiskLevel, levelOf, treeLimitLevel, voterLevel } from "../../../m
 import { BlockedFailoverSurveys } from "../workers/blocked-failovers.ts";
 import { recordAccess } from "../logins/access-record.ts";
 import { type AddressParts, addressesFor, readdress } from "./address-service.ts";
-import { hashedEnvelope, readAs, requireCluster, requireLevel, timeoutOf } from "../service-parts.ts";
+import { executeAsked, hashedEnvelope, readAs, requireCluster, requireLevel, timeoutOf } from "../service-parts.ts";
 import { backUp, type BackupParts } from "../backups/backup-service.ts";
 import { joinCluster, type JoinParts } from "./join-service.ts";
 import { StopNotice } from "./stop-notice.ts";
@@ -367,13 +367,13 @@ function memberChanges(
       const { count: present } = wantedVoters(parts.replica.machine);
       const count = asked.count === 0 ? present : asked.count;
       const command = { kind: "voters-set", count, isHeld: asked.hold } as const;
-      await parts.requests.execute(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
+      await executeAsked(parts, asked, command, context);
       return { count };
     },
     async setTreeLimit(asked, context) {
       requireLevel(parts, treeLimitLevel, "its keys can have a limit");
       const command = { kind: "tree-limit", limitMib: asked.limitMib } as const;
-      await parts.requests.execute(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
+      await executeAsked(parts, asked, command, context);
       return { tree: wholeTreeOf(parts.replica.machine) };
     },
     async preferLeader(asked, context) {

@@ -7,8 +7,8 @@ import type { ClusterShutdownCommand } from "../../../machine/model/cluster/shut
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import { presentBoot } from "../../../vm/present-boot.ts";
 import { surveyMembers, type SurveyParts } from "./member-survey.ts";
-import { type Asked, hashedEnvelope, memberTimeOf, readAs, requireLevel } from "../service-parts.ts";
-import { type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { type Asked, executeAsked, memberTimeOf, readAs, requireLevel } from "../service-parts.ts";
+import type { ServiceParts } from "../service-parts.ts";
 
 export type ShutdownHandlers = Pick<ServiceHandlers["cluster"], "beginShutdown" | "beginStartup" | "getShutdown">;
 
@@ -20,7 +20,7 @@ export function shutdownHandlers(
     requireLevel(parts, shutdownLevel, "the whole cluster can shut down and start");
   };
   const execute = async (asked: Asked, command: ClusterShutdownCommand, context: CallContext) => {
-    await parts.requests.execute(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
+    await executeAsked(parts, asked, command, context);
     return shutdownStatus(parts.replica.machine);
   };
   return {

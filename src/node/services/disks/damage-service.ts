@@ -9,7 +9,7 @@ import type { VmRecord } from "../../../machine/model/records.ts";
 import type { VmNameRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import { damageViews } from "./damage-view.ts";
-import { hashedEnvelope, readAs, requireLevel, timeoutOf } from "../service-parts.ts";
+import { executeAsked, readAs, requireLevel } from "../service-parts.ts";
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
 import { callOwner } from "../consoles/vm-streams.ts";
 
@@ -31,8 +31,7 @@ async function acknowledge(parts: VmServiceParts, request: VmNameRequest, contex
   requireLevel(parts, damageLevel, "the cluster records damaged disks");
   const name = parseWorkload("vm", request.name);
   const damages = damageViews(parts.replica.machine, vmNamed(parts, name));
-  const envelope = hashedEnvelope(parts, request, { kind: "volume-acknowledge", name }, context);
-  const { index } = await parts.requests.execute<VmAnswered>(envelope, timeoutOf(context));
+  const { index } = await executeAsked<VmAnswered>(parts, request, { kind: "volume-acknowledge", name }, context);
   return { index, damages };
 }
 

@@ -18,7 +18,7 @@ import type { VmNameRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import { callRoll } from "../../membership/roll-call.ts";
 import { salvageAtOwner } from "./damage-service.ts";
-import { hashedEnvelope, memberTimeOf, readAs, timeoutOf } from "../service-parts.ts";
+import { executeAsked, memberTimeOf, readAs } from "../service-parts.ts";
 import type { VmServiceParts } from "../vms/vm-service-parts.ts";
 import { requireVolumeLevel } from "./volume-service.ts";
 
@@ -73,7 +73,7 @@ async function chooseAfterRecovery(
 
 async function execute(parts: VmServiceParts, command: Command, context: CallContext): Promise<void> {
   const request = { client: randomUUID(), sequence: 1, acknowledged: 1, opened: null };
-  await parts.requests.execute(hashedEnvelope(parts, { request }, command, context), timeoutOf(context));
+  await executeAsked(parts, { request }, command, context);
 }
 
 /** Returns the worker of the copy from which the VM starts, or null for an empty disk. Throws if it cannot start. */

@@ -6,7 +6,7 @@ import type { GrowDiskRequest, GrowDiskResponse } from "../../../transport/messa
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { disksOf } from "../../../machine/model/disks/volume-layout.ts";
-import { hashedEnvelope, readAs, timeoutOf } from "../service-parts.ts";
+import { executeAsked, readAs } from "../service-parts.ts";
 import { vmNamed, type VmServiceParts } from "../vms/vm-service-parts.ts";
 import { fitDisks, fitHere } from "./guest-disks.ts";
 import { requireVolumeLevel } from "./volume-service.ts";
@@ -31,10 +31,7 @@ async function growDisk(
   const name = parseWorkload("vm", request.name);
   const disk = request.disk === "" ? {} : { disk: request.disk };
   const command = { kind: "volume-grow", name, diskMib: request.diskMib, ...disk } as const;
-  const { index, value } = await parts.requests.execute<VmAnswered>(
-    hashedEnvelope(parts, request, command, context),
-    timeoutOf(context),
-  );
+  const { index, value } = await executeAsked<VmAnswered>(parts, request, command, context);
   const vm = vmNamed(parts, name);
   const waitsFor = await fitDisks(parts, vm, context, request.disk || undefined);
   const resized = disksOf(vm.spec).find((one) => one.name === request.disk);

@@ -36,7 +36,7 @@ import type { DialNode } from "../../host/connections.ts";
 import type { BuiltInImage } from "../../host/drivers.ts";
 import type { LocalImages, ImageProgress as Progress } from "../../worker/local-images.ts";
 import { forwardStream } from "../forwarded-call.ts";
-import { type Asked, hashedEnvelope, readAs, requireCluster, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { type Asked, executeAsked, readAs, requireCluster, type ServiceParts } from "../service-parts.ts";
 
 export interface ImageServiceParts extends ServiceParts {
   readonly self: NodeId;
@@ -52,12 +52,9 @@ const reportEveryMs = 250;
 const dialMs = 5_000;
 
 export function imageService(parts: ImageServiceParts): ServiceHandlers["image"] {
-  const { images, requests } = parts;
+  const { images } = parts;
   const command = async (asked: Asked, imageCommand: ImageCommand, context: CallContext) => {
-    const { index, value } = await requests.execute<ImageAnswered>(
-      hashedEnvelope(parts, asked, imageCommand, context),
-      timeoutOf(context),
-    );
+    const { index, value } = await executeAsked<ImageAnswered>(parts, asked, imageCommand, context);
     return { index, ...value };
   };
   return {

@@ -27,7 +27,7 @@ import { disksOf, usedMib } from "../../../machine/model/disks/volume-layout.ts"
 import { unknownDisks } from "./brought-view.ts";
 import { fitDisks } from "./guest-disks.ts";
 import { refuseLastCopy } from "./volume-refusals.ts";
-import { hashedEnvelope, readAs, requireLevel, timeoutOf, type Asked } from "../service-parts.ts";
+import { type Asked, executeAsked, readAs, requireLevel } from "../service-parts.ts";
 import { copySizeMib } from "./second-copy-view.ts";
 import { slicesOf } from "../slices.ts";
 import { workerNames } from "../views.ts";
@@ -200,7 +200,7 @@ async function execute(
   command: VolumeCommand,
   context: CallContext,
 ): Promise<{ readonly index: number; readonly value: Pick<VmAnswered, "changed"> }> {
-  return parts.requests.execute<VmAnswered>(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
+  return executeAsked<VmAnswered>(parts, asked, command, context);
 }
 
 /** Throws if the state of this cluster does not record where volumes are. */

@@ -11,7 +11,14 @@ import type { ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { recoveryOf } from "../../../shell/shards/shard-recovery.ts";
 import { recordAccess } from "../logins/access-record.ts";
-import { hashedEnvelope, memberTimeOf, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import {
+  executeAsked,
+  hashedEnvelope,
+  memberTimeOf,
+  requireLevel,
+  type ServiceParts,
+  timeoutOf,
+} from "../service-parts.ts";
 
 export type ShardHandlers = Pick<ServiceHandlers["cluster"], "setShards" | "recoverShard">;
 
@@ -22,10 +29,7 @@ export function shardHandlers(parts: ServiceParts): ShardHandlers {
       requireLevel(parts, shardLevel, "its keys can be in shards");
       const { count, depth, voters } = asked;
       const more = { ...(depth === null ? {} : { depth }), ...(voters === null ? {} : { voters }) };
-      await requests.execute(
-        hashedEnvelope(parts, asked, { kind: "shards-set", count, ...more }, context),
-        timeoutOf(context),
-      );
+      await executeAsked(parts, asked, { kind: "shards-set", count, ...more }, context);
       return { sharding: shardingOf(replica.machine) };
     },
 

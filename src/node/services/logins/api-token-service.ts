@@ -14,7 +14,7 @@ import type { CreateApiTokenRequest, CreateApiTokenResponse } from "../../../tra
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import { createSecret, hashOfSecret } from "../../../transport/tls/login-token.ts";
 import { clientEnvelope } from "../../requests/client-envelope.ts";
-import { type ServiceParts, hashedEnvelope, requireLevel, timeoutOf } from "../service-parts.ts";
+import { executeAsked, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { roleOf } from "./user-service.ts";
 import { askedProjects } from "../projects/asked-projects.ts";
 
@@ -29,8 +29,7 @@ export function apiTokenHandlers(parts: ServiceParts): ApiTokenHandlers {
       requireLevel(parts, apiTokenLevel, "users can have API tokens");
       const name = parseName(asked.name, "user name");
       const id = parseName(asked.id, "token id");
-      const envelope = hashedEnvelope(parts, asked, { kind: "api-token-revoke", name, id }, context);
-      const { index } = await parts.requests.execute(envelope, timeoutOf(context));
+      const { index } = await executeAsked(parts, asked, { kind: "api-token-revoke", name, id }, context);
       return { index };
     },
   };
@@ -59,7 +58,7 @@ async function createToken(
     ...askedProjects(parts, asked.projects),
   };
   const { requests } = parts;
-  const first = await requests.execute<ApiToken>(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
+  const first = await executeAsked<ApiToken>(parts, asked, command, context);
   if (first.value.sha256 === command.sha256) return { token, info: apiTokenInfo(first.value) };
   // This is a repeated request, whose first response was lost together with the token.
   const another = { ...command, replaces: first.value.sha256 };

@@ -28,7 +28,7 @@ import type {
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import { createSecret, formatToken, hashOfSecret } from "../../../transport/tls/login-token.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { type Asked, type ServiceParts, hashedEnvelope, readAs, requireCluster, timeoutOf } from "../service-parts.ts";
+import { type Asked, executeAsked, readAs, requireCluster, type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { clientEnvelope, withOrigin } from "../../requests/client-envelope.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import { type WebParts, welcomeLink } from "./web-service.ts";
@@ -44,7 +44,7 @@ export type UserHandlers = Pick<
 const defaultTtlSeconds = 3600;
 
 export function userHandlers(parts: UserServiceParts): UserHandlers {
-  const { requests, replica } = parts;
+  const { replica } = parts;
   const nameOf = (name: string) => parseName(name, "user name");
   return {
     addUser(asked, context) {
@@ -79,14 +79,12 @@ export function userHandlers(parts: UserServiceParts): UserHandlers {
         role: roleOf(asked.role),
         ...newProjects(parts, asked),
       };
-      const envelope = hashedEnvelope(parts, asked, command, context);
-      const { index, value } = await requests.execute<CredentialAnswered>(envelope, timeoutOf(context));
+      const { index, value } = await executeAsked<CredentialAnswered>(parts, asked, command, context);
       return { index, changed: value.changed };
     },
     async removeUser(asked, context) {
       requireCluster(parts);
-      const envelope = hashedEnvelope(parts, asked, { kind: "user-remove", name: nameOf(asked.name) }, context);
-      const { index } = await requests.execute(envelope, timeoutOf(context));
+      const { index } = await executeAsked(parts, asked, { kind: "user-remove", name: nameOf(asked.name) }, context);
       return { index };
     },
     login: (request, context) => login(parts, request, context),
@@ -131,10 +129,7 @@ async function issueToken(
   const sha256 = hashOfSecret(secret);
   const ttlMs = (asked.ttlSeconds || defaultTtlSeconds) * 1000;
   const command = commandWith({ sha256, ttlMs });
-  const { value } = await requests.execute<TokenIssued>(
-    hashedEnvelope(parts, asked, command, context),
-    timeoutOf(context),
-  );
+  const { value } = await executeAsked<TokenIssued>(parts, asked, command, context);
   const token = formatToken({ name: asked.name, secret, pin });
   const link = await welcomeLink(parts, asked.name, secret, context);
   if (value.sha256 === sha256) return { token, link, expiresAtMs: value.expiresAtMs };

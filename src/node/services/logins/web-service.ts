@@ -21,7 +21,7 @@ import type { WebDuty } from "../../membership/web-duty.ts";
 import { certificateOf } from "../../membership/web-keys.ts";
 import { OidcProvider } from "./oidc-provider.ts";
 import {
-  hashedEnvelope,
+  executeAsked,
   memberTimeOf,
   readAs,
   requireCluster,
@@ -56,8 +56,7 @@ export function webHandlers(parts: WebParts): WebHandlers {
           next: "Run `blixard cluster secure`.",
         });
       const command = { kind: "web-set", settings: changedSettings(webSettingsOf(replica.machine), asked) } as const;
-      const envelope = hashedEnvelope(parts, asked, command, context);
-      const { value } = await requests.execute<{ readonly changed: boolean }>(envelope, timeoutOf(context));
+      const { value } = await executeAsked<{ readonly changed: boolean }>(parts, asked, command, context);
       await requests.linearize(timeoutOf(context));
       return value;
     },

@@ -17,7 +17,7 @@ import type { CallContext, ServiceHandlers } from "../../../transport/service.ts
 import type { DaemonConfig } from "../../host/config.ts";
 import { deliverBy } from "../../host/notify-process.ts";
 import { recordAccess } from "../logins/access-record.ts";
-import { type Asked, hashedEnvelope, readAs, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { type Asked, executeAsked, readAs, requireLevel, type ServiceParts } from "../service-parts.ts";
 
 export type NotifyHandlers = Pick<
   ServiceHandlers["cluster"],
@@ -32,12 +32,11 @@ export interface NotifyParts extends ServiceParts {
 const mostListed = 500;
 
 export function notifyHandlers(parts: NotifyParts): NotifyHandlers {
-  const { replica, requests, config } = parts;
+  const { replica, config } = parts;
   const nameOf = ({ name }: { readonly name: string }) => parseName(name, "target name");
   const execute = async (asked: Asked, command: NotifyCommand, context: CallContext) => {
     requireLevel(parts, notifyLevel, "there are notifications");
-    const envelope = hashedEnvelope(parts, asked, command, context);
-    const { index, value } = await requests.execute<WorkerAnswered>(envelope, timeoutOf(context));
+    const { index, value } = await executeAsked<WorkerAnswered>(parts, asked, command, context);
     return { index, changed: value.changed };
   };
   return {

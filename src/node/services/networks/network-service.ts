@@ -15,21 +15,20 @@ import { textOf } from "../../../machine/texts/wording.ts";
 import type { NetworkRequest, NetworkSettings, NetworkView } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { hashedEnvelope, readAs, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { executeAsked, readAs, requireLevel, type ServiceParts } from "../service-parts.ts";
 import { type ClaimParts, knownNodes, refuseNodeInPool } from "../vms/node-claims.ts";
 
 export type NetworkHandlers = Pick<ServiceHandlers["cluster"], "createNetwork" | "deleteNetwork" | "listNetworks">;
 
 export function networkHandlers(parts: ServiceParts & ClaimParts): NetworkHandlers {
-  const { replica, requests } = parts;
+  const { replica } = parts;
   const change = (kind: NetworkCommand["kind"]) => async (asked: NetworkRequest, context: CallContext) => {
     requireLevel(parts, overlayLevel, "there are networks");
     const name = parseName(asked.name, "network name");
     const settings = kind === "network-create" && asked.settings !== null ? settingsOf(asked.settings) : {};
     if (kind === "network-create" && asked.settings?.poolFirst)
       refuseNodeInPool(knownNodes(parts), asked.settings.poolFirst, asked.settings.poolLast);
-    const envelope = hashedEnvelope(parts, asked, { kind, name, ...settings }, context);
-    const { index } = await requests.execute<WorkerAnswered>(envelope, timeoutOf(context));
+    const { index } = await executeAsked<WorkerAnswered>(parts, asked, { kind, name, ...settings }, context);
     const network = replica.machine.networks.get(name);
     return { index, network: network === undefined ? null : viewOf(replica.machine, network) };
   };

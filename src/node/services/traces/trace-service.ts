@@ -13,7 +13,7 @@ import type {
 } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Requests } from "../../requests/requests.ts";
-import { hashedEnvelope, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { executeAsked, requireLevel, type ServiceParts } from "../service-parts.ts";
 
 export async function recordCheckpoint(
   parts: ServiceParts & { readonly requests: Requests },
@@ -22,8 +22,7 @@ export async function recordCheckpoint(
 ): Promise<{ readonly index: number }> {
   requireLevel(parts, traceLevel, "it records checkpoints of traces");
   const { hash, nodes } = asked;
-  const envelope = hashedEnvelope(parts, asked, { kind: "trace-checkpoint", hash, nodes }, context);
-  const { index } = await parts.requests.execute(envelope, timeoutOf(context));
+  const { index } = await executeAsked(parts, asked, { kind: "trace-checkpoint", hash, nodes }, context);
   return { index };
 }
 
@@ -39,6 +38,5 @@ export async function setCheck(
   context: CallContext,
 ): Promise<SetCheckResponse> {
   requireLevel(parts, checkLevel, "its members check the traces");
-  const envelope = hashedEnvelope(parts, asked, { kind: "check-set", isOn: asked.on }, context);
-  return (await parts.requests.execute<SetCheckResponse>(envelope, timeoutOf(context))).value;
+  return (await executeAsked<SetCheckResponse>(parts, asked, { kind: "check-set", isOn: asked.on }, context)).value;
 }

@@ -11,7 +11,7 @@ import type {
 } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { hashedEnvelope, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { executeAsked, requireLevel, type ServiceParts } from "../service-parts.ts";
 
 export async function reportViolation(
   parts: ServiceParts,
@@ -20,8 +20,12 @@ export async function reportViolation(
 ): Promise<Init<ReportViolationResponse>> {
   requireLevel(parts, traceLevel, "it records violations in traces");
   const { nodeId: node, seq, law, detail } = request;
-  const envelope = hashedEnvelope(parts, request, { kind: "trace-violation", node, seq, law, detail }, context);
-  const { index, value } = await parts.requests.execute<ViolationAnswered>(envelope, timeoutOf(context));
+  const { index, value } = await executeAsked<ViolationAnswered>(
+    parts,
+    request,
+    { kind: "trace-violation", node, seq, law, detail },
+    context,
+  );
   return { index, changed: value.changed };
 }
 
@@ -39,6 +43,5 @@ export async function acknowledgeViolation(
   }
   const by = context.caller.kind === "user" ? context.caller.name : localAdministrator;
   const command = { kind: "trace-acknowledge", by, text, ...(lines.length > 0 && { lines }) } as const;
-  const envelope = hashedEnvelope(parts, request, command, context);
-  return (await parts.requests.execute<AcknowledgementRecord>(envelope, timeoutOf(context))).value;
+  return (await executeAsked<AcknowledgementRecord>(parts, request, command, context)).value;
 }

@@ -15,7 +15,7 @@ import { configurationInForce } from "../../../raft/state.ts";
 import { parseAddress } from "../../../transport/address.ts";
 import { knock } from "../../../transport/knock.ts";
 import type { CallContext } from "../../../transport/service.ts";
-import { hashedEnvelope, readAs, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { executeAsked, readAs, type ServiceParts } from "../service-parts.ts";
 import { wantsSecondCopy } from "../../../machine/model/disks/volume-record.ts";
 
 type Create = Extract<VmCommand, { kind: "vm-create" }>;
@@ -48,7 +48,7 @@ export async function releaseBoundVms(
   const command = { kind: "lease-off", node, epoch: lease.epoch, asserted } as const;
   // The id of the request belongs to the drain that follows.
   const request = { client: randomUUID(), sequence: 1, acknowledged: 1, opened: null };
-  await parts.requests.execute(hashedEnvelope(parts, { request }, command, context), timeoutOf(context));
+  await executeAsked(parts, { request }, command, context);
 }
 
 /** A machine that refuses a connection is on. If it is this machine, only a daemon at the address says something. */

@@ -10,7 +10,7 @@ import type { MachineState } from "../../../machine/state/state.ts";
 import { noUsage } from "../../../machine/state/views.ts";
 import type { ProjectRequest, ProjectResource, ProjectView } from "../../../transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
-import { hashedEnvelope, readAs, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { executeAsked, readAs, requireLevel, type ServiceParts } from "../service-parts.ts";
 
 export type ProjectHandlers = Pick<
   ServiceHandlers["cluster"],
@@ -18,7 +18,7 @@ export type ProjectHandlers = Pick<
 >;
 
 export function projectHandlers(parts: ServiceParts): ProjectHandlers {
-  const { replica, requests } = parts;
+  const { replica } = parts;
   const change = (kind: ProjectCommand["kind"]) => async (asked: ProjectRequest, context: CallContext) => {
     requireLevel(parts, projectLevel, "there are projects");
     const name = parseName(asked.name, "project name");
@@ -26,8 +26,7 @@ export function projectHandlers(parts: ServiceParts): ProjectHandlers {
       kind === "project-delete"
         ? { kind, name }
         : { kind, name, limits: limitsOf(asked.limits), ...portsOf(parts, asked), ...storageLimitsOf(parts, asked) };
-    const envelope = hashedEnvelope(parts, asked, command, context);
-    const { index, value } = await requests.execute<WorkerAnswered>(envelope, timeoutOf(context));
+    const { index, value } = await executeAsked<WorkerAnswered>(parts, asked, command, context);
     const { machine } = replica;
     const project = machine.projects.has(name) ? viewOf(machine, name) : null;
     return {

@@ -44,7 +44,7 @@ import type { JobsHere } from "../../worker/jobs-here.ts";
 import { jobViews } from "./vm-jobs.ts";
 import { guestField, movableGuest } from "./guest-machine.ts";
 import { requireResources } from "../consoles/host-access.ts";
-import { hashedEnvelope, memberTimeOf, readAs, requireCluster, requireLevel, timeoutOf } from "../service-parts.ts";
+import { executeAsked, memberTimeOf, readAs, requireCluster, requireLevel, timeoutOf } from "../service-parts.ts";
 import type { Asked } from "../service-parts.ts";
 import { slicesOf } from "../slices.ts";
 import type { VmHere } from "../../peers.ts";
@@ -86,10 +86,7 @@ export async function changeVm(
     requireResources(context.caller, command.spec);
     refuseNodeClaims(knownNodes(parts), command.spec.name, command.spec);
   }
-  const { index, value } = await parts.requests.execute<VmAnswered>(
-    hashedEnvelope(parts, asked, command, context),
-    timeoutOf(context),
-  );
+  const { index, value } = await executeAsked<VmAnswered>(parts, asked, command, context);
   const name = nameAfter(command);
   return { ...respond(parts, name, index, false), warnings: scheduleWarnings(name, value) };
 }

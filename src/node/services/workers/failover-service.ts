@@ -9,7 +9,7 @@ import type { MachineState } from "../../../machine/state/state.ts";
 import type { FailoverTimes } from "../../../transport/messages.generated.ts";
 import type { ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { hashedEnvelope, readAs, requireLevel, type ServiceParts, timeoutOf } from "../service-parts.ts";
+import { executeAsked, readAs, requireLevel, type ServiceParts } from "../service-parts.ts";
 
 export type FailoverHandlers = Pick<ServiceHandlers["cluster"], "getFailover" | "setFailover">;
 
@@ -28,7 +28,7 @@ export function failoverHandlers(parts: ServiceParts): FailoverHandlers {
       await readAs(parts, { consistent: true }, context);
       requireLevel(parts, termsLevel, "the failover time can change while VMs run");
       const command = { kind: "failover-set", afterMs } as const;
-      await parts.requests.execute(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
+      await executeAsked(parts, asked, command, context);
       return timesOf(parts.replica.machine);
     },
   };

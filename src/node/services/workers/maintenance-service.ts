@@ -19,15 +19,7 @@ import { needsSurvey, pendingMachines, roundWait } from "../../../worker/duties/
 import { settingProblem } from "../../../worker/round-turn.ts";
 import { type SurveyedMember, surveyMembers, type SurveyParts } from "../cluster/member-survey.ts";
 import { movePlanView, planned, type PlanParts } from "./move-plans.ts";
-import {
-  type Asked,
-  hashedEnvelope,
-  memberTimeOf,
-  readAs,
-  requireLevel,
-  type ServiceParts,
-  timeoutOf,
-} from "../service-parts.ts";
+import { type Asked, executeAsked, memberTimeOf, readAs, requireLevel, type ServiceParts } from "../service-parts.ts";
 import type { Text } from "../../../machine/texts/phrase.ts";
 import { phraseField } from "../../../base/phrase.ts";
 
@@ -47,7 +39,7 @@ export function maintenanceHandlers(parts: Parts): MaintenanceHandlers {
     requireLevel(parts, maintenanceLevel, "there are rounds of maintenance");
   };
   const execute = async (asked: Asked, command: RoundCommand, context: CallContext) => {
-    await parts.requests.execute(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
+    await executeAsked(parts, asked, command, context);
     return statusOf(parts, false, context);
   };
   return {

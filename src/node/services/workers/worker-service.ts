@@ -39,7 +39,7 @@ import type { VmHere } from "../../peers.ts";
 import type { BroughtDisks } from "../../worker/disks/brought-disks.ts";
 import type { LocalOverlay } from "../../worker/networks/local-overlay.ts";
 import type { LocalQemu } from "../../worker/local-qemu.ts";
-import { hashedEnvelope, memberTimeOf, readAs, requireCluster, requireLevel, timeoutOf } from "../service-parts.ts";
+import { executeAsked, memberTimeOf, readAs, requireCluster, requireLevel, timeoutOf } from "../service-parts.ts";
 import type { Asked, ServiceParts } from "../service-parts.ts";
 import { reservationView, workerNames, workerView } from "../views.ts";
 import { healthByNode, type HealthParts } from "./worker-health.ts";
@@ -187,7 +187,7 @@ async function register(
   };
   // Acquire the lease first. Otherwise VMs could be placed on a worker without a lease, which can never expire.
   await parts.acquireLease(timeoutOf(context));
-  const { index } = await requests.execute(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
+  const { index } = await executeAsked(parts, asked, command, context);
   await parts.overlay.correct();
   const worker = getWorker(replica.machine, self.id);
   return { index, withoutKvm, worker: worker === undefined ? null : viewOf(replica.machine, worker) };
@@ -269,7 +269,7 @@ async function changed(
   command: WorkerChange,
   context: CallContext,
 ): Promise<Init<WorkerResponse>> {
-  const { index } = await parts.requests.execute(hashedEnvelope(parts, asked, command, context), timeoutOf(context));
+  const { index } = await executeAsked(parts, asked, command, context);
   const worker = getWorker(parts.replica.machine, command.node);
   return worker === undefined ? { index } : { index, worker: viewOf(parts.replica.machine, worker) };
 }
