@@ -4,9 +4,9 @@ import { basename } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { isErrorCode, UserError } from "../base/errors.ts";
 import { listBackups } from "../client/backups/backup-list.ts";
-import { projectIdLevel } from "../client/logins/project-id-level.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
+import { projectIdLevel } from "../machine/model/level.ts";
 import type {
   ListBackupFilesRequest,
   RestoreBackupRequest,

@@ -1,7 +1,7 @@
 /** Asks for the level of the cluster. An older daemon ignores the fields of a request that it does not know. */
 
 import { UserError } from "../../base/errors.ts";
-import { stopTimeoutLevel } from "../../machine/model/level.ts";
+import { levelTooLow, stopTimeoutLevel } from "../../machine/model/level.ts";
 import { pcFields, pcLevel } from "../../machine/model/vms/pc-settings.ts";
 import type { VmCreateRequest } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
@@ -31,4 +31,16 @@ export async function requireSettingLevels(
       { next: "Upgrade all nodes, and run `blixard cluster upgrade --finish`." },
     );
   }
+}
+
+/** Throws if the leader confirms a lower level. `what` says what is possible from the level `needed` on. */
+export async function requireClusterLevel(
+  daemon: Pick<DaemonSession, "read">,
+  needed: number,
+  what: string,
+): Promise<void> {
+  const { level } = await daemon.read((asked, options) =>
+    asked.cluster.clusterStatus({ read: { consistent: true } }, options),
+  );
+  if (level < needed) throw levelTooLow(level || 1, needed, what);
 }

@@ -1,8 +1,9 @@
 /** Creates or changes a project, for all front ends. */
 
+import { projectIdLevel } from "../../machine/model/level.ts";
 import type { ProjectRequest, ProjectResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
-import { requireProjectIdLevel } from "../logins/project-id-level.ts";
+import { requireClusterLevel } from "../cluster/cluster-level.ts";
 import { requireProjectLevel } from "../logins/project-level.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
 
@@ -13,6 +14,6 @@ export async function changeProject(
 ): Promise<ProjectResponse> {
   await requireProjectLevel(daemon, project.ports);
   if (project.snapshots?.isLimited === true || Boolean(project.pools))
-    await requireProjectIdLevel(daemon, "projects can have limits for snapshots and pools");
+    await requireClusterLevel(daemon, projectIdLevel, "projects can have limits for snapshots and pools");
   return daemon.write((asked, request, options) => asked.cluster[call]({ ...project, request }, options));
 }

@@ -8,6 +8,7 @@
  */
 
 import type { EntryKind } from "../../base/entry.ts";
+import { type ErrorPlace, UserError } from "../../base/errors.ts";
 import type { Command } from "./commands.ts";
 import { plainSettings } from "./vms/vm-settings.ts";
 
@@ -577,3 +578,11 @@ export const stopTimeoutLevel = 7;
 
 /** From this level on, a notification target can have a format, and certificate authorities of its own. */
 export const targetOptionLevel = 7;
+
+/** `what` says what the cluster can do from the level `needed` on. */
+export function levelTooLow(level: number, needed: number, what: string, place: ErrorPlace = {}): UserError {
+  return new UserError("WRONG_STATE", `the cluster is at level ${level}; from level ${needed} on, ${what}`, {
+    ...place,
+    next: "Upgrade all nodes; see `blixard cluster upgrade`.",
+  });
+}

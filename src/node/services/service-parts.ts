@@ -4,7 +4,7 @@ import { UserError } from "../../base/errors.ts";
 import { hungDaemonMs, responseReserveMs } from "../../base/time-limits.ts";
 import { isObject } from "../../machine/model/check-value.ts";
 import type { Command, Envelope } from "../../machine/model/commands.ts";
-import { levelOf } from "../../machine/model/level.ts";
+import { levelOf, levelTooLow } from "../../machine/model/level.ts";
 import { hashRequest } from "../../machine/tables/request-hash.ts";
 import type { Replica } from "../../replica/replica.ts";
 import type { Freshness, Read, RequestId } from "../../transport/messages.generated.ts";
@@ -94,11 +94,7 @@ export function requireCluster(parts: ServiceParts): void {
 export function requireLevel(parts: ServiceParts, level: number, what: string): void {
   requireCluster(parts);
   const now = levelOf(parts.replica.machine);
-  if (now >= level) return;
-  throw new UserError("WRONG_STATE", `the cluster is at level ${now}; from level ${level} on, ${what}`, {
-    node: parts.replica.raft.self,
-    next: "Upgrade all nodes; see `blixard cluster upgrade`.",
-  });
+  if (now < level) throw levelTooLow(now, level, what, { node: parts.replica.raft.self });
 }
 
 /**
