@@ -3,8 +3,8 @@
 import type { ExportEvent, ExportGap } from "../audit/records.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { ExportFile } from "../trace/exports/export-file.ts";
-import { LineFile } from "../trace/reading/line-file.ts";
 import type { ClusterEvent, HistoryGap } from "../transport/messages.generated.ts";
+import { eventsIn } from "./audit-page/event-spool.ts";
 
 export interface FetchedEvents {
   /** Can be iterated only once. */
@@ -42,15 +42,6 @@ export async function fetchEvents(
     file.close();
   }
   return { events: eventsIn(path), gaps, lastMs, members };
-}
-
-function* eventsIn(path: string): Generator<ExportEvent> {
-  const file = new LineFile(path);
-  try {
-    for (let text = file.next(); text !== undefined; text = file.next()) yield JSON.parse(text) as ExportEvent;
-  } finally {
-    file.close();
-  }
 }
 
 function eventOf(event: ClusterEvent, epoch: number): ExportEvent {

@@ -18,18 +18,22 @@ export class EventSpool {
     if (this.#waiting.push(`${JSON.stringify(event)}\n`) === eventsAtOnce) this.#flush();
   }
 
-  *read(): Generator<ExportEvent> {
+  read(): Generator<ExportEvent> {
     this.#flush();
-    const file = new LineFile(this.#path);
-    try {
-      for (let text = file.next(); text !== undefined; text = file.next()) yield JSON.parse(text) as ExportEvent;
-    } finally {
-      file.close();
-    }
+    return eventsIn(this.#path);
   }
 
   #flush(): void {
     appendFileSync(this.#path, this.#waiting.join(""));
     this.#waiting = [];
+  }
+}
+
+export function* eventsIn(path: string): Generator<ExportEvent> {
+  const file = new LineFile(path);
+  try {
+    for (let text = file.next(); text !== undefined; text = file.next()) yield JSON.parse(text) as ExportEvent;
+  } finally {
+    file.close();
   }
 }

@@ -2,7 +2,7 @@
 
 import { basename, join } from "node:path";
 import { compressedSuffix } from "../reading/trace-bytes.ts";
-import { compressed, type Content, contentOf, storedContent, type TracePiece } from "../transfer/trace-pieces.ts";
+import { type Content, contentAfter, contentOf, storedContent, type TracePiece } from "../transfer/trace-pieces.ts";
 import { checkCopies, parseArchivedTrace } from "./archive-paths.ts";
 import { completeLines } from "./complete-lines.ts";
 
@@ -15,16 +15,7 @@ export function* heldPieces(dataDir: string, path: string, offset: number): Gene
 function heldContent(dataDir: string, path: string, offset: number): Iterable<Content> {
   const place = join(dataDir, path);
   // The check appends to its copies, so they may end anywhere.
-  if (path.startsWith(`${checkCopies}/`)) return linesAfter(place, offset);
+  if (path.startsWith(`${checkCopies}/`)) return contentAfter(completeLines(place), offset);
   if (!path.endsWith(compressedSuffix)) return contentOf(place, offset, true);
-  return offset === 0 ? storedContent(place) : linesAfter(place, offset);
-}
-
-function* linesAfter(path: string, from: number): Generator<Content> {
-  let offset = 0;
-  for (const lines of completeLines(path)) {
-    const known = Math.max(0, from - offset);
-    if (known < lines.length) yield compressed(lines.subarray(known), offset + known);
-    offset += lines.length;
-  }
+  return offset === 0 ? storedContent(place) : contentAfter(completeLines(place), offset);
 }

@@ -110,3 +110,14 @@ export class TraceBytes {
     }
   }
 }
+
+/** Yields the content of a file in pieces of `pieceBytes`. Each piece overwrites the one before. */
+export function* readPieces(path: string, pieceBytes: number): Generator<Buffer, void, undefined> {
+  const file = new TraceBytes(path);
+  const buffer = Buffer.allocUnsafe(pieceBytes);
+  try {
+    for (let piece = file.fill(buffer); piece.length > 0; piece = file.fill(buffer)) yield piece;
+  } finally {
+    file.close();
+  }
+}

@@ -7,7 +7,7 @@ import { uninterrupted } from "../../system/start-thread.ts";
 import { lineBreakBefore } from "../reading/last-line.ts";
 import { LineFile } from "../reading/line-file.ts";
 import { lastRemoved } from "../writing/removed-files.ts";
-import { compressedSuffix, TraceBytes } from "../reading/trace-bytes.ts";
+import { compressedSuffix, readPieces } from "../reading/trace-bytes.ts";
 import { isBefore, parseTraceFileName, traceFileName, type TraceFileName } from "../trace-file-name.ts";
 
 /** Where a reader continues. */
@@ -99,7 +99,9 @@ function firstLogIndex(path: string): number {
 
 export function contentOf(path: string, offset: number, isClosed: boolean): Iterable<Content> {
   if (existsSync(path)) return plainContent(path, offset);
-  return offset === 0 && isClosed ? storedContent(path + compressedSuffix) : restOfCompressed(path, offset);
+  return offset === 0 && isClosed
+    ? storedContent(path + compressedSuffix)
+    : contentAfter(readPieces(path, pieceBytes), offset);
 }
 
 /** Leaves out an incomplete last line: it is being written, or the next start of the daemon removes it. */
@@ -135,24 +137,16 @@ export function* storedContent(path: string): Generator<Content> {
   }
 }
 
-/** The reader has the beginning of a file that was compressed since then. */
-function* restOfCompressed(path: string, from: number): Generator<Content> {
-  const file = new TraceBytes(path);
-  const buffer = Buffer.allocUnsafe(pieceBytes);
-  try {
-    for (
-      let offset = 0, piece = file.fill(buffer);
-      piece.length > 0;
-      offset += piece.length, piece = file.fill(buffer)
-    ) {
-      const known = Math.max(0, from - offset);
-      if (known < piece.length) yield compressed(piece.subarray(known), offset + known);
-    }
-  } finally {
-    file.close();
+/** Compresses the `pieces` of a file, without its first `from` bytes. */
+export function* contentAfter(pieces: Iterable<Buffer>, from: number): Generator<Content> {
+  let offset = 0;
+  for (const piece of pieces) {
+    const known = Math.max(0, from - offset);
+    if (known < piece.length) yield compressed(piece.subarray(known), offset + known);
+    offset += piece.length;
   }
 }
 
-export function compressed(bytes: Buffer, offset: number): Content {
+function compressed(bytes: Buffer, offset: number): Content {
   return { data: uninterrupted(() => gzipSync(bytes)), continues: false, offset, nextOffset: offset + bytes.length };
 }

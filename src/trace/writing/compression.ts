@@ -8,7 +8,7 @@ import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { uninterrupted } from "../../system/start-thread.ts";
 import { writeWholeSync } from "../../system/whole-file.ts";
-import { compressedSuffix, TraceBytes } from "../reading/trace-bytes.ts";
+import { compressedSuffix, readPieces } from "../reading/trace-bytes.ts";
 import { isBefore, parseTraceFileName, traceFileName, type TraceFileName } from "../trace-file-name.ts";
 import { fullerForm } from "../reading/trace-forms.ts";
 
@@ -44,20 +44,13 @@ export function compressFile(path: string): void {
 }
 
 function compress(path: string, append: (bytes: Buffer) => void): void {
-  const file = new TraceBytes(path);
-  const buffer = Buffer.allocUnsafe(pieceBytes);
-  try {
-    for (;;) {
-      const began = performance.now();
-      const piece = file.fill(buffer);
-      if (piece.length === 0) return;
-      const { bavail, bsize } = statfsSync(dirname(path));
-      if (bavail * bsize < leastFreeBytes) throw new Error("the disk is too full");
-      append(uninterrupted(() => gzipSync(piece, { level })));
-      pause(performance.now() - began);
-    }
-  } finally {
-    file.close();
+  let began = performance.now();
+  for (const piece of readPieces(path, pieceBytes)) {
+    const { bavail, bsize } = statfsSync(dirname(path));
+    if (bavail * bsize < leastFreeBytes) throw new Error("the disk is too full");
+    append(uninterrupted(() => gzipSync(piece, { level })));
+    pause(performance.now() - began);
+    began = performance.now();
   }
 }
 

@@ -11,7 +11,7 @@ import { TraceFault } from "../fault.ts";
 import { LineFile } from "../reading/line-file.ts";
 import { parseLine } from "../reading/parse-line.ts";
 import { lastRemoved, recordRemoval } from "./removed-files.ts";
-import { compressedSuffix, TraceBytes } from "../reading/trace-bytes.ts";
+import { compressedSuffix, readPieces } from "../reading/trace-bytes.ts";
 import { isBefore, parseTraceFileName, traceFileName, type TraceFileName } from "../trace-file-name.ts";
 import type { SizedFile } from "./growth.ts";
 
@@ -136,15 +136,9 @@ function firstHeader(directory: string, files: readonly StoredFile[]): TraceLine
 /** Returns the hash of the uncompressed content, or of the part before the damage if the file is damaged. */
 function hashOf(path: string): string {
   const hash = createHash("sha256");
-  const file = new TraceBytes(path);
-  const buffer = Buffer.allocUnsafe(pieceBytes);
-  try {
-    unlessDamaged(() => {
-      for (let piece = file.fill(buffer); piece.length > 0; piece = file.fill(buffer)) hash.update(piece);
-    });
-  } finally {
-    file.close();
-  }
+  unlessDamaged(() => {
+    for (const piece of readPieces(path, pieceBytes)) hash.update(piece);
+  });
   return hash.digest("hex");
 }
 

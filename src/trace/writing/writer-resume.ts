@@ -7,7 +7,7 @@ import { writeWholeSync } from "../../system/whole-file.ts";
 import type { TraceLine } from "../event.ts";
 import { lineBefore, lineBreakBefore } from "../reading/last-line.ts";
 import { parseLine } from "../reading/parse-line.ts";
-import { compressedSuffix, TraceBytes } from "../reading/trace-bytes.ts";
+import { compressedSuffix, readPieces } from "../reading/trace-bytes.ts";
 import {
   isBefore,
   parseTraceFileName,
@@ -55,18 +55,10 @@ function decompress(path: string): void {
   const compressed = path + compressedSuffix;
   if (!existsSync(compressed)) return;
   const source = existsSync(path) ? fullerForm(path, compressed) : compressed;
-  writeWholeSync(path, (append) => readAll(source, append));
+  writeWholeSync(path, (append) => {
+    for (const piece of readPieces(source, chunkBytes)) append(piece);
+  });
   unlinkSync(compressed);
-}
-
-function readAll(path: string, onBytes: (bytes: Buffer) => void): void {
-  const file = new TraceBytes(path);
-  const buffer = Buffer.allocUnsafe(chunkBytes);
-  try {
-    for (let piece = file.fill(buffer); piece.length > 0; piece = file.fill(buffer)) onBytes(piece);
-  } finally {
-    file.close();
-  }
 }
 
 /** Truncates `path` after its last complete line, and returns this line if there is one. */
