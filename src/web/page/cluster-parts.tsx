@@ -6,7 +6,7 @@ import type { CallError } from "../page-data.ts";
 import { asSentence } from "../sentence.ts";
 import { useShell } from "./action.ts";
 import { CallDialog } from "./dialog.tsx";
-import { ChangeButton, Loading, Prose } from "./parts.tsx";
+import { Advised, ChangeButton, Loading } from "./parts.tsx";
 
 interface ReadProps<T> {
   readonly read: { readonly value: T | null; readonly error: CallError | null };
@@ -20,12 +20,7 @@ export function Read<T>({ read: { value, error }, loading, children }: ReadProps
     <>
       {error && (
         <div class="outcome unread" role="alert">
-          <p class="state bad">
-            <Prose text={asSentence(error.message)} />
-          </p>
-          <p class="quiet">
-            <Prose text={error.next} />
-          </p>
+          <Advised tone="bad" text={asSentence(error.message)} next={error.next} />
         </div>
       )}
       {value === null ? error === null && <Loading text={loading} /> : children(value)}
@@ -78,6 +73,19 @@ export function Rows<Row>({ label, rows, keyOf, columns, actions, empty }: RowsP
         ))}
       </tbody>
     </table>
+  );
+}
+
+type NamedRowsProps<Row> = Omit<RowsProps<Row>, "rows" | "keyOf"> & Pick<ReadProps<readonly Row[]>, "read">;
+
+/** The main table of a page, with the rows that a call has read. */
+export function NamedRows<Row extends { readonly name: string }>({ read, ...table }: NamedRowsProps<Row>) {
+  return (
+    <section>
+      <Read read={read} loading={`Reading the ${table.label.toLowerCase()}…`}>
+        {(rows) => <Rows {...table} rows={rows} keyOf={({ name }) => name} />}
+      </Read>
+    </section>
   );
 }
 

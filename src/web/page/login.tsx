@@ -5,7 +5,7 @@ import { useContext, useEffect, useState } from "preact/hooks";
 import type { LoginState, OtherConsole } from "../login-data.ts";
 import type { CallError, Outcome } from "../page-data.ts";
 import { asSentence } from "../sentence.ts";
-import { Loading, Prose } from "./parts.tsx";
+import { Advised, Loading, Prose } from "./parts.tsx";
 import { isConsole, noServer } from "./server.ts";
 
 const UserContext = createContext<LoginState["user"]>(null);
@@ -63,12 +63,7 @@ function Sheet({ title, error, onSubmit, children }: SheetProps) {
         <h1>{title}</h1>
         {error && (
           <div class="outcome" role="alert">
-            <p class="state bad">
-              <Prose text={asSentence(error.message)} />
-            </p>
-            <p class="quiet">
-              <Prose text={error.next} />
-            </p>
+            <Advised tone="bad" text={asSentence(error.message)} next={error.next} />
           </div>
         )}
         {children}

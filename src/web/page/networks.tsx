@@ -5,9 +5,9 @@ import type { Finding, NetworkRow, ProjectRow } from "../cluster-data.ts";
 import type { Outcome } from "../page-data.ts";
 import { digits } from "../sentence.ts";
 import { useShell } from "./action.ts";
-import { asCheck, ClusterHead, flagWords, Opener, Read, Removal, Rows } from "./cluster-parts.tsx";
+import { asCheck, ClusterHead, flagWords, NamedRows, Opener, Read, Removal } from "./cluster-parts.tsx";
 import { CallDialog, Check, CloseButton, Dialog, Field, Option, useForm } from "./dialog.tsx";
-import { Command, Prose } from "./parts.tsx";
+import { Advised, Command, Prose } from "./parts.tsx";
 import { useRead } from "./read.ts";
 import { call } from "./server.ts";
 
@@ -36,6 +36,7 @@ const columns = [
 ];
 
 export function Networks() {
+  const read = useRead<readonly NetworkRow[]>("Network.Rows", {});
   const { open } = useShell();
   const actions = ({ name, vms, isPool }: NetworkRow) => (
     <>
@@ -57,20 +58,7 @@ export function Networks() {
       >
         <Opener text="Create network" dialog={<CreateDialog />} />
       </ClusterHead>
-      <section>
-        <Read read={useRead<readonly NetworkRow[]>("Network.Rows", {})} loading="Reading the networks…">
-          {(rows) => (
-            <Rows
-              label="Networks"
-              keyOf={({ name }) => name}
-              empty="There is no network."
-              rows={rows}
-              columns={columns}
-              actions={actions}
-            />
-          )}
-        </Read>
-      </section>
+      <NamedRows label="Networks" read={read} empty="There is no network." columns={columns} actions={actions} />
     </>
   );
 }
@@ -148,12 +136,7 @@ function TestDialog({ name }: { name: string }) {
         {(findings) =>
           findings.map(({ tone, text, next }) => (
             <div class="outcome">
-              <p class={`state ${tone}`}>
-                <Prose text={text} />
-              </p>
-              <p class="quiet">
-                <Prose text={next} />
-              </p>
+              <Advised tone={tone} text={text} next={next} />
             </div>
           ))
         }

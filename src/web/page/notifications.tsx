@@ -3,7 +3,7 @@
 import { webhookFormats } from "../../machine/model/cluster/webhook-format.ts";
 import type { TargetRow } from "../notify-data.ts";
 import { useShell } from "./action.ts";
-import { ClusterHead, flagWords, Opener, Read, Removal, Rows } from "./cluster-parts.tsx";
+import { ClusterHead, flagWords, NamedRows, Opener, Removal } from "./cluster-parts.tsx";
 import { CallDialog, CloseButton, Dialog, Field, Option, useForm } from "./dialog.tsx";
 import { StateWord } from "./parts.tsx";
 import { useRead } from "./read.ts";
@@ -37,20 +37,13 @@ export function Notifications() {
       <ClusterHead section="notifications" lead={lead}>
         <Opener text="Add target" dialog={<TargetDialog taken={read.value?.map(({ name }) => name) ?? []} />} />
       </ClusterHead>
-      <section>
-        <Read read={read} loading="Reading the targets…">
-          {(rows) => (
-            <Rows
-              label="Targets"
-              keyOf={({ name }) => name}
-              empty="There is no target, so nobody is notified of a failure."
-              rows={rows}
-              columns={columns}
-              actions={actions}
-            />
-          )}
-        </Read>
-      </section>
+      <NamedRows
+        label="Targets"
+        read={read}
+        empty="There is no target, so nobody is notified of a failure."
+        columns={columns}
+        actions={actions}
+      />
     </>
   );
 }

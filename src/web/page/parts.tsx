@@ -61,6 +61,20 @@ export function ChangeButton({ needs = "change", label, refusal: own = "", ...pr
   return <button type="button" {...props} aria-label={label} disabled={refusal !== ""} title={refusal || undefined} />;
 }
 
+/** A result, with the advice below it. */
+export function Advised({ tone, text, next }: { tone: string; text: string; next: string }) {
+  return (
+    <>
+      <p class={`state ${tone}`}>
+        <Prose text={text} />
+      </p>
+      <p class="quiet">
+        <Prose text={next} />
+      </p>
+    </>
+  );
+}
+
 export function ActionOutcome({ action: { error, isBusy } }: { action: Action }) {
   if (error === null) return null;
   const next = isBusy ? "The web console asks again and shows the result here." : error.next;

@@ -3,7 +3,7 @@
 import { cookieWarning } from "../../machine/model/networks/port-ranges.ts";
 import { asSentence } from "../sentence.ts";
 import { limitNames, type ProjectRow, type ResourceUse } from "../cluster-data.ts";
-import { ClusterHead, flagWords, Opener, Read, Removal, Rows } from "./cluster-parts.tsx";
+import { ClusterHead, flagWords, NamedRows, Opener, Removal } from "./cluster-parts.tsx";
 import { CallDialog, Field, SizeField, useForm } from "./dialog.tsx";
 import { useRead } from "./read.ts";
 
@@ -61,6 +61,7 @@ const actions = (project: ProjectRow) => (
 );
 
 export function Projects() {
+  const read = useRead<readonly ProjectRow[]>("Project.Rows", {});
   return (
     <>
       <ClusterHead
@@ -69,20 +70,7 @@ export function Projects() {
       >
         <Opener text="Create project" dialog={<ProjectDialog />} />
       </ClusterHead>
-      <section>
-        <Read read={useRead<readonly ProjectRow[]>("Project.Rows", {})} loading="Reading the projects…">
-          {(rows) => (
-            <Rows
-              label="Projects"
-              keyOf={({ name }) => name}
-              empty="There is no project."
-              rows={rows}
-              columns={columns}
-              actions={actions}
-            />
-          )}
-        </Read>
-      </section>
+      <NamedRows label="Projects" read={read} empty="There is no project." columns={columns} actions={actions} />
     </>
   );
 }

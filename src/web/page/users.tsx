@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { rightsInWords } from "../../machine/texts/rights-text.ts";
 import type { Invitation, ProjectRow, TokenRow, UserRow } from "../cluster-data.ts";
 import { useShell } from "./action.ts";
-import { ClusterHead, Opener, Read, Removal, Rows, Secret } from "./cluster-parts.tsx";
+import { ClusterHead, NamedRows, Opener, Removal, Rows, Secret } from "./cluster-parts.tsx";
 import { CallDialog, Check, CloseButton, Dialog, Field, Option } from "./dialog.tsx";
 import { timeText } from "./parts.tsx";
 import { useRead } from "./read.ts";
@@ -53,20 +53,7 @@ export function Users() {
       <ClusterHead section="users" lead="Each user has one role for the web console, the command line and the API.">
         <Opener text="Add user" dialog={<AddDialog />} />
       </ClusterHead>
-      <section>
-        <Read read={read} loading="Reading the users…">
-          {(rows) => (
-            <Rows
-              label="Users"
-              keyOf={({ name }) => name}
-              empty="There is no user."
-              rows={rows}
-              columns={columns}
-              actions={actions}
-            />
-          )}
-        </Read>
-      </section>
+      <NamedRows label="Users" read={read} empty="There is no user." columns={columns} actions={actions} />
       {read.value !== null && (
         <section>
           <h2>API tokens</h2>
