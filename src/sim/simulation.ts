@@ -12,6 +12,7 @@ import type { LeaseWorld } from "./node/leases.ts";
 import type { PlantedBug } from "./planted/planted-bug.ts";
 import type { ShardStats } from "./shards/shard-world.ts";
 import type { SimulationParts } from "./simulation-parts.ts";
+import type { NetworkStats } from "./world/network.ts";
 import type { WorldStats } from "./world/world.ts";
 
 export interface SimulationOptions {
@@ -79,13 +80,9 @@ export interface SimulationOptions {
   readonly openDisk?: (name: string, wait: (job: () => Promise<void>) => void) => NodeDisk;
 }
 
-export interface SimulationStats extends WorldStats {
+export interface SimulationStats extends WorldStats, NetworkStats {
   virtualSeconds: number;
   events: number;
-  messages: number;
-  dropped: number;
-  duplicated: number;
-  late: number;
   lines: number;
   diskWrites: number;
   acknowledged: number;

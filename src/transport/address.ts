@@ -5,6 +5,7 @@
 import { isIPv4, isIPv6 } from "node:net";
 import { UserError } from "../base/errors.ts";
 import { isLoopback } from "../base/loopback-address.ts";
+import type { PortRange } from "../machine/model/networks/port-ranges.ts";
 
 export interface Address {
   readonly host: string;
@@ -84,11 +85,6 @@ export function metricsAddress(text: string): string {
 export function dialTarget(address: Address): string {
   const scheme = { ipv4: "ipv4", ipv6: "ipv6", name: "dns" }[address.family];
   return `${scheme}:${formatAddress(address)}`;
-}
-
-export interface PortRange {
-  readonly first: number;
-  readonly last: number;
 }
 
 /** Parses `7200-7299`. */

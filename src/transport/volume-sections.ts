@@ -5,7 +5,6 @@
 
 import { returnMemory } from "../base/chunk-memory.ts";
 import { UserError } from "../base/errors.ts";
-import type { NodeId } from "../raft/message.ts";
 import { parseAddress } from "./address.ts";
 import { AnswerReader, AnswerSender } from "./serving/answers.ts";
 import { daemonSilenceMs } from "./channel.ts";
@@ -15,8 +14,8 @@ import type { MessageStream, Refusal } from "./http2/message-stream.ts";
 import { type VmDiskPiece, vmMethods } from "./messages.generated.ts";
 import type { CallContext } from "./service.ts";
 import { fromStatus } from "./status.ts";
+import type { Dialled } from "./volume-stream.ts";
 import { encode, type Init, type Method } from "./wire.ts";
-import type { Security } from "./access/security.ts";
 
 type SectionMethod<Request> = Method<Request, VmDiskPiece, false, true>;
 
@@ -84,12 +83,6 @@ async function sendPiece(answers: AnswerSender, { data = noBytes, portions, ...o
     await answers.send(outgoing, sentBytes === data.length ? () => returnMemory(data) : undefined);
     if (answers.over) return;
   }
-}
-
-interface Dialled {
-  readonly security?: Security;
-  /** The node that must answer. */
-  readonly node?: NodeId;
 }
 
 /** Requests a section from the worker at `address`. */

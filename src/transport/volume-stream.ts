@@ -24,7 +24,7 @@ import { toStatus } from "./status.ts";
 import { decode, encode, type Init } from "./wire.ts";
 import type { Security } from "./access/security.ts";
 
-interface Dialled {
+export interface Dialled {
   readonly security?: Security;
   /** The node that must answer. */
   readonly node?: NodeId;

@@ -3,6 +3,7 @@
 import { resolve } from "node:path";
 import { UserError } from "../../base/errors.ts";
 import { isLoopback, isUnspecified } from "../../base/loopback-address.ts";
+import type { PortRange } from "../../machine/model/networks/port-ranges.ts";
 import { defaultStopTimeoutMs } from "../../machine/model/vms/stop-timeout.ts";
 import { defaultHistoryLimits, type HistoryLimits } from "../../machine/state/history.ts";
 import type { FailoverPolicy } from "../../worker/duties/lease-book.ts";
@@ -12,7 +13,7 @@ import { parseName } from "../../machine/model/names.ts";
 import type { Name } from "../../machine/model/records.ts";
 import { defaultRaftOptions, type RaftOptions } from "../../raft/state.ts";
 import { leaseTimes } from "./lease-times.ts";
-import { metricsAddress, parseAddress, parsePortRange, type PortRange } from "../../transport/address.ts";
+import { metricsAddress, parseAddress, parsePortRange } from "../../transport/address.ts";
 import type { LogFormat, LogLevel } from "./log.ts";
 
 export interface DaemonOptions {

@@ -456,6 +456,6 @@ function isLasting(error: unknown): boolean {
   return error instanceof UserError && error.code === "WRONG_STATE" && error.place.next !== undefined;
 }
 
-function certificateOf({ certificate }: Authority): X509Certificate {
+export function certificateOf({ certificate }: Pick<Authority, "certificate">): X509Certificate {
   return new X509Certificate(Buffer.from(certificate, "base64"));
 }

@@ -17,6 +17,7 @@ import { seal, unseal } from "../../transport/tls/sealed-key.ts";
 import { certifyWebAuthority, certifyWebServer } from "../../transport/tls/web-certificate.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { Requests } from "../requests/requests.ts";
+import { certificateOf } from "./certificates.ts";
 
 export interface WebKeyParts {
   readonly replica: Replica;
@@ -126,10 +127,6 @@ export class WebKeys {
     const privateKey = sealKey === null ? null : unseal(authority.sealedKey, hashOfKey(certificate.publicKey), sealKey);
     return privateKey === null ? null : { certificate, privateKey };
   }
-}
-
-export function certificateOf({ certificate }: WebAuthority): X509Certificate {
-  return new X509Certificate(Buffer.from(certificate, "base64"));
 }
 
 /** A pipe or a device would block one of the threads that write the log. */

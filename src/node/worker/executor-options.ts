@@ -1,5 +1,6 @@
 /** The options of an executor. */
 
+import type { PortRange } from "../../machine/model/networks/port-ranges.ts";
 import type { DriverName, NodeId } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
@@ -15,7 +16,6 @@ import type { TransferPacer } from "./transfers/transfer-pacer.ts";
 import type { Log } from "../host/log.ts";
 import type { VmCount } from "../metrics/vm-count.ts";
 import type { Requests } from "../requests/requests.ts";
-import type { PortRange } from "../../transport/address.ts";
 
 export interface ExecutorOptions {
   readonly self: NodeId;

@@ -1,9 +1,10 @@
 /** A simulated disk in memory. As in the real storage, transactions are atomic, and checksums detect flipped bits. */
 
 import { present } from "../../base/assert.ts";
+import type { LoadedRows } from "../../storage/load.ts";
 import type { GroupWrite, Row } from "../../storage/storage.ts";
 import { Disk } from "./disk.ts";
-import type { FoundOnDisk, NodeDisk, SnapshotOnDisk, WriteFate } from "./node-disk.ts";
+import type { FoundOnDisk, NodeDisk, WriteFate } from "./node-disk.ts";
 import type { PlantedBug } from "../planted/planted-bug.ts";
 
 export class MemoryDisk implements NodeDisk {
@@ -85,7 +86,7 @@ export class MemoryDisk implements NodeDisk {
       this.#damage = "an entry of the log does not follow the one before it";
   }
 
-  readSnapshot(then: (snapshot: SnapshotOnDisk | undefined) => void): void {
+  readSnapshot(then: (snapshot: LoadedRows | undefined) => void): void {
     for (const write of this.#unsynced.splice(0)) this.#commit(write);
     const damaged = this.#damage !== null && this.#planted?.trustsDamage !== true;
     then(damaged ? undefined : this.#disk.snapshot());

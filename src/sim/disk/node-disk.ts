@@ -1,16 +1,11 @@
 /** The interface between a simulated node and its disk. All implementations call back before virtual time continues. */
 
-import type { AppliedState, GroupWrite, Row, StoredGroup } from "../../storage/storage.ts";
+import type { LoadedRows } from "../../storage/load.ts";
+import type { GroupWrite, Row, StoredGroup } from "../../storage/storage.ts";
 
 /** The fate of an interrupted write. `torn`: a part of it reached the disk, which a restart must undo. */
 export const writeFates = ["kept", "lost", "torn"] as const;
 export type WriteFate = (typeof writeFates)[number];
-
-/** A snapshot to send: a consistent view of the durable state. */
-export interface SnapshotOnDisk {
-  readonly applied: AppliedState;
-  readonly rows: readonly Row[];
-}
 
 /** The result of a restart. `damaged`: a checksum is wrong, so the node must not start. */
 export type FoundOnDisk =
@@ -28,7 +23,7 @@ export interface NodeDisk {
   /** Reports an error for `write`. The real storage stops the node; a planted bug may continue. */
   fail(write: GroupWrite, fate: WriteFate): void;
   /** Reads the durable state. It is undefined if there is none or if it is damaged. */
-  readSnapshot(then: (snapshot: SnapshotOnDisk | undefined) => void): void;
+  readSnapshot(then: (snapshot: LoadedRows | undefined) => void): void;
   /** Stages the rows of a snapshot. A crash loses them. */
   stage(token: string, rows: readonly Row[], then: () => void): void;
   /** Flips one stored bit while the node is down. `lot` in [0, 1) selects the bit. */

@@ -5,11 +5,12 @@
  */
 
 import { UserError } from "../../base/errors.ts";
+import type { LoadedRows } from "../../storage/load.ts";
 import { openSqliteStorage, type SqliteStorage } from "../../storage/sqlite.ts";
 import type { GroupWrite, Row, Storage, StoredGroup } from "../../storage/storage.ts";
 import type { Chance } from "../world/chance.ts";
 import { flipBit, readDiskFiles, tornFiles, writeDiskFiles, type DiskFiles } from "./disk-files.ts";
-import type { FoundOnDisk, NodeDisk, SnapshotOnDisk, WriteFate } from "./node-disk.ts";
+import type { FoundOnDisk, NodeDisk, WriteFate } from "./node-disk.ts";
 import { groupName } from "../world/world.ts";
 
 const snapshotPageBytes = 1024 * 1024;
@@ -110,11 +111,11 @@ export class SqlDisk implements NodeDisk {
     return files.set("mark", before.get("mark") ?? Buffer.alloc(0));
   }
 
-  readSnapshot(then: (snapshot: SnapshotOnDisk | undefined) => void): void {
+  readSnapshot(then: (snapshot: LoadedRows | undefined) => void): void {
     this.#options.wait(async () => then(await this.#snapshot()));
   }
 
-  async #snapshot(): Promise<SnapshotOnDisk | undefined> {
+  async #snapshot(): Promise<LoadedRows | undefined> {
     try {
       const reader = await this.#storage?.openSnapshot(groupName);
       if (reader === undefined) return undefined;

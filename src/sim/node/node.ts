@@ -10,6 +10,7 @@ import { type Output, Replica } from "../../replica/replica.ts";
 import { type Attempt, Attempts } from "../../shell/attempts.ts";
 import type { Executor } from "../../shell/executor.ts";
 import { Loop } from "../../shell/loop.ts";
+import type { LoadedRows } from "../../storage/load.ts";
 import type { StoredGroup } from "../../storage/storage.ts";
 import type { TraceEvent } from "../../trace/event.ts";
 import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
@@ -20,7 +21,7 @@ import { Host } from "./host.ts";
 import { Leases } from "./leases.ts";
 import { MemoryTrace } from "./memory-trace.ts";
 import { NodeClock } from "./node-clock.ts";
-import type { NodeDisk, SnapshotOnDisk, WriteFate } from "../disk/node-disk.ts";
+import type { NodeDisk, WriteFate } from "../disk/node-disk.ts";
 import { DiskError, DiskWrites, type DiskTrouble } from "./disk-writes.ts";
 import { PlantedReplica } from "./planted-replica.ts";
 import { startBackups } from "./virtual-backups.ts";
@@ -342,7 +343,7 @@ export class SimulatedNode extends SimulatedProcess {
   }
 
   /** Handles the request of another node for the durable rows. */
-  serveSnapshot(atLeastIndex: number, clock: number, done: (snapshot: SnapshotOnDisk, clock: number) => void): void {
+  serveSnapshot(atLeastIndex: number, clock: number, done: (snapshot: LoadedRows, clock: number) => void): void {
     this.enter(() => {
       this.observe(clock);
       this.disk.readSnapshot((snapshot) => {

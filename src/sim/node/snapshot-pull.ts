@@ -4,8 +4,8 @@ import type { NodeId } from "../../raft/message.ts";
 import { stateFromRows } from "../../machine/state/state.ts";
 import type { Snapshot } from "../../raft/event.ts";
 import type { FetchedSnapshot } from "../../replica/replica.ts";
+import type { LoadedRows } from "../../storage/load.ts";
 import type { Row } from "../../storage/storage.ts";
-import type { SnapshotOnDisk } from "../disk/node-disk.ts";
 import type { SimulatedNode } from "./node.ts";
 
 const timeoutMs = 2_000;
@@ -59,7 +59,7 @@ export class SnapshotPull {
     node.later(askAgainMs, () => this.#ask(pull, from, atLeastIndex));
   }
 
-  #finish(pull: number, { applied, rows }: SnapshotOnDisk, servedAt: number): void {
+  #finish(pull: number, { applied, rows }: LoadedRows, servedAt: number): void {
     if (this.#pull !== pull) return;
     this.#pull += 1;
     this.#node.observe(servedAt);

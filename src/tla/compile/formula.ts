@@ -19,13 +19,7 @@ export interface FormulaParts {
   readonly liveness: readonly Operator[];
 }
 
-interface Collected {
-  initial: Operator[];
-  always: Operator[];
-  steps: Operator[];
-  actions: Operator[];
-  liveness: Operator[];
-}
+type Collected = Record<keyof FormulaParts, Operator[]>;
 
 /** Splits a definition at its conjunctions, also behind the names of other definitions. */
 export function split(operator: Operator): FormulaParts {

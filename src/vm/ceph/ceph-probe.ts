@@ -6,6 +6,7 @@ import { join } from "node:path";
 
 import { fallBack } from "../../system/expected-errors.ts";
 import { toolPath } from "../network/tools.ts";
+import type { PoolSpace } from "../pools/pool-directory.ts";
 import { CephError } from "./ceph-error.ts";
 import { rightsAdvice } from "./ceph-rights.ts";
 import type { CephRunner, RunOptions } from "./ceph-runner.ts";
@@ -15,11 +16,6 @@ const mebibyte = 2 ** 20;
 export const probeTimeoutMs = 10_000;
 /** The checks of `ceph health` that can explain why OSDs do not answer. */
 const outageChecks = ["OSD_DOWN", "PG_AVAILABILITY", "OSDMAP_FLAGS"];
-
-export interface CephSpace {
-  readonly totalMib: number;
-  readonly freeMib: number;
-}
 
 /** The part of `ceph health detail` that matters here. */
 export interface CephHealth {
@@ -108,7 +104,7 @@ export function hasInactiveGroups(health: CephHealth, usage: CephUsage, cephPool
 }
 
 /** Returns the room after replication and within the quota. Without a manager, Ceph does not know it. */
-export function spaceIn(usage: CephUsage, cephPool: string): CephSpace | null {
+export function spaceIn(usage: CephUsage, cephPool: string): PoolSpace | null {
   const stats = usage.pools.find(({ name }) => name === cephPool)?.stats;
   if (stats === undefined) return null;
   const { stored, max_avail: available, quota_bytes: quota = 0 } = stats;

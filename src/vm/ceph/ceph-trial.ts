@@ -4,9 +4,10 @@ import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 
 import { ignore } from "../../system/expected-errors.ts";
+import type { PoolSpace } from "../pools/pool-directory.ts";
 import { CephError } from "./ceph-error.ts";
 import { blocklist } from "./ceph-operations.ts";
-import { type CephSpace, diagnose, fsidOf, fsidProblem, missingPackage, problemOf } from "./ceph-probe.ts";
+import { diagnose, fsidOf, fsidProblem, missingPackage, problemOf } from "./ceph-probe.ts";
 import { probeTimeoutMs, spaceIn, tryWrite, usageOf } from "./ceph-probe.ts";
 import type { CephRunner } from "./ceph-runner.ts";
 import { findAddresses } from "./image-client.ts";
@@ -18,7 +19,7 @@ export interface CephFacts {
   readonly fsid: string;
   /** No disk was tried. */
   readonly isReadOnly: boolean;
-  readonly space: CephSpace | null;
+  readonly space: PoolSpace | null;
 }
 
 const options = { timeoutMs: probeTimeoutMs };

@@ -1,8 +1,9 @@
 /** Knows whether this machine can use one Ceph pool. Nobody waits for a check, and there is one at a time. */
 
+import type { PoolSpace } from "../pools/pool-directory.ts";
 import type { CephAccess } from "./ceph-files.ts";
 import { diagnose, fsidOf, fsidProblem, hasInactiveGroups, missingPackage, problemOf } from "./ceph-probe.ts";
-import { type CephHealth, type CephSpace, probeTimeoutMs, spaceIn, tryWrite, usageOf } from "./ceph-probe.ts";
+import { type CephHealth, probeTimeoutMs, spaceIn, tryWrite, usageOf } from "./ceph-probe.ts";
 import type { CephRunner, RunOptions } from "./ceph-runner.ts";
 
 const checkEveryMs = 10_000;
@@ -17,7 +18,7 @@ export class CephWatch {
   readonly #ending = new AbortController();
   readonly #options: RunOptions;
   #problem: string | null | undefined;
-  #space: CephSpace | null = null;
+  #space: PoolSpace | null = null;
   #isChecking = false;
   #checkAtMs = 0;
   #surveyAtMs = 0;
@@ -36,7 +37,7 @@ export class CephWatch {
   }
 
   /** At the last survey that has succeeded. */
-  get space(): CephSpace | null {
+  get space(): PoolSpace | null {
     return this.#space;
   }
 

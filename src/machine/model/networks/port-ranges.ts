@@ -2,7 +2,7 @@
 
 import { UserError } from "../../../base/errors.ts";
 
-interface PortRange {
+export interface PortRange {
   readonly first: number;
   readonly last: number;
 }

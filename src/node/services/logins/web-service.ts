@@ -16,9 +16,8 @@ import type { CallContext, ServiceHandlers } from "../../../transport/service.ts
 import type { Init } from "../../../transport/wire.ts";
 import type { DialNode } from "../../host/connections.ts";
 import { tryCall } from "../../host/member-call.ts";
-import type { Certificates } from "../../membership/certificates.ts";
+import { certificateOf, type Certificates } from "../../membership/certificates.ts";
 import type { WebDuty } from "../../membership/web-duty.ts";
-import { certificateOf } from "../../membership/web-keys.ts";
 import { OidcProvider } from "./oidc-provider.ts";
 import {
   executeAsked,

@@ -33,7 +33,7 @@ const pollMs = { copying: 200, ending: 5 } as const;
 /** Longest time for the last part, for which the guest is suspended. */
 const lastPartMs = 10_000;
 
-interface Job {
+export interface Job {
   readonly id: string;
   readonly status: string;
   readonly error?: string;

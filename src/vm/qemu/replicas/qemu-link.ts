@@ -24,6 +24,7 @@ import { briefMs } from "../../../base/time-limits.ts";
 import type { CopyTarget, OnProgress, PatchReceiver, RunDir, VmLink, VolumeGrowth } from "../../driver.ts";
 import type { VmCommand } from "../../mechanism.ts";
 import { readJson, writeJson, volumePath } from "../../run-directory.ts";
+import type { Job } from "../disks/disk-mirror.ts";
 import { bitmapBytes, bitmapsOf, ChangedBlocks } from "./changed-blocks.ts";
 import { type GuestPause, hasMarker, pauseMarkers, removeMarker, writeMarker } from "../guest-pause.ts";
 import { hasCopyFailed, hasLostWrites, linkedMark } from "./link-events.ts";
@@ -59,14 +60,6 @@ type RunJob = (paced: QmpArguments) => Promise<void>;
 
 interface Statistics {
   readonly stats: { readonly wr_operations: number };
-}
-
-interface Job {
-  readonly id: string;
-  readonly status: string;
-  readonly error?: string;
-  readonly "current-progress": number;
-  readonly "total-progress": number;
 }
 
 export function linkDirectory(dir: RunDir): RunDir {
