@@ -7,7 +7,7 @@ import { UserError } from "../base/errors.ts";
 import { brackets, mostNesting, tooDeepLine } from "../base/nesting.ts";
 import { isScenarioStep, type ScenarioStep } from "./faults/scenario-step.ts";
 import { newStage, playStep, type Stage } from "./faults/scenario-play.ts";
-import { simulate, type SimulationOptions, type SimulationResult } from "./simulate.ts";
+import type { SimulationOptions, SimulationResult } from "./simulate.ts";
 import type { PlantedBug } from "./planted/planted-bug.ts";
 
 export interface Scenario {
@@ -139,11 +139,6 @@ function playOrMiss(stage: Stage, step: ScenarioStep, missing: ((step: ScenarioS
     if (missing === undefined || !(error instanceof UserError)) throw error;
     missing(step);
   }
-}
-
-/** Runs a scenario in memory. Unmet expectations become problems of the result. */
-export function playScenario(scenario: Scenario, planted: PlantedBug | null = null): SimulationResult {
-  return withExpectations(scenario, simulate(optionsOf(scenario, planted)));
 }
 
 /** Returns `result` with the unmet expectations of `scenario` as additional problems. */

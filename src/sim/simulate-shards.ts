@@ -66,7 +66,6 @@ function resultOf({ world, nodes }: ShardCluster, clients: readonly KeyClient[])
       virtualSeconds: world.scheduler.nowMs / 1_000,
       events: world.scheduler.events,
       lines: sum(nodes, ({ lines }) => lines.written),
-      diskWrites: sum(nodes, ({ disks }) => disks.writes),
       acknowledged: sum(clients, ({ acknowledged }) => acknowledged),
       retries: sum(clients, ({ retries }) => retries),
       givenUp: sum(clients, ({ givenUp }) => givenUp),

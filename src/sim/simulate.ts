@@ -202,7 +202,6 @@ function resultOf(world: World, history: History): Omit<SimulationResult, "seed"
     events: world.scheduler.events,
     ...world.network.stats,
     lines: nodes.reduce((sum, { trace }) => sum + trace.written, 0),
-    diskWrites: nodes.reduce((sum, node) => sum + node.disk.writes, 0),
     acknowledged: history.acknowledged,
     reads: history.reads,
     retries: history.retries,

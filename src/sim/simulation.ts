@@ -84,7 +84,6 @@ export interface SimulationStats extends WorldStats, NetworkStats {
   virtualSeconds: number;
   events: number;
   lines: number;
-  diskWrites: number;
   acknowledged: number;
   reads: number;
   retries: number;

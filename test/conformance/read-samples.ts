@@ -4,8 +4,8 @@
  * you commit.
  */
 
-import { playScenario } from "../../src/sim/scenario.ts";
 import type { ScenarioStep } from "../../src/sim/faults/scenario-step.ts";
+import { playScenario } from "../proofs/simulation/played-scenario.ts";
 import { type Damage, damage, keep } from "./make-samples.ts";
 import { type Line, find, insertAfter, renumber } from "./sample-files.ts";
 

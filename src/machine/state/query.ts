@@ -7,15 +7,7 @@ import { present } from "../../base/assert.ts";
 import { type AuthorityRecord, type UserRecord, userSubject } from "../model/access/credential-record.ts";
 import type { CheckpointRecord } from "../model/cluster/checkpoint-record.ts";
 import type { ImageRecord } from "../model/vms/image-record.ts";
-import type {
-  ClusterRecord,
-  KvRecord,
-  LeaseRecord,
-  NodeId,
-  TokenRecord,
-  VmRecord,
-  WorkerRecord,
-} from "../model/records.ts";
+import type { ClusterRecord, KvRecord, LeaseRecord, NodeId, VmRecord, WorkerRecord } from "../model/records.ts";
 import type { ReservationRecord } from "../model/placement/reservation.ts";
 import { copyKey, type CopyRecord } from "../model/disks/volume-record.ts";
 import { clusterKey, type MachineState } from "./state.ts";
@@ -224,15 +216,6 @@ export function pageOf(all: Iterable<KvRecord>, limit: number, bytes: number): K
     records.push(record);
   }
   return { records, more: false };
-}
-
-/** Returns all join tokens by id, including expired and used ones. */
-export function listTokens(state: MachineState): readonly TokenRecord[] {
-  return recordsOf(state.tokens);
-}
-
-export function countSessions(state: MachineState): number {
-  return state.sessions.size + state.singleUse.size;
 }
 
 function recordsOf<R>(table: ReadableTable<R>): readonly R[] {

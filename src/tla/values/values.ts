@@ -2,7 +2,7 @@ import { FiniteSet } from "./finite-set.ts";
 import { interned } from "./hashing.ts";
 import { functionOver, merge, recordOf } from "./mapping.ts";
 import { Sequence } from "./sequence.ts";
-import { FunctionValue, ModelValue, SetValue, type Value } from "./value-kinds.ts";
+import { FunctionValue, SetValue, type Value } from "./value-kinds.ts";
 
 // Functions to make, read, compare and print values, for code outside of `src/tla`.
 export { compare, equal } from "./equality.ts";
@@ -10,11 +10,6 @@ export { imagesAt } from "./mapping.ts";
 export { printValue } from "./value-print.ts";
 export { fromJson, toJson } from "./value-json.ts";
 export { FunctionValue, ModelValue, SetValue, type Value } from "./value-kinds.ts";
-
-/** Returns the model value with this name. */
-export function modelValue(name: string): ModelValue {
-  return ModelValue.of(name);
-}
 
 /** Makes a set of these elements. */
 export function setOf(elements: Iterable<Value>): SetValue {

@@ -1,11 +1,29 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Command } from "../../../src/machine/model/commands.ts";
+import type { Command, VmCommand } from "../../../src/machine/model/commands.ts";
 import { pendingMigrations } from "../../../src/machine/decisions/migrations/migration.ts";
 import { getVm, listVms } from "../../../src/machine/state/query.ts";
 import type { VmSpec } from "../../../src/machine/model/records.ts";
-import { serviceState, serviceSteps } from "../../../src/machine/model/vms/service-state.ts";
+import { serviceState, type ServiceState } from "../../../src/machine/model/vms/service-state.ts";
 import { create, MachineLog, name, report, worker } from "../../unit/machine/machine-log.ts";
+
+type Kinds = readonly VmCommand["kind"][];
+
+/**
+ * For each pair of states, the commands that lead from one to the other. All other commands leave the state unchanged.
+ * Only a report leads to `running`, except when a move is cancelled while the process still runs: a new process has not
+ * been reported as running yet.
+ */
+const serviceSteps: Readonly<Record<ServiceState, Readonly<Partial<Record<ServiceState, Kinds>>>>> = {
+  stopped: { running: ["vm-report"], failed: ["vm-report"], migrating: ["vm-migrate"] },
+  running: { stopped: ["vm-report", "vm-reassign"], failed: ["vm-report"], migrating: ["vm-migrate"] },
+  failed: { running: ["vm-report"], stopped: ["vm-report", "vm-reassign"], migrating: ["vm-migrate"] },
+  migrating: {
+    running: ["vm-start", "vm-stop", "vm-restart", "vm-delete"],
+    stopped: ["vm-switch", "vm-reassign", "vm-start", "vm-stop", "vm-restart", "vm-delete"],
+    failed: ["vm-start", "vm-stop", "vm-restart", "vm-delete"],
+  },
+};
 
 const run = { argv: ["sleep", "60"] };
 const service = (options: Partial<VmSpec> = {}): Command => create("service/web", { run, cpus: 0, ...options });

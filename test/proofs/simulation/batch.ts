@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { smallestScenario, writeScenario } from "../../../src/checks/simulated-failure.ts";
-import { RunsCount, joinedSummaries, summaryText } from "../../../src/checks/simulated-report.ts";
+import { RunsCount, summaryText } from "../../../src/checks/simulated-report.ts";
 import type { RunsSummary } from "../../../src/checks/simulated-report.ts";
 import { checkedRun, failureOf } from "../../../src/checks/simulated-run.ts";
 import { Chance } from "../../../src/sim/world/chance.ts";
@@ -156,3 +156,34 @@ function runPart(part: number): Promise<{ status: number; summary: RunsSummary }
 }
 
 process.exitCode = values.part === undefined ? await share() : await work(Number(values.part));
+
+/** Joins the summaries of parallel processes. Counts are added, speeds are averaged. */
+function joinedSummaries(parts: readonly RunsSummary[]): RunsSummary {
+  const sum = (of: (part: RunsSummary) => number): number => parts.reduce((total, part) => total + of(part), 0);
+  const kinds = [...new Set(parts.flatMap(({ faultsByKind }) => Object.keys(faultsByKind)))];
+  const byKind = kinds
+    .map((kind) => [kind, sum(({ faultsByKind }) => faultsByKind[kind] ?? 0)] as const)
+    .sort((a, b) => b[1] - a[1]);
+  return {
+    runs: sum(({ runs }) => runs),
+    failedSeeds: parts.flatMap(({ failedSeeds }) => failedSeeds),
+    virtualSeconds: sum(({ virtualSeconds }) => virtualSeconds),
+    virtualSecondsPerSecond: sum((part) => part.virtualSecondsPerSecond) / parts.length,
+    linesVerifiedPerSecond: sum((part) => part.linesVerifiedPerSecond) / parts.length,
+    lines: sum(({ lines }) => lines),
+    acknowledged: sum(({ acknowledged }) => acknowledged),
+    outcomesUnknown: sum(({ outcomesUnknown }) => outcomesUnknown),
+    faults: sum(({ faults }) => faults),
+    faultsByKind: Object.fromEntries(byKind),
+    messagesDropped: sum(({ messagesDropped }) => messagesDropped),
+    messagesDuplicated: sum(({ messagesDuplicated }) => messagesDuplicated),
+    messagesLate: sum(({ messagesLate }) => messagesLate),
+    elections: sum(({ elections }) => elections),
+    damageFound: sum(({ damageFound }) => damageFound),
+    crashes: sum(({ crashes }) => crashes),
+    powerCuts: sum(({ powerCuts }) => powerCuts),
+    diskCopies: sum(({ diskCopies }) => diskCopies),
+    problems: parts.flatMap(({ problems }) => problems),
+    traceHashes: parts.flatMap(({ traceHashes }) => traceHashes),
+  };
+}

@@ -1,6 +1,6 @@
 import { describe, test } from "vitest";
 import type { ScenarioStep } from "../../../src/sim/faults/scenario-step.ts";
-import { playScenario } from "../../../src/sim/scenario.ts";
+import { playScenario } from "./played-scenario.ts";
 import { expectValidResult } from "./valid-result.ts";
 
 /** Crashes a node at each of its writes, with and without the write on disk. No acknowledged write may be lost. */

@@ -15,10 +15,10 @@ import { disconnectPeers } from "../../../src/sim/node/peer-disconnection.ts";
 import { leaderOf } from "../../../src/sim/world/operator.ts";
 import type { SimulationParts } from "../../../src/sim/simulation-parts.ts";
 import type { PlantedBug } from "../../../src/sim/planted/planted-bug.ts";
-import { playScenario } from "../../../src/sim/scenario.ts";
 import type { ScenarioStep } from "../../../src/sim/faults/scenario-step.ts";
 import { simulate } from "../../../src/sim/simulate.ts";
 import type { SimulationResult } from "../../../src/sim/simulate.ts";
+import { playScenario } from "./played-scenario.ts";
 
 /** A mix of faults (`swarm` for the one that the seed selects), or fixed steps. */
 export interface Conditions {

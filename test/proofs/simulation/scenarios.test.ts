@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { parseScenario, playScenario } from "../../../src/sim/scenario.ts";
+import { parseScenario } from "../../../src/sim/scenario.ts";
+import { playScenario } from "./played-scenario.ts";
 import { expectValidResult } from "./valid-result.ts";
 
 const directory = new URL("./scenarios/", import.meta.url);

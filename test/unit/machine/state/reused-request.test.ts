@@ -7,9 +7,10 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Command, Envelope } from "../../../../src/machine/model/commands.ts";
 import { encodeEnvelope } from "../../../../src/machine/envelope.ts";
-import { countSessions, kvGet } from "../../../../src/machine/state/query.ts";
+import { kvGet } from "../../../../src/machine/state/query.ts";
 import { digest, rowsOf, stateFromRows } from "../../../../src/machine/state/state.ts";
 import { MachineLog } from "../machine-log.ts";
+import { countSessions } from "./session-count.ts";
 
 const put = (value: string, key = "/a"): Command => ({ kind: "kv-put", key, value });
 

@@ -1,9 +1,10 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Envelope } from "../../../../src/machine/model/commands.ts";
-import { countSessions, kvGet } from "../../../../src/machine/state/query.ts";
+import { kvGet } from "../../../../src/machine/state/query.ts";
 import { digest } from "../../../../src/machine/state/state.ts";
 import { MachineLog } from "../machine-log.ts";
+import { countSessions } from "./session-count.ts";
 
 function request(client: string, sequence: number, more: Partial<Envelope> = {}): Envelope {
   return {

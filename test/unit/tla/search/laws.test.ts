@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import {
   equal,
   functionFrom,
-  modelValue,
+  ModelValue,
   printValue,
   record,
   sequenceOf,
@@ -120,5 +120,5 @@ test("a printed value is parsed as the same value", () => {
 });
 
 test("a model value equals only itself", () => {
-  fc.assert(fc.property(value, (other) => !equal(modelValue("m"), other)));
+  fc.assert(fc.property(value, (other) => !equal(ModelValue.of("m"), other)));
 });

@@ -11,7 +11,7 @@ import {
   equal,
   fromJson,
   functionFrom,
-  modelValue,
+  ModelValue,
   printValue,
   record,
   sequenceOf,
@@ -150,9 +150,9 @@ plainTest(
 );
 
 plainTest("model values equal only themselves", () => {
-  expect(equal(modelValue("n1"), modelValue("n1"))).toBe(true);
-  expect(equal(modelValue("n1"), "n1")).toBe(false);
-  expect(printValue(setOf([modelValue("b"), modelValue("a")]))).toBe("{a, b}");
+  expect(equal(ModelValue.of("n1"), ModelValue.of("n1"))).toBe(true);
+  expect(equal(ModelValue.of("n1"), "n1")).toBe(false);
+  expect(printValue(setOf([ModelValue.of("b"), ModelValue.of("a")]))).toBe("{a, b}");
 });
 
 plainTest("JSON is converted to values as by TLC, and back", () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { Command } from "../../../../../src/machine/model/commands.ts";
-import { clusterOf, listTokens } from "../../../../../src/machine/state/query.ts";
+import { clusterOf } from "../../../../../src/machine/state/query.ts";
 import { MachineLog, name } from "../../machine-log.ts";
 
 const hash = "a".repeat(64);
@@ -48,7 +48,7 @@ describe("join tokens", () => {
     expect(log.refuse(useToken("u"))).toContain("NOT_FOUND");
     expect(log.refuse(useToken("t", { sha256: "b".repeat(64) }))).toContain("CONFLICT the secret");
     expect(log.refuse(useToken("t", { name: "three" }))).toContain("CONFLICT join token t is for a node named two");
-    expect(listTokens(log.state)).toMatchObject([{ usedBy: null }]);
+    expect(log.state.tokens.keys().map((id) => log.state.tokens.get(id)!)).toMatchObject([{ usedBy: null }]);
   });
 
   test("expire by the time of the leader, which never decreases", () => {
@@ -75,6 +75,11 @@ describe("join tokens", () => {
     expect(log.refuse(createToken("more"))).toContain("OVERLOADED");
     log.timeMs += 3_600_001;
     log.accept(createToken("more"));
-    expect(listTokens(log.state).map(({ tokenId }) => tokenId)).toEqual(["more"]);
+    expect(
+      log.state.tokens
+        .keys()
+        .map((id) => log.state.tokens.get(id)!)
+        .map(({ tokenId }) => tokenId),
+    ).toEqual(["more"]);
   });
 });
