@@ -2,7 +2,8 @@ import { once } from "node:events";
 import { Flags } from "@oclif/core";
 import { within } from "../base/time-limits.ts";
 import { parseWholeNumber } from "../client/values/name.ts";
-import { DaemonCommand, defaultAddress } from "../cli/session/command.ts";
+import { DaemonCommand } from "../cli/session/command.ts";
+import { defaultAddress } from "../transport/address.ts";
 
 export default class Web extends DaemonCommand {
   static override summary = "Show the cluster in a browser.";

@@ -48,14 +48,6 @@ const titleOf = (name: string): string =>
     .replace(/(_total|_seconds|_bytes|_info)+$/, "")
     .replaceAll("_", " ");
 
-/** Returns the expressions of all panels. */
-export const dashboardExpressions = (): readonly string[] =>
-  Object.values(sections).flatMap((rows) =>
-    Object.entries(rows as Readonly<Record<string, MetricRow>>).flatMap(([name, row]) =>
-      targetsOf(name, row).map(({ expr }) => expr),
-    ),
-  );
-
 export function dashboard(): string {
   const panels: object[] = [];
   let y = 0;

@@ -3,7 +3,7 @@
 import type { ErrorCode } from "../base/errors.ts";
 import type { Entry } from "../base/entry.ts";
 import type { AddressChange, Configuration, Member, PlacedConfiguration } from "./configuration.ts";
-import type { GroupId, NodeId, RaftMessage, Role } from "./message.ts";
+import type { NodeId, RaftMessage, Role } from "./message.ts";
 import type { RaftTrace } from "./trace-event.ts";
 
 /** A command that a client wants to add to the log. The caller chooses `id` to match the answer to its request. */
@@ -115,5 +115,3 @@ export type Effect =
   | { readonly kind: "trim"; readonly index: number }
   /** The committed configuration does not contain this node: stop it. */
   | { readonly kind: "removed"; readonly configurationIndex: number };
-
-export type { GroupId, NodeId };

@@ -20,9 +20,6 @@ import { Watch, type Failure } from "./compile/watch.ts";
 export type { SpecificationInput } from "./load.ts";
 export { State } from "./search/state.ts";
 export { TlaError } from "./values/fault.ts";
-export type { StepName } from "./compile/labels.ts";
-export type { Failure } from "./compile/watch.ts";
-export type { Pointwise } from "./compile/pointwise.ts";
 export type { SyntaxNode, SyntaxParser } from "./parse/syntax.ts";
 
 /** The reasons why an action has no next state. */

@@ -16,7 +16,6 @@ import { type RunVerdict, summed } from "./sum.ts";
 import type { Verdict } from "./verdict.ts";
 import type { RunCheckOptions, VerifyOptions, VerifyProgress } from "./check-options.ts";
 
-export type { RunVerdict } from "./sum.ts";
 export type { RunCheckOptions, VerifyProgress } from "./check-options.ts";
 
 export interface VerifyResult {

@@ -20,8 +20,6 @@ import { connectClient } from "../../transport/client.ts";
 import { onlyLocalDaemon } from "../../transport/local-daemons.ts";
 import { commandSession } from "./command-session.ts";
 
-export { defaultAddress };
-
 /** Parses an address and returns its canonical form. */
 export async function readAddress(text: string): Promise<string> {
   return formatAddress(parseAddress(text));

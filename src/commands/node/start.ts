@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { Flags } from "@oclif/core";
-import { LocalCommand, defaultAddress, readAddress } from "../../cli/session/command.ts";
+import { LocalCommand, readAddress } from "../../cli/session/command.ts";
 import { defaultWaitMs } from "../../client/session/daemon-session.ts";
 import { runForeground } from "../../cli/terminal/foreground.ts";
 import { isJournal } from "../../system/journal.ts";
@@ -16,7 +16,13 @@ import { parseMebibytes } from "../../client/values/size.ts";
 import { exitStatus } from "../../base/errors.ts";
 import { programCommand, thisProgram } from "../../system/program-command.ts";
 import type { DaemonOptions } from "../../node/daemon.ts";
-import { formatAddress, metricsAddress, parseAddress, parsePortRange } from "../../transport/address.ts";
+import {
+  defaultAddress,
+  formatAddress,
+  metricsAddress,
+  parseAddress,
+  parsePortRange,
+} from "../../transport/address.ts";
 
 const duration = (description: string) =>
   Flags.custom<number>({ parse: async (text) => parseDuration(text) })({ description, helpValue: "TIME" });

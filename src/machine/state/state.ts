@@ -49,19 +49,6 @@ import type { SharedPoolRecord } from "../model/disks/shared-pool-record.ts";
 import type { SharedVolumeRecord } from "../model/disks/shared-volume-record.ts";
 import { viewSharedVolume } from "./shared-views.ts";
 
-export type Mark =
-  | "timeMs"
-  | "aheadMs"
-  | "displacedIndex"
-  | "displacedOnceIndex"
-  | "eventFloor"
-  | "turn"
-  | "level"
-  | "lostEpoch"
-  | "network"
-  | "voters"
-  | "votersHeld";
-
 /** Read access to the state, for everything except `apply`. */
 export interface MachineState {
   readonly cluster: ReadableTable<ClusterRecord>;

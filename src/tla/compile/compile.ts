@@ -14,7 +14,8 @@ import {
   compileSet,
   compileTuple,
 } from "./compile-structures.ts";
-import { refuse, type Code, type Scope } from "./scope.ts";
+import type { Code } from "./registers.ts";
+import { refuse, type Scope } from "./scope.ts";
 import type { Expression } from "../parse/syntax.ts";
 import { interned } from "../values/hashing.ts";
 import { checkLiteral } from "../values/kinds.ts";

@@ -1,7 +1,7 @@
 import { assert, present } from "../../base/assert.ts";
 import { TlaError, type Place } from "../values/fault.ts";
 import type { Host } from "../values/host.ts";
-import { FrameLayout, type Callable, type Code, type Frame, type Registers } from "./registers.ts";
+import { FrameLayout, type Code, type Frame, type Registers } from "./registers.ts";
 import type { Expression, InstanceDefinition, Module, OperatorDefinition } from "../parse/syntax.ts";
 import type { Value } from "../values/value-kinds.ts";
 
@@ -183,5 +183,3 @@ export function refuse(scope: Scope, at: Place, what: string): Code {
     throw new TlaError(`${what} cannot be evaluated`, at);
   };
 }
-
-export type { Callable, Code, Frame };

@@ -35,11 +35,6 @@ export function linearizabilityText(verdict: LinearizabilityVerdict): string {
   }
 }
 
-/** Returns the verdict as a JSON document with the additional field `ok`. */
-export function linearizabilityJson(verdict: LinearizabilityVerdict): string {
-  return JSON.stringify({ ok: verdict.kind === "linearizable", ...verdict }, null, 2);
-}
-
 function countsText({ operations, unknown, keys, steps }: HistoryCounts): string {
   return `${counted(operations, "operation")} on ${counted(keys, "key")}, ${unknown} with an unknown outcome, ${steps} tried`;
 }

@@ -18,8 +18,6 @@ import { imageCalls } from "./image-calls.ts";
 import { notifyCalls } from "./notify-calls.ts";
 import { vmCalls } from "./vm-calls.ts";
 
-export type { Call, CallParts };
-
 /** The calls with which the page reads the graphs of VMs and workers. */
 const usageCalls = { "Vm.Usage": usage("vm"), "Worker.Usage": usage("worker") };
 

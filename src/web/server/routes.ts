@@ -3,7 +3,8 @@
 import { once } from "node:events";
 import { UserError } from "../../base/errors.ts";
 import { uploadPieceBytes } from "../page-data.ts";
-import { type Call, calls } from "./calls.ts";
+import type { Call } from "./call.ts";
+import { calls } from "./calls.ts";
 import { sendLive } from "./live.ts";
 import type { PageFiles } from "./page-files.ts";
 import { type Exchange, type Route, addressOf, fieldsOf, linesHeaders, sendJson } from "./route.ts";

@@ -10,7 +10,7 @@ import { join, resolve } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { stringify } from "yaml";
 import { alerts } from "../../../src/metrics/alerts.ts";
-import { dashboardExpressions } from "../../../src/metrics/dashboard.ts";
+import { dashboard } from "../../../src/metrics/dashboard.ts";
 import { generatedDocuments } from "../../../src/metrics/documents.ts";
 import { type MetricName, table } from "../../../src/metrics/table.ts";
 
@@ -251,7 +251,10 @@ test.skipIf(skipped !== "")(`no alert fires during an upgrade, an election, a dr
 });
 
 test.skipIf(skipped !== "")(`the queries of the dashboard are valid${skipped}`, () => {
-  const rules = dashboardExpressions().map((expression, at) => ({
+  const { panels } = JSON.parse(dashboard()) as { panels: { targets?: { expr: string }[] }[] };
+  const queries = panels.flatMap(({ targets = [] }) => targets);
+  expect(queries).not.toEqual([]);
+  const rules = queries.map(({ expr: expression }, at) => ({
     record: `panel:${at}`,
     expr: expression.replaceAll("$__rate_interval", "1m"),
   }));

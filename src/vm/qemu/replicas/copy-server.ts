@@ -23,6 +23,7 @@ import { promisify } from "node:util";
 import { UserError } from "../../../base/errors.ts";
 import { fallBack, ignore } from "../../../system/expected-errors.ts";
 import { withFile } from "../../../system/open-file.ts";
+import { kill } from "../../confinement/confined-user.ts";
 import type { CopyTarget, RunDir } from "../../driver.ts";
 import { makeRunDirectory, volumePath } from "../../run-directory.ts";
 import { PatchDraft } from "../../replicas/patch-draft.ts";
@@ -38,7 +39,7 @@ import {
   sparedBytes,
   hashesAt,
 } from "../../volumes/volume-transfer.ts";
-import { kill, NbdProcess, program, type ServerOrder, textOf } from "./nbd-process.ts";
+import { NbdProcess, program, type ServerOrder, textOf } from "./nbd-process.ts";
 import { poolOf, volumeDirectory } from "../../volumes/volume-directory.ts";
 
 const other = "drain this worker, so that another one gets the copy";

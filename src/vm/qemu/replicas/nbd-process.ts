@@ -170,8 +170,6 @@ function notInstalled(): UserError {
   });
 }
 
-export { kill };
-
 /** The daemon syncs a patch itself (`patch-draft.ts`), so that QEMU never waits for that. */
 function formatOf(path: string): readonly string[] {
   return path.endsWith(".qcow2") ? ["--format", "qcow2", "--cache", "unsafe"] : ["--format", "raw"];

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { HistoryOperation } from "../../../../src/verify/history/history-operation.ts";
-import { linearizabilityJson, linearizabilityText } from "../../../../src/verify/history/linear-report.ts";
+import { linearizabilityText } from "../../../../src/verify/history/linear-report.ts";
 import type { LinearizabilityVerdict } from "../../../../src/verify/history/linear-verdict.ts";
 import { checkLinearizability } from "../../../../src/verify/history/linearizability.ts";
 import { absent, deleted, found, get, key, op, put, refused, remove, written } from "../linear-history.ts";
@@ -277,11 +277,11 @@ test("a violation shows the longest valid order and the operation without a plac
       "  5 operations on 1 key, 0 with an unknown outcome, 3 tried",
     ].join("\n"),
   );
-  const json = JSON.parse(linearizabilityJson(verdict)) as {
-    ok: boolean;
+  const json = JSON.parse(JSON.stringify(verdict)) as {
+    kind: string;
     violation: { prefix: unknown[]; unplaced: unknown[] };
   };
-  expect(json.ok).toBe(false);
+  expect(json.kind).toBe("violated");
   expect(json.violation.prefix).toEqual(history.slice(0, 3));
   expect(json.violation.unplaced).toEqual([{ operation: history[3], why: 'the key is "b" at version 2 by then' }]);
 });
