@@ -15,22 +15,16 @@ import { type Message, noLeaderMessage } from "../notify/message.ts";
 import { longestDeferralMs, type Outcome, outcomeFor, recipientsOf } from "../notify/outcome.ts";
 import { isVoter } from "../raft/configuration.ts";
 import { configurationInForce } from "../raft/state.ts";
-import type { Replica } from "../replica/replica.ts";
 import type { Loop } from "../shell/loop.ts";
-import type { Clock } from "../shell/ports.ts";
 import { fallBack, tryOr } from "../system/expected-errors.ts";
 import type { DaemonConfig } from "./host/config.ts";
-import type { Log } from "./host/log.ts";
+import type { Ports } from "./host/daemon-ports.ts";
 import { deliverBy } from "./host/notify-process.ts";
 
-export interface LeaderAlarmParts {
+export interface LeaderAlarmParts extends Ports<"replica" | "clock" | "wallClock" | "log"> {
   readonly config: Pick<DaemonConfig, "notifyCommand" | "dataDir" | "name">;
   readonly identity: { readonly clusterId: string; readonly epoch: number };
-  readonly replica: Replica;
   readonly loop: Pick<Loop, "writeRowsNow">;
-  readonly clock: Clock;
-  readonly wallClock: Clock;
-  readonly log: Log;
 }
 
 interface Deferred {

@@ -3,20 +3,16 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { drainOf } from "../machine/model/placement/drain-record.ts";
-import type { NodeId } from "../machine/model/records.ts";
-import type { MachineState } from "../machine/state/state.ts";
 import { DepartureLoop } from "../shell/departure-loop.ts";
-import type { Clock } from "../shell/ports.ts";
 import { RoundLoop } from "../shell/round-loop.ts";
 import { drainTimeMs, ShutdownDrain, wholeShutdownMs } from "../shell/shutdown-drain.ts";
 import type { PeerTransport } from "../transport/peers/transport.ts";
 import { presentBoot } from "../vm/present-boot.ts";
-import type { Log } from "./host/log.ts";
+import type { Ports } from "./host/daemon-ports.ts";
 import { CommandDirectory } from "./host/machine-commands.ts";
 import type { InForce } from "./host/reload.ts";
 import { promiseOf } from "./host/task-promise.ts";
 import type { Leases } from "./leases/leases.ts";
-import type { Requests } from "./requests/requests.ts";
 import { surveyMembers, type SurveyParts } from "./services/cluster/member-survey.ts";
 import type { LocalExecutor } from "./worker/local-executor.ts";
 import { briefMs } from "../base/time-limits.ts";
@@ -26,17 +22,12 @@ import { stayWhileNeeded } from "../shell/shutdown-stay.ts";
 import { stackOf } from "./host/stack.ts";
 import { BootReport } from "../shell/boot-report.ts";
 
-export interface MaintenanceParts extends SurveyParts {
-  readonly self: NodeId;
+export interface MaintenanceParts extends SurveyParts, Ports<"self" | "machine" | "requests" | "clock" | "log"> {
   readonly inForce: InForce;
   readonly identity: { readonly epoch: number };
-  readonly machine: () => MachineState;
-  readonly requests: Requests;
   readonly executor: LocalExecutor;
   readonly leases: Leases;
   readonly transport: () => PeerTransport;
-  readonly clock: Clock;
-  readonly log: Log;
 }
 
 /** Time for the guests that stay to shut down, unless they have a stop timeout. */

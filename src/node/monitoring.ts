@@ -7,6 +7,7 @@ import { committedConfiguration } from "../raft/state.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { CallObserver } from "../transport/serving/call-observer.ts";
 import { type Page, type PageServer, servePages } from "../transport/serving/pages.ts";
+import type { Ports } from "./host/daemon-ports.ts";
 import type { Log } from "./host/log.ts";
 import type { InForce } from "./host/reload.ts";
 import type { Loop } from "../shell/loop.ts";
@@ -18,7 +19,6 @@ import { reportProcess } from "./metrics/process-report.ts";
 import { RaftCount, type RoleChange } from "./metrics/raft-count.ts";
 import { reportUsage } from "./metrics/usage-report.ts";
 import { VmCount } from "./metrics/vm-count.ts";
-import type { Requests } from "./requests/requests.ts";
 import { monitoringPages } from "./services/monitoring/monitoring-pages.ts";
 import { type ReportParts, reportState } from "./services/monitoring/state-report.ts";
 import { WaitingVms } from "./services/vms/waiting-vms.ts";
@@ -30,13 +30,10 @@ interface StartParts extends Omit<ReportParts, "waiting" | "failovers"> {
   readonly usage: UsageKeeper;
 }
 
-interface Options {
+interface Options extends Ports<"replica" | "requests" | "clock"> {
   readonly registry: Registry;
   readonly group: GroupId;
-  readonly replica: Replica;
-  readonly clock: Clock;
   readonly loop: Loop;
-  readonly requests: Requests;
 }
 
 export class Monitoring {

@@ -7,7 +7,6 @@ import type { DriverName } from "../machine/model/records.ts";
 import { listVms } from "../machine/state/query.ts";
 import { members } from "../raft/configuration.ts";
 import { configurationInForce } from "../raft/state.ts";
-import type { Replica } from "../replica/replica.ts";
 import type { Retirement, Storage } from "../storage/storage.ts";
 import type { CheckpointStore } from "../trace/checkpoint-files.ts";
 import type { TraceWriter } from "../trace/writing/writer-contract.ts";
@@ -17,9 +16,9 @@ import { type RunningPeerTransport, startPeerTransport } from "../transport/peer
 import type { Probe } from "../vm/driver.ts";
 import { monotonicClock } from "./host/clocks.ts";
 import type { DaemonConfig } from "./host/config.ts";
-import { type DialNode, openServer } from "./host/connections.ts";
+import { openServer } from "./host/connections.ts";
+import type { Ports } from "./host/daemon-ports.ts";
 import { builtInOf } from "./host/drivers.ts";
-import type { Log } from "./host/log.ts";
 import type { RunDirectories } from "./host/run-directories.ts";
 import { promiseOf } from "./host/task-promise.ts";
 import type { Loop } from "../shell/loop.ts";
@@ -43,7 +42,6 @@ import type { Monitoring } from "./monitoring.ts";
 import { askVmHere, peerHandlers, type VmHere } from "./peers.ts";
 import type { Attempts } from "../shell/attempts.ts";
 import { Followers } from "./requests/followers.ts";
-import type { Requests } from "./requests/requests.ts";
 import { withNodeNames } from "./services/node-names.ts";
 import { machineUse } from "./services/monitoring/machine-use.ts";
 import { nodeStatus, type StatusParts } from "./services/cluster/node-status.ts";
@@ -66,9 +64,8 @@ import type { TlsSecurity } from "../transport/access/security.ts";
 import type { Shards } from "./shards/shards.ts";
 import { TargetReadings } from "./worker/backups/target-readings.ts";
 
-export interface NetworkParts {
+export interface NetworkParts extends Ports<"replica" | "requests" | "dialNode" | "log"> {
   readonly config: DaemonConfig;
-  readonly log: Log;
   readonly storage: Storage;
   readonly trace: TraceWriter;
   readonly notices: TraceNotices;
@@ -76,10 +73,8 @@ export interface NetworkParts {
   /** `config.listen`, with the recorded port in place of 0. */
   readonly listen: string;
   readonly addresses: StoredAddresses;
-  readonly replica: Replica;
   readonly loop: Loop;
   readonly attempts: Attempts;
-  readonly requests: Requests;
   readonly shards: Shards;
   readonly levels: Levels;
   readonly keys: NodeKeys;
@@ -97,7 +92,6 @@ export interface NetworkParts {
   readonly executor: LocalExecutor;
   readonly usage: DaemonParts["usage"];
   readonly leases: Leases;
-  readonly dialNode: DialNode;
   readonly traceReading: TraceReading;
   readonly historyKeeper: DaemonParts["historyKeeper"];
   readonly checkpointStore: CheckpointStore;

@@ -1,29 +1,23 @@
 /** The leases of a node: its own lease as a worker, and the leases of all workers while it is the leader. */
 
 import { randomUUID } from "node:crypto";
-import type { NodeId } from "../../machine/model/records.ts";
-import type { Replica } from "../../replica/replica.ts";
 import type { TracedClusterStep } from "../../trace/event.ts";
 import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 import { leaseClock, monotonicClock } from "../host/clocks.ts";
 import type { DaemonConfig } from "../host/config.ts";
 import { DutyLoop } from "../../shell/duty-loop.ts";
+import type { Ports } from "../host/daemon-ports.ts";
 import type { FailoverCount } from "../metrics/failover-count.ts";
 import type { LocalExecutor } from "../worker/local-executor.ts";
 import { LeaseLoop } from "../../shell/lease-loop.ts";
 import type { Log } from "../host/log.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import { timers } from "../host/timers.ts";
-import type { Requests } from "../requests/requests.ts";
 
-export interface LeasesOptions {
-  readonly self: NodeId;
+export interface LeasesOptions extends Ports<"self" | "replica" | "requests" | "log"> {
   readonly config: DaemonConfig;
-  readonly replica: Replica;
-  readonly requests: Requests;
   readonly executor: LocalExecutor;
   readonly trace: TraceWriter;
-  readonly log: Log;
   readonly failoverCount: FailoverCount;
 }
 

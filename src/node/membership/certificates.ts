@@ -14,7 +14,6 @@ import { type Authority, clusterOf, listAuthorities, signingPin } from "../../ma
 import { type Member, isMember, isVoter, members } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { committedConfiguration } from "../../raft/state.ts";
-import type { Replica } from "../../replica/replica.ts";
 import { fallBack, reportedElsewhere } from "../../system/expected-errors.ts";
 import {
   certifyAuthority,
@@ -30,10 +29,8 @@ import type { NodeKeys, OwnKey } from "../../transport/tls/node-keys.ts";
 import { createSealKey, seal, unseal } from "../../transport/tls/sealed-key.ts";
 import type { PeerTransport } from "../../transport/peers/transport.ts";
 import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
-import type { Log } from "../host/log.ts";
-import type { Clock } from "../../shell/ports.ts";
+import type { Ports } from "../host/daemon-ports.ts";
 import type { OwnIdentity } from "../host/own-identity.ts";
-import type { Requests } from "../requests/requests.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 
 /** Questions between nodes about keys. */
@@ -55,13 +52,8 @@ export interface Certified {
   readonly authorities: readonly string[];
 }
 
-export interface CertificatesOptions {
-  readonly self: NodeId;
-  readonly replica: Replica;
-  readonly requests: Requests;
+export interface CertificatesOptions extends Ports<"self" | "replica" | "requests" | "clock" | "log"> {
   readonly keys: NodeKeys;
-  readonly clock: Clock;
-  readonly log: Log;
   readonly identity: Pick<OwnIdentity, "clusterId">;
   readonly trace: Pick<TraceWriter, "clock" | "flush" | "observe">;
   readonly transport: () => PeerTransport;

@@ -9,26 +9,19 @@ import { isCheckOn, listCheckpoints } from "../../machine/state/query.ts";
 import { allVoters, isVoter } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { committedConfiguration } from "../../raft/state.ts";
-import type { Replica } from "../../replica/replica.ts";
-import type { Clock } from "../../shell/ports.ts";
 import type { CheckpointStore } from "../../trace/checkpoint-files.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { TraceCheck as TraceCheckStatus } from "../../transport/messages.generated.ts";
 import type { DaemonConfig } from "../host/config.ts";
-import type { DialNode } from "../host/connections.ts";
-import type { Log } from "../host/log.ts";
+import type { Ports } from "../host/daemon-ports.ts";
 import { TraceCheck } from "../host/trace-check.ts";
 import { checkCandidates, checkTurn } from "./check-turn.ts";
 import { TraceArchive, type TraceArchiveOptions } from "./trace-archive.ts";
 
-export interface CheckDutyOptions extends TraceArchiveOptions {
-  readonly self: NodeId;
+export interface CheckDutyOptions
+  extends TraceArchiveOptions, Ports<"self" | "replica" | "dialNode" | "clock" | "log"> {
   readonly config: Pick<DaemonConfig, "traceCheck" | "checkCommand" | "checkAfterMs">;
-  readonly replica: Replica;
   readonly checkpointStore: CheckpointStore;
-  readonly dialNode: DialNode;
-  readonly clock: Clock;
-  readonly log: Log;
 }
 
 const longestPauseMs = 10_000;

@@ -12,7 +12,6 @@ import { members } from "../../raft/configuration.ts";
 import type { NodeId, RaftMessage } from "../../raft/message.ts";
 import { configurationInForce } from "../../raft/state.ts";
 import { levelOfMessage } from "../../replica/entry-level.ts";
-import type { Replica } from "../../replica/replica.ts";
 import type { FencedStorage } from "../../storage/storage.ts";
 import type { EpochTrace } from "../../trace/writing/epoch-trace.ts";
 import type { TraceSchema } from "../../trace/event.ts";
@@ -21,25 +20,20 @@ import type { PeerTransport } from "../../transport/peers/transport.ts";
 import { build } from "../host/build.ts";
 import { wallClock } from "../host/clocks.ts";
 import type { DaemonConfig } from "../host/config.ts";
+import type { Ports } from "../host/daemon-ports.ts";
 import { formatOf } from "../host/node-storage.ts";
 import type { OwnIdentity } from "../host/own-identity.ts";
 import { LevelRaise, type LevelTask } from "../../shell/level-raise.ts";
-import type { Log } from "../host/log.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
-import type { Requests } from "../requests/requests.ts";
 
-export interface LevelsOptions {
-  readonly self: NodeId;
+export interface LevelsOptions extends Ports<"self" | "replica" | "requests" | "log"> {
   readonly config: Pick<DaemonConfig, "newestLevel" | "raiseLevelAfterMs">;
-  readonly replica: Replica;
-  readonly requests: Requests;
   readonly storage: FencedStorage;
   readonly identity: OwnIdentity;
   readonly transport: () => PeerTransport;
   /** Asks a member to carry out a task; rejects if it did not confirm it in time. */
   readonly ask: (member: NodeId, task: LevelTask, timeoutMs: number) => Promise<void>;
   readonly trace: Pick<EpochTrace, "useSchema">;
-  readonly log: Log;
 }
 
 /** Every program supports all levels from the first, so it can always open data of the first release. */

@@ -13,23 +13,20 @@ import { clusterOf, listAuthorities, listWorkers, signingPin } from "../../machi
 import { type Configuration, isJoint, isMember, isVoter, type Member, members } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
-import type { Replica } from "../../replica/replica.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { Caller } from "../../transport/access/caller.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { AddMemberRequest, AddMemberResponse } from "../../transport/messages.generated.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
-import { dial, type DialNode } from "../host/connections.ts";
+import { dial } from "../host/connections.ts";
+import type { Ports } from "../host/daemon-ports.ts";
 import type { Certificates } from "./certificates.ts";
 import { pinOf } from "../../transport/access/invitation.ts";
 import { newToken, useOfToken } from "./join-token.ts";
 import type { Levels } from "./levels.ts";
 import type { IntroducedKeys } from "../host/node-security.ts";
-import type { Log } from "../host/log.ts";
 import { MemberChanges } from "./member-changes.ts";
-import type { Clock } from "../../shell/ports.ts";
-import type { Requests } from "../requests/requests.ts";
 import { SeedCalls, dialSeed, explainSeed, joinerIsUnreachable } from "./seed.ts";
 import { RemovalCheck } from "./removal-check.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
@@ -45,13 +42,8 @@ export interface Self {
   readonly address: string;
 }
 
-export interface MembershipOptions {
+export interface MembershipOptions extends Ports<"replica" | "requests" | "dialNode" | "clock" | "log"> {
   readonly self: Self;
-  readonly replica: Replica;
-  readonly requests: Requests;
-  readonly dialNode: DialNode;
-  readonly clock: Clock;
-  readonly log: Log;
   readonly clusterId: () => string;
   /** Epoch of the cluster; 1 if there is none. */
   readonly epoch: () => number;

@@ -10,31 +10,23 @@ import { hungDaemonMs, within } from "../../base/time-limits.ts";
 import { type Configuration, isMember, isVoter, members } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
-import type { Replica } from "../../replica/replica.ts";
-import type { Clock } from "../../shell/ports.ts";
 import { firstCopy } from "../../system/first-copy.ts";
 import { type ArchiveRules, missingFiles, surplusFiles, type WantedFile } from "../../trace/archive/archive-plan.ts";
 import type { Offers } from "../../trace/archive/held-file.ts";
 import { type HeldStore, StoreError } from "../../trace/archive/held-store.ts";
 import { type HeldCalls, HeldSurvey } from "../../trace/archive/held-survey.ts";
 import type { DaemonConfig } from "../host/config.ts";
-import type { DialNode } from "../host/connections.ts";
-import type { Log } from "../host/log.ts";
+import type { Ports } from "../host/daemon-ports.ts";
 import type { TraceNotices } from "../host/trace-notices.ts";
 import { ClosingWatch } from "./closing-watch.ts";
 import { askNextVoters } from "./next-voters.ts";
 import { longestClosingMs, TraceClosing, type TraceClosingOptions } from "./trace-closing.ts";
 
-export interface TraceArchiveOptions extends TraceClosingOptions {
-  readonly self: NodeId;
+export interface TraceArchiveOptions
+  extends TraceClosingOptions, Ports<"self" | "replica" | "dialNode" | "clock" | "wallClock" | "log"> {
   readonly config: Pick<DaemonConfig, "checkAfterMs">;
-  readonly replica: Replica;
   readonly notices: Pick<TraceNotices, "keeping">;
   readonly traceReading: { readonly store: HeldStore; readonly held: HeldCalls };
-  readonly dialNode: DialNode;
-  readonly clock: Clock;
-  readonly wallClock: Clock;
-  readonly log: Log;
 }
 
 /** The time between rounds, as a multiple of `checkAfterMs`: by default an hour. */

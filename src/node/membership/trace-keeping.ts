@@ -7,25 +7,20 @@
 import { randomUUID } from "node:crypto";
 import { ownCommitMs } from "../../base/time-limits.ts";
 import { levelOf, traceLevel } from "../../machine/model/level.ts";
-import type { Name, NodeId } from "../../machine/model/records.ts";
+import type { Name } from "../../machine/model/records.ts";
 import { keptCheckpoints } from "../../machine/model/cluster/checkpoint-record.ts";
 import { listCheckpoints } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { EpochTrace } from "../../trace/writing/epoch-trace.ts";
+import type { Ports } from "../host/daemon-ports.ts";
 import type { TraceNotices } from "../host/trace-notices.ts";
-import type { Clock } from "../../shell/ports.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import { OwnSession } from "../../shell/own-session.ts";
-import type { Requests } from "../requests/requests.ts";
 
-export interface TraceKeepingOptions {
-  readonly self: NodeId;
+export interface TraceKeepingOptions extends Ports<"self" | "machine" | "requests" | "clock"> {
   readonly name: Name;
-  readonly machine: () => MachineState;
-  readonly requests: Requests;
   readonly notices: TraceNotices;
   readonly trace: Pick<EpochTrace, "rotate">;
-  readonly clock: Clock;
 }
 
 /** Pause after a failed report, for example without a leader. */

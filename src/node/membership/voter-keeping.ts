@@ -10,8 +10,7 @@ import { lagOf } from "../../raft/learner-turns.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";
-import type { DialNode } from "../host/connections.ts";
-import type { Log } from "../host/log.ts";
+import type { Ports } from "../host/daemon-ports.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { Requests } from "../requests/requests.ts";
 import { callRoll } from "./roll-call.ts";
@@ -24,12 +23,8 @@ import {
   zoneOf,
 } from "../../shell/voter-plan.ts";
 
-export interface VoterKeepingOptions {
+export interface VoterKeepingOptions extends Ports<"replica" | "requests" | "dialNode" | "log"> {
   readonly self: { readonly id: NodeId };
-  readonly replica: Replica;
-  readonly requests: Requests;
-  readonly dialNode: DialNode;
-  readonly log: Log;
 }
 
 const changeTexts = { promote: "promoted to voter", demote: "made a learner", prefer: "preferred as leader" } as const;

@@ -6,26 +6,21 @@ import { nextBackoffMs } from "../../base/backoff.ts";
 import { isLoopback } from "../../base/loopback-address.ts";
 import { type WebRecord, webKey } from "../../machine/model/access/web-record.ts";
 import { type Member, allVoters } from "../../raft/configuration.ts";
-import type { NodeId } from "../../raft/message.ts";
 import { committedConfiguration } from "../../raft/state.ts";
-import type { Clock } from "../../shell/ports.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { WebServer } from "../../transport/messages.generated.ts";
 import type { TlsKeys } from "../../transport/access/security.ts";
 import type { RunningServer } from "../../transport/server.ts";
 import type { ProgramUser } from "../../vm/confinement/program-user.ts";
 import type { DaemonConfig } from "../host/config.ts";
-import type { Log } from "../host/log.ts";
+import type { Ports } from "../host/daemon-ports.ts";
 import { WebProcess, type WebReport, findWebAccount } from "../host/web-process.ts";
 import type { StoredAddresses } from "./addresses.ts";
 import { type WebKeyParts, WebKeys } from "./web-keys.ts";
 
-export interface WebDutyParts extends WebKeyParts {
-  readonly self: NodeId;
+export interface WebDutyParts extends WebKeyParts, Ports<"self" | "clock" | "log"> {
   readonly config: Pick<DaemonConfig, "webCommand" | "open">;
   readonly addresses: Pick<StoredAddresses, "members">;
-  readonly clock: Clock;
-  readonly log: Log;
 }
 
 interface DaemonNetwork {

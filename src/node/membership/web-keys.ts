@@ -7,24 +7,19 @@ import { createSecureContext } from "node:tls";
 import { ownCommitMs } from "../../base/time-limits.ts";
 import { type WebAuthority, type WebSettings, webKey } from "../../machine/model/access/web-record.ts";
 import { type Configuration, type Member, allVoters, members } from "../../raft/configuration.ts";
-import type { Replica } from "../../replica/replica.ts";
-import type { Clock } from "../../shell/ports.ts";
 import { parseAddress } from "../../transport/address.ts";
 import type { TlsKeys } from "../../transport/access/security.ts";
 import { createKeyPair, hashOfKey } from "../../transport/tls/certificate.ts";
 import type { NodeKeys } from "../../transport/tls/node-keys.ts";
 import { seal, unseal } from "../../transport/tls/sealed-key.ts";
 import { certifyWebAuthority, certifyWebServer } from "../../transport/tls/web-certificate.ts";
+import type { Ports } from "../host/daemon-ports.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
-import type { Requests } from "../requests/requests.ts";
 import { certificateOf } from "./certificates.ts";
 
-export interface WebKeyParts {
-  readonly replica: Replica;
-  readonly requests: Requests;
+export interface WebKeyParts extends Ports<"replica" | "requests" | "wallClock"> {
   readonly keys: Pick<NodeKeys, "sealKey">;
   readonly identity: { readonly clusterId: string };
-  readonly wallClock: Clock;
 }
 
 const renewAfterMs = 30 * 86_400_000;

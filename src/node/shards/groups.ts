@@ -1,18 +1,16 @@
 /** The Raft groups of a daemon, with its disk, its metrics and its requests to other daemons. */
 
-import type { NodeId } from "../../machine/model/records.ts";
 import { groupName } from "../../machine/model/kv/shard-layout.ts";
 import type { Registry } from "../../metrics/registry.ts";
 import type { Replica } from "../../replica/replica.ts";
 import { Attempts } from "../../shell/attempts.ts";
 import type { Loop } from "../../shell/loop.ts";
-import type { Clock } from "../../shell/ports.ts";
 import { LocalGroups, type Group as ShellGroup } from "../../shell/shards/local-groups.ts";
 import type { Storage } from "../../storage/storage.ts";
 import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 import type { DaemonConfig } from "../host/config.ts";
+import type { Ports } from "../host/daemon-ports.ts";
 import { loadGroup, openReplica } from "../host/load-group.ts";
-import type { Log } from "../host/log.ts";
 import { ProposalCount } from "../metrics/proposal-count.ts";
 import { Requests, type RequestsParts } from "../requests/requests.ts";
 
@@ -21,17 +19,12 @@ export interface Group extends ShellGroup {
   readonly requests: Requests;
 }
 
-export interface GroupsParts extends RequestsParts {
-  readonly self: NodeId;
+export interface GroupsParts extends RequestsParts, Ports<"self" | "replica" | "clock" | "wallClock" | "log"> {
   readonly config: DaemonConfig;
-  readonly replica: Replica;
   readonly loop: Loop;
   readonly storage: Storage;
   readonly trace: TraceWriter;
   readonly registry: Registry;
-  readonly clock: Clock;
-  readonly wallClock: Clock;
-  readonly log: Log;
   readonly fail: (error: unknown) => void;
 }
 

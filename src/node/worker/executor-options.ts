@@ -1,24 +1,20 @@
 /** The options of an executor. */
 
 import type { PortRange } from "../../machine/model/networks/port-ranges.ts";
-import type { DriverName, NodeId } from "../../machine/model/records.ts";
-import type { MachineState } from "../../machine/state/state.ts";
+import type { DriverName } from "../../machine/model/records.ts";
 import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 import type { VmDriver } from "../../vm/driver.ts";
 import type { MachinePools } from "../../vm/pools/machine-pools.ts";
-import type { DialNode } from "../host/connections.ts";
+import type { Ports } from "../host/daemon-ports.ts";
 import type { RunDirectories } from "../host/run-directories.ts";
 import type { CephPools } from "./ceph/ceph-pools.ts";
 import type { LocalImages } from "./local-images.ts";
 import type { LocalNetworks } from "./networks/local-networks.ts";
 import type { SharedVolumes } from "./ceph/shared-volumes.ts";
 import type { TransferPacer } from "./transfers/transfer-pacer.ts";
-import type { Log } from "../host/log.ts";
 import type { VmCount } from "../metrics/vm-count.ts";
-import type { Requests } from "../requests/requests.ts";
 
-export interface ExecutorOptions {
-  readonly self: NodeId;
+export interface ExecutorOptions extends Ports<"self" | "machine" | "requests" | "dialNode" | "log"> {
   readonly group: string;
   readonly drivers: ReadonlyMap<DriverName, VmDriver>;
   readonly runs: RunDirectories;
@@ -27,15 +23,11 @@ export interface ExecutorOptions {
   readonly sharedVolumes: SharedVolumes;
   readonly images: Pick<LocalImages, "recordOf" | "ensure" | "cdOf" | "cdPath">;
   readonly networks: Pick<LocalNetworks, "prepare" | "connect" | "reach">;
-  readonly machine: () => MachineState;
   /** The end of the log at the start of this daemon, and an index that the next daemon must find. */
   readonly restoredIndex: number;
   readonly lastingIndex: () => number;
-  readonly requests: Requests;
   readonly trace: TraceWriter;
-  readonly log: Log;
   readonly vmCount: VmCount;
-  readonly dialNode: DialNode;
   readonly pacer: TransferPacer;
   /** Where this worker receives second copies. */
   readonly copyPlace: { readonly host: string; readonly ports: PortRange; readonly confines?: () => boolean };

@@ -11,23 +11,15 @@ import { findImage } from "../../machine/decisions/vms/image.ts";
 import { builtInImage, imageParts, type ImageBlob, type ImageRecord } from "../../machine/model/vms/image-record.ts";
 import { getImage, listImages } from "../../machine/state/query.ts";
 import type { NodeId, VmSpec } from "../../machine/model/records.ts";
-import type { MachineState } from "../../machine/state/state.ts";
 import { succeeds } from "../../system/expected-errors.ts";
 import { withSilenceLimit } from "../../system/silence-limit.ts";
 import type { GuestImage } from "../../vm/qemu/guests/guest-image.ts";
 import type { BlobState, ImageStore } from "../../vm/images/image-store.ts";
-import type { DialNode } from "../host/connections.ts";
-import type { Log } from "../host/log.ts";
+import type { Ports } from "../host/daemon-ports.ts";
 import { streamAndClose } from "../host/member-call.ts";
-import type { Requests } from "../requests/requests.ts";
 
-export interface LocalImageOptions {
-  readonly self: NodeId;
+export interface LocalImageOptions extends Ports<"self" | "machine" | "requests" | "dialNode" | "log"> {
   readonly store: ImageStore;
-  readonly machine: () => MachineState;
-  readonly requests: Requests;
-  readonly dialNode: DialNode;
-  readonly log: Log;
 }
 
 /** Progress of the transfer of an image. */

@@ -13,22 +13,14 @@ import {
   type WorkerQemu,
 } from "../../machine/model/vms/qemu-record.ts";
 import { GrowingPauses } from "../../base/backoff.ts";
-import type { NodeId, VmSpec } from "../../machine/model/records.ts";
+import type { VmSpec } from "../../machine/model/records.ts";
 import { getVm } from "../../machine/state/query.ts";
-import type { MachineState } from "../../machine/state/state.ts";
-import type { Log } from "../host/log.ts";
-import type { Clock } from "../../shell/ports.ts";
+import type { Ports } from "../host/daemon-ports.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import { OwnSession } from "../../shell/own-session.ts";
-import type { Requests } from "../requests/requests.ts";
 import { pcLevel } from "../../machine/model/vms/pc-settings.ts";
 
-export interface LocalQemuOptions {
-  readonly self: NodeId;
-  readonly machine: () => MachineState;
-  readonly requests: Requests;
-  readonly clock: Clock;
-  readonly log: Log;
+export interface LocalQemuOptions extends Ports<"self" | "machine" | "requests" | "clock" | "log"> {
   /** Quick unless QEMU has changed. Throws `UserError` if it does not answer. */
   readonly describe: () => Promise<WorkerQemu>;
 }

@@ -14,26 +14,17 @@ import { momentOf } from "../../../machine/state/clock.ts";
 import { eventsAfter } from "../../../machine/state/events.ts";
 import { allVoters } from "../../../raft/configuration.ts";
 import { configurationInForce } from "../../../raft/state.ts";
-import type { Replica } from "../../../replica/replica.ts";
-import type { Clock } from "../../../shell/ports.ts";
 import { firstCopy } from "../../../system/first-copy.ts";
 import { withSilenceLimit } from "../../../system/silence-limit.ts";
 import type { Connection } from "../../../transport/client.ts";
-import type { DialNode } from "../../host/connections.ts";
-import type { Log } from "../../host/log.ts";
+import type { Ports } from "../../host/daemon-ports.ts";
 import { callAndClose } from "../../host/member-call.ts";
 import type { InForce } from "../../host/reload.ts";
 
-export interface KeeperParts {
-  readonly self: NodeId;
-  readonly replica: Replica;
+export interface KeeperParts extends Ports<"self" | "replica" | "dialNode" | "clock" | "wallClock" | "log"> {
   readonly inForce: InForce;
   readonly epoch: () => number;
-  readonly dialNode: DialNode;
   readonly isConnected: (node: NodeId) => boolean;
-  readonly clock: Clock;
-  readonly wallClock: Clock;
-  readonly log: Log;
 }
 
 const checkEveryMs = 1_000;

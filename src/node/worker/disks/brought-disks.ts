@@ -13,7 +13,7 @@ import { ownCommitMs } from "../../../base/time-limits.ts";
 import type { Command } from "../../../machine/model/commands.ts";
 import { type DiskReport, mostDiskReports, mostFormerWorkers } from "../../../machine/model/disks/former-record.ts";
 import { type ImageBlob, imageParts, type ImageRecord, versionName } from "../../../machine/model/vms/image-record.ts";
-import type { NodeId, WorkerRecord } from "../../../machine/model/records.ts";
+import type { WorkerRecord } from "../../../machine/model/records.ts";
 import { parseName } from "../../../machine/model/names.ts";
 import { hasVolume } from "../../../machine/model/disks/volume-record.ts";
 import { usedMib } from "../../../machine/model/disks/volume-layout.ts";
@@ -23,28 +23,22 @@ import { getVmByUuid } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { isMember } from "../../../raft/configuration.ts";
 import { committedConfiguration } from "../../../raft/state.ts";
-import type { Replica } from "../../../replica/replica.ts";
 import { syncDirectory } from "../../../system/own-directory.ts";
 import { inspectVolume } from "../../../vm/volumes/volume-integrity.ts";
 import { type Brought, type BroughtVm, writeBrought } from "../../host/brought-file.ts";
 import type { DaemonConfig } from "../../host/config.ts";
-import type { Log } from "../../host/log.ts";
+import type { Ports } from "../../host/daemon-ports.ts";
 import type { OwnIdentity } from "../../host/own-identity.ts";
 import type { RunDirectories } from "../../host/run-directories.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
-import type { Requests } from "../../requests/requests.ts";
 import type { LocalImages } from "../local-images.ts";
 import { isMismatchOf } from "../replicas/local-stamps.ts";
 
-export interface BroughtParts {
-  readonly self: NodeId;
+export interface BroughtParts extends Ports<"self" | "replica" | "requests" | "log"> {
   readonly config: Pick<DaemonConfig, "dataDir" | "name">;
   readonly identity: Pick<OwnIdentity, "clusterId" | "epoch">;
-  readonly replica: Replica;
-  readonly requests: Requests;
   readonly runs: RunDirectories;
   readonly images: Pick<LocalImages, "store" | "touch">;
-  readonly log: Log;
 }
 
 const retryMs = 5_000;

@@ -3,21 +3,15 @@
 import { UserError } from "../../../base/errors.ts";
 import { isLoopback, isOwnAddress } from "../../../base/loopback-address.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
-import type { Clock } from "../../../shell/ports.ts";
 import type { Caller } from "../../../transport/access/caller.ts";
 import type { TunnelKeyRequest, TunnelKeyResponse } from "../../../transport/messages.generated.ts";
 import type { TlsSecurity } from "../../../transport/access/security.ts";
 import { Esp, newKey } from "../../../vm/network/esp.ts";
-import type { DialNode } from "../../host/connections.ts";
-import type { Log } from "../../host/log.ts";
+import type { Ports } from "../../host/daemon-ports.ts";
 import { TunnelKeys } from "./tunnel-keys.ts";
 
-export interface EncryptionOptions {
-  readonly self: NodeId;
+export interface EncryptionOptions extends Ports<"self" | "dialNode" | "clock" | "log"> {
   readonly security: Pick<TlsSecurity, "keys" | "isPlain">;
-  readonly dialNode: DialNode;
-  readonly clock: Clock;
-  readonly log: Log;
 }
 
 const askMs = 10_000;

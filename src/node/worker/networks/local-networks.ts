@@ -8,28 +8,22 @@ import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../../base/errors.ts";
 import { hangMs } from "../../../base/time-limits.ts";
 import type { ClosedPort, NetworkPlan, PeerProbe } from "../../../machine/model/networks/network-plan.ts";
-import type { NodeId, VmSpec } from "../../../machine/model/records.ts";
-import type { MachineState } from "../../../machine/state/state.ts";
+import type { VmSpec } from "../../../machine/model/records.ts";
 import { isOverlay, macOf, nicsOf, overlayAddress, portNic, tapOf } from "../../../machine/model/networks/nic.ts";
-import type { Clock } from "../../../shell/ports.ts";
 import { succeeds } from "../../../system/expected-errors.ts";
 import { devicesOfMachine, type JoinedNetwork } from "../../../vm/network/joined-network.ts";
 import type { MachineNetworks } from "../../../vm/network/machine-networks.ts";
 import { networkPlans, withoutDaemonPorts } from "../../../worker/networks.ts";
 import { titleOf } from "../../../base/workload-name.ts";
-import type { Log } from "../../host/log.ts";
+import type { Ports } from "../../host/daemon-ports.ts";
 import type { Requests } from "../../requests/requests.ts";
 import type { TunnelKeys } from "./tunnel-keys.ts";
 import { parseAddress } from "../../../transport/address.ts";
 import type { DaemonConfig } from "../../host/config.ts";
 
-export interface LocalNetworksOptions {
-  readonly self: NodeId;
-  readonly machine: () => MachineState;
+export interface LocalNetworksOptions extends Ports<"self" | "machine" | "clock" | "log"> {
   readonly requests: Pick<Requests, "linearize">;
   readonly config: Pick<DaemonConfig, "listen" | "metrics">;
-  readonly clock: Clock;
-  readonly log: Log;
   readonly networks: MachineNetworks;
   readonly keys: Pick<TunnelKeys, "follow" | "maintain" | "stop">;
 }

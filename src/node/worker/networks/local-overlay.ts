@@ -15,23 +15,15 @@ import {
 } from "../../../machine/model/networks/network-record.ts";
 import { GrowingPauses } from "../../../base/backoff.ts";
 import type { BridgeAddress, NodeId, WorkerOverlay } from "../../../machine/model/records.ts";
-import type { MachineState } from "../../../machine/state/state.ts";
 import { OwnSession } from "../../../shell/own-session.ts";
-import type { Clock } from "../../../shell/ports.ts";
 import { fallBack, logUnexpected } from "../../../system/expected-errors.ts";
 import { parseAddress } from "../../../transport/address.ts";
-import type { Log } from "../../host/log.ts";
+import type { Ports } from "../../host/daemon-ports.ts";
 import { promiseOf } from "../../host/task-promise.ts";
-import type { Requests } from "../../requests/requests.ts";
 import type { Encryption } from "./encryption.ts";
 
-export interface LocalOverlayOptions {
-  readonly self: NodeId;
-  readonly machine: () => MachineState;
+export interface LocalOverlayOptions extends Ports<"self" | "machine" | "requests" | "clock" | "log"> {
   readonly addressOf: (node: NodeId) => string | null;
-  readonly requests: Requests;
-  readonly clock: Clock;
-  readonly log: Log;
   /** Returns what this machine lacks for networks, or null. */
   readonly obstacle: () => Promise<string | null>;
   readonly bridgeAddresses: () => Promise<readonly BridgeAddress[]>;
