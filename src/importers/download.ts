@@ -1,7 +1,7 @@
 /** Downloads of files. After a broken connection, they resume by a range request (RFC 9110, section 14). */
 
 import { appendFileSync, closeSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { rm, stat } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { setTimeout as delay } from "node:timers/promises";
@@ -12,6 +12,7 @@ import { fileNameIn, shownUrl } from "../client/values/url.ts";
 import { systemErrorOf, userErrorOf } from "../client/session/user-error.ts";
 import { progressBar, type ProgressReport } from "../client/session/progress.ts";
 import { ignore, tryOr } from "../system/expected-errors.ts";
+import { sizeOf } from "../system/open-file.ts";
 import type { AddressGuard } from "./address-guard.ts";
 import type { RequestOptions, Response } from "./http-request.ts";
 import { phrase, phrasedError } from "../machine/texts/wording.ts";
@@ -184,8 +185,4 @@ const originPath = (path: string): string => `${path}.origin`;
 
 function originOf(path: string): Origin | undefined {
   return tryOr(() => JSON.parse(readFileSync(originPath(path), "utf8")) as Origin, ignore("absent", "SyntaxError"));
-}
-
-async function sizeOf(path: string): Promise<number> {
-  return (await stat(path).catch(ignore("absent")))?.size ?? 0;
 }

@@ -10,10 +10,7 @@
  * there.
  */
 
-import { stat } from "node:fs/promises";
-
-import { ignore } from "../system/expected-errors.ts";
-import { withFile } from "../system/open-file.ts";
+import { sizeOf, withFile } from "../system/open-file.ts";
 import { writeAgain } from "./disk/write-again.ts";
 
 const headerBytes = 32;
@@ -33,10 +30,6 @@ function checksum(bytes: Buffer, littleEndian: boolean, from: readonly [number, 
 
 const holds = (sums: readonly [number, number], bytes: Buffer, at: number): boolean =>
   sums[0] === bytes.readUInt32BE(at) && sums[1] === bytes.readUInt32BE(at + 4);
-
-async function sizeOf(path: string): Promise<number> {
-  return (await stat(path).catch(ignore("absent")))?.size ?? 0;
-}
 
 /**
  * Makes the write-ahead log of `database` durable. Returns a description of the damage if it is damaged. Must be called

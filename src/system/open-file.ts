@@ -1,8 +1,8 @@
 /** Opens a file for the time of some work. A file that this creates is only for its owner. */
 
 import { closeSync, openSync, readFileSync } from "node:fs";
-import { type FileHandle, open } from "node:fs/promises";
-import { fallBack, tryOr } from "./expected-errors.ts";
+import { type FileHandle, open, stat } from "node:fs/promises";
+import { fallBack, ignore, tryOr } from "./expected-errors.ts";
 
 export async function withFile<T>(
   path: string,
@@ -29,4 +29,9 @@ export function withFileSync<T>(path: string, flags: string, use: (descriptor: n
 /** Returns "" for a file that cannot be read. It may be absent or hidden, as in /proc. */
 export function readOptionalText(path: string): string {
   return tryOr(() => readFileSync(path, "utf8"), fallBack("", "absent", "process-ended", "denied"));
+}
+
+/** Returns 0 for a file that is absent. */
+export async function sizeOf(path: string): Promise<number> {
+  return (await stat(path).catch(ignore("absent")))?.size ?? 0;
 }

@@ -1,5 +1,5 @@
 import { appendFileSync, writeFileSync } from "node:fs";
-import { LineFile } from "../../trace/reading/line-file.ts";
+import { fileLines } from "../../trace/reading/line-file.ts";
 import type { ExportEvent } from "../../audit/records.ts";
 
 const eventsAtOnce = 1000;
@@ -30,10 +30,5 @@ export class EventSpool {
 }
 
 export function* eventsIn(path: string): Generator<ExportEvent> {
-  const file = new LineFile(path);
-  try {
-    for (let text = file.next(); text !== undefined; text = file.next()) yield JSON.parse(text) as ExportEvent;
-  } finally {
-    file.close();
-  }
+  for (const text of fileLines(path)) yield JSON.parse(text) as ExportEvent;
 }

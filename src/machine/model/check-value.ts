@@ -113,15 +113,9 @@ export function isIpv4(value: unknown): string | null {
 
 /** Accepts a list of at least one item without duplicates. */
 export function isSetOf(check: Check): Check {
-  return (value) => {
-    if (!Array.isArray(value) || value.length === 0) return "must be a list that is not empty";
-    if (new Set(value).size !== value.length) return "must not name anything twice";
-    for (const item of value) {
-      const problem = check(item);
-      if (problem !== null) return problem;
-    }
-    return null;
-  };
+  const isList = isListOf(check, Infinity);
+  return (value) =>
+    Array.isArray(value) && new Set(value).size !== value.length ? "must not name anything twice" : isList(value);
 }
 
 interface Field {

@@ -4,11 +4,12 @@
  * From level 6 on, an invitation follows (`transport/access/invitation.ts`).
  */
 
-import { createHash, randomBytes } from "node:crypto";
+import { randomBytes } from "node:crypto";
 import type { Command } from "../../machine/model/commands.ts";
 import { parseName } from "../../machine/model/names.ts";
 import type { Member } from "../../raft/configuration.ts";
 import { formatInvitation, partsOf } from "../../transport/access/invitation.ts";
+import { hashOfSecret } from "../../transport/tls/login-token.ts";
 
 /**
  * Creates a token for a node called `name`, and the command that registers it. `pin` is null if the cluster has no
@@ -26,7 +27,7 @@ export function newToken(
   const rest = pin === null ? [] : [Buffer.from(pin, "hex").toString("base64url"), ...invitation];
   return {
     token: [tokenId, secret, ...rest].join("."),
-    command: { kind: "token-create", tokenId, sha256: sha256(secret), name: parseName(name, "node name"), ttlMs },
+    command: { kind: "token-create", tokenId, sha256: hashOfSecret(secret), name: parseName(name, "node name"), ttlMs },
   };
 }
 
@@ -39,13 +40,9 @@ export function useOfToken(token: string, joiner: Member, publicKey: string | un
   return {
     kind: "token-use",
     tokenId,
-    sha256: sha256(secret),
+    sha256: hashOfSecret(secret),
     name: parseName(joiner.name, "node name"),
     node: joiner.id,
     ...(publicKey === undefined ? {} : { publicKey }),
   };
-}
-
-function sha256(secret: string): string {
-  return createHash("sha256").update(secret).digest("hex");
 }

@@ -1,4 +1,5 @@
 import type { Apply } from "./compile-apply.ts";
+import { faulty } from "./compile-language.ts";
 import { compileExpression } from "./compile.ts";
 import { compileCallable } from "./compile-operator.ts";
 import { located, TlaError, type Place } from "../values/fault.ts";
@@ -22,8 +23,8 @@ export function compileBuiltin(builtin: Builtin, node: Apply, scope: Scope): Cod
   const apply = builtin.apply as unknown as (...args: unknown[]) => Value;
   const { at } = node;
   const [first, second] = args;
-  if (first === undefined) return guarded(() => apply(), node);
-  if (second === undefined) return guarded((frame) => apply(first(frame)), node);
+  if (first === undefined) return faulty(() => apply(), node.at);
+  if (second === undefined) return faulty((frame) => apply(first(frame)), node.at);
   if (args.length === 2) {
     const quick =
       Object.hasOwn(ofNumbers, node.name) && parameters.every((arity) => arity === 0)
@@ -40,7 +41,7 @@ export function compileBuiltin(builtin: Builtin, node: Apply, scope: Scope): Cod
       }
     };
   }
-  return guarded((frame) => apply(...args.map((arg) => arg(frame))), node);
+  return faulty((frame) => apply(...args.map((arg) => arg(frame))), node.at);
 }
 
 type Numeric = (a: number, b: number) => Value | undefined;
@@ -74,16 +75,6 @@ function compileNumeric(
       return apply(left, right);
     } catch (error) {
       throw located(error, at);
-    }
-  };
-}
-
-function guarded(code: Code, node: Apply): Code {
-  return (frame) => {
-    try {
-      return code(frame);
-    } catch (error) {
-      throw located(error, node.at);
     }
   };
 }

@@ -118,7 +118,7 @@ function compileEquality(first: Code, second: Code, wanted: boolean, at: Place):
   };
 }
 
-function faulty(code: Code, at: Place): Code {
+export function faulty(code: Code, at: Place): Code {
   return (frame) => {
     try {
       return code(frame);

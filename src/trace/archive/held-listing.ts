@@ -8,7 +8,7 @@ import { checkpointBeginning, checkpointFiles } from "../checkpoint-files.ts";
 import type { TraceHeader } from "../event.ts";
 import { TraceFault } from "../fault.ts";
 import { lineBefore, lineBreakBefore } from "../reading/last-line.ts";
-import { LineFile } from "../reading/line-file.ts";
+import { fileLines } from "../reading/line-file.ts";
 import { parseLine } from "../reading/parse-line.ts";
 import { lastRemoved } from "../writing/removed-files.ts";
 import { compressedSuffix, inEitherForm } from "../reading/trace-bytes.ts";
@@ -56,13 +56,9 @@ export function directoriesIn(dataDir: string, directory: string): readonly stri
 /** Returns undefined if the file has no header that can be read. */
 export function headerOf(path: string): TraceHeader | undefined {
   return ifReadable(() => {
-    const lines = new LineFile(path);
-    try {
-      const line = parseLine(lines.next() ?? "", path, 1, false);
-      return line.event === "Header" ? line : undefined;
-    } finally {
-      lines.close();
-    }
+    const [first = ""] = fileLines(path);
+    const line = parseLine(first, path, 1, false);
+    return line.event === "Header" ? line : undefined;
   });
 }
 

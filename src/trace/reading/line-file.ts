@@ -171,3 +171,13 @@ function lastLineEnd(bytes: Buffer): number {
 function isWhole(text: string): boolean {
   return text.startsWith("{") ? parseJson(text) !== undefined : text === "";
 }
+
+/** Yields the complete lines of a file. It closes the file also if the caller stops early. */
+export function* fileLines(path: string): Generator<string, void, undefined> {
+  const file = new LineFile(path);
+  try {
+    for (let text = file.next(); text !== undefined; text = file.next()) yield text;
+  } finally {
+    file.close();
+  }
+}

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { uninterrupted } from "../../system/start-thread.ts";
 import { lineBreakBefore } from "../reading/last-line.ts";
-import { LineFile } from "../reading/line-file.ts";
+import { fileLines, LineFile } from "../reading/line-file.ts";
 import { lastRemoved } from "../writing/removed-files.ts";
 import { compressedSuffix, readPieces } from "../reading/trace-bytes.ts";
 import { isBefore, parseTraceFileName, traceFileName, type TraceFileName } from "../trace-file-name.ts";
@@ -51,13 +51,9 @@ export function traceFilesIn(directory: string): readonly string[] {
 
 /** Returns the number of the first line of a file, or undefined if it has no complete line. */
 export function firstSeq(path: string): number | undefined {
-  const lines = new LineFile(path);
-  try {
-    const seq = /"seq":\s*(\d+)/.exec(lines.next() ?? "")?.[1];
-    return seq === undefined ? undefined : Number(seq);
-  } finally {
-    lines.close();
-  }
+  const [first = ""] = fileLines(path);
+  const seq = /"seq":\s*(\d+)/.exec(first)?.[1];
+  return seq === undefined ? undefined : Number(seq);
 }
 
 /** Returns all complete lines after `from` that were written before the first piece is asked for. */

@@ -8,7 +8,7 @@ import { readdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { TraceLine } from "../event.ts";
 import { TraceFault } from "../fault.ts";
-import { LineFile } from "../reading/line-file.ts";
+import { fileLines, LineFile } from "../reading/line-file.ts";
 import { parseLine } from "../reading/parse-line.ts";
 import { lastRemoved, recordRemoval } from "./removed-files.ts";
 import { compressedSuffix, readPieces } from "../reading/trace-bytes.ts";
@@ -107,12 +107,7 @@ function removeFile(directory: string, name: TraceFileName, next: TraceLine | un
 function lastLine(path: string): TraceLine | undefined {
   let last: string | undefined;
   unlessDamaged(() => {
-    const lines = new LineFile(path);
-    try {
-      for (let text = lines.next(); text !== undefined; text = lines.next()) last = text;
-    } finally {
-      lines.close();
-    }
+    for (const text of fileLines(path)) last = text;
   });
   const text = last;
   return text === undefined ? undefined : unlessDamaged(() => parseLine(text, path, 0, false));

@@ -24,6 +24,7 @@ import {
   unwritable,
 } from "../../../vm/volumes/volume-transfer.ts";
 import { joinedVm, mayFill, mayReopen } from "../../../worker/vms/second-copy.ts";
+import { streamAndClose } from "../../host/member-call.ts";
 import { promiseOf } from "../../host/task-promise.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import { digestFrom, parseGiven, parseQuestion } from "./local-stamps.ts";
@@ -245,14 +246,10 @@ export class CopyKeeper {
     const name = getVmByUuid(this.#options.machine(), uuid)?.spec.name;
     const peer = this.#options.dialNode(owner, hangMs);
     if (peer === null) throw this.#refusal();
-    try {
-      const asked = { name, uuid, move: since, forSecondCopy: true, ...section };
-      for await (const piece of volumePieces(peer.vm.readDisk(asked), signal)) {
-        onPiece();
-        yield piece;
-      }
-    } finally {
-      peer.close();
+    const asked = { name, uuid, move: since, forSecondCopy: true, ...section };
+    for await (const piece of streamAndClose(peer, ({ vm }) => volumePieces(vm.readDisk(asked), signal))) {
+      onPiece();
+      yield piece;
     }
   }
 

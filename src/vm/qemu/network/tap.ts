@@ -15,6 +15,7 @@ import { hangMs } from "../../../base/time-limits.ts";
 import type { Nic } from "../../../machine/model/records.ts";
 import { macOf } from "../../../machine/model/networks/nic.ts";
 import type { RunDir } from "../../driver.ts";
+import { toolPath } from "../../network/tools.ts";
 import { readJson, uuidOf, writeJson } from "../../run-directory.ts";
 
 const devices = "/sys/class/net";
@@ -148,8 +149,7 @@ function readSetting(path: string): Promise<string> {
 }
 
 async function run(program: "ip" | "bridge", ...args: readonly string[]): Promise<void> {
-  const PATH = `${process.env["PATH"] ?? ""}:/usr/sbin:/sbin`;
-  await promisify(execFile)(program, args, { timeout: hangMs, env: { PATH } }).catch(
+  await promisify(execFile)(program, args, { timeout: hangMs, env: { PATH: toolPath } }).catch(
     (error: Error & { code?: unknown; stderr?: string }) => {
       if (error.code === "ENOENT") throw new Error(`the program ${program} is not installed`);
       throw new Error(`${program} ${args.join(" ")}: ${(error.stderr ?? "").trim().split("\n")[0] || error.message}`);
