@@ -62,13 +62,9 @@ function resultOf({ world, nodes }: ShardCluster, clients: readonly KeyClient[])
     stats: {
       ...world.stats,
       ...world.network.stats,
-      reads: shardStats.reads,
       virtualSeconds: world.scheduler.nowMs / 1_000,
-      events: world.scheduler.events,
       lines: sum(nodes, ({ lines }) => lines.written),
       acknowledged: sum(clients, ({ acknowledged }) => acknowledged),
-      retries: sum(clients, ({ retries }) => retries),
-      givenUp: sum(clients, ({ givenUp }) => givenUp),
     },
     shards: shardStats,
     problems: world.problems,

@@ -199,13 +199,9 @@ function resultOf(world: World, history: History): Omit<SimulationResult, "seed"
   const stats: SimulationStats = {
     ...world.stats,
     virtualSeconds: world.scheduler.nowMs / 1_000,
-    events: world.scheduler.events,
     ...world.network.stats,
     lines: nodes.reduce((sum, { trace }) => sum + trace.written, 0),
     acknowledged: history.acknowledged,
-    reads: history.reads,
-    retries: history.retries,
-    givenUp: history.givenUp,
   };
   const lines = nodes.map(({ id, member, trace }) => ({ node: id, name: member.name, lines: trace.lines }));
   return {

@@ -82,12 +82,8 @@ export interface SimulationOptions {
 
 export interface SimulationStats extends WorldStats, NetworkStats {
   virtualSeconds: number;
-  events: number;
   lines: number;
   acknowledged: number;
-  reads: number;
-  retries: number;
-  givenUp: number;
 }
 
 export interface SimulationResult {

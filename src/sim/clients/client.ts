@@ -303,7 +303,6 @@ export class Client {
       });
     };
     this.#askUntilAnswered(ask, true, () => {
-      this.#history.reads += 1;
       const { version, value } = seen.record ?? { version: 0, value: "" };
       this.#versions.set(key, version);
       const answeredMs = this.#world.scheduler.nowMs;
@@ -340,10 +339,8 @@ export class Client {
         over = true;
         if (mayGiveUp && this.#chance.happens(giveUpChance)) {
           finished = true;
-          this.#history.givenUp += 1;
           return this.#finish();
         }
-        this.#history.retries += 1;
         scheduler.after(retryMs * this.#chance.between(0.5, 1.5), attemptOnce);
       };
       const node = this.#chance.pick(this.#candidates());

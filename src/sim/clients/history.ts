@@ -35,11 +35,6 @@ export interface Observation {
 export class History {
   /** Acknowledged writes of all kinds. */
   acknowledged = 0;
-  reads = 0;
-  /** Attempts that were refused, lost or timed out, after which the client tried again. */
-  retries = 0;
-  /** Requests that clients gave up. Their outcome stays unknown. */
-  givenUp = 0;
   /** All requests about single keys, in the order in which they were sent. */
   readonly requests: ClientRequest[] = [];
   readonly #observations: Observation[] = [];

@@ -11,8 +11,6 @@ import type { AppliedState, GroupWrite, HardState, Row, StoredGroup } from "../.
 const keyOf = (row: { readonly table: string; readonly key: string }): string => `${row.table}\0${row.key}`;
 
 export class Disk {
-  /** The number of durable transactions. */
-  writes = 0;
   #group = "";
   #hardState: HardState = { currentTerm: 0, votedFor: null };
   #applied: AppliedState = { index: 0, term: 0, configuration: { voters: [], learners: [] }, configurationIndex: 0 };
@@ -42,7 +40,6 @@ export class Disk {
   /** Returns a disk with the same content, without staged rows, which a crash loses. */
   copy(): Disk {
     const copy = new Disk();
-    copy.writes = this.writes;
     copy.#group = this.#group;
     copy.#hardState = this.#hardState;
     copy.#applied = this.#applied;
@@ -64,7 +61,6 @@ export class Disk {
 
   /** Makes a transaction durable. */
   commit(write: GroupWrite): void {
-    this.writes += 1;
     this.#group = write.group;
     if (write.replace) this.#replace(write);
     if (write.truncateFrom !== undefined) this.#truncate(write.truncateFrom);

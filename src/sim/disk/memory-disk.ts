@@ -23,10 +23,6 @@ export class MemoryDisk implements NodeDisk {
     this.#planted = planted;
   }
 
-  get writes(): number {
-    return this.#disk.writes + this.#unsynced.length;
-  }
-
   load(then: (found: FoundOnDisk) => void): void {
     if (this.#damage !== null && this.#planted?.trustsDamage !== true)
       return then({ kind: "damaged", what: this.#damage });

@@ -13,8 +13,6 @@ export type FoundOnDisk =
   | { readonly kind: "damaged"; readonly what: string };
 
 export interface NodeDisk {
-  /** The number of durable transactions. */
-  readonly writes: number;
   load(then: (found: FoundOnDisk) => void): void;
   /** Writes a transaction. `then` is called when it is durable. */
   commit(write: GroupWrite, then: () => void): void;

@@ -26,7 +26,7 @@ export interface SqlDiskOptions {
 }
 
 export class SqlDisk implements NodeDisk {
-  writes = 0;
+  #writes = 0;
   readonly #options: SqlDiskOptions;
   #storage: SqliteStorage | null = null;
   /** A write that ended in an error. The crash that follows decides what remains of it. */
@@ -64,8 +64,8 @@ export class SqlDisk implements NodeDisk {
   commit(write: GroupWrite, then: () => void): void {
     this.#options.wait(async () => {
       await this.#storage?.write([write]);
-      this.writes += 1;
-      if (this.writes % writesToGather === 0) await this.#storage?.gather();
+      this.#writes += 1;
+      if (this.#writes % writesToGather === 0) await this.#storage?.gather();
       then();
     });
   }
@@ -96,7 +96,7 @@ export class SqlDisk implements NodeDisk {
     const before = await readDiskFiles(directory);
     if (writes.length === 0 || fate === "lost") return before;
     for (const write of writes) await storage.write([write]);
-    if (fate === "kept") this.writes += writes.length;
+    if (fate === "kept") this.#writes += writes.length;
     const after = await readDiskFiles(directory);
     const files = new Map(
       fate === "torn"

@@ -79,7 +79,7 @@ function playOther(stage: Stage, step: OtherStep): void {
         to: step.to === undefined ? null : nodeOf(stage, step.to).id,
       });
     case "ask-transfer":
-      return askTransfer(stage, nodeOf(stage, step.node));
+      return askAt(nodeOf(stage, step.node), { kind: "transfer", to: null });
     case "join":
       return operator.enqueueJoin(newNode(), step.asLearner ?? false);
     case "remove":
@@ -141,10 +141,8 @@ function playConditions(
     case "separate":
       return separate(stage, step);
     case "cut":
-      world.stats.partitions += 1;
       return repairLater(stage, network.cut(nodeOf(stage, step.from).id, nodeOf(stage, step.to).id), step.forMs);
     case "drop":
-      world.stats.partitions += 1;
       return repairLater(
         stage,
         step.links.flatMap(([from, to]) => network.cut(nodeOf(stage, from).id, nodeOf(stage, to).id)),
@@ -180,14 +178,6 @@ function askAt(node: SimulatedNode, question: Question): void {
   node.enter(() => node.ask(question, () => {}));
 }
 
-function askTransfer(stage: Stage, node: SimulatedNode): void {
-  node.enter(() =>
-    node.ask({ kind: "transfer", to: null }, (attempt) => {
-      if (attempt.kind === "transferred") stage.parts.world.stats.transfers += 1;
-    }),
-  );
-}
-
 /** Makes the election timer of the node expire. */
 function campaign(node: SimulatedNode): void {
   node.enter(() => {
@@ -205,7 +195,6 @@ function separate(stage: Stage, { one, other, forMs }: Extract<ScenarioStep, { d
   const rest = all.filter((node) => !named(one).includes(node) && !named(other).includes(node));
   const side = (words: readonly NodeWord[]): string[] =>
     [...named(words), ...(words.includes("rest") ? rest : [])].map((node) => node.id);
-  stage.parts.world.stats.partitions += 1;
   repairLater(stage, stage.parts.world.network.separate(side(one), side(other)), forMs);
 }
 

@@ -88,7 +88,6 @@ export class DiskWrites {
     };
     const fate = this.#failure();
     if (fate === null) return node.disk.commit(write, () => node.enter(written));
-    node.world.stats.diskErrors += 1;
     node.disk.fail(write, fate);
     if (node.world.planted?.ignoresDiskErrors) return written();
     ended();

@@ -361,11 +361,9 @@ export class SimulatedNode extends SimulatedProcess {
 
   #install(fetched: PulledSnapshot): void {
     if (this.#parts === null) return;
-    const { replica, loop } = this.#parts;
+    const { loop } = this.#parts;
     this.reachPoint("staged");
-    const before = replica.appliedIndex;
     loop.install(groupName, fetched);
-    if (replica.appliedIndex > before) this.world.stats.snapshotsInstalled += 1;
   }
 }
 

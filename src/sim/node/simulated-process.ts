@@ -45,7 +45,6 @@ export abstract class SimulatedProcess<Its extends ProcessWorld = World> {
   pause(): void {
     if (this.state !== "up") return;
     this.state = "paused";
-    this.world.stats.pauses += 1;
   }
 
   resume(): void {

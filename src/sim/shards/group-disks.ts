@@ -8,7 +8,6 @@ import { pending } from "../node/virtual-timers.ts";
 import type { ShardNode } from "./shard-node.ts";
 
 export class GroupDisks {
-  writes = 0;
   readonly #node: ShardNode;
   readonly #disks = new Map<GroupId, Disk>();
   #staged: readonly Row[] = [];
@@ -51,7 +50,6 @@ export class GroupDisks {
   }
 
   #commit(writes: readonly GroupWrite[]): void {
-    this.writes += 1;
     for (const write of writes) this.of(write.group).commit(write);
   }
 

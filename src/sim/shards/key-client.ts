@@ -25,8 +25,6 @@ const read = { consistent: true };
 export class KeyClient {
   readonly name: string;
   acknowledged = 0;
-  retries = 0;
-  givenUp = 0;
   isBusy = false;
   #isStopped = false;
   readonly #world: ShardWorld;
@@ -103,8 +101,7 @@ export class KeyClient {
     const acknowledged = Math.min(sequence, this.#kept?.request.sequence ?? sequence);
     const envelope = { client, sequence, acknowledged, ...hash, command };
     const reply = (yield* this.#persist(attempts, (keys) => keys.submit(envelope, timeoutMs)))?.reply ?? null;
-    if (reply === null) this.givenUp += 1;
-    else this.#world.model.checkReply(request, reply);
+    if (reply !== null) this.#world.model.checkReply(request, reply);
     if (reply?.ok === true) this.acknowledged += 1;
     return reply;
   }
@@ -134,7 +131,6 @@ export class KeyClient {
       const answer = yield* this.#attempt(work);
       if (answer !== null) return answer.value;
       if (count >= attempts) return null;
-      this.retries += 1;
       yield* this.#sleep(Math.min(10 * count ** 2, 600));
     }
   }

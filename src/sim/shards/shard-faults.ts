@@ -108,7 +108,6 @@ export class ShardFaults {
       case "isolate-leader":
         return this.#isolate([leader], this.#durationMs());
       case "transfer":
-        this.#world.stats.transfers += 1;
         return leader.enter(() => leader.meta.attempts.transfer(null, attemptMs, () => {}));
       case "churn":
         return this.#moveVoters(node);
@@ -123,10 +122,9 @@ export class ShardFaults {
   }
 
   #isolate(some: readonly ShardNode[], ms: number): void {
-    const { network, stats } = this.#world;
+    const { network } = this.#world;
     const idsOf = (nodes: readonly ShardNode[]): string[] => nodes.map(({ id }) => id);
     const links = network.separate(idsOf(some), idsOf(this.#cluster.nodes.filter((node) => !some.includes(node))));
-    stats.partitions += 1;
     this.#after(ms, () => network.repair(links));
   }
 

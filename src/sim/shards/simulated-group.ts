@@ -93,7 +93,6 @@ export class SimulatedGroup implements Group, GroupRequests {
     const group = { raft: this.replica.raft, attempts: this.attempts, clock: this.clock, pause };
     if ((yield* awaitAnswers(group, change, attemptMs)) !== null) throw noAnswer;
     yield* this.#attempt("changed", (attempts, done) => attempts.change(change, attemptMs, done));
-    this.#node.world.stats.configurationChanges += 1;
   }
 
   transfer(to: NodeId | null): Pending<unknown> {
@@ -124,7 +123,6 @@ export class SimulatedGroup implements Group, GroupRequests {
     const token = node.newId();
     node.disks.of(this.id).stage(token, snapshot.rows);
     node.loop.install(this.id, pulledSnapshot(snapshot.applied, snapshot.rows, token));
-    node.world.stats.snapshotsInstalled += 1;
   }
 
   *#durableRows(atLeastIndex: number) {

@@ -146,11 +146,7 @@ export class Operator {
     const { configuration, index } = configurationInForce(raft);
     const change = nextChange(this.#world, task, configuration);
     if (change === null) return committedConfiguration(raft).index === index;
-    leader.enter(() =>
-      leader.ask({ kind: "change", change }, (attempt) => {
-        if (attempt.kind === "changed") this.#world.stats.configurationChanges += 1;
-      }),
-    );
+    leader.enter(() => leader.ask({ kind: "change", change }, () => {}));
     return false;
   }
 }

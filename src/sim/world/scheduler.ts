@@ -15,8 +15,6 @@ export class Scheduler {
   #nowMs = 0;
   #order = 0;
   #heap: Task[] = [];
-  /** The number of tasks that have run. */
-  events = 0;
 
   get nowMs(): number {
     return this.#nowMs;
@@ -47,7 +45,6 @@ export class Scheduler {
       this.#pop();
       this.#nowMs = first.atMs;
       if (first.run === null) continue;
-      this.events += 1;
       first.run();
       if (stop()) return;
     }

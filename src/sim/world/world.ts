@@ -97,16 +97,10 @@ export interface WorldStats {
   /** The number of all injected faults, and the numbers by kind. */
   faults: number;
   byKind: Record<string, number>;
-  diskErrors: number;
   damageFound: number;
   crashes: number;
   /** Crashes that also end all VMs of the machine, and lose what was not synced. */
   powerCuts: number;
-  pauses: number;
-  partitions: number;
-  snapshotsInstalled: number;
-  configurationChanges: number;
-  transfers: number;
   vmLaunches: number;
   /** Complete copies of disks at the targets of moves. */
   diskCopies: number;
@@ -120,15 +114,9 @@ export const noStats = (): WorldStats => ({
   elections: 0,
   faults: 0,
   byKind: {},
-  diskErrors: 0,
   damageFound: 0,
   crashes: 0,
   powerCuts: 0,
-  pauses: 0,
-  partitions: 0,
-  snapshotsInstalled: 0,
-  configurationChanges: 0,
-  transfers: 0,
   vmLaunches: 0,
   diskCopies: 0,
   failovers: 0,
