@@ -6,16 +6,14 @@
 
 import type { ErrorCode } from "../base/errors.ts";
 import { advanceCommitIndex } from "./commit.ts";
-import type { Configuration, Member } from "./configuration.ts";
-import { isJoint } from "./configuration.ts";
+import { type Configuration, isJoint, type Member } from "./configuration.ts";
 import type { ConfigurationChange } from "./event.ts";
 import { lagOf } from "./learner-turns.ts";
 import { nextConfiguration } from "./next-configuration.ts";
 import { closed, refuse } from "./propose.ts";
 import { appendAsLeader, broadcastAppend } from "./replicate.ts";
 import { syncProgress } from "./role.ts";
-import { configurationInForce, persist, trace } from "./state.ts";
-import type { RaftState } from "./state.ts";
+import { configurationInForce, persist, type RaftState, trace } from "./state.ts";
 
 /**
  * Writes the first entry of a new group: a configuration with one voter (row P2). Does nothing on a node that already

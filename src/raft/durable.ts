@@ -5,9 +5,8 @@ import { advanceCommitIndex } from "./commit.ts";
 import { awaitElection } from "./election-time.ts";
 import { withWrite } from "./latency-peak.ts";
 import { countVote } from "./role.ts";
-import { send, trace } from "./state.ts";
+import { type RaftState, send, trace } from "./state.ts";
 import { averageDelay, type Progress } from "./progress.ts";
-import type { RaftState } from "./state.ts";
 import { continueTransfer } from "./transfer.ts";
 
 /**

@@ -7,8 +7,7 @@
  */
 
 import { hasQuorum } from "./configuration.ts";
-import { configurationInForce } from "./state.ts";
-import type { RaftState } from "./state.ts";
+import { configurationInForce, type RaftState } from "./state.ts";
 
 /** Failed elections lengthen the timeout up to this, so that several more fit into the lease of a worker. */
 const longestBackoffMs = 2_400;

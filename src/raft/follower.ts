@@ -2,8 +2,7 @@
 
 import type { NodeId } from "./message.ts";
 import { refuseReads } from "./read.ts";
-import { announceRole, resetElectionTimer, trace } from "./state.ts";
-import type { RaftState } from "./state.ts";
+import { announceRole, type RaftState, resetElectionTimer, trace } from "./state.ts";
 
 /**
  * Becomes a follower of `leader` (null: unknown) in `term`. Returns true when term and vote changed: then the caller

@@ -6,8 +6,7 @@
  * the specification it is a duplicate of a message, and `AcknowledgeRound` needs no write.
  */
 
-import { send } from "./state.ts";
-import type { RaftState } from "./state.ts";
+import { type RaftState, send } from "./state.ts";
 
 /** Call this after a request of the leader. A follower whose disk has stalled stays silent: it is of no use. */
 export function keepAlive(state: RaftState, round: number): void {

@@ -5,8 +5,7 @@
  */
 
 import { hasQuorum } from "./configuration.ts";
-import { configurationInForce } from "./state.ts";
-import type { RaftState } from "./state.ts";
+import { configurationInForce, type RaftState } from "./state.ts";
 
 const million = 1_000_000;
 

@@ -5,8 +5,7 @@
 
 import { allVoters } from "./configuration.ts";
 import type { Progress } from "./progress.ts";
-import { configurationInForce, learnersTakeTurns } from "./state.ts";
-import type { RaftState } from "./state.ts";
+import { configurationInForce, learnersTakeTurns, type RaftState } from "./state.ts";
 
 /**
  * Returns the time of the next tick that may have an effect if no other event arrives before. A time in the past: every

@@ -2,8 +2,7 @@
 
 import { isJoint } from "./configuration.ts";
 import type { NodeId } from "./message.ts";
-import { configurationInForce } from "./state.ts";
-import type { RaftState } from "./state.ts";
+import { configurationInForce, type RaftState } from "./state.ts";
 import { startTransfer } from "./transfer.ts";
 import { minWaitTimeouts } from "./preference-watch.ts";
 

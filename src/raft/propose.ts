@@ -3,8 +3,7 @@
 import type { ErrorCode } from "../base/errors.ts";
 import type { Proposal } from "./event.ts";
 import { appendAsLeader } from "./replicate.ts";
-import { persist, trace } from "./state.ts";
-import type { RaftState } from "./state.ts";
+import { persist, type RaftState, trace } from "./state.ts";
 import { sendNewEntries } from "./quorum-first.ts";
 
 export function refuse(state: RaftState, id: number, code: ErrorCode, message: string): void {

@@ -10,8 +10,7 @@ import type { NodeId } from "./message.ts";
 import { sendToLearners } from "./learner-turns.ts";
 import type { Progress } from "./progress.ts";
 import { recordMismatch, sendAppend, sendCommitIndex } from "./replicate.ts";
-import { configurationInForce, membersWithoutTurns } from "./state.ts";
-import type { RaftState } from "./state.ts";
+import { configurationInForce, membersWithoutTurns, type RaftState } from "./state.ts";
 
 /**
  * Replace a member of this quorum only if it is this many times slower than another voter. The others get larger

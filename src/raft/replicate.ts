@@ -1,13 +1,11 @@
 /** Log replication by the leader (5.3), with batching, pipelining, and a window for each follower. */
 
-import { makeEntries } from "../base/entry.ts";
-import type { Entry, EntryKind } from "../base/entry.ts";
+import { type Entry, type EntryKind, makeEntries } from "../base/entry.ts";
 import { present } from "../base/assert.ts";
 import type { NodeId } from "./message.ts";
 import { relayRequest } from "./relay.ts";
-import { membersWithoutTurns, send, trace } from "./state.ts";
+import { membersWithoutTurns, type RaftState, send, trace } from "./state.ts";
 import { averageDelay, type Heartbeat, type Progress } from "./progress.ts";
-import type { RaftState } from "./state.ts";
 
 /** Appends entries of the current term to the leader's own log. The caller must trace and persist them. */
 export function appendAsLeader(

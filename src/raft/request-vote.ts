@@ -5,8 +5,7 @@ import { hasLeaderContact, silence } from "./pre-vote.ts";
 import { countElection } from "./election-time.ts";
 import { follow } from "./follower.ts";
 import { countVote } from "./role.ts";
-import { persist, resetElectionTimer, sendWhenDurable, trace } from "./state.ts";
-import type { RaftState } from "./state.ts";
+import { persist, type RaftState, resetElectionTimer, sendWhenDurable, trace } from "./state.ts";
 import { rejectsRemoved } from "./commit.ts";
 
 /**

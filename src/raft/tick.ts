@@ -9,8 +9,7 @@ import { broadcastAppend } from "./replicate.ts";
 import { followerLost, sendDeferred } from "./quorum-first.ts";
 import { stepDown } from "./follower.ts";
 import { becomePreCandidate } from "./role.ts";
-import { configurationInForce, mayCampaign, resetElectionTimer, send } from "./state.ts";
-import type { RaftState } from "./state.ts";
+import { configurationInForce, mayCampaign, type RaftState, resetElectionTimer, send } from "./state.ts";
 
 export function tick(state: RaftState): void {
   if (state.role === "Leader") return tickLeader(state);

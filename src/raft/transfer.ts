@@ -5,8 +5,7 @@ import { electionTimeMs } from "./election-time.ts";
 import type { NodeId, TimeoutNowRequest } from "./message.ts";
 import { broadcastAppend, sendAppend } from "./replicate.ts";
 import { becomeCandidate } from "./role.ts";
-import { configurationInForce, mayCampaign, send, trace } from "./state.ts";
-import type { RaftState } from "./state.ts";
+import { configurationInForce, mayCampaign, type RaftState, send, trace } from "./state.ts";
 
 /**
  * Transfers leadership to `to`, or to the most suitable voter if it is null. New proposals are refused until the

@@ -7,8 +7,7 @@ import type { ClusterShutdownCommand } from "../../../machine/model/cluster/shut
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import { presentBoot } from "../../../vm/present-boot.ts";
 import { surveyMembers, type SurveyParts } from "./member-survey.ts";
-import { type Asked, executeAsked, memberTimeOf, readAs, requireLevel } from "../service-parts.ts";
-import type { ServiceParts } from "../service-parts.ts";
+import { type Asked, executeAsked, memberTimeOf, readAs, requireLevel, type ServiceParts } from "../service-parts.ts";
 
 export type ShutdownHandlers = Pick<ServiceHandlers["cluster"], "beginShutdown" | "beginStartup" | "getShutdown">;
 
