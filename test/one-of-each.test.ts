@@ -93,6 +93,32 @@ const rules: readonly Rule[] = [
     samples: ['matchText(event.text, "vm-renamed")?.[1]'],
     except: ["machine/texts/former-texts.ts"],
   },
+  {
+    rule: "the renames and deletions of VMs are followed by `LifeIndex`",
+    pattern: /\brenamedFrom\(|\.(?:created|deleted) = event\b/,
+    samples: ["lives.find(null, renamedFrom(event) ?? subject)", "life.deleted = event;"],
+    // The redaction replaces the name in one event, and follows nothing.
+    except: ["machine/model/vms/life-index.ts", "machine/texts/former-texts.ts", "audit/record-redaction.ts"],
+  },
+  {
+    rule: "the copies of a file are tried in turn by `firstCopy`",
+    pattern:
+      /^( +)for \(const \w+ of (?:copies|[\w.#]*holders)\b.*\{\n(?:\1 .*\n)*?\1 .*\b(?:survey\.read|callAndClose)\(/m,
+    samples: ["  for (const copy of copies) {\n    try {\n      await store.add(copy, survey.read(copy));"],
+    except: [],
+  },
+  {
+    rule: "the voters are asked to copy files by `askNextVoters`",
+    pattern: /\bcluster\.(?:keepTraces|copyHistory)\((?<!copyThere: .*)/,
+    samples: ["await tryCall(member, ({ cluster }) => cluster.copyHistory({}));"],
+    except: [],
+  },
+  {
+    rule: "items are grouped by `groupBy`",
+    pattern: /if \((\w+) === undefined\) \w+\.set\(.*, \[(\w+)\]\);\s*else \1\.push\(\2\);\s*\}\s*return/,
+    samples: ["if (own === undefined) keys.set(key, [item]);\nelse own.push(item);\n}\nreturn keys;"],
+    except: ["base/lists.ts"],
+  },
 ];
 
 describe.each(rules)("$rule", ({ pattern, samples, except }) => {
