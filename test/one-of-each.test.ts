@@ -58,8 +58,13 @@ const rules: readonly Rule[] = [
   },
   {
     rule: "a pause grows by base/backoff.ts",
-    pattern: /Math\.min\(.*(?:\b2 \* [\w.#]*[pP]auseMs|[pP]auseMs \* [\d.]+)|Ms \* 2 \*\* [a-z]|[pP]auseMs \*= /,
-    samples: ["Math.min(mostMs, pauseMs * 1.5)", "Math.min(2 * this.#pauseMs, mostMs)", "firstMs * 2 ** attempt"],
+    pattern: /Math\.min\(.*(?:\b2 \* [\w.#]*[pP]auseMs|[pP]auseMs \* [\d.]+)|Ms \* 2 \*\* [a-zM]|[pP]auseMs \*= /,
+    samples: [
+      "Math.min(mostMs, pauseMs * 1.5)",
+      "Math.min(2 * this.#pauseMs, mostMs)",
+      "firstMs * 2 ** attempt",
+      "firstMs * 2 ** Math.min(attempts, 20)",
+    ],
     except: [],
   },
   {

@@ -1,5 +1,6 @@
 /** Restart policy: whether a VM that ended by itself is started again, and after what delay. */
 
+import { backoffMs } from "../../../base/backoff.ts";
 import { kindOf } from "../../../base/workload-name.ts";
 import { runsAsDesired } from "./health.ts";
 import type { VmRecord } from "../records.ts";
@@ -24,8 +25,8 @@ export function steadyAfterMs(vm: VmRecord): number | null {
   return Math.max(leastSteadyMs, 2 * waitMs(restart.backoffMs, attempts - 1));
 }
 
-function waitMs(backoffMs: number, attempts: number): number {
-  return Math.min(backoffMs * 2 ** Math.min(attempts, 20), longestDelayMs);
+function waitMs(firstMs: number, attempts: number): number {
+  return backoffMs({ firstMs, lastMs: longestDelayMs }, attempts);
 }
 
 /** Returns whether the policy allows another start after a failure. */
