@@ -5,7 +5,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { isErrorCode, UserError } from "../base/errors.ts";
 import { listBackups } from "../client/backups/backup-list.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { userErrorOf } from "../client/session/user-error.ts";
+import { requireUserError, userErrorOf } from "../client/session/user-error.ts";
 import { projectIdLevel } from "../machine/model/level.ts";
 import type {
   ListBackupFilesRequest,
@@ -55,8 +55,7 @@ export async function searchByCluster(
     try {
       files.push(...(await filesOf(daemon, schedule, vm)));
     } catch (thrown) {
-      const error = userErrorOf(thrown);
-      if (error === null) throw thrown;
+      const error = requireUserError(thrown);
       notify(`the target of schedule ${schedule.name} was not searched: ${error.message}`);
       failures.push(error);
     }

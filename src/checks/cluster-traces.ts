@@ -2,7 +2,7 @@
 
 import { setTimeout } from "node:timers/promises";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { userErrorOf } from "../client/session/user-error.ts";
+import { requireUserError } from "../client/session/user-error.ts";
 import { notify } from "../cli/terminal/output.ts";
 import type { ViolatingLine } from "../machine/model/cluster/violation-record.ts";
 import type { Checkpoint } from "../verify/checkpoints/checkpoint.ts";
@@ -85,8 +85,7 @@ export class ClusterTraces {
       notify(`reported to the cluster at index ${index}; see \`blixard events --kind trace\``);
       return true;
     } catch (thrown) {
-      const error = userErrorOf(thrown);
-      if (error === null) throw thrown;
+      const error = requireUserError(thrown);
       notify(`the cluster could not record it: ${error.message}`);
       return error.code === "INVALID_ARGUMENT";
     } finally {
@@ -100,9 +99,7 @@ export class ClusterTraces {
     try {
       await recordCheckpoint(session, checkpoint, { defaultMs: requestMs });
     } catch (thrown) {
-      const error = userErrorOf(thrown);
-      if (error === null) throw thrown;
-      notify(`checkpoint ${checkpoint.number} is not recorded in the cluster: ${error.message}`);
+      notify(`checkpoint ${checkpoint.number} is not recorded in the cluster: ${requireUserError(thrown).message}`);
     } finally {
       session.close();
     }

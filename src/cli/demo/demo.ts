@@ -11,7 +11,7 @@ import type { Answer } from "../terminal/answer.ts";
 import { DemoCluster, type DemoNode, assertResult, eventually } from "./cluster.ts";
 import { DemoProcesses, isAlive } from "./processes.ts";
 import { DemoReport } from "./report.ts";
-import { userErrorOf } from "../../client/session/user-error.ts";
+import { requireUserError } from "../../client/session/user-error.ts";
 import { hasCopyServer, loseMachine, type VmStatus } from "./lost-machine.ts";
 
 export interface DemoOptions {
@@ -44,8 +44,7 @@ export async function runDemo(options: DemoOptions, print: (answer: Answer) => P
     if (web) await demo.expired.catch(ignore("UserError"));
   } catch (thrown) {
     processes.keepsData = true;
-    const error = userErrorOf(thrown);
-    if (error === null) throw thrown;
+    const error = requireUserError(thrown);
     const kept = `Data, logs and traces are in ${processes.directory}.`;
     throw new UserError(error.code, error.message, {
       next: error.place.next === undefined ? kept : `${error.place.next} ${kept}`,

@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Answer } from "../terminal/answer.ts";
 import { refresh } from "../terminal/screen.ts";
 import { type CommonFlags, DaemonCommand } from "./command.ts";
-import { userErrorOf } from "../../client/session/user-error.ts";
+import { requireUserError } from "../../client/session/user-error.ts";
 
 const watchEveryMs = 2_000;
 
@@ -24,7 +24,6 @@ export abstract class ListCommand extends DaemonCommand {
 
 /** Returns the last answer with the reason why there is no newer one. */
 function failed(last: Answer, error: unknown): Answer {
-  const known = userErrorOf(error);
-  if (known === null) throw error;
+  const known = requireUserError(error);
   return { ...last, notes: [`this list is old: ${known.message}`] };
 }

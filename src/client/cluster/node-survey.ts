@@ -8,7 +8,7 @@ import { within } from "../../base/time-limits.ts";
 import { reportedElsewhere } from "../../system/expected-errors.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { GroupStatus, NodeStatusResponse } from "../../transport/messages.generated.ts";
-import { userErrorOf } from "../session/user-error.ts";
+import { requireUserError } from "../session/user-error.ts";
 import { received, says } from "../../machine/texts/phrase-match.ts";
 
 export interface ReachedNode {
@@ -104,11 +104,7 @@ async function reach(asked: Connection, member: Member, withUse: boolean, timeou
 }
 
 function failureOf(thrown: readonly unknown[]): Pick<ReachedNode, "failure" | "isLate"> {
-  const errors = thrown.map((one) => {
-    const error = userErrorOf(one);
-    if (error === null) throw one;
-    return error;
-  });
+  const errors = thrown.map(requireUserError);
   // From another machine, a daemon accepts only users and nodes. That says nothing about its health.
   const [first] = errors.filter(({ code }) => code !== "UNAUTHENTICATED");
   return {

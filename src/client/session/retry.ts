@@ -8,7 +8,7 @@ import { type ErrorCode, UserError } from "../../base/errors.ts";
 import { responseReserveMs } from "../../base/time-limits.ts";
 import type { Clock } from "./clock.ts";
 import { formatDuration } from "../values/duration.ts";
-import { userErrorOf } from "./user-error.ts";
+import { requireUserError } from "./user-error.ts";
 
 /**
  * `read`: changes nothing. `write`: has a request id, so it is applied once, however often it is sent. `once`: has no
@@ -46,8 +46,7 @@ export async function withRetries<T>(attempt: (timeoutMs: number) => Promise<T>,
     try {
       return await attempt(Math.max(1, endMs - clock.now()));
     } catch (thrown) {
-      const error = userErrorOf(thrown);
-      if (error === null) throw thrown;
+      const error = requireUserError(thrown);
       mayBeDone ||= kind === "write" && unknown.has(error.code);
       const longestMs = backoffMs(retryPause, tries);
       // A daemon gives up so long before the deadline. An attempt in that time would only replace its reason.

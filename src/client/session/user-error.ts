@@ -38,6 +38,13 @@ export function userErrorOf(thrown: unknown): UserError | null {
   return new UserError(code, thrown.message, place, phrase);
 }
 
+/** Throws every other error again, because it is a bug. */
+export function requireUserError(thrown: unknown): UserError {
+  const error = userErrorOf(thrown);
+  if (error === null) throw thrown;
+  return error;
+}
+
 const systemReasons: Readonly<Record<string, string>> = {
   ENOENT: "there is no such file or directory",
   EACCES: "this user may not use it",

@@ -4,7 +4,7 @@ import { UserError } from "../../base/errors.ts";
 import type { CallOptions, Connection } from "../../transport/client.ts";
 import type { MaintenanceStatus } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
-import { userErrorOf, nullIfUnavailable } from "../session/user-error.ts";
+import { nullIfUnavailable, requireUserError } from "../session/user-error.ts";
 
 /** Returns null if the daemon knows no rounds. */
 export function lastRound(asked: Connection, options: CallOptions): Promise<MaintenanceStatus | null> {
@@ -13,8 +13,7 @@ export function lastRound(asked: Connection, options: CallOptions): Promise<Main
 
 /** The round also restarts the daemon that this command asks. Errors keep their codes, which decide about a retry. */
 function rethrowWithRound(thrown: unknown): never {
-  const error = userErrorOf(thrown);
-  if (error === null) throw thrown;
+  const error = requireUserError(thrown);
   throw new UserError(error.code, `${error.message}; the round goes on without this command`, {
     ...error.place,
     next: "See `blixard cluster maintain --status` on another member.",

@@ -1,6 +1,6 @@
 /** Keeps what the pages show. It follows the events, and polls the rest once for all tabs. */
 
-import { userErrorOf } from "../../client/session/user-error.ts";
+import { requireUserError, userErrorOf } from "../../client/session/user-error.ts";
 import { holdersOf } from "../../client/cluster/shard-health.ts";
 import { fallBack } from "../../system/expected-errors.ts";
 import type { ClusterEvent, NodeStatusResponse, ShardStatus, WorkerView } from "../../transport/messages.generated.ts";
@@ -120,8 +120,7 @@ export class ClusterMirror implements ClusterState {
       this.lost = null;
       this.#answeredMs = Date.now();
     } catch (thrown) {
-      const error = userErrorOf(thrown);
-      if (error === null) throw thrown;
+      const error = requireUserError(thrown);
       const isPlain = error.code === "UNREACHABLE" || error.code === "TIMEOUT";
       this.lost = { sinceMs: this.#answeredMs, reason: isPlain ? "" : error.message };
     } finally {

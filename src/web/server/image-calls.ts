@@ -4,7 +4,7 @@ import { UserError } from "../../base/errors.ts";
 import { parseDigest } from "../../forms/digest.ts";
 import { parseName } from "../../client/values/name.ts";
 import { parseUrl } from "../../client/values/url.ts";
-import { userErrorOf } from "../../client/session/user-error.ts";
+import { requireUserError } from "../../client/session/user-error.ts";
 import { type CatalogueRow, catalogueRow, readCatalogue } from "../../importers/image-catalogue.ts";
 import { importedImages } from "../../client/disks/imported-images.ts";
 import { type AddressGuard, addressGuard, addressRefusal } from "../../importers/address-guard.ts";
@@ -25,9 +25,7 @@ export function catalogueOrProblem(): { readonly rows: readonly CatalogueRow[]; 
   try {
     return { rows: readCatalogue(), problem: "" };
   } catch (thrown) {
-    const error = userErrorOf(thrown);
-    if (error === null) throw thrown;
-    return { rows: [], problem: error.message };
+    return { rows: [], problem: requireUserError(thrown).message };
   }
 }
 
@@ -106,8 +104,7 @@ async function upload(parts: CallParts): Promise<object> {
           await importDisk(session, path, settings, { progress, signal });
           return ready(settings.name);
         } catch (thrown) {
-          const error = userErrorOf(thrown);
-          if (error === null) throw thrown;
+          const error = requireUserError(thrown);
           const next = says(error.phrase ?? "", "not-a-disk")
             ? "Give one disk image, such as a cloud image in qcow2 format."
             : error.place.next;
