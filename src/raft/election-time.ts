@@ -6,6 +6,7 @@
  * (`lease.ts`, `hasLeaderContact`) last exactly that long.
  */
 
+import { backoffMs } from "../base/backoff.ts";
 import { hasQuorum } from "./configuration.ts";
 import { configurationInForce, type RaftState } from "./state.ts";
 
@@ -13,9 +14,9 @@ import { configurationInForce, type RaftState } from "./state.ts";
 const longestBackoffMs = 2_400;
 
 /** Returns the configured timeout, doubled for each failed election after the first. One split vote is usual. */
-function backoffMs({ options, elections }: RaftState): number {
-  const doubledMs = options.electionTimeoutMs * 2 ** Math.max(0, elections.count - 2);
-  return Math.min(doubledMs, Math.max(longestBackoffMs, options.electionTimeoutMs * 2));
+function lengthenedMs({ options, elections }: RaftState): number {
+  const firstMs = options.electionTimeoutMs;
+  return backoffMs({ firstMs, lastMs: Math.max(longestBackoffMs, firstMs * 2) }, Math.max(0, elections.count - 2));
 }
 
 /**
@@ -23,7 +24,7 @@ function backoffMs({ options, elections }: RaftState): number {
  * two writes: the one in progress, and its own. On fast disks, the result is the configured timeout.
  */
 export function electionTimeMs(state: RaftState): number {
-  return Math.max(backoffMs(state), 2 * state.writePeak.ms + state.options.electionTimeoutMs / 2);
+  return Math.max(lengthenedMs(state), 2 * state.writePeak.ms + state.options.electionTimeoutMs / 2);
 }
 
 /** Counts an election in which this node is a candidate or votes. */
@@ -46,7 +47,7 @@ export function awaitElection(state: RaftState): void {
   const waitMs = electionTimeMs(state);
   if (waitMs <= state.options.electionTimeoutMs) return;
   if (hasQuorum(configurationInForce(state).configuration, (id) => id === state.self)) return;
-  const deadlineMs = state.nowMs + waitMs + backoffMs(state) * state.random.next();
+  const deadlineMs = state.nowMs + waitMs + lengthenedMs(state) * state.random.next();
   state.electionDeadlineMs = Math.max(state.electionDeadlineMs, deadlineMs);
 }
 
