@@ -7,7 +7,7 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 
 import type { GuestMachine } from "../machine/model/vms/qemu-record.ts";
-import type { DriverName, VmExit, VmSpec } from "../machine/model/records.ts";
+import type { DriverName, Sighting, VmExit, VmSpec } from "../machine/model/records.ts";
 import type { Volume } from "../machine/model/disks/volume-layout.ts";
 import type { DeviceCount, Reading } from "../usage/meter.ts";
 import type { FillPace } from "./replicas/fill-pace.ts";
@@ -261,16 +261,6 @@ export interface VmCounts extends Omit<Reading, "cpus"> {
   readonly taps: readonly string[];
 }
 
-/** A process with a deadline was found alive. Times are by `sinceBootMs`. */
-export interface VmSighting {
-  readonly aliveMs: number;
-  /** Whether the guest ran. It does not if it is paused or suspended, was killed, or waits in the kernel. */
-  readonly runs: boolean;
-  /** The deadline that its watchdog had, and a time by which the watchdog had got it. */
-  readonly untilMs: number;
-  readonly renewedMs?: number;
-}
-
 /** A VM that was started or adopted. */
 export interface VmHandle {
   readonly identity: VmIdentity;
@@ -288,7 +278,7 @@ export interface VmHandle {
   /** When this handle has last found the process alive. After its end, the watchdog and the guard count, too. */
   readonly aliveMs: number | undefined;
   /** Looks at the process before it returns the promise. Null if the process has ended, or has no deadline. */
-  sight(): Promise<VmSighting | null>;
+  sight(): Promise<Sighting | null>;
   /**
    * Resolves when the guest has reported on its console that it is ready. Rejects with DRIVER_FAILED after
    * `deadlineMs`.

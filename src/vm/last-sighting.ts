@@ -7,8 +7,9 @@ import { constants } from "node:fs";
 import { appendFile } from "node:fs/promises";
 import { join } from "node:path";
 
+import type { Sighting } from "../machine/model/records.ts";
 import { ignore } from "../system/expected-errors.ts";
-import type { RunDir, VmSighting } from "./driver.ts";
+import type { RunDir } from "./driver.ts";
 import { readTail } from "./log-tail.ts";
 import { isOfFormerBoot } from "./present-boot.ts";
 import { readIdentity, readJson } from "./run-directory.ts";
@@ -23,7 +24,7 @@ export async function readAliveMs(dir: RunDir, pid: number): Promise<number | un
 
 export interface EndedSighting {
   readonly pid: number;
-  readonly sighting: VmSighting;
+  readonly sighting: Sighting;
 }
 
 /** Returns the last sighting of a process that has ended; null if it had no deadline, or `markReported` was called. */

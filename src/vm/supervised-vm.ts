@@ -9,7 +9,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../base/assert.ts";
 import { fallBack, ignore } from "../system/expected-errors.ts";
 import { UserError } from "../base/errors.ts";
-import type { VmExit } from "../machine/model/records.ts";
+import type { Sighting, VmExit } from "../machine/model/records.ts";
 import { sinceBootMs } from "./boot-clock.ts";
 import { ConsoleInput } from "./guests/console-input.ts";
 import { lastConsoleLine, readyLine, readyWatch, trimConsole } from "./guests/console-log.ts";
@@ -22,7 +22,6 @@ import type {
   VmHandle,
   VmIdentity,
   VmMemory,
-  VmSighting,
   VmStatus,
 } from "./driver.ts";
 import { driverError } from "./end-reason.ts";
@@ -176,7 +175,7 @@ export class SupervisedVm implements VmHandle {
     return isUp !== null && (await isUp()) ? "running" : "starting";
   }
 
-  async sight(): Promise<VmSighting | null> {
+  async sight(): Promise<Sighting | null> {
     const aliveMs = this.#findAlive();
     if (aliveMs === null) return null;
     const runs = isActive(this.identity) && (await this.#control.isStill?.()) !== true;

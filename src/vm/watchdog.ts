@@ -11,11 +11,12 @@ import { fileURLToPath } from "node:url";
 
 import { assert } from "../base/assert.ts";
 import { noDeadlineMs } from "../base/time-limits.ts";
+import type { Sighting } from "../machine/model/records.ts";
 import { fallBack, logUnexpected, recover } from "../system/expected-errors.ts";
 import { UserError } from "../base/errors.ts";
 import { SerialQueue } from "../base/serial-queue.ts";
 import { sinceBootMs } from "./boot-clock.ts";
-import type { RunDir, VmSighting } from "./driver.ts";
+import type { RunDir } from "./driver.ts";
 import { vmEnvironment } from "./guard.ts";
 import { readJson, uuidOf, writeJson } from "./run-directory.ts";
 import { commandLine, optionValue, processState } from "./vm-process.ts";
@@ -164,7 +165,7 @@ export async function hasNoDeadline(dir: RunDir): Promise<boolean> {
 }
 
 /** Returns the deadline of the latest process, and when it was written. Null if it has none, or that is unknown. */
-export async function readDeadline(dir: RunDir): Promise<Pick<VmSighting, "untilMs" | "renewedMs"> | null> {
+export async function readDeadline(dir: RunDir): Promise<Pick<Sighting, "untilMs" | "renewedMs"> | null> {
   const [untilMs] = await readNumbers(dir, "lease");
   if (untilMs === undefined || untilMs >= noDeadlineMs) return null;
   // The time of an earlier deadline would accuse the worker. That of a later one only says less.

@@ -497,3 +497,13 @@ export type WorkerAction =
   | { readonly kind: "pause"; readonly vm: VmRecord }
   | { readonly kind: "stop"; readonly vm: VmRecord }
   | { readonly kind: "delete"; readonly vm: VmRecord };
+
+/** A process with a deadline was found alive. Times are from the clock of the watchdogs (`sinceBootMs`). */
+export interface Sighting {
+  readonly aliveMs: number;
+  /** Whether the guest ran. It does not if it is paused or suspended, was killed, or waits in the kernel. */
+  readonly runs: boolean;
+  /** The deadline that its watchdog had, and a time by which the watchdog had got it. */
+  readonly untilMs: number;
+  readonly renewedMs?: number;
+}

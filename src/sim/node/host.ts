@@ -6,11 +6,11 @@
 import { noDeadlineMs } from "../../base/time-limits.ts";
 import { mustContinue } from "../../machine/decisions/migrations/live-migration.ts";
 import type { Command } from "../../machine/model/commands.ts";
-import type { VmExit, VmSpec } from "../../machine/model/records.ts";
+import type { Sighting, VmExit, VmSpec } from "../../machine/model/records.ts";
 import { copyKey } from "../../machine/model/disks/volume-record.ts";
 import { attachedDisks } from "../../machine/model/disks/volume-layout.ts";
 import { kindOf } from "../../base/workload-name.ts";
-import type { FoundVm, Request, Sighting } from "../../worker/vms/event.ts";
+import type { FoundVm, Request } from "../../worker/vms/event.ts";
 import type { Waiting } from "./virtual-vms.ts";
 import { GuestImages } from "./guest-images.ts";
 import { GuestVolumes } from "./guest-volumes.ts";

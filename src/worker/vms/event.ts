@@ -3,7 +3,7 @@
 import type { Command, Reply } from "../../machine/model/commands.ts";
 import type { Damage } from "../../machine/model/disks/damage-record.ts";
 import type { ImageRecord } from "../../machine/model/vms/image-record.ts";
-import type { HealthProbe, NodeId, VmExit, VmRecord, VmSpec } from "../../machine/model/records.ts";
+import type { HealthProbe, NodeId, Sighting, VmExit, VmRecord, VmSpec } from "../../machine/model/records.ts";
 import type { StampReport } from "../../machine/model/disks/stamp-record.ts";
 import type { DiskFault } from "../../machine/model/disks/volume-record.ts";
 import type { TracedResync } from "../../trace/lines/traced-disk.ts";
@@ -41,16 +41,6 @@ export type FoundVm =
       /** Absent if the process has no deadline. */
       readonly sighting?: Sighting | undefined;
     };
-
-/** A process with a deadline was found alive. Times are from the clock of the watchdogs. */
-export interface Sighting {
-  readonly aliveMs: number;
-  /** Whether the guest ran. It does not if it is paused or suspended, was killed, or waits in the kernel. */
-  readonly runs: boolean;
-  /** The deadline that its watchdog had, and a time by which the watchdog had got it. */
-  readonly untilMs: number;
-  readonly renewedMs?: number;
-}
 
 export interface ProcessEnd {
   readonly exit: VmExit;

@@ -4,9 +4,8 @@
  */
 
 import { evidenceTraceLevel, levelOf } from "../../machine/model/level.ts";
-import type { LeaseRecord } from "../../machine/model/records.ts";
+import type { LeaseRecord, Sighting } from "../../machine/model/records.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
-import type { Sighting } from "./event.ts";
 import { log, request, sleep, trace, workBeside } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
 

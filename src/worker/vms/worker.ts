@@ -4,11 +4,11 @@
  */
 
 import { GrowingPauses } from "../../base/backoff.ts";
-import type { DriverName, NodeId } from "../../machine/model/records.ts";
+import type { DriverName, NodeId, Sighting } from "../../machine/model/records.ts";
 import type { DiskFault } from "../../machine/model/disks/volume-record.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { KillReason } from "../../trace/lines/traced-cause.ts";
-import type { AskedJob, ProcessEnd, Result, ShutdownPhase, Sighting, TurnAsk, VmEffect } from "./event.ts";
+import type { AskedJob, ProcessEnd, Result, ShutdownPhase, TurnAsk, VmEffect } from "./event.ts";
 import type { JobTable, Refusal } from "./job-table.ts";
 import type { ErrorCode } from "../../base/errors.ts";
 

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { evidenceTraceLevel } from "../../../../src/machine/model/level.ts";
-import type { Sighting } from "../../../../src/worker/vms/event.ts";
+import type { Sighting } from "../../../../src/machine/model/records.ts";
 import { create, name, uuidFor } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
