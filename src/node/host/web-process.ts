@@ -4,16 +4,21 @@ import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { parseJson } from "../../base/json.ts";
 import { fallBack } from "../../system/expected-errors.ts";
-import type { ProgramUser } from "../../vm/confinement/program-user.ts";
 import { ChildProgram } from "./child-program.ts";
 import type { Log } from "./log.ts";
+
+export interface WebAccount {
+  readonly name: string;
+  readonly uid: number;
+  readonly gid: number;
+}
 
 /** The first line. It cannot change while the process runs. */
 export interface WebPlace {
   readonly host: string;
   readonly port: number;
   /** Null: the process keeps the user of the daemon. */
-  readonly account: ProgramUser | null;
+  readonly account: WebAccount | null;
   /** The address of the daemon, for messages, and the socket at which the process reaches it. */
   readonly address: string;
   readonly socket: string;
@@ -40,7 +45,7 @@ const run = promisify(execFile);
  * Returns the user for the process, or why it cannot have one without rights. The Debian package creates the first of
  * the two.
  */
-export async function findWebAccount(): Promise<ProgramUser | string> {
+export async function findWebAccount(): Promise<WebAccount | string> {
   if (process.geteuid?.() !== 0) return "the daemon does not run as root, so it cannot start a process as another user";
   for (const name of ["blixard-web", "nobody"]) {
     const ask = async (option: string): Promise<string> => (await run("id", [option, "--", name])).stdout.trim();

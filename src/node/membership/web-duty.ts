@@ -11,10 +11,9 @@ import { parseAddress } from "../../transport/address.ts";
 import type { WebServer } from "../../transport/messages.generated.ts";
 import type { TlsKeys } from "../../transport/access/security.ts";
 import type { RunningServer } from "../../transport/server.ts";
-import type { ProgramUser } from "../../vm/confinement/program-user.ts";
 import type { DaemonConfig } from "../host/config.ts";
 import type { Ports } from "../host/daemon-ports.ts";
-import { WebProcess, type WebReport, findWebAccount } from "../host/web-process.ts";
+import { findWebAccount, type WebAccount, WebProcess, type WebReport } from "../host/web-process.ts";
 import type { StoredAddresses } from "./addresses.ts";
 import { type WebKeyParts, WebKeys } from "./web-keys.ts";
 
@@ -145,7 +144,7 @@ export class WebDuty {
   async #begin(port: number, { server, bound }: DaemonNetwork): Promise<void> {
     const { config, clock, log } = this.#parts;
     const found = await findWebAccount();
-    const account: ProgramUser | null = typeof found === "string" ? null : found;
+    const account: WebAccount | null = typeof found === "string" ? null : found;
     const open = config.open ? "the daemon runs with --open, so every user of the machine is an admin" : "";
     const restriction = typeof found === "string" ? found : open;
     const own = parseAddress(bound).host;

@@ -10,10 +10,9 @@ import { createInterface } from "node:readline";
 import { withAdvice } from "../../base/errors.ts";
 // Downloads would load it on demand, when this process may not be able to read the directory of the program.
 import "../../importers/http-request.ts";
-import type { WebOrders, WebPlace, WebReport } from "../../node/host/web-process.ts";
+import type { WebAccount, WebOrders, WebPlace, WebReport } from "../../node/host/web-process.ts";
 import { logUnexpectedErrors } from "../../system/expected-errors.ts";
 import { printError } from "../../system/journal.ts";
-import type { ProgramUser } from "../../vm/confinement/program-user.ts";
 import { ConsoleServer } from "./console-server.ts";
 
 const input = createInterface(process.stdin).once("close", () => process.exit(0));
@@ -21,7 +20,7 @@ const lines = input[Symbol.asyncIterator]();
 const next = async <T>(): Promise<T> => JSON.parse((await lines.next()).value as string) as T;
 const report = (line: WebReport): void => void process.stdout.write(`${JSON.stringify(line)}\n`);
 
-function become({ uid, gid }: ProgramUser): void {
+function become({ uid, gid }: WebAccount): void {
   process.setgroups?.([]);
   process.setgid?.(gid);
   process.setuid?.(uid);
