@@ -42,7 +42,7 @@ test.each([6, 7])("a VM is followed through renames and after its deletion, at l
   expect(await story(one, "db-old")).toEqual(first);
   expect(await story(one, "db")).toEqual(["db created"]);
   const lives = await one.lives("db");
-  expect(lives.map(({ spans, deleted }) => [spans.map((span) => span.name), deleted !== null])).toEqual([
+  expect(lives.map(({ spans, deleted }) => [spans.map((span) => span.name), deleted !== undefined])).toEqual([
     [["db"], false],
     [["db", "db-old"], true],
   ]);
