@@ -23,7 +23,7 @@ function recordedLogs(): readonly (readonly Step[])[] {
   const env = {
     ...process.env,
     BLIXARD_RECORDING: recording,
-    BLIXARD_RECORDED: "test/unit/{machine/decisions/*,worker/duties/*,worker/departures}.test.ts",
+    BLIXARD_RECORDED: "test/unit/{machine/decisions/**/*,worker/duties/*,worker/departures}.test.ts",
   };
   const { status } = spawnSync("npx", ["--no-install", "vitest", "run", "--root", ".", "--config", config], {
     stdio: "inherit",

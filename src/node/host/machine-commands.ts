@@ -8,7 +8,7 @@ import { fstatSync, mkdirSync, readdirSync, readSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import type { MachineCommands } from "../../shell/round-loop.ts";
-import { isError, logUnexpected, tryOr } from "../../system/expected-errors.ts";
+import { fallBack, isError, logUnexpected, tryOr } from "../../system/expected-errors.ts";
 import { readOptionalText, withFileSync } from "../../system/open-file.ts";
 import type { CommandState } from "../../worker/round-turn.ts";
 import { withOrdinaryOomScore } from "../../system/oom-score.ts";
