@@ -6,9 +6,12 @@ import { encodingOf } from "../system/text-file.ts";
 
 export const mostObjects = 50_000;
 export const mostTokens = 2_000_000;
-/** V8 has no longer strings. */
+/** V8 does not support much longer strings. */
 const longestTextMib = 500;
-/** A shell may save an export with longer line ends. Programs that read a smaller export find only its sections. */
+/**
+ * Only larger exports get `x-limits: off`, so that programs find no extra section in smaller ones. The margin below the
+ * file limit allows for a shell that saves the export with CRLF line ends.
+ */
 const mostExportBytes = 14 * 1024 * 1024;
 
 /** The first setting of a file without these limits. All releases ignore sections that begin with `x-`. */

@@ -24,7 +24,7 @@ export async function listImages(daemon: DaemonSession, consistent: boolean): Pr
   return (await daemon.read((asked, options) => asked.image.list(request, options))).images;
 }
 
-/** Returns whether `--new-version` has given the image its name. Its URL usually has the newer file by now. */
+/** Returns whether this is an old version that `--new-version` has renamed. Its URL usually serves a newer file. */
 export function isFormerVersion({ name, digest }: ImageView): boolean {
   return name.endsWith(`-${digest.slice(0, 12)}`);
 }

@@ -45,7 +45,7 @@ async function parseWholeTarget(text: string): Promise<string> {
 }
 
 async function listed(daemon: DaemonSession, consistent: boolean): Promise<readonly ScheduleView[]> {
-  // No row of a backup has this prefix.
+  // This prefix matches no backup, so only the schedules are returned.
   const request = { read: { consistent }, prefix: "/" };
   return (await daemon.read((asked, options) => asked.cluster.listBackups(request, options))).schedules;
 }
@@ -84,7 +84,7 @@ async function planned(
     const answer = await daemon.write((asked, request, options) =>
       asked.cluster.setSchedule({ request, name, schedule, key, recoveryKey }, options),
     );
-    // A later change may fail, and no other answer has the key.
+    // Print the recovery key at once: a later change may fail, and only this response contains the key.
     for (const line of recoveryKeyNotes(name, answer.recoveryKey)) notify(line);
     for (const note of answer.notes) notify(`warning: ${note}`);
   });

@@ -63,7 +63,10 @@ export function wholeWorkloads(
   };
 }
 
-/** A VM that got its disk later is not bound to its worker, but a new one with a disk is, unless the file says so. */
+/**
+ * Returns whether `apply` would pin this unpinned VM. A VM that is created with a disk is pinned by default; one that
+ * got its disk later is not.
+ */
 function wouldBeBound({ failover, diskMib, replicas = 1 }: VmSpec): boolean {
   return failover === undefined && diskMib > 0 && replicas < 2;
 }

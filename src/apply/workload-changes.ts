@@ -170,7 +170,7 @@ export async function makeChange(daemon: DaemonSession, change: Change): Promise
   return set === null ? made : { ...made, nextStart: waitingIn(set), diskWaitsFor: set.diskWaitsFor };
 }
 
-/** Returns the fields for `vm set` that differ, or null. Where older daemons can make the change, it has their form. */
+/** Returns the `vm set` request for the differences, or null. It uses fields that older daemons know if possible. */
 function setFieldsOf({ kind, request, differences }: Change): Init<VmSetRequest> | null {
   const changed = differences.filter(({ setting }) => isSettingName(setting));
   const settings = changed.map(({ setting }) => setting as SettingName);

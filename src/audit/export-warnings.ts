@@ -1,4 +1,4 @@
-/** What limits an export although its hashes and its signature are right. */
+/** Warnings about an export whose hashes and signature are valid. */
 
 import { type CheckedExport, type ClusterHead, clusterForm } from "./records.ts";
 

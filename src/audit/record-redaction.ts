@@ -71,7 +71,7 @@ export class RecordRedaction {
     return this.#lines.redact(line);
   }
 
-  /** No user has a name that begins with `@`. */
+  /** Returns the pseudonym of a user. Names that begin with `@` belong to no user, and are kept. */
   #user(name: string): string {
     return name.startsWith("@") ? name : this.#users.of(name);
   }

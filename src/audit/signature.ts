@@ -94,7 +94,7 @@ function unknownSigner({ path, head }: SignedExport): UserError {
 function parsed(base64: string): X509Certificate | undefined {
   try {
     const certificate = new X509Certificate(Buffer.from(base64, "base64"));
-    // The key is decoded only here.
+    // `publicKey` decodes the key on access, so it must be read inside the `try`.
     return certificate.publicKey.asymmetricKeyType === "ec" ? certificate : undefined;
   } catch {
     // OpenSSL cannot decode the certificate or its key.

@@ -11,11 +11,11 @@ import { type ScheduleFolder, SubjectFiles } from "./subject-files.ts";
 export interface AbandonedFile extends Remnant {
   /** "" for the state of the cluster. */
   readonly vm: string;
-  /** False if it is recent, and nothing shows which cluster has begun it. */
+  /** False if the file is recent and of unknown origin, so another cluster may still be writing it. */
   readonly isCertain: boolean;
 }
 
-/** No cluster is taken to write a file of unknown origin for longer. */
+/** An incomplete file of unknown origin counts as abandoned at this age. */
 const longestWriteMs = 7 * 86_400_000;
 
 /** `remnants` must be listed first, so that the backup of a new VM never looks abandoned. */
@@ -36,13 +36,16 @@ export async function abandonedAmong(
   return abandoned;
 }
 
-/** Only a subject with a row gets turns. Each of them removes what the former one has left. */
+/** Returns whether the schedule still backs up this VM or the cluster state. If so, its next backup cleans up. */
 async function isScheduled(daemon: DaemonSession, schedule: string, { vm, tag }: FileName): Promise<boolean> {
   const request = { read: { consistent: true }, prefix: `${schedule}/${vm === "" ? "cluster" : tag}` };
   return (await daemon.read((asked, options) => asked.cluster.listBackups(request, options))).backups.length > 0;
 }
 
-/** An upload to S3 cannot be read, and a file may be empty. Then the complete backups of the same subject decide. */
+/**
+ * Returns whether this schedule began the incomplete file. If the header cannot be read (an upload to S3, or an empty
+ * file), the newest complete backup of the same VM or cluster decides.
+ */
 async function originOf(
   { path }: Remnant,
   { vm, tag }: FileName,

@@ -25,9 +25,9 @@ export const entryBytes = hashBytes + 10;
 export interface ArchiveHead {
   readonly blixard: "vm";
   readonly format: 1 | 2;
-  /** That of the hold on the disk, by which QEMU knows what the guest has written since. */
+  /** Id of the point-in-time view of the disk. QEMU tracks the guest's later writes under this id. */
   readonly id: string;
-  /** Wall clock when the disk was held, in milliseconds since the epoch. */
+  /** Wall clock of the point-in-time view, in milliseconds since the epoch. */
   readonly takenMs: number;
   /** UUID and specification of the VM. */
   readonly uuid: string;

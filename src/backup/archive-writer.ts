@@ -54,7 +54,7 @@ export class ArchiveWriter {
 
   /** Creates a file that only the user can read. An existing file is replaced only if `replace` is set. */
   static async create(store: FileStore, path: string, head: ArchiveHead, replace: boolean): Promise<ArchiveWriter> {
-    // The further piece makes room for the head and the end.
+    // One extra piece allows for the header and the trailer.
     const mostBytes = ((firstEntries(head.files).at(-1) ?? 0) + 1) * (pieceBytes + entryBytes + runHeadBytes);
     const { takenMs, uuid, base, schedule } = head;
     const label = { takenMs, uuid, ...(base && { base }), ...(schedule && { schedule }) };

@@ -103,7 +103,7 @@ export function chooseStateBackup<File extends Candidate>(files: readonly File[]
   const [newest] = sorted as [File];
   const [latest] = readable;
   const firstMs = readable.findLast(({ origin }) => origin?.epoch === latest?.origin?.epoch)?.takenMs ?? 0;
-  // The original of a restored cluster may have run on beside it.
+  // The original cluster may have kept running, and writing backups, after a copy of it was restored.
   const isRival = ({ origin, takenMs }: File): boolean =>
     origin?.clusterId !== latest?.origin?.clusterId ||
     ((origin?.epoch ?? 0) < (latest?.origin?.epoch ?? 0) && takenMs > firstMs);

@@ -110,7 +110,7 @@ async function chooseOfVm<File extends ListedBackup>(
   const file = early.find(({ tag }) => tag === (wanted ?? tag));
   if (file === undefined) throw noBackup(vm, named.length > 0, flags);
   if (wanted !== undefined) return { file };
-  // One file of each VM in each folder shows who has written them.
+  // One header per VM and folder is enough to identify the cluster that wrote these files.
   const newest = new Map(early.toReversed().map((one) => [`${dirname(one.file)} ${one.tag}`, one]));
   return chooseVmBackup(await readOrigins([...newest.values()], cluster), vm, cluster, flags.from !== undefined);
 }

@@ -21,13 +21,13 @@ import type { ProgressReport } from "../client/session/progress.ts";
 
 export interface PruneOptions {
   readonly schedule: string;
-  /** In place of the rule of the schedule. */
+  /** Overrides the retention rule of the schedule. */
   readonly keep?: KeepRule | undefined;
   /** Delete all backups of VMs that do not exist. */
   readonly deleted: boolean;
   /** Only the VMs that have or had this name. */
   readonly vm?: string | undefined;
-  /** In place of the key that the cluster has. */
+  /** Overrides the backup key that the cluster stores. */
   readonly key?: BackupKey | undefined;
 }
 
@@ -69,7 +69,7 @@ export async function planPrune(
       next: "Run the command on a worker, or mount the share. Before the first backup, there is nothing to prune.",
     });
   });
-  // The files are listed first, so that none is of a VM that was created after this list.
+  // List the VMs after the files, so that a new VM never looks deleted.
   const present = new Map((await listWorkloads(daemon, "vm", true)).vms.map(({ uuid, name }) => [tagOf(uuid), name]));
   const tags = entries.flatMap(({ name }) => {
     const { vm = "", tag = "" } = parseFileName(name) ?? {};

@@ -30,7 +30,7 @@ export interface SearchFlags extends TargetFlags {
   /** The folder of a schedule, or a target with the folders of several. */
   readonly from?: string | undefined;
   readonly schedule?: string | undefined;
-  /** In place of the key that the cluster has. */
+  /** Overrides the backup key that the cluster stores. */
   readonly "key-file"?: BackupKey | undefined;
 }
 
@@ -138,7 +138,7 @@ async function filesIn(store: FileStore, folder: string, zone: string, depth: nu
     const file = `${folder}/${name}`;
     const parsed = parseFileName(name);
     if (!isFolder && parsed !== null) found.push({ ...parsed, file, bytes, store, zone });
-    // Schedules have such names; `lost+found` has not.
+    // Search only folders with a valid schedule name; this skips `lost+found`.
     else if (isFolder && depth > 0 && /^[a-z0-9-]+$/.test(name))
       await filesIn(store, file, zone, 0).then(
         (files) => found.push(...files),

@@ -47,7 +47,7 @@ const keptFields = [
   "clock",
 ] as const;
 
-/** Schedules for all VMs leave out those with this label. */
+/** Returns the settings of the test VM. Its label keeps it out of schedules that back up all VMs. */
 export function isolatedSpec(spec: VmSpec): VmSpec {
   const kept = Object.fromEntries(keptFields.flatMap((field) => (field in spec ? [[field, spec[field]]] : [])));
   return {

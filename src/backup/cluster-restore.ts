@@ -19,7 +19,7 @@ import { notify } from "./program-output.ts";
 
 export interface ClusterBackup extends ListedBackup {
   readonly schedule: string;
-  /** It has listed the file. */
+  /** The worker that has listed the file. */
   readonly worker: string;
   /** The name of its VM today; "" if that is deleted. */
   readonly presentName: string;
@@ -28,10 +28,13 @@ export interface ClusterBackup extends ListedBackup {
 /** Up to three workers are asked for a target, and each waits 20 s for it. */
 const targetMs = 75_000;
 const pauseMs = 500;
-/** A worker forgets its restores when its daemon restarts. Until then, it may only be slow. */
+/** How long a restore may be missing before it counts as lost in a daemon restart. Its worker may only be slow. */
 const missingMs = 60_000;
 
-/** Users of projects get neither keys nor shares, unless they name their own. */
+/**
+ * Returns whether workers must read the targets for this user. Project users get neither the keys nor the shares of
+ * schedules, so this holds unless they name their own target or key.
+ */
 export async function usesCluster(daemon: DaemonSession, flags: SearchFlags): Promise<boolean> {
   if ((flags.from ?? flags.endpoint ?? flags["key-file"]) !== undefined) return false;
   const { caller, program } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options));
@@ -44,7 +47,7 @@ export async function searchByCluster(
   { schedule: only }: SearchFlags,
   vm = "",
 ): Promise<Search<ClusterBackup>> {
-  // No row of a backup has this prefix.
+  // This prefix matches no backup, so only the schedules are returned.
   const { schedules } = await listBackups(daemon, { read: { consistent: true }, prefix: "/" });
   const chosen = schedules.filter(({ name }) => name === (only ?? name));
   if (chosen.length === 0) throw noSchedule(only);

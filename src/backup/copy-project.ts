@@ -90,7 +90,10 @@ function withProject(spec: VmSpec, wishes: ProjectWishes, facts: ProjectFacts, s
   return without({ spec, leftOut: [] }, { project: null }, "project", text);
 }
 
-/** Ids mean nothing in another cluster, where an admin creates the projects again. */
+/**
+ * Returns why the project `name` is not that of the backup, or null. Ids are compared only within one cluster, because
+ * an admin must create the projects again in another one.
+ */
 function whyNotItsProject(name: string, { owner, schedule, takenMs }: Source, facts: ProjectFacts): string | null {
   const present = facts.projects.find((project) => project.name === name);
   if (present === undefined) return "the cluster does not have it";
@@ -99,7 +102,7 @@ function whyNotItsProject(name: string, { owner, schedule, takenMs }: Source, fa
   return isSame ? null : "it was deleted, and the present one has only its name";
 }
 
-/** An offline VM has interfaces, too: it gets them with the next change. */
+/** Includes the interfaces of an offline VM, because a later change can bring the VM online. */
 const interfacesOf = (spec: VmSpec): readonly Nic[] => nicsOf({ ...spec, offline: false });
 
 function withJoinableNetworks(copy: Copy, { team, networks }: ProjectFacts, hasOtherProject: boolean): Copy {
@@ -108,7 +111,7 @@ function withJoinableNetworks(copy: Copy, { team, networks }: ProjectFacts, hasO
     const owner = networks.get(nic.network ?? "");
     if (isOnUserNetwork(nic) || owner === project) return true;
     if (team.length > 0) return false;
-    // The user can create a missing network, unless it was one of the former project.
+    // Keep an interface in a missing network, which the user can create, unless the copy changes its project.
     return nic.network === undefined || owner === "" || (owner === undefined && !hasOtherProject);
   };
   const kept = interfacesOf(copy.spec).filter(mayJoin);

@@ -137,7 +137,7 @@ const rules: Readonly<Record<Exclude<SettingName, SameInCopies>, Rule | typeof s
   publish: {
     part: ({ publish }) => listed("the published ports", publish?.map(formatPublishedPort)),
     without: (spec) => patched(spec, { publish: null }),
-    // A second copy needs the ports on one more worker, which a plan does not check.
+    // A replica needs the ports on one more worker, which a plan does not check.
     verdict: ({ publish }, { replicas = 1 }) => byWish(publish, replicas > 1 ? "if-beside" : "if-taken"),
     reason: "only one VM can have them",
   },

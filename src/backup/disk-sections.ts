@@ -1,4 +1,4 @@
-/** Decides which parts of a held disk a backup reads. It takes the others from its base without a look at the disk. */
+/** Decides which parts of a disk's point-in-time view a backup reads. The other parts come from the base backup. */
 
 import type { VmSpec } from "../machine/model/records.ts";
 import type { HeldDisk } from "../transport/messages.generated.ts";

@@ -21,7 +21,7 @@ import { parseFileName } from "./schedule-folder.ts";
 export interface Encryption {
   /** Called only when a file needs the key. */
   readonly key: () => Promise<BackupKey>;
-  /** A schedule has written in clear until this time. Any other file in clear is refused: anyone could write it. */
+  /** The schedule wrote unencrypted files until this time. Later ones are refused, as anyone could forge them. */
   readonly sinceMs?: number;
 }
 
@@ -34,7 +34,7 @@ export function withKey(store: FileStore, key: BackupKey | undefined): FileStore
   return key === undefined ? store : encryptedStore(store, { key: async () => key });
 }
 
-/** For a reader of a file that a user has named. Without a key it is undefined, so the reader uses its default. */
+/** Returns a decrypting store for local files. Without a key, returns undefined, so the reader uses its default. */
 export function keyedDirectory(key: BackupKey | undefined): FileStore | undefined {
   return key && withKey(directoryStore(), key);
 }

@@ -31,11 +31,11 @@ export interface FolderEntry {
   readonly isFolder: boolean;
 }
 
-/** What an interrupted writer has left. */
+/** An incomplete file that an interrupted writer has left. */
 export interface Remnant {
   /** The name that the file would have got. */
   readonly name: string;
-  /** Where it can be read. An upload cannot. */
+  /** Path of the incomplete file. Absent for an upload to S3, which cannot be read. */
   readonly path?: string;
   remove(): Promise<void>;
 }
@@ -47,9 +47,9 @@ export type Removal = "deleted" | "versioned" | "locked";
 export class ArchivedFileError extends UserError {}
 
 export interface StoreOptions {
-  /** May throw, to keep a file from being published or taken back. */
+  /** Called before a file is published, or deleted after a failed verification. It may throw to prevent that. */
   readonly beforeChange?: () => Promise<void>;
-  /** No user waits, so a server that is busy from the first request on gets time, too. */
+  /** No user is waiting, so a server that answers even the first request as busy gets the full retry time. */
   readonly isUnattended?: boolean;
   /** Gets the reason of each long pause before another attempt. */
   readonly onWait?: (line: string) => void;
@@ -60,7 +60,7 @@ export interface StoreOptions {
 export type FileLabel = Partial<Pick<ArchiveHead, "takenMs" | "uuid" | "base" | "schedule">>;
 
 export interface FileStore {
-  /** Only of a store that encrypts: the store with the files as they are in the target. */
+  /** Only for an encrypting store: the underlying store, which returns the raw files. */
   readonly inner?: FileStore;
   /** Throws an error with the code `ENOENT` or `NOT_FOUND` for a missing file. */
   open(path: string): Promise<StoredFile>;

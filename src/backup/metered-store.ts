@@ -1,4 +1,4 @@
-/** Counts what a turn reads from its target, and keeps its traffic in both directions within a bandwidth. */
+/** Counts the bytes that a scheduled backup reads from its target, and limits its bandwidth in both directions. */
 
 import { type Clock, realClock } from "../client/session/clock.ts";
 import type { FileStore } from "./file-store.ts";
@@ -16,7 +16,7 @@ export interface Bandwidth {
   readonly clock?: Clock;
 }
 
-/** Time without traffic that may be made up for. It covers the work between two transfers. */
+/** Maximum idle time that a later burst may make up for. It covers the work between two transfers. */
 const creditMs = 250;
 const longestPauseMs = 10_000;
 
@@ -53,7 +53,7 @@ export function meteredStore(store: FileStore, meter: Meter, bandwidth: Bandwidt
   };
 }
 
-/** The result waits until the bandwidth allows the bytes that were just transferred. */
+/** Returns a rate limiter. Call it after each transfer; it waits until the bandwidth limit allows these bytes. */
 function pacer({ mibPerSecond, onLongPause, clock = realClock }: Bandwidth): (bytes: number) => Promise<void> {
   let allowedMs = clock.now();
   return async (bytes) => {

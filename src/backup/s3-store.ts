@@ -151,7 +151,10 @@ export class S3Store implements FileStore {
     }
   }
 
-  /** An object can be read only when it has its name. If it is not known to be unusable, the next attempt reads it. */
+  /**
+   * Deletes an object that verification has found unusable, and rethrows. S3 can read an object only after it is
+   * published. After other errors the object stays, and the next attempt verifies it.
+   */
   async #takeBack(path: string, error: unknown): Promise<never> {
     if (userErrorOf(error)?.code !== "BACKUP_DAMAGED" && !(error instanceof ArchivedFileError)) throw error;
     await this.#options.beforeChange();

@@ -1,4 +1,4 @@
-/** A daemon of a former release ignores the settings of a schedule that it does not know, and would write in clear. */
+/** Checks the cluster's level: an older daemon ignores unknown schedule settings, and would not encrypt. */
 
 import { requireClusterLevel } from "../client/cluster/cluster-level.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";

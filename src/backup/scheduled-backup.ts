@@ -1,9 +1,9 @@
 /**
- * Writes one backup of a schedule on a worker, tests it if that is due, and then deletes those that have expired.
+ * Writes one backup of a schedule on a worker, tests it if that is due, and then deletes the expired backups.
  *
- * The worker may lose its turn at any moment, also between a check and a write. That does no harm: no file is ever
- * replaced, and it deletes only files that it has listed before it confirmed its turn. A later turn builds on the
- * newest file or on none, and these files are neither the newest nor needed by it.
+ * The worker may lose its backup slot (`turn`) at any moment, even between a check and a write. That is safe: no file
+ * is ever replaced, and the worker deletes only files that it listed before it confirmed its slot. A later backup
+ * builds on the newest file or on none, and the deleted files are neither the newest nor among its bases.
  */
 
 import { once } from "node:events";
@@ -33,10 +33,13 @@ import { writeArchive } from "./vm-backup.ts";
 import { notify, failureText } from "./program-output.ts";
 import { ProgressLines, type ProgressReport } from "../client/session/progress.ts";
 
-/** An election must not waste a backup that has taken hours. */
+/** Time to confirm the backup slot. It outlasts an election, so that a backup of several hours is not wasted. */
 const confirmMs = 60_000;
 
-/** The daemon holds the other end of stdin, which is closed however it ends. It takes progress as a sign of life. */
+/**
+ * Runs the job that the daemon sends on stdin. Exits when stdin closes, which happens however the daemon ends. The
+ * daemon uses the progress output as a heartbeat.
+ */
 export async function runJobOfDaemon(daemon: DaemonSession): Promise<BackupOutcome> {
   const exit = (): never => process.exit(exitStatus.failed);
   const input = createInterface(process.stdin).once("close", exit);
@@ -74,7 +77,7 @@ export async function runJob(
   const turn = new Turn({ daemon, job, clusterId, progress, confirm, store, meter });
   if (test !== undefined && job.vm !== null) await deleteFormerCopy(daemon, job.key);
   const outcome = await turn.test(await turn.backUpWithRoom());
-  // Older files go only when all that replaces them has just been read.
+  // Delete older files only if the new backup and all that it needs of its bases were just verified.
   if (outcome.good.verifiedMs !== outcome.good.takenMs) return outcome;
   try {
     const notes = await turn.deleteExpired(basename(outcome.good.file));
@@ -94,7 +97,7 @@ function throwNamed(error: unknown, { schedule, settings: { to, s3 } }: BackupJo
   });
 }
 
-/** The error about the disk of a daemon names its node. */
+/** Distinguishes a full backup target from a full disk of a daemon, whose error names a node. */
 function isFullTarget(error: unknown): boolean {
   return isFull(error) && userErrorOf(error)?.place.node === undefined;
 }
@@ -175,7 +178,7 @@ class Turn {
     for (const remnant of remnants.filter(isOwn)) await remnant.remove();
     // The files of others must not make this backup fail. The next one tries again.
     await this.#removeAbandoned(remnants.filter((remnant) => !isOwn(remnant))).catch(logUnexpected);
-    // An earlier turn may have ended between its file and its report.
+    // An earlier attempt may have written the file, but ended before it could report that.
     for (const { name, takenMs, bytes } of own.filter(({ runMs }) => runMs === job.runMs))
       if ((await this.#files.defectOf(name)) === null)
         return { good: { file: this.#files.pathOf(name), takenMs, bytes, verifiedMs: takenMs } };

@@ -1,4 +1,4 @@
-/** `backup schedule --test weekly`: a turn boots a copy from the backup that it has written. */
+/** `backup schedule --test weekly`: the backup process boots a test VM from the backup that it has written. */
 
 import { createHash } from "node:crypto";
 import { UserError } from "../base/errors.ts";
@@ -10,7 +10,7 @@ import type { ProgressReport } from "../client/session/progress.ts";
 
 const aliveEveryMs = 10_000;
 
-/** A turn that is killed leaves its copy. The name is the same in each turn for this row, so the next one finds it. */
+/** The name is the same for each attempt of a backup, so the next one finds a test VM that a killed one left. */
 function copyNameOf(key: string): string {
   return `backup-test-${createHash("sha256").update(key).digest("hex").slice(0, 12)}`;
 }
@@ -35,7 +35,7 @@ export async function testInTurn(
   await testForDaemon(daemon, file, copyNameOf(key), progress);
 }
 
-/** For a process whose daemon takes progress as a sign of life. */
+/** Tests a backup, and reports progress regularly, because the daemon uses it as the heartbeat of this process. */
 export async function testForDaemon(
   daemon: DaemonSession,
   file: TestedFile,
@@ -46,7 +46,7 @@ export async function testForDaemon(
   let session: DaemonSession | undefined;
   let alive: NodeJS.Timeout | undefined;
   const waiting = (timeoutMs: number): DaemonSession => {
-    // A guest may boot for longer than a turn may be silent. This wait has its own limit.
+    // The boot may take longer than the daemon allows without progress. This wait has its own timeout.
     alive ??= setInterval(() => progress.done("testing", "the copy boots"), aliveEveryMs);
     return (session ??= new DaemonSession({ address: daemon.address, timeoutMs, isDefaultLimit: true, notify }));
   };

@@ -11,8 +11,8 @@ type Target = Pick<BackupJob, "schedule" | "isUsed" | "dataDir"> & {
 };
 
 /**
- * An empty mount point is usually on the root file system. If it is on another local one, the missing folder shows it:
- * only the first backup of a schedule creates that.
+ * Throws if the share is not mounted. An empty mount point is usually on the root file system. On another local file
+ * system, the missing folder of the schedule reveals it: only the first backup creates that folder.
  */
 export async function prepareFolder({ schedule, settings: { to, local }, isUsed, dataDir }: Target): Promise<void> {
   const folder = `${to}/${schedule}`;

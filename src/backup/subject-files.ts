@@ -25,7 +25,7 @@ export interface Subject {
 export interface ScheduleFolder {
   readonly store: FileStore;
   readonly path: string;
-  /** As the heads of its files have it. */
+  /** The schedule's id, in the form that the headers of its files have. */
   readonly scheduleId: string;
   readonly progress: ProgressReport;
 }
@@ -69,7 +69,7 @@ export class SubjectFiles {
     return this.verify(this.pathOf(name)).then(() => null, defectIn);
   }
 
-  /** Deletes these of `files` in this order. The base of a locked file stays, and counts as locked. */
+  /** Deletes the files in `names`, in this order. The base of a locked file stays, and counts as locked. */
   async remove(
     names: readonly string[],
     files: readonly KnownFile[],

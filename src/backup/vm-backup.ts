@@ -88,7 +88,7 @@ export async function backUpVm(
   if (!isDirectory) await (replace ? refuseNeeded(resolve(path)) : refuseExisting(path));
   const fileAt = (timeMs: number): string =>
     isDirectory ? join(path, `${vm}-${stampOf(timeMs)}${archiveEnding}`) : path;
-  // Names have whole seconds. A file of this second would be in the way, and would not count as a base.
+  // File names have whole seconds. Wait, because a file of this second would collide and could not be the base.
   if (isDirectory) while (existsSync(fileAt(Date.now()))) await delay(50);
   const base =
     options.incremental === true
@@ -106,7 +106,7 @@ async function uuidOf(daemon: DaemonSession, name: string): Promise<string> {
   return vm?.uuid ?? "";
 }
 
-/** The worker holds the disk while the stream of the daemon is open. */
+/** The worker keeps its point-in-time view of the disk while the `HoldDisk` stream is open. */
 export async function writeArchive(
   daemon: DaemonSession,
   source: Source,

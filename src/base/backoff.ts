@@ -7,7 +7,7 @@ export interface Backoff {
   readonly factor?: number;
 }
 
-/** Returns the pause that follows so many earlier pauses. */
+/** Returns the length of the next pause after `earlierPauses` pauses. */
 export function backoffMs({ firstMs, lastMs, factor = 2 }: Backoff, earlierPauses: number): number {
   return Math.min(lastMs, firstMs * factor ** Math.min(earlierPauses, 32));
 }
@@ -22,7 +22,7 @@ interface Pause {
   readonly untilMs: number;
 }
 
-/** A backoff for each command that is refused: each refusal is an entry of the log. */
+/** A separate backoff for each refused command, because every refused retry adds a log entry. */
 export class GrowingPauses {
   readonly #backoff: Backoff;
   readonly #memoryMs: number;

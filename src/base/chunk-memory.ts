@@ -22,8 +22,8 @@ export function takeMemory(bytes: number): Buffer<ArrayBuffer> {
 }
 
 /**
- * Allows that the memory of this buffer, or of the one of which it is a part, is used again. The caller makes sure that
- * nobody else uses it. Has no effect on other memory, or if the memory was returned or kept before.
+ * Returns the underlying memory of this buffer to the pool. The caller must ensure that nothing else uses it. Has no
+ * effect on memory that is not from the pool, that was returned already, or after `keepMemory`.
  */
 export function returnMemory({ buffer }: Uint8Array): void {
   if (taken.delete(buffer) && free.length < mostFree) free.push(buffer as ArrayBuffer);

@@ -10,7 +10,7 @@ export class SerialQueue {
     return result;
   }
 
-  /** For work that is no function, such as a generator. Waits for its turn, and returns the function that ends it. */
+  /** Acquires the queue like a lock, and returns the release function. For work that `run` cannot wrap: generators. */
   takeTurn(): Promise<() => void> {
     return new Promise((begin) => void this.run(() => new Promise<void>((end) => begin(end))));
   }

@@ -48,5 +48,5 @@ export function settlesWithin(ms: number, promise: Promise<unknown>): Promise<bo
   return within(ms, settled, false);
 }
 
-/** The deadline of a process that has none (`machine/model/vms/bond.ts`). It fills the 15 digits of a lease file. */
+/** Means "no deadline", for pinned VMs (`machine/model/vms/bond.ts`). It fills the 15 digits of a lease file. */
 export const noDeadlineMs = 999_999_999_999_999;

@@ -1,4 +1,4 @@
-/** A `#` or `\` ends the host of a URL. In a user name or a password, it makes the user name the host. */
+/** Detects an unescaped `#` or `\` in the credentials of a URL. A parser would take the user name for the host. */
 
 export function hasUnescapedLogin(url: string): boolean {
   const [, authority = ""] = /^\s*\w+:\/\/([^/?]*)@/.exec(url) ?? [];

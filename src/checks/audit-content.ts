@@ -26,7 +26,10 @@ interface FetchedRoles {
   readonly foundedMs: number | null;
 }
 
-/** A recovery has undone the changes that it lost, and without a leader only the very latest events may be missing. */
+/**
+ * Gaps in the event log that hide nothing relevant. `recovered`: the lost changes were undone. `unconfirmed`: there is
+ * no leader, so only the very latest events may be missing.
+ */
 const harmlessGaps = ["recovered", "unconfirmed"];
 
 export interface ContentPorts {
@@ -40,10 +43,10 @@ export async function withExportContent(
   { connect, warn }: ContentPorts,
   use: (content: ExportContent) => Promise<void>,
 ): Promise<void> {
-  // The events come first, so that the traces have the steps of each.
+  // Fetch the events before the traces, so that the traces contain the steps of every event.
   const session = connect();
   const { events, roles, hasAllRoles, foundedMs } = await fetchHistory(session, job).finally(() => session.close());
-  // A checkpoint has names, and hashes of the lines of all groups.
+  // Omit the checkpoint of a redacted or single-group export: it contains names, and hashes of all groups' lines.
   const withoutCheckpoint = job.redact || job.group !== null;
   const period = { fromMs: job.fromMs ?? 0, toMs: job.toMs ?? 0 };
   await withPeriodTraces({ connect, timeoutMs: undefined, ...period, withoutCheckpoint }, async (fetched) => {
@@ -72,7 +75,7 @@ async function fetchHistory(
   });
 }
 
-/** The numbers of the lines do not show such a gap, so the check must find it. It needs a restart in the period. */
+/** Finds the gaps of power cuts. Line numbers do not show them, so this runs the check if any node has restarted. */
 async function gapsOfPowerCuts(paths: readonly string[]): Promise<readonly TraceGap[]> {
   const files = findRuns(paths).flatMap((run) => run.files);
   const mayRestart = (path: string): boolean => {
@@ -83,7 +86,7 @@ async function gapsOfPowerCuts(paths: readonly string[]): Promise<readonly Trace
   return (await verifyTraces({ paths, specDirectory: ownSpecDirectory() })).gaps ?? [];
 }
 
-/** All lines of an old period may be gone. Its gaps say so, and its events are still of use. */
+/** Returns no lines if all trace files of the period are gone. The export then still has its events and gaps. */
 function linesOf({ paths }: PeriodTraces, warn: ContentPorts["warn"]): ExportContent["lines"] {
   if (findRuns(paths).every(({ files }) => files.length === 0)) return [];
   return openRun(runToExport(paths), { schema: true, allowTorn: true, allowRemoved: true, warn }).lines;

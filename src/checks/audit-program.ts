@@ -42,7 +42,7 @@ function checkSpace(directory: string): void {
 
 const [line] = (await once(createInterface(process.stdin), "line")) as [string];
 const job = JSON.parse(line) as ExportJob;
-// The daemon signs only after status 0, so an export that ends early must not have it.
+// Exit with a failure if stdin closes early, because the daemon signs the export after exit status 0.
 process.stdin.once("close", () => process.exit(exitStatus.failed));
 attachToDaemon();
 // The temporary directory of the machine may be in memory.

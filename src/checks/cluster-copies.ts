@@ -31,7 +31,7 @@ export interface CopyOptions {
   readonly silenceMs?: number;
   /** Ask the cluster which of the silent members have failed. */
   readonly findsFailed?: boolean;
-  /** While a member has failed, no copy can be removed. Above this size of all copies, they stop growing. */
+  /** Total size at which the copies stop growing. It matters while a member has failed, when none can be removed. */
   readonly mostBytes?: (directory: string) => number;
 }
 
@@ -83,7 +83,7 @@ export class ClusterCopies implements TraceSource {
   private constructor(options: CopyOptions, session: DaemonSession, cluster: string) {
     this.#options = options;
     this.#session = session;
-    // Each member that is being asked listens.
+    // Each request in progress adds a listener to this signal.
     setMaxListeners(0, this.#closed.signal);
     this.directory = options.directory ?? mkdtempSync(join(tmpdir(), "blixard-traces-"));
     claim(this.directory, cluster);
@@ -152,7 +152,7 @@ export class ClusterCopies implements TraceSource {
       return undefined;
     } catch (thrown) {
       const reason = reasonOf(thrown);
-      // A daemon closes the connection of a client that is blocked for long. Only a new one shows whether it answers.
+      // A daemon disconnects a client that is blocked for long, so try a new connection before reporting a failure.
       const mayBeClosed = this.#hasAnswered && userErrorOf(thrown)?.code === "UNREACHABLE";
       if (this.#members.length === 0 && !mayBeClosed) throw thrown;
       this.#session.close();

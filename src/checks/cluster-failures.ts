@@ -4,7 +4,7 @@ import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
 import type { MemberCopy } from "../verify/follow/trace-source.ts";
 
-/** The leader has no opinion on a member that is no worker. It has failed after the default failover time. */
+/** The leader tracks only workers. Any other member counts as failed after this silence, the default failover time. */
 const otherMemberMs = 30_000;
 /** Minimum time between two questions to the cluster. */
 const askAgainMs = 1_000;
@@ -12,7 +12,7 @@ const askAgainMs = 1_000;
 export class MemberFailures {
   readonly #now: () => number;
   #silentSinceMs: ReadonlyMap<string, number> = new Map();
-  /** A member has failed until it answers. */
+  /** A member stays in this set until it answers again. */
   #failed: ReadonlySet<string> = new Set();
   #askedMs = -Infinity;
 

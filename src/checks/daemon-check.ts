@@ -1,4 +1,4 @@
-/** What a check does differently when a daemon has started it: it is modest, and ends with the daemon. */
+/** How a check differs when a daemon has started it: it limits its use of resources, and exits with the daemon. */
 
 import { statfsSync, writeFileSync } from "node:fs";
 import { exitStatus } from "../base/errors.ts";
@@ -6,12 +6,12 @@ import { ignore, tryOr } from "../system/expected-errors.ts";
 import type { Checkpoint } from "../verify/checkpoints/checkpoint.ts";
 import type { ClusterCopies } from "./cluster-copies.ts";
 
-/** A round costs as much as the check of some hundred lines. A member that is slow is asked again soon. */
+/** Rounds are rare, because one costs as much as checking some hundred lines. A slow member is retried soon. */
 export const daemonTimes = { roundMs: 2_000, silenceMs: 5_000 };
 /** Size of all copies above which those of checked lines are removed. */
 const copiesBytes = 512 * 2 ** 20;
 
-/** The daemon holds the other end of stdin, which is closed however it ends. */
+/** Exits when the daemon does. The daemon holds the other end of stdin, which closes even if the daemon is killed. */
 export function attachToDaemon(): void {
   process.stdin.once("close", () => process.exit(exitStatus.ok)).resume();
   // If memory runs out, the kernel ends this process before a VM or the daemon.

@@ -55,7 +55,7 @@ export async function reportExport(file: string, options: ExportReportOptions): 
     const summary = new ExportSummary(join(temporary, "events.jsonl"));
     const checked = readAndUnpack(file, signers, traces, summary);
     summary.finish();
-    // Reading does not return to the event loop, so a handler of signals would only have delayed Ctrl-C until here.
+    // Handle signals only from here on. Reading blocks the event loop, so a handler would have delayed Ctrl-C.
     interruption = new Interruption(undefined);
     const check = await checkWithProgress(traces, specDirectory, interruption.signal, checked.lines);
     const findings: Findings = { ...check, file, checked, summary, release, nowMs: Date.now() };

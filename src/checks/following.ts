@@ -162,7 +162,10 @@ async function check(options: FollowOptions, parts: Parts, signal: AbortSignal):
   return { verdict: { ...verdict, checkpoint: referenceTo(written) }, state };
 }
 
-/** Only the permanent check gets past acknowledged violations. Another member may have found them, and be gone. */
+/**
+ * Returns the test by which continuous verification skips acknowledged violations. The test also saves the evidence,
+ * because the member that found the violation may be gone.
+ */
 async function passesAcknowledged(
   options: FollowOptions,
   parts: Parts,
@@ -175,7 +178,7 @@ async function passesAcknowledged(
   };
 }
 
-/** Keeps the evidence if this is the permanent check. Returns its directory, or `""`. */
+/** Keeps the evidence if this is continuous verification. Returns its directory, or `""`. */
 function evidenceOf(
   verdict: RejectedVerdict,
   { without }: FollowState,
@@ -204,7 +207,7 @@ async function conclude(
   const allowedMs = mostBehindMs + 2 * (copies?.roundMs ?? 0);
   const unchecked = uncheckedError(state, interruption, once ? 0 : allowedMs);
   const error = errorOf(verdict) ?? unchecked ?? failureOf(verdict, options);
-  // The lines without a verdict may exercise a required law.
+  // Do not report required invariants as unexercised while there are unchecked lines, which may exercise them.
   const shown = unchecked === undefined ? options : { ...options, required: [] };
   if (format === "json") await writeLine(jsonOf(verdict, state, error, evidence));
   else await writeLine(textOf({ verdict, runs: [{ run: root, verdict }] }, format, shown));

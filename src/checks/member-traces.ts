@@ -22,7 +22,7 @@ export async function copyMembers(copies: ClusterCopies, endClock: number, signa
     const members = await copyOnce(copies, endClock, signal);
     const after = lastClocks(copies);
     const grown = [...after].filter(([node, clock]) => clock !== before.get(node));
-    // The copy of a member that answers for the first time says nothing about the round before.
+    // Repeat the round if a member answers for the first time, because `before` has no valid clock for it.
     const fresh = members.filter(({ node, state }) => state === "complete" && !answered.has(node));
     if (fresh.length === 0)
       return { members, lastClock: Math.min(endClock, ...grown.flatMap(([node]) => before.get(node) ?? [])) };

@@ -59,7 +59,7 @@ export class PeriodFiles {
     }
   }
 
-  /** Fetches the first of these copies that is as good as its holder says, if the period needs it. */
+  /** Fetches a file if the period needs it. Tries the next copy if one is damaged or shorter than advertised. */
   async fetch(copies: Copies<HeldTrace>, survey: HeldSurvey, isOriginal: boolean): Promise<void> {
     const [{ node, file, firstSeq, firstClock }] = copies;
     if (firstClock > this.#endClock) return this.#noteLater(node, firstSeq);

@@ -221,7 +221,7 @@ function placeOf(id: string, places: CheckpointPlaces | undefined): { readonly s
   return places?.nodes.find(({ node }) => node === id) ?? { seq: 0, clock: 0 };
 }
 
-/** The checkpoint has believed the effects of such a node's later lines, so these do not fit its state. */
+/** Whether the checkpoint treats the node as lost. The node's later lines would not fit the checkpoint's state. */
 function isLost(node: string, places: CheckpointPlaces | undefined): boolean {
   return places?.lost.includes(node) === true;
 }

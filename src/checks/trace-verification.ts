@@ -31,9 +31,9 @@ const verdictFormats = ["text", "json", "junit", "github"] as const;
 export type VerdictFormat = (typeof verdictFormats)[number];
 
 export interface ReportOptions {
-  /** The text of an accepted verdict has all laws, counts and runs. */
+  /** The text of an accepted verdict has all invariants, counts and runs. */
   readonly details?: boolean;
-  /** Laws that the traces must exercise. */
+  /** Invariants that the traces must exercise. */
   readonly required?: readonly string[];
 }
 

@@ -74,7 +74,7 @@ function jsonOf(value: unknown): string {
 async function healthOf(daemon: DaemonSession): Promise<unknown> {
   const survey = await daemon.read((asked, options) => surveyCluster(asked, options, { withCopies: true }));
   const warnings = await healthWarnings(daemon, survey, null);
-  // These can quote the output of a command, or the answer of another server.
+  // Hide the warnings of these topics: they can quote the output of a command, or the answer of another server.
   const quoting = ["maintenance", "notifications"];
   const texts = warnings.map(({ topic, text }) => (quoting.includes(topic) ? `${topic}: ${hidden}` : text));
   return clusterHealth(survey, texts).answer.json;

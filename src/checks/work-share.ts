@@ -1,11 +1,11 @@
-/** The part of a processor that the permanent check may take while it has lines to check. */
+/** The part of a processor that continuous verification may take while it has lines to check. */
 
 import { dirname, join } from "node:path";
 import { readOptionalText } from "../system/open-file.ts";
 
-/** It gets this much on a busy machine. */
+/** The CPU share that the check gets even on a busy machine. */
 const leastShare = 0.25;
-/** It leaves this much of a processor idle. Otherwise it would never see that others need more. */
+/** The check leaves this share of a CPU idle. Otherwise it could not notice that other processes need more. */
 const spareShare = 0.1;
 /** The kernel counts idle time in steps of 10 ms, so a shorter time would be inexact. */
 const windowMs = 500;
@@ -19,7 +19,7 @@ export interface ProcessorTimes {
   readonly idleMs: number | undefined;
 }
 
-/** Returns the share after the time between two measurements: what the check has used, and what nobody has. */
+/** Returns the next share: the check's own CPU use plus the idle time between two measurements, less `spareShare`. */
 function shareAfter(before: ProcessorTimes, after: ProcessorTimes): number {
   if (before.idleMs === undefined || after.idleMs === undefined) return leastShare;
   const available = (after.ownMs - before.ownMs + after.idleMs - before.idleMs) / (after.nowMs - before.nowMs);

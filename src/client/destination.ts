@@ -36,7 +36,7 @@ export async function findDestination({ context: given, address }: DestinationOp
   return { context, addresses, security: context?.security ?? portSecurity() };
 }
 
-/** Connects to the first node that answers. Each turn begins with another one. */
+/** Connects to the first node that answers. `turn` rotates the order in which the addresses are tried. */
 export function connectInTurn(
   { context, addresses, security }: Destination,
   turn: number,

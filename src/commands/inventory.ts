@@ -42,7 +42,7 @@ export default class Inventory extends DaemonCommand {
       throw new UserError("NOT_FOUND", `there is no VM ${flags.host} of the driver qemu`, {
         next: "See `blixard vm list`.",
       });
-    // A cold migration stops a VM that users want to run.
+    // Also list a VM that a cold migration has stopped temporarily.
     const shown = vms.filter((vm) => flags.all || vm.desired === "running" || settingsIn(vm).start === true);
     const json = host === undefined ? inventoryOf(shown, access) : hostVariables(host, access);
     // Ansible shows each line on stderr as an error, so there are no notes.

@@ -22,7 +22,7 @@ export default class Top extends ListCommand {
     const { flags } = await this.parse(Top);
     const daemon = this.daemon(flags);
     const watch = !flags.once && !flags.json && process.stdout.isTTY;
-    // A member that is down must not delay each refresh, and a busy one must get its time.
+    // The timeout starts short, so that a dead member does not delay each refresh. It doubles if a member is busy.
     let mostMs = watch ? quickSurveyMs : Infinity;
     const sample = async (): Promise<Sample> => {
       const nodes = await daemon.read((asked, options) => surveyNodes(asked, options, { withUse: true, mostMs }));

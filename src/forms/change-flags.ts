@@ -37,7 +37,7 @@ export const changeFlags = Object.fromEntries(
   likeCreate.flatMap((name) => flagsOf(name).map((flag) => [flag, changeFlag(flag, vmSettings[name].needs)])),
 ) as Interfaces.FlagInput;
 
-/** Every VM has these. */
+/** Settings that every VM has, so they cannot be unset. */
 const required: readonly string[] = ["cpus", "memory", "image"];
 
 export const unsetFlag = Flags.string({

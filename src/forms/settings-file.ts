@@ -29,7 +29,7 @@ export interface SettingsFileOptions {
 /** A name in the file, with its value. */
 export type Entry = readonly [name: string, value: unknown, node: Node];
 
-/** No setting takes so many, and the parser of flags needs quadratic time for them. */
+/** Maximum length of a list. No setting needs more, and the flag parser takes quadratic time. */
 const mostListValues = 2_000;
 
 const yes = new Set(["true", "yes", "on"]);

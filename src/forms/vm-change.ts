@@ -76,7 +76,7 @@ export function droppedFlags({ given, unset }: VmChange): readonly string[] {
   ];
 }
 
-/** Returns the flags of `vm create` with these of the words, and otherwise with their defaults. */
+/** Parses the `words` that `kept` names as flags of `vm create`. All other flags get their defaults. */
 async function flagsFor(words: Words, kept: readonly string[]): Promise<SettingFlags> {
   const argv = kept.flatMap((flag) => [words[flag] ?? []].flat().map((word) => `--${flag}=${word}`));
   return (await Parser.parse(argv, { flags: settingFlags })).flags;

@@ -76,7 +76,7 @@ function syntaxOf(text: string, name: string): CST.Token[] {
   return syntax;
 }
 
-/** So many comments, blanks and line ends in a row reach the parser one by one. */
+/** Maximum number of consecutive comments, blanks and line ends that are passed to the parser unchanged. */
 const longestGap = 16;
 /** The lexer sends this before a value, which may then look like a comment or like blanks. */
 const valueMark = "\u001f";

@@ -34,7 +34,7 @@ export interface HistoryOptions {
 }
 
 const segmentEvents = eventLimit / 4;
-/** While the disk takes no files, so many segments wait in memory. Other voters have the ones that are dropped. */
+/** Maximum number of segments kept in memory while writes fail. Other voters have the ones that are dropped. */
 const mostUnsaved = 64;
 /** These errors are about the file. Others, such as a lack of descriptors, say nothing about it. */
 const damageCodes: ReadonlySet<unknown> = new Set(["ENOENT", "EIO", "EISDIR", "EBADMSG", "EUCLEAN"]);
@@ -59,7 +59,7 @@ export class EventHistory {
     const recoveries = eventsAfter(state, 0, Infinity).events.filter((event) => epochBegunBy(event) !== null);
     const files: SegmentFile[] = [];
     for (const file of listing.files) {
-      // A node can apply an entry that its own disk lacks. A recovery from that disk gives the index to another entry.
+      // A node can apply an entry before its own log has it on disk. A recovery from that log reuses the index.
       if (recoveries.some((event) => file.epoch < (epochBegunBy(event) ?? 0) && file.upTo >= event.index))
         await directory.setAside(file, "lost");
       else if (file.after >= (files.at(-1)?.upTo ?? 0) && file.upTo > file.after) files.push(file);
@@ -147,7 +147,7 @@ export class EventHistory {
     return holesIn(this.#segments, { after, upTo: this.#tail.after });
   }
 
-  /** Takes from the segment of another member what this node wants. */
+  /** Fills gaps of this node's event log from another member's segment, within the retention. */
   addCopy(content: SegmentContent, retention: Retention): void {
     for (const hole of this.wanted(retention)) if (overlaps(hole, content)) this.#insert(clipped(content, hole));
   }

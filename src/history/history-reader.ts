@@ -23,7 +23,7 @@ export interface HistoryQuery {
   readonly life: Life | null;
   /** Chooses among the events. Default: all. */
   readonly isVisible?: (event: ShownEvent) => boolean;
-  /** Only the entries with the latest so many events. It may be infinite. */
+  /** Limits the result to the entries that contain the last `latest` events. It may be infinite. */
   readonly latest: number;
 }
 
@@ -198,7 +198,7 @@ export class HistoryReader {
     reads: Reads,
     ahead: readonly KeptSegment[],
   ): Promise<readonly ShownEvent[] | null> {
-    // A segment in memory, or a filter in the cache, would not let other work of the daemon run.
+    // Yield to the event loop, because a segment in memory or a cached filter needs no I/O.
     await setImmediate();
     this.#ports.signal.throwIfAborted();
     const events = await reads.take(segment, ahead);

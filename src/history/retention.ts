@@ -29,7 +29,7 @@ export function dueDeletion(
   return due;
 }
 
-/** Returns false if the limits have grown since the deletion, or the clock was wrong. Then the events are wanted. */
+/** Returns false if the limits have grown since the deletion, or the clock was wrong. The gap is then refilled. */
 export function isStillDue(deletion: Deletion, { sinceMs, budgetBytes }: Retention): boolean {
   return deletion.toMs < sinceMs || (deletion.reason === "budget" && budgetBytes <= deletion.budgetBytes);
 }

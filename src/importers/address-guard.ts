@@ -1,6 +1,6 @@
 /**
- * Where a server may download for its users. Services on its own machine and on its link often trust every caller, so
- * no request goes there.
+ * Restricts the URLs that a server downloads for its users (SSRF protection). Loopback and link-local addresses are
+ * refused, because services there often trust every caller.
  */
 
 import { lookup } from "node:dns/promises";
@@ -15,13 +15,13 @@ export type AddressGuard = (url: URL, hasProxy: boolean) => Promise<readonly str
 /** The first 96 bits of IPv6 addresses that stand for an IPv4 address: compatible, mapped, translated, NAT64. */
 const embeddingPrefixes = [0n, 0xffffn, 0xffff0000n, 0x64ff9b0000000000000000n];
 
-/** Returns whether the address is a loopback, link-local or unspecified one. So is a text that is no address. */
+/** Returns true for a loopback, link-local or unspecified address, and for a text that is not an IP address. */
 export function isOffLimits(address: string): boolean {
   const ip = parseIp(address);
   if (ip === null || isLocalOnly(ip)) return true;
   if (ip.family === 6 && !embeddingPrefixes.includes(ip.value >> 32n)) return false;
   const value = ip.value & 0xffffffffn;
-  // Linux connects to the own machine in place of 0.0.0.0.
+  // On Linux, a connection to 0.0.0.0 reaches the local machine.
   return value >> 24n === 0n || isLocalOnly({ family: 4, value });
 }
 
@@ -49,7 +49,7 @@ export function addressGuard(mirrors: readonly string[] = [], resolve = resolveN
     const host = hostIn(url);
     const isAddress = parseIp(host) !== null;
     if (isLoopback(host) && mirrors.some((mirror) => new URL(mirror).origin === url.origin)) return [host];
-    // Behind a proxy, this machine may know no foreign names.
+    // Ignore a DNS failure behind a proxy, where this machine may be unable to resolve external names.
     const unknown = (error: unknown): Promise<never[]> => (hasProxy ? Promise.resolve([]) : Promise.reject(error));
     const early = addressRefusal(url, []);
     if (early !== null) throw early;

@@ -41,8 +41,8 @@ export async function catalogueVms(
 }
 
 /**
- * Downloads the image if the cluster lacks it, and returns the request with the user's SSH keys and the disk size of
- * the row, unless it has its own. `apply` keeps both if its file does not name them, so they are no differences later.
+ * Downloads the image if the cluster lacks it. Returns the request with the user's SSH keys and the catalogue's disk
+ * size as defaults. `apply` keeps both if its file omits them, so they do not show up as differences later.
  */
 export async function prepareVm(
   daemon: DaemonSession,

@@ -40,10 +40,10 @@ interface RawContent {
   readonly kind: FileKind | undefined;
 }
 
-/** All formats are known by these bytes. Behind them, a boot loader may contain the mark of a multiboot kernel. */
+/** Number of leading bytes that identify any format. Later bytes of a boot loader may look like a multiboot header. */
 const kindBytes = 520;
 
-/** A disk of another format, in an archive, which is packed. */
+/** Maximum nesting of formats: a compressed archive that contains a disk which is not raw. */
 const deepest = 3;
 
 /** The machine type of Debian 12's QEMU. Newer versions still have it. */
@@ -188,7 +188,7 @@ function converterOf(kind: FileKind | undefined): Convert | undefined {
   if (unpack !== undefined) return (job, from, to) => run(job, unpack, [...unpackArguments], { from, to });
   if (format === undefined) return undefined;
   return (job, from, to) => {
-    // The file name is no option and no URL, and no file that the header names is opened.
+    // The `json:` form keeps `qemu-img` from reading the name as an option or a URL, and from opening a backing file.
     const file = { driver: "file", filename: from };
     const source = `json:${JSON.stringify({ driver: format, ...(format === "qcow2" && { backing: null }), file })}`;
     return run(job, "qemu-img", ["convert", "-O", "raw", source, to]);
@@ -212,7 +212,7 @@ async function extractDisk(job: Job, from: string, to: string): Promise<void> {
 
 const isDisk = (name: string): boolean => /\.(?:vmdk|vhdx?|vdi|qcow2|img|raw)(?:\.gz)?$/i.test(name);
 
-/** Returns the names of all files in an archive. `list` is a path for a file in between. */
+/** Returns the names of all files in an archive. `list` is the path of a temporary file. */
 async function namesIn(job: Job, from: string, list: string): Promise<readonly string[]> {
   await run(job, "tar", ["--quoting-style=literal", "-tf", "-"], { from, to: list });
   const names = (await readFile(list, "utf8")).split("\n");

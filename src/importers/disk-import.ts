@@ -77,7 +77,7 @@ export function importUrl(
   return imports.run(source.url, run);
 }
 
-/** By URL. A process has one directory for each, so the imports of one URL take turns. */
+/** Serializes the imports of each URL, because they share one download directory in this process. */
 const imports = new SerialQueues<string>();
 
 async function downloadAndImport(

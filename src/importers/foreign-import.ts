@@ -39,7 +39,7 @@ export interface ForeignOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** A description is text, and much smaller. */
+/** Size limit of a VM description. Real descriptions are text, and much smaller. */
 const largestMib = 4;
 const largestBytes = largestMib * 1024 * 1024;
 
@@ -183,7 +183,7 @@ export async function withForeign(
           next: "Import the kernel, the initrd and the disk with `blixard image import`.",
         },
       );
-    // A disk with a boot loader for a BIOS may have one for UEFI, too, but not the other way round.
+    // A disk detected as UEFI has no BIOS boot loader. One detected as BIOS may have both, so the description decides.
     const boot = { firmware: firmware === "uefi" ? firmware : vm.firmware, machine };
     const { spec, omitted } = specFrom(vm, { sizesMib, boot }, { ...options, level: await options.askLevel?.() });
     const nvram = spec.nvram === undefined ? null : await readNvram(vm, spec, description, options);
@@ -200,7 +200,7 @@ const withoutFile = {
   tpm: "the VM gets a new TPM, which cannot unseal the keys of the former one",
 } as const;
 
-/** Returns the first part of the volume. A VM whose files for it are missing may boot nevertheless. */
+/** Reads the NVRAM, the first part of the volume. Missing files are listed as omitted: the VM may still boot. */
 async function readNvram(vm: ForeignVm, spec: VmSpec, description: string, { files, directory }: ForeignOptions) {
   const found: { variables?: FoundDisk; tpm?: FoundDisk } = {};
   const omitted: Omitted[] = [];

@@ -70,7 +70,7 @@ function belowLevel(pc: PcSettings): readonly Omitted[] {
 
 const descriptionBytes = 4_096;
 
-/** A character that is cut in two is left out. */
+/** Truncates `text` to `descriptionBytes` without splitting a character. */
 function shortened(text: string): string {
   const bytes = Buffer.from(text);
   return bytes.length <= descriptionBytes

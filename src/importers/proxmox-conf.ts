@@ -230,7 +230,7 @@ class Configuration {
   }
 
   #omit({ line, key, value }: Setting, reason: string): void {
-    // Others may read the screen.
+    // Mask the password, because omitted settings are printed.
     this.#omissions.add(line, `${key}: ${key === "cipassword" ? "***" : value}`, reason);
   }
 
@@ -301,7 +301,7 @@ class Configuration {
     };
   }
 
-  /** A tag has no value there. */
+  /** Converts tags to labels. Proxmox VE tags have no values, so each gets the value `yes`. */
   #labels(): readonly string[] {
     const setting = this.#present.settings.find(({ key }) => key === "tags");
     const tags = [...new Set(setting?.value.split(/[;,\s]+/).filter(Boolean))];

@@ -92,7 +92,7 @@ export function readXml(text: string, path: string): XmlElement {
     const root = new DOMParser({ onError: report }).parseFromString(text, "text/xml").documentElement;
     if (root !== null) return new XmlElement(root);
   } catch {
-    // `problem` says what it is; the parser puts the error into others.
+    // Ignore the exception, which the parser has wrapped. `problem` has the original message.
   }
   throw new UserError("INVALID_ARGUMENT", `${path} is not valid XML: ${problem}`, {
     next: "Write the file again, for example with `virsh dumpxml NAME`.",

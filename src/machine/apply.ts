@@ -241,8 +241,8 @@ function writeAll(
 }
 
 /**
- * Call it before the write is carried out, and the result after that. The result reads the row from the state, so that
- * the trace has what this node acts on.
+ * Call this function before the write, and the returned callback after the write. The callback reads the row from the
+ * state, so that the trace records what this node acts on.
  */
 function watchRow(store: Store, write: Write, command: string, index: number, changed: ChangeLists) {
   const { key } = write;

@@ -69,8 +69,9 @@ export function missedFinishes(meta: MachineState, state: MachineState): readonl
 }
 
 /**
- * Returns whether the batch was aborted for lack of a vote. If no shard has voted, the request may have been answered
- * before its keys were split. So the client may only be told when one of the shards has no reply in its session.
+ * Returns whether the batch was aborted for lack of a vote. If no shard has voted, the request may repeat one that was
+ * answered before its keys were split. So the abort may be reported to the client only if one of the shards has no
+ * stored reply in the client's session.
  */
 export function isUnvoted(outcome: BatchRecord["outcome"]): boolean {
   return outcome?.is === "refused" && outcome.code === "NO_QUORUM";

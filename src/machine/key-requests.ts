@@ -21,7 +21,7 @@ export interface LoggedRequest extends Passage {
   readonly timeMs: number;
 }
 
-/** A request as the group knows it that has the keys. Only `meta` knows the names of users. */
+/** A request as seen by the group that owns its keys. Only `meta` knows the names of users. */
 export interface KeyRequest extends Pick<Envelope, "client" | "sequence"> {
   readonly index: number;
   readonly timeMs: number;

@@ -1,4 +1,4 @@
-/** The sessions of several groups as those of one, so that no request that a group has answered is applied again. */
+/** Merges the client sessions of several groups, so that no request that a group has answered is applied again. */
 
 import { getBatch } from "./batch-steps.ts";
 import { sessionRows } from "./state/session.ts";
@@ -71,7 +71,7 @@ export class MergedSessions {
   }
 }
 
-/** The value of an accepted `batch-begin` is its own index, and that of no other command is. */
+/** Only the reply to an accepted `batch-begin` has an `id` that equals the index of its entry. */
 function isBegin([, index, , value]: StoredReply): boolean {
   return typeof value === "object" && value !== null && "id" in value && value.id === index;
 }

@@ -18,7 +18,7 @@ export interface GroupState {
 }
 
 export interface GroupStates {
-  /** Gives all rows other than the keys. */
+  /** The source of all rows except the KV keys. */
   readonly meta: GroupState;
   /** The latest state of `meta` that is known. It has the outcomes of the batches. */
   readonly latest: GroupState;
@@ -35,7 +35,7 @@ export interface MergedState extends GroupState {
 const replacedTables = new Set(["kv", "session", "layout", "shard", "share", "lock", "batch", "outcome"]);
 const displacedMarks = ["displacedIndex", "displacedOnceIndex"];
 
-/** Changes the states of the shards: they get the batches that `meta` has committed after them. */
+/** Merges all groups into one state. Mutates `shards`: it applies the committed batches that they still lack. */
 export function mergedShards({ meta, latest, layout, shards }: GroupStates): MergedState {
   const loader = new StateLoader();
   for (const row of rowsOf(meta.machine))
@@ -72,7 +72,10 @@ function* ownKeys(state: MachineState, layout: Layout): Generator<RowText> {
   for (const row of (state as Store).kv.stored()) if (shardOf(row.key, layout) === shard) yield row;
 }
 
-/** The limit protects the memory of each machine, so it stays if it can. But it held for each shard. */
+/**
+ * Multiplies the KV size limit, which applied per shard, by the number of shards if the merged keys exceed it.
+ * Otherwise the limit stays, because it protects the memory of each machine.
+ */
 function raiseLimit(store: Store, { count }: Layout): number | null {
   const limit = treeLimitOf(store);
   if (limit === 0 || count <= 1 || store.kv.bytes <= limit) return null;
@@ -81,7 +84,7 @@ function raiseLimit(store: Store, { count }: Layout): number | null {
   return limitMib;
 }
 
-/** Returns how many shards were open, as far as a group with this share knows: only then it deletes their keys. */
+/** Returns how many shards this group knows to have opened. It deletes a shard's keys only after that shard is open. */
 export function openShardsIn({ dropped, dropping }: ShareRecord): number {
   return Math.max(dropped, dropping?.count ?? 0);
 }
@@ -113,9 +116,9 @@ function openGroups(meta: MachineState): Before["groups"] {
 }
 
 /**
- * Returns why snapshots that were opened since `before`, that of `meta` last, cannot be merged; or null. The shards
- * must be the same, and `meta` must still have each batch that had not ended then. It forgets the lowest ids first, so
- * it has all later ones while it has `ended`.
+ * Returns why the snapshots that were opened since `before` (that of `meta` last) cannot be merged, or null. The shards
+ * must be unchanged, and `meta` must still have every batch that had not ended then. `meta` evicts the lowest ids
+ * first, so if it has `ended`, it has all later batches.
  */
 export function misfitSince({ groups, pending, ended }: Before, meta: MachineState): string | null {
   if (String(groups) !== String(openGroups(meta))) return "the shards have changed meanwhile";

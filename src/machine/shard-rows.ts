@@ -17,7 +17,7 @@ export function shareOfChild(parent: MachineState, { count, depth }: Layout): Sh
   return { shard: count, count, depth, parted, gave: [], dropped: count, batchesUpTo, pending };
 }
 
-/** Returns the share of a lost shard. Its remains may lack the entries that gave keys away, so `meta` decides. */
+/** Returns the `ShareRecord` of a recovered shard. The splits come from `meta`, because `remains` may lack some. */
 export function shareOfRecovered(meta: MachineState, shard: number, remains: MachineState | null): ShareRecord {
   const layout = layoutOf(meta);
   const gave = listShards(meta).flatMap(({ shard: child, indexes }) =>
@@ -29,7 +29,7 @@ export function shareOfRecovered(meta: MachineState, shard: number, remains: Mac
 
 /**
  * Returns the rows of a shard in order, in portions that take some milliseconds each. Sessions and marks are read at
- * once. `source` may go on between two portions, if it no longer changes the keys of `share`.
+ * once. `source` may apply entries between two portions, as long as they do not change the keys of `share`.
  */
 export function foundingRows(source: MachineState, share: ShareRecord): Iterable<readonly RowText[]> {
   const store = source as Store;

@@ -15,7 +15,7 @@ export interface Alert {
   readonly next: string;
 }
 
-/** Several nodes report the same value, and each cluster is a job of Prometheus. So only the name of the node goes. */
+/** Merges the equal values of all nodes. Only `instance` is dropped, because `job` identifies the cluster. */
 const ofCluster = (name: MetricName, selector = ""): string => `max without (instance) (${name}${selector})`;
 
 const ofMeta = '{group!~"shard-.*"}';

@@ -102,7 +102,7 @@ export function orderedParts(parts: RunningParts, runner: Runner): readonly Part
     { ...polled("the history of events", historyKeeper), close: () => historyKeeper.stop() },
     { ...polled("the samples for graphs", usage), close: unlessFailed(() => usage.stop()) },
     { ...polled("the networks of VMs", networks), close: unlessFailed(() => networks.stop()) },
-    // Its start protects the files of images before their cleanup begins.
+    // Starts early, to protect the adopted image files before the image cleanup begins.
     { ...polled("the brought disks", brought), start: () => brought.maintain() },
     {
       name: "the last writes",

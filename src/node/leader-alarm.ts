@@ -75,7 +75,7 @@ export class LeaderAlarm {
   #watch(): void {
     const { replica, loop, config, identity, clock, wallClock } = this.#parts;
     const { machine, raft } = replica;
-    // The first machine that boots after a shutdown has no leader, and knows only the rows on its disk.
+    // Write the shutdown flag to disk now: the first machine to boot has no leader, and knows only its stored rows.
     if (isShutDown(machine) !== this.#wasShutDown) loop.writeRowsNow(raft.group);
     this.#wasShutDown = isShutDown(machine);
     const lacksLeader = raft.leader === null && isVoter(configurationInForce(raft).configuration, raft.self);

@@ -87,7 +87,7 @@ export class Maintenance {
     this.#bootReport.passTime();
   }
 
-  /** Not before the drain is applied, because a scheduled backup would count its end as a failure. */
+  /** Does nothing until the drain is applied, or a scheduled backup that this interrupts would count as failed. */
   #letGuestsLeave(): void {
     const { self, machine, executor } = this.#parts;
     if (drainOf(machine().workers.get(self)) !== undefined) executor.letGuestsLeave();

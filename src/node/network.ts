@@ -110,7 +110,7 @@ export interface NetworkParts extends Ports<"replica" | "requests" | "dialNode" 
 export interface Network {
   readonly server: RunningServer;
   readonly transport: RunningPeerTransport;
-  /** They find nodes from the past. */
+  /** The checks that detect stale nodes. */
   readonly checks: { readonly epoch: EpochCheck; readonly duplicate: DuplicateCheck; readonly rollback: RollbackCheck };
   readonly membership: Membership;
   readonly refusals: RefusalLog;

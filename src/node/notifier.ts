@@ -109,7 +109,7 @@ export class Notifier {
     return this.#parts.requests.execute(oneTimeEnvelope(command), ownCommitMs);
   }
 
-  /** What fails is due again at a later call. */
+  /** Runs `work` unless it is already running. After a failure, a later `maintain` retries it. */
   #run(key: string, work: () => Promise<unknown>): void {
     if (this.#busy.has(key)) return;
     this.#busy.add(key);

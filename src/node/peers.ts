@@ -56,7 +56,7 @@ export interface VmHere {
   readonly unconfined?: string;
   /** The machine that QEMU runs for the guest. Absent: it runs none, or has not answered yet. */
   readonly guest?: GuestMachine;
-  /** Absent if the VM has no second copy. */
+  /** Absent if the VM has no replica. */
   readonly scrub?: ScrubProgress;
 }
 
@@ -250,7 +250,7 @@ export async function askAboutShard(
   return answer;
 }
 
-/** Longer than the link to a silent peer lasts, so a worker that answers pings is not taken for silent. */
+/** Longer than the timeout of a peer connection, so that a worker that answers pings does not count as silent. */
 const vmHereMs = 3_000;
 
 /** Asks the worker of a VM for data about it. Returns empty data if it does not answer in time. */

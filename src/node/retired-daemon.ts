@@ -32,7 +32,7 @@ export async function startRetired(
   const { identity, recoverable } = own;
   const error = retirementError(identity, retired);
   log.error(withAdvice(error));
-  // The processes in the directory of a copy may be those of the original.
+  // A duplicate must not kill VMs: the pids in its copied directory may belong to the original node.
   if (retired.cause !== "duplicate")
     for (const { name } of await endLeasedVms(config.dataDir)) log.warn("a VM was ended; its disk stays", { vm: name });
 

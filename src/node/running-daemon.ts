@@ -117,7 +117,7 @@ export class RunningDaemon implements Daemon {
       );
   }
 
-  /** Nothing else would end them: a node that knows of its removal does not start again. */
+  /** Kills the pinned VMs. Nothing else would, because a node that knows of its removal does not start again. */
   async #endFreeVms(): Promise<void> {
     const { config, log, leases, networks } = this.#parts;
     leases.stop();
@@ -127,7 +127,7 @@ export class RunningDaemon implements Daemon {
     await endNetworks(config.dataDir);
   }
 
-  /** Ends the part of this node in its cluster, at once and for good. */
+  /** Quarantines this node, immediately and permanently. */
   retire(retired: Retirement): void {
     void this.#abort(
       { reason: retired.cause, exit: exitStatus.conflict, next: "retire" },
@@ -190,7 +190,7 @@ export class RunningDaemon implements Daemon {
     this.retire({ cause: "contradicted", member: memberName(this.#parts, leader ?? "unknown"), index });
   }
 
-  /** First of all, this stops writing and sending. */
+  /** Ends the daemon without a hand-over. Writing and sending stop before anything else. */
   async #abort(ended: Ended, ending: Ending): Promise<void> {
     if (this.#ending !== null) return;
     this.#ending = Promise.resolve();

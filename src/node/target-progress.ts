@@ -53,7 +53,7 @@ export class TargetProgress {
       pace.isDue(index > sentIndex ? index : undefined, this.#everyMs, nowMs),
     );
     if (due.length === 0) return null;
-    // Those that are behind come later, because their attempts may be slow.
+    // Serve the most up-to-date recipients first, because attempts for lagging ones may be slow.
     const afterIndex = Math.max(...due.map(([, { sentIndex }]) => sentIndex));
     const to = due.filter(([, { sentIndex }]) => sentIndex === afterIndex).map(([address]) => address);
     return { to, afterIndex, index };
@@ -66,7 +66,7 @@ export class TargetProgress {
       const result = outcomeFor(address, outcome);
       const sinceMs = recipient.failure?.sinceMs ?? nowMs;
       recipient.failure = result === "delivered" ? null : { text: outcome.failure ?? "", sinceMs };
-      // What nobody has got is never given up: the server may refuse everybody until its settings are corrected.
+      // Skip a change only if another recipient has got it: a misconfigured server may refuse everybody for a while.
       const isDead = result === "refused" || (outcome.refusals !== undefined && nowMs - sinceMs >= longestDeferralMs);
       if (result === "delivered" || isDead) recipient.sentIndex = Math.max(recipient.sentIndex, this.#deliveredIndex);
       recipient.pace.note(recipient.sentIndex >= index, this.#everyMs, nowMs);

@@ -89,7 +89,7 @@ async function beginningOf(body: Readable): Promise<string> {
       if (text.length >= longestAnswer) break;
     }
   } catch {
-    // The status has arrived, and it decides.
+    // Ignore errors while reading the body: the HTTP status has arrived, and decides the outcome.
   }
   return text.slice(0, longestAnswer);
 }
@@ -123,7 +123,7 @@ async function send(
     const sent = await transport.sendMail({ ...content, envelope: { from, to: [...to] } });
     return outcomeOf(sent.rejectedErrors ?? [], login?.password);
   } catch (error) {
-    // The library throws at this command if the server refuses all recipients. After a later one, nobody has the mail.
+    // An error at `RCPT TO` means that all recipients were refused. Any other error fails the whole delivery.
     const { command, rejectedErrors = [] } = error as { command?: string; rejectedErrors?: readonly RecipientError[] };
     if (command !== "RCPT TO" || rejectedErrors.length === 0) throw error;
     return outcomeOf(rejectedErrors, login?.password);
@@ -170,7 +170,7 @@ function trustIn(authorities: readonly string[]): ServerTrust {
   const named = authorities.map((pem) => new X509Certificate(pem).fingerprint256);
   return {
     secureContext: createSecureContext({ ca: [...authorities], allowPartialTrustChain: true }),
-    // A server that has made its own certificate seldom has its address in it. That very certificate proves as much.
+    // Skip the host name check for a pinned certificate: self-signed ones seldom contain the server's address.
     checkServerIdentity: (host, certificate) =>
       named.includes(certificate.fingerprint256) ? undefined : checkServerIdentity(host, certificate),
   };

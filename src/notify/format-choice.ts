@@ -19,7 +19,7 @@ export function formatOfAddress(webhook: string): WebhookFormat | undefined {
   return addressPatterns.find(([pattern]) => pattern.test(`${hostname}${pathname}${search}`))?.[1];
 }
 
-/** A target keeps its format while it keeps its server, because a program there may read the body. */
+/** A target keeps its format if its server is unchanged, because a program there may depend on that format. */
 export function defaultFormat(webhook: string, before: TargetSettings | undefined): WebhookFormat {
   const keepsServer = before?.webhook !== undefined && new URL(before.webhook).origin === new URL(webhook).origin;
   return (keepsServer ? before.format : formatOfAddress(webhook)) ?? "json";

@@ -15,7 +15,7 @@ export interface Outcome {
   readonly refusals?: readonly Refusal[];
 }
 
-/** Some servers refuse a dead address with 4xx, for ever. What the others have got is retried only for so long. */
+/** How long a partly delivered mail is retried. Some servers refuse a dead address with 4xx forever. */
 export const longestDeferralMs = 86_400_000;
 
 /** A webhook counts as one recipient. */

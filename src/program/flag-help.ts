@@ -36,7 +36,7 @@ export const vmFlagGroups: Readonly<Record<string, readonly string[]>> = Object.
   ]),
 );
 
-/** Their usage line does not list the flags. */
+/** The commands whose help shows the flags in groups, and omits them from the usage line. */
 export const commandsWithFlagGroups: readonly string[] = ["vm:create", "vm:plan", "vm:set"];
 
 export function flagsForHelp(id: string, flags: Flags): object {

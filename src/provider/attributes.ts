@@ -48,7 +48,7 @@ export interface Attribute {
   readonly isSecret?: boolean;
   /** A change replaces the object. */
   readonly replaces?: boolean;
-  /** An optional attribute keeps its value without a configuration. */
+  /** If the configuration omits this optional attribute, it keeps its current value. */
   readonly isKept?: boolean;
   /** Whether an update can change a computed attribute, so that the plan leaves it unknown. Default: it cannot. */
   readonly mayChange?: ((change: Change) => boolean) | undefined;
@@ -165,7 +165,7 @@ export async function meansSame(attribute: Attribute, one: Value = null, other: 
   return (await meaning(one)) === (await meaning(other));
 }
 
-/** The fields of a parsed value are in the order in which the user has written them, as in `4w,7d`. */
+/** A JSON replacer that sorts keys, because parsed fields have the order that the user wrote, as in `4w,7d`. */
 function inOrder(_: string, value: unknown): unknown {
   if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
   return Object.fromEntries(Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1)));

@@ -1,4 +1,4 @@
-/** The way of the provider to a cluster: through a context or to one daemon, as commands choose it. */
+/** Connects the provider to a cluster: through a context or to one daemon, chosen as for commands. */
 
 import { UserError } from "../base/errors.ts";
 import { DaemonSession } from "../client/session/daemon-session.ts";
@@ -41,7 +41,7 @@ export async function linkFor(config: Values): Promise<ClusterLink> {
       address: destination.addresses[0] ?? "",
       timeoutMs: timeoutMs ?? null,
       notify: () => {},
-      // The connection of a command stays with the first node that answers, but an apply can take minutes.
+      // Unlike a command, fail over to other nodes, because an apply can take minutes.
       connect: (_, options) => {
         const nodes = new NodeConnections((turn) => connectInTurn(destination, turn, options.timeoutMs));
         return roamingConnection(nodes, () => nodes.close());

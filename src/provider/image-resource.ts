@@ -52,7 +52,7 @@ export const imageResource: Resource = {
   obstacle,
   async create(operation, planned) {
     const name = textIn(planned, "name");
-    // The cluster would accept the same content again, and a later destroy would remove another one's image.
+    // The cluster would accept the same content again, and a later destroy would delete somebody else's image.
     if ((await findImage(operation, name)) !== undefined) throw existsAlready("blixard_image", "image", name);
     return importFrom(operation, planned, false);
   },
@@ -102,7 +102,10 @@ async function withHashes(view: ImageView, state: Values): Promise<Values> {
 /** The attributes that the digest depends on, besides the content. */
 const inManifest = ["cmdline", "memory", "ready"];
 
-/** Notices other content of a file. The digest stays known if it cannot change: VMs that name it would be replaced. */
+/**
+ * Detects changed file contents. Keeps the digest known if it cannot change, because an unknown digest would replace
+ * the VMs that refer to it.
+ */
 async function review(operation: Operation, plan: Plan): Promise<Plan> {
   const { prior, planned, changed, replacing } = plan;
   const isComplete = [...files, ...fromFlags].every(({ name }) => isKnown(planned[name]));

@@ -35,7 +35,7 @@ export class Operation {
 
   readonly read: DaemonSession["read"] = (ask) => this.daemon.read(ask, unattendedRequestMs);
 
-  /** Ctrl-C does not end a write, so that the state has its outcome. */
+  /** Ctrl-C does not cancel a write, so that its outcome reaches the OpenTofu state. */
   readonly write: DaemonSession["write"] = (ask, options: WriteOptions = {}) =>
     this.daemon.write(ask, { defaultMs: unattendedRequestMs, ...options });
 

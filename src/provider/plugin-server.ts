@@ -25,7 +25,7 @@ export async function servePlugin(): Promise<void> {
     throw new UserError("INVALID_ARGUMENT", "only OpenTofu or Terraform can start the provider, and only with TLS", {
       next: "Run `blixard provider install`, then `tofu init`. Do not set TF_DISABLE_PLUGIN_TLS.",
     });
-  // Ctrl-C reaches all processes of the terminal. The client then calls `StopProvider`, and needs the open answers.
+  // Ignore Ctrl-C, which also reaches OpenTofu. It calls `StopProvider`, and still needs the pending answers.
   process.on("SIGINT", () => {});
   const server = new Server({ "grpc.max_receive_message_length": mostMessageBytes });
   addProvider(server);
@@ -84,7 +84,7 @@ function shutdownOf(server: Server): Promise<void> {
   });
 }
 
-/** A client that is killed cannot end its providers. */
+/** Resolves when the parent process has ended, because a killed OpenTofu cannot stop its providers. */
 function endOfParent(): Promise<void> {
   const { ppid } = process;
   return new Promise((resolve) => setInterval(() => process.ppid === ppid || resolve(), parentCheckMs));

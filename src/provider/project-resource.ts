@@ -13,7 +13,7 @@ import { changeProject } from "../client/vms/project-change.ts";
 const limits = attributesOf(projectFlags).map((attribute) => ({ ...attribute, fallback: "none" }));
 const attributes = [nameAttribute("project"), ...limits];
 
-/** The request names every limit, because the cluster keeps those that it lacks. */
+/** Sends every limit, because the cluster keeps the old value of a limit that the request omits. */
 async function change(operation: Operation, call: "createProject" | "setProject", planned: Values): Promise<Values> {
   const all = Object.fromEntries(limits.map(({ name, fallback }) => [name, planned[name] ?? fallback]));
   const name = textIn(planned, "name");
@@ -58,7 +58,7 @@ async function obstacle(operation: Operation, state: Values): Promise<Obstacle |
   const { used = 0 } =
     (await findProject(operation, state))?.resources.find(({ resource }) => resource === "vms") ?? {};
   if (used > 0) return { why: `${title} is in use by ${counted(used, "workload")}`, next, prevents: "replacement" };
-  // A plan that has these networks replaces them with their project.
+  // Networks cause only a warning: a plan that manages them replaces them together with their project.
   const { networks } = await operation.read((asked, options) => asked.cluster.listNetworks(consistent, options));
   const own = networks.filter(({ settings }) => settings?.project === state["name"]);
   return own.length === 0 ? null : { why: `${title} is in use by ${counted(own.length, "network")}`, next };

@@ -40,8 +40,8 @@ export interface Obstacle {
   readonly why: string;
   readonly next: string;
   /**
-   * The plans that are refused. `replacement`: a plan may destroy the object together with its users, but would update
-   * them only after it has replaced the object. `removal`: both kinds. Absent: the plan only warns.
+   * Which plans are refused. `replacement`: those that replace the object, because they would update its dependents too
+   * late; destroying it together with them is allowed. `removal`: also those that destroy it. Absent: only warn.
    */
   readonly prevents?: "replacement" | "removal";
 }

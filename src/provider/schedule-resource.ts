@@ -24,7 +24,7 @@ const fromFlags = attributesOf(flags, {
     normalized: (names: string) => sorted(names.split(",").map((name) => name.trim())),
   },
   at: { type: textList, description: "Times of the day.", normalized: sorted },
-  // The zone of the machine that applies would differ within a team.
+  // Default to UTC, because the local time zone would depend on who runs the apply.
   zone: { fallback: "UTC", description: "Time zone, such as Europe/Berlin. [default: UTC]" },
   endpoint: { description: "Server of a target in S3." },
   region: { fallback: "us-east-1" },
@@ -69,7 +69,7 @@ export const scheduleResource: Resource = {
   },
   async create(operation, planned) {
     const name = textIn(planned, "name");
-    // The call would replace its settings.
+    // Refuse an existing schedule, because the call would overwrite its settings.
     if ((await findSchedule(operation, name)) !== undefined)
       throw existsAlready("blixard_backup_schedule", "schedule", name);
     return send(operation, planned, null);
@@ -93,7 +93,7 @@ export const scheduleResource: Resource = {
 };
 
 async function findSchedule(operation: Operation, name: string): Promise<ScheduleView | undefined> {
-  // No row of a backup has this prefix.
+  // No backup matches this prefix, so the answer contains only the schedules.
   const request = { ...consistent, prefix: "/" };
   const { schedules } = await operation.read((asked, options) => asked.cluster.listBackups(request, options));
   return schedules.find((schedule) => schedule.name === name);

@@ -35,7 +35,7 @@ const changes: Readonly<Record<string, Partial<Attribute>>> = {
   "health-interval": { fallback: "10s" },
   "health-timeout": { fallback: "2s" },
   ...Object.fromEntries(unordered.map((flag) => [flag, { normalized: inAnyOrder }])),
-  // Their defaults depend on how the VM was created.
+  // These keep their values if omitted, because their defaults depend on how the VM was created.
   disk: { isKept: true },
   failover: { isKept: true },
   firmware: { isKept: true },
@@ -58,7 +58,7 @@ const changes: Readonly<Record<string, Partial<Attribute>>> = {
 
 const { node: nodeFlag, start: startFlag, wait: waitFlag } = VmCreate.flags;
 
-/** Only the settings and these flags: the state could not tell whether a VM still has what an abbreviation gave it. */
+/** Only the settings and these flags. Shorthand flags are left out, because the state could not show their drift. */
 const fromFlags = attributesOf(
   { ...settingFlags, node: nodeFlag, start: startFlag, wait: waitFlag },
   Object.assign({}, changes, Object.fromEntries(ofTable.map(([flag, row]) => [flag, { ...row, ...changes[flag] }]))),
@@ -108,7 +108,7 @@ export interface WantedVm {
 /** Returns the request that creates a VM with these values. Throws if they contradict each other. */
 export async function wantedIn(values: Values): Promise<WantedVm> {
   const flags = await flagsIn<Record<string, unknown>>(fromFlags, values);
-  // Errors name a file, so each text gets the name of its attribute as that of a file.
+  // These flags expect files, so each text becomes a pseudo file named after its attribute, which errors then show.
   const texts = new Map<string, string>();
   const asFile = (name: string, text: string): string => (texts.set(name, text), name);
   for (const { name, flag } of settingNames.filter(comesFromFile).flatMap(attributesOfSetting)) {
@@ -139,7 +139,7 @@ export function settingValuesOf(view: VmView): Values {
   return { ...valuesOf(fromFlags, all), name: view.name, start: isStarted(view) };
 }
 
-/** A paused VM was started. One that has ended by itself was not, so an apply starts it again. */
+/** A paused VM counts as started. A VM that has ended by itself does not, so an apply starts it again. */
 function isStarted(view: VmView): boolean {
   return settingsIn(view).start ?? view.desired === "paused";
 }
@@ -152,7 +152,7 @@ export function statusOf(view: VmView): Values {
     worker: view.ownerName,
     state: view.observed,
     addresses,
-    // Older daemons count the settings for the first boot.
+    // Older daemons also report first-boot settings as pending, so filter those out.
     pending: differingSettings(present, wanted).filter((setting) => !isOfFirstBoot(setting)),
   };
 }

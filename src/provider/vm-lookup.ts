@@ -19,7 +19,7 @@ export async function vmNamed(operation: Operation, name: string): Promise<VmVie
   return found?.vm ?? null;
 }
 
-/** Another VM may have the name in the state, and the VM may have another one. An import knows only the name. */
+/** Finds the VM by uuid, because it may have been renamed and its name reused. An import knows only the name. */
 export async function findVm(operation: Operation, state: Values): Promise<VmView | null> {
   const id = textIn(state, "id");
   const named = await vmNamed(operation, textIn(state, "name"));

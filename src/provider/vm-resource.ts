@@ -64,7 +64,7 @@ async function create(operation: Operation, planned: Values): Promise<Values> {
   operation.partialState = state;
   if (!wanted.flags.start || planned["wait"] === false) return state;
   const daemon = operation.session(startWaitMs(wanted.flags["boot-deadline"]));
-  // After an error the VM would be tainted, and the next apply would replace it.
+  // Ctrl-C causes only a warning, because an error would taint the VM, and the next apply would replace it.
   const running = await operation.untilStopped(waitForNewVm(daemon, name, created));
   if (running === undefined) operation.warn(`VM ${name} was created, and may not run yet`, "The wait was interrupted.");
   return running?.vm ? computedOf(running.vm) : state;
@@ -93,7 +93,7 @@ async function read(operation: Operation, state: Values): Promise<Values | null>
   if (view === null || view.desired === "deleted") return null;
   const found = settingValuesOf(view);
   if (textIn(state, "id") === "") return { ...found, ...computedOf(view) };
-  // Each hash of a password has another salt, so only its absence shows.
+  // Password hashes have different salts and cannot be compared, so only a removed password counts as drift.
   const { request } = await wantedIn({ ...state, password: null });
   const { differing } = await compare(operation, view, request);
   const hasPassword = settingsIn(view).hidden.includes("password-file");
@@ -144,7 +144,7 @@ async function update(operation: Operation, planned: Values, prior: Values): Pro
   return computedOf(await requireVm(operation, { ...prior, name: newName }));
 }
 
-/** It waits, because the next step may create a VM with this name, or delete its network. */
+/** Deletes the VM and waits until it is gone, because the next step may reuse its name, or delete its network. */
 async function remove(operation: Operation, state: Values): Promise<void> {
   const view = await findVm(operation, state);
   if (view === null) return;
@@ -152,7 +152,7 @@ async function remove(operation: Operation, state: Values): Promise<void> {
   const send = (uuid: string): Promise<VmResponse> =>
     operation.write((asked, request, options) => asked.vm.delete({ request, name, uuid }, options));
   const deleted = await send(view.uuid)
-    // A cluster below level 6 knows only the name, which the VM has had a moment ago.
+    // A cluster below level 6 refuses a uuid. Retry by name alone, which was looked up a moment ago.
     .catch((error: unknown) => (userErrorOf(error)?.code === "WRONG_STATE" ? send("") : Promise.reject(error)))
     .catch(nullIfAbsent);
   if (deleted === null) {

@@ -61,7 +61,7 @@ function warnOfLoss(operation: Operation, name: string, fate: string): void {
 const isComplete = (planned: Values): boolean =>
   vmAttributes.every(({ name, use }) => use === "computed" || isKnown(planned[name]));
 
-/** A client also plans a tainted VM as a new one. So a VM with this name may be the one that it destroys first. */
+/** Reviews a new VM. An existing VM of this name is no error: it may be a tainted one that the plan destroys first. */
 async function reviewCreation(operation: Operation, planned: Values): Promise<void> {
   const name = textIn(planned, "name");
   const present = name === "" ? null : await vmNamed(operation, name);
@@ -73,7 +73,8 @@ async function reviewCreation(operation: Operation, planned: Values): Promise<vo
   if (!isComplete(planned)) return;
   const { request } = await wantedIn({ ...planned, password: null });
   if (present === null) return report(operation, name, (await askPlan(operation, request)).refusal);
-  // The cluster would refuse the name before all else. Other refusals may end with the VM that has this name.
+  // Plan under a random name, because the name conflict would hide other errors. Report only an invalid request,
+  // because other refusals may disappear when the existing VM is destroyed.
   const standIn = randomUUID();
   const { refusal } = await askPlan(operation, { ...request, name: standIn });
   if (refusal?.code === "INVALID_ARGUMENT")
@@ -111,7 +112,7 @@ function volumesIn(values: Values | null): readonly string[] {
   return ((values?.["volume"] ?? []) as readonly string[]).map((text) => parseNewDisk(text).name);
 }
 
-/** The same apply may create what is missing, or make room. Only an invalid request is sure to fail. */
+/** Fails only for an invalid request, because the same apply may still create what is missing, or free capacity. */
 function report(operation: Operation, name: string, refusal: PlannedChange["refusal"]): void {
   if (refusal === null || refusal.code === "NOT_FOUND") return;
   const { code, message, next = "" } = refusal;

@@ -10,7 +10,7 @@ import { settingNames, vmSettings } from "../machine/model/vms/vm-settings.ts";
 import { type Attribute, type Change, computed, textList } from "./attributes.ts";
 import { textIn, type Values } from "./values.ts";
 
-/** A health check waits if its port does. */
+/** Attributes whose changes may wait for the next start. A health check waits if the change of its port does. */
 const mayWait = settingNames
   .filter((setting) => vmSettings[setting].needs === "next-start" || setting === "health")
   .flatMap(flagsOf)
@@ -24,7 +24,7 @@ function isStopped(state: Values): boolean {
   return state["start"] === false && ["pending", "stopped", "failed"].includes(textIn(state, "state"));
 }
 
-/** A VM is stopped in order to be renamed. */
+/** Whether the change starts or stops the VM. A rename does, because a running VM must be stopped for it. */
 function startsOrStops({ prior, changed }: Change): boolean {
   return changed.includes("start") || (changed.includes("name") && !isStopped(prior));
 }
@@ -37,7 +37,7 @@ function mayGetOtherAddresses(change: Change): boolean {
   return hasOtherNetwork && isStopped(prior);
 }
 
-/** The other addresses are those that a guest reports while it runs. */
+/** Whether all addresses of the VM follow from its settings, and none is reported by the running guest. */
 function hasOnlyFixedAddresses(state: Values): boolean {
   if (state["offline"] === true) return true;
   const given = listIn(state, "network");

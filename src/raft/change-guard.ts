@@ -30,8 +30,8 @@ export interface Contact {
 const jitterMs = 20;
 
 /**
- * An answer that arrives right after `sinceMs` may have left before, from a member that has died since. For a member
- * that has acknowledged nothing, `heardMs` is only the time at which the leader learnt of it.
+ * A response that arrives just after `sinceMs` may have been sent earlier, by a member that has died since. For a
+ * member that has acknowledged nothing, `heardMs` is only the time at which the leader began to track it.
  */
 export function isAnswerSince({ matchIndex, heardMs, delayMs }: Contact, sinceMs: number): boolean {
   return matchIndex > 0 && heardMs > sinceMs + delayMs + jitterMs;

@@ -30,7 +30,7 @@ export function persisted(state: RaftState, sequence: number): void {
   trace(state, { event: "Persist", count });
   for (const write of done) for (const message of write.messages) send(state, message);
   countOwn(state);
-  // The request for votes, or the vote, leaves only now.
+  // The vote request or the vote is sent only now, so the wait for the election starts now.
   if (state.leader === null) awaitElection(state);
   forgetEntries(state);
 }

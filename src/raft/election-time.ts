@@ -35,8 +35,8 @@ export function countElection({ elections, currentTerm }: RaftState): void {
 }
 
 /**
- * True if a term or vote may not be durable yet, so that its election has had no time. The first write of a new group
- * belongs to no election.
+ * True if a term or vote may not be durable yet, so that the election cannot have made progress. The bootstrap write of
+ * a new group does not count.
  */
 export function isVoteOnItsWay({ leader, pending, durableTerm, role }: RaftState): boolean {
   return leader === null && pending.length > 0 && (durableTerm > 0 || role === "Candidate");
@@ -52,8 +52,9 @@ export function awaitElection(state: RaftState): void {
 }
 
 /**
- * Awaits the election of a node that got a pre-vote here. Its request for a vote arrives only after a write, and a
- * campaign in the meantime would split the votes. Once in a term, because that node may be unable to receive answers.
+ * Postpones this node's campaign after it has granted a pre-vote. The candidate must persist its term before it
+ * requests votes, and another campaign would split them. Only once per term, because the candidate may be unable to
+ * receive responses.
  */
 export function awaitCandidate(state: RaftState): void {
   if (state.elections.awaitedAfterTerm === state.currentTerm) return;

@@ -1,10 +1,10 @@
 /**
- * Finds a member that has lost entries which it had acknowledged, as after a rollback of its machine. Raft assumes
+ * Detects a member that has lost entries which it had acknowledged, as after a rollback of its machine. Raft assumes
  * that this never happens.
  *
- * A refused AppendEntries proves nothing: it may be late, and its hint walks back whole terms. So the leader sends
- * what the member has acknowledged in this term, and the member compares that with its log. The question is later than
- * the acknowledgement by construction, and only the leader of a later term removes entries.
+ * A refused AppendEntries proves nothing: it may be late, and its hint skips whole terms. So the leader tells the
+ * member what the member has acknowledged in this term, and the member compares that with its log. This query always
+ * follows the acknowledgement, and only the leader of a later term can have truncated those entries.
  */
 
 import type { NodeId } from "./message.ts";

@@ -30,7 +30,7 @@ export interface Progress {
   isLearner: boolean;
   /** The member is not in the fastest quorum, so it gets new entries at the next tick. */
   isSpared: boolean;
-  /** End of the leader's log when the member was last to get all entries. */
+  /** The leader's last log index when it last began to send this member all deferred entries. */
   dueIndex: number;
   /** An unanswered probe was sent; the next one goes with a heartbeat. */
   probing: boolean;

@@ -24,7 +24,7 @@ export function chooseRelay(state: RaftState): NodeId | null {
   });
   const spared = fit.filter(({ id }) => state.progress.get(id)?.isSpared);
   const relays = spared.length > 0 ? spared : fit;
-  // By chance, so that no learner always gets its entries over the same broken connection.
+  // Choose at random, so that no learner always gets its entries over the same broken connection.
   return relays[Math.floor(state.random.next() * relays.length)]?.id ?? null;
 }
 
@@ -63,7 +63,7 @@ export function handleRelayRequest(state: RaftState, message: RelayRequest): voi
 
 /**
  * Returns whether this node accepts entries that `relay` sends for the leader: only a learner does, and only from a
- * voter. A voter could also campaign, so this gives it no power that it does not have.
+ * voter. This needs no additional trust, because a voter could become the leader anyway.
  */
 export function acceptsFrom(state: RaftState, relay: NodeId): boolean {
   const { configuration } = configurationInForce(state);

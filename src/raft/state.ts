@@ -120,14 +120,14 @@ export interface RaftState {
   relaysEntries: boolean;
   /** Nodes that a committed configuration has removed. The caller reads them from the replicated state. */
   formerMembers: Pick<ReadonlySet<NodeId>, "has">;
-  /** Returns the wall time for entries that no event asks for; 0: they get none. The caller sets it. */
+  /** Returns the wall time for entries that the leader appends by itself, or 0 for none. The caller sets it. */
   ownEntryTimeMs: () => number;
   /** Average duration of this node's writes to disk. */
   writeMs: number;
   writePeak: LatencyPeak;
   /** The write in progress has exceeded the caller's bound. */
   isDiskStalled: boolean;
-  /** The latest successful answer that has left for a leader (`keep-alive.ts`). */
+  /** The latest successful response that was sent to a leader (`keep-alive.ts`). */
   lastAcknowledgement: AppendEntriesResponse | null;
   /**
    * `count`: elections in which this node took part since it last saw a leader commit an entry. `term`: the latest of
@@ -257,7 +257,7 @@ export function learnersTakeTurns(state: RaftState): boolean {
   return configurationInForce(state).configuration.learners.length > state.options.learnersPerTick;
 }
 
-/** Returns the members that need not wait for a turn: all, or only the voters. There may be hundreds of others. */
+/** Returns the members that are not served round-robin: all members, or only the voters if learners take turns. */
 export function membersWithoutTurns(state: RaftState): readonly Member[] {
   const { configuration } = configurationInForce(state);
   return learnersTakeTurns(state) ? allVoters(configuration) : members(configuration);

@@ -78,7 +78,7 @@ function refusalOf(entry: Entry, { reply }: Applied): TracedRefusal | undefined 
   if (reply.index !== index) return { index, since: reply.index };
   if (reply.ok) return undefined;
   const envelope = decodeEnvelope(payloadOf(entry));
-  // In the trace, such an entry is not about a VM.
+  // The trace does not count an entry with an invalid envelope as a VM command.
   if ("refused" in envelope) return undefined;
   const { command } = envelope;
   const named = command.kind === "vm-delete" && command.uuid !== undefined ? { uuid: command.uuid } : {};

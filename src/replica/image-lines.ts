@@ -25,7 +25,7 @@ const isOfPool = (write: Write): boolean => write.table === "shared-pool";
 
 /** Follows the entries that one replica applies. */
 export class ImageLines {
-  /** The rows before the next entry, because the write that deletes one has only its key. */
+  /** The image rows as of the last applied entry. They are kept because a deleting write has only the key. */
   readonly #images = new Map<string, Pick<TracedImageChange, "uuid" | "pool">>();
   #pools = new Set<string>();
 
@@ -69,7 +69,10 @@ export class ImageLines {
     };
   }
 
-  /** The row alone is not enough: the check must find a pool that a recovery has failed to mark. */
+  /**
+   * Traces a pool as confirmed only when it is created or by `pool-confirm`, so that the check detects a pool that a
+   * recovery has failed to mark as unconfirmed.
+   */
   #poolChange(machine: MachineState, { index, op }: Cause, pool: string): readonly TracedPoolChange[] {
     const isNew = !this.#pools.has(pool);
     if (machine.sharedPools.has(pool)) this.#pools.add(pool);

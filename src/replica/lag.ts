@@ -8,7 +8,7 @@ import { allVoters } from "../raft/configuration.ts";
 import type { RaftEvent } from "../raft/event.ts";
 import { configurationInForce, longestTurnMs, type RaftState } from "../raft/state.ts";
 
-/** With more, the latest one is replaced, so the lag is too large for a while. */
+/** Maximum length of `#waiting`. Beyond it, the last item is replaced, which overstates the lag for a while. */
 const mostWaiting = 64;
 
 export class Lag {
@@ -17,7 +17,7 @@ export class Lag {
   /** Commit indexes that are not applied yet, in ascending order. */
   readonly #waiting: { index: number; heardMs: number }[] = [];
   #heardMs = Infinity;
-  /** Messages until then may have waited in a socket while this process stood still. Null: the last one counted. */
+  /** After a silence, messages are ignored until this time: they may have waited in a socket during a stall. */
   #oldUntilMs: number | null = null;
 
   /** Must be called after each step. */
@@ -40,7 +40,7 @@ export class Lag {
     this.#waiting.push({ index, heardMs: nowMs });
   }
 
-  /** A leader is as current as its contact with a majority, once it has applied an entry of its term. */
+  /** Once a leader has applied an entry of its term, its lag is the time since it last heard from a majority. */
   #noteLeading(raft: RaftState, appliedIndex: number): void {
     if (raft.role !== "Leader" || raft.log.termAt(appliedIndex) !== raft.currentTerm) return;
     const heard = allVoters(configurationInForce(raft).configuration)

@@ -143,7 +143,7 @@ export class Replica {
     if (files === undefined || files === this.#filesWithState || this.#applied.index === 0) return;
     if (levelOf(this.#machine) === 1 || !isCalm(this.raft, this.#applied.index)) return;
     this.#filesWithState = files;
-    // The promises behind a read lease are not in the line.
+    // Give up the read lease, because the trace line does not record the promises on which the lease rests.
     giveUpLease(this.raft);
     this.#append(resumption(this.raft, this.#machine));
   }
@@ -374,7 +374,7 @@ export class Replica {
     this.#unread.add(rows, index);
     this.#unread.leave(this.raft.log.startIndex);
     this.#append(traced.line(index, configurations.map(tracedMembers)));
-    // The line lacks changes of settings and disks, but a running guest may have to get them.
+    // Also check the rows: the trace line omits changes of settings and disks, which a running guest may need.
     const vmsChanged = traced.vmsChanged || rows.some(({ table }) => table === "vm" || table.startsWith("shared-"));
     this.#outputs.push({ kind: "applied", index, vmsChanged, usersChanged: this.#usersChanged });
     this.#usersChanged = false;

@@ -1,4 +1,4 @@
-/** Decides whether a backup is of the project that has its project's name today. */
+/** Decides whether a backup belongs to the present project of its name, or to a deleted one with the same name. */
 
 /** What a backup says about its project, besides the name. */
 export interface BackupOrigin {
@@ -13,7 +13,7 @@ export interface PresentProject {
   readonly createdMs: number;
 }
 
-/** A file without an id stays with the name, unless the project is known to be younger than the file. */
+/** A backup without a project id matches by name, unless the project is known to be newer than the backup. */
 export function isOfProject({ projectId, takenMs }: BackupOrigin, { id, createdMs }: PresentProject): boolean {
   return projectId === undefined ? takenMs >= createdMs : projectId === id;
 }

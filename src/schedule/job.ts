@@ -8,13 +8,13 @@ import type {
   ScheduleSettings,
 } from "../machine/model/disks/schedule-record.ts";
 
-/** The first line on stdin of the process. It is no argument, because it contains keys. */
+/** The first line on stdin of the backup process. It contains keys, so it is not passed as an argument. */
 export interface BackupJob {
   readonly schedule: string;
   readonly scheduleId: string;
   readonly settings: ScheduleSettings;
   readonly encryption?: ScheduleEncryption;
-  /** The latest backup that a turn has reported. */
+  /** The latest successful backup that a worker has reported. */
   readonly lastGood?: BackupFile;
   /** Whether the schedule has written to its target before. */
   readonly isUsed: boolean;
@@ -39,7 +39,7 @@ export interface BackupOutcome {
   readonly effort?: BackupEffort;
 }
 
-/** Leaves out what the log of a former level cannot hold. Without `verifiedMs`, each turn reads the whole chain. */
+/** Omits fields that the cluster's level does not support. Without `verifiedMs`, each backup reads the whole chain. */
 export function reportable(outcome: BackupOutcome, { level = 0 }: Pick<BackupJob, "level">): BackupOutcome {
   if (level >= largeBackupLevel) return outcome;
   const { good, effort: _, ...rest } = outcome;

@@ -10,7 +10,7 @@ export interface KnownFile {
   readonly base: string | null;
   /** Whether this schedule has written it for this VM. Other files always stay. */
   readonly isOwn: boolean;
-  /** It is of this VM, but cannot be read. So its base is not known, and its time only in whole seconds. */
+  /** The file is of this VM, but in cold storage. So its base is unknown, and its time known only to the second. */
   readonly isArchived?: boolean;
 }
 
@@ -29,7 +29,7 @@ export function expiredFiles(
 ): readonly string[] {
   const byName = new Map(files.map((file) => [file.name, file]));
   if (!byName.has(good) || Object.keys(rule).length === 0) return [];
-  // A file whose base is missing takes no place of a usable one. It stays, because somebody may bring the base back.
+  // A file whose base is missing does not count towards the rule. It is kept, because the base may come back.
   const usable = files
     .filter((file) => file.isOwn && chainOf(file, byName).at(-1)?.base === null)
     .sort((one, other) => other.takenMs - one.takenMs || Number(other.name === good) - Number(one.name === good));

@@ -41,11 +41,11 @@ export interface RestoreResult {
   readonly leftOut?: string;
   /** The snapshot with the content that was replaced. */
   readonly former?: string;
-  /** Of a test. */
+  /** For a backup test: the time until the guest was up. */
   readonly upAfterMs?: number;
 }
 
-/** The first line on stdin. It is no argument, because it contains the keys. Without `restore`, it asks for a list. */
+/** The first line on stdin; not an argument, because it contains keys. Without `restore`, it asks for a list. */
 export interface TargetTask extends TargetOfSchedule {
   readonly restore?: RestoreOrder;
   /** For a list: the tags of the VMs that the cluster has. The files of all other VMs then get `owner`. */

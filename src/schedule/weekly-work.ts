@@ -1,6 +1,6 @@
 /**
- * Decides when a turn does the work that is too expensive for every run. Each VM has its own time of the week, and the
- * first turn after that time does the work. So the nights of a week have equal shares.
+ * Decides when a backup does the work that is too expensive for every run. Each VM has its own time of the week, and
+ * its first backup after that time does the work. This spreads the load evenly over the week.
  */
 
 import type { BackupFile } from "../machine/model/disks/schedule-record.ts";
@@ -28,8 +28,8 @@ export interface Chain {
 }
 
 /**
- * Returns whether a new backup builds on this chain. A longer chain would keep `--keep` from deleting its files. A
- * large one also ends half a week after the time of its verification, so that the full backups are spread, too.
+ * Returns whether a new backup is incremental on this chain. The length is limited, so that `--keep` can delete old
+ * files. A large chain also ends half a week after its weekly verification, which spreads the full backups, too.
  */
 export function continuesChain(subject: string, chain: Chain, nowMs: number, longest = 7): boolean {
   if (chain.length >= longest) return false;
@@ -38,7 +38,7 @@ export function continuesChain(subject: string, chain: Chain, nowMs: number, lon
 
 /**
  * Returns whether a new backup is verified together with all that it needs of its base. Only then may older files be
- * deleted. A base that no turn has reported may never have been verified.
+ * deleted. A base that is not the last reported backup may never have been verified.
  */
 export function readsWholeChain(
   subject: string,

@@ -1,6 +1,6 @@
 /**
- * Scheduled backups on this node. As the leader, it begins the runs that are due and gives the turns. As a worker, it
- * runs a process for each turn that it has. Both follow from the state alone, so a restart loses nothing.
+ * Scheduled backups on this node. As the leader, it begins the runs that are due and assigns backup slots. As a worker,
+ * it runs a process for each of its slots. Both follow from the state alone, so a restart loses nothing.
  */
 
 import { GrowingPauses } from "../base/backoff.ts";
@@ -20,7 +20,7 @@ import { OwnSession } from "./own-session.ts";
 import type { Clock, ShellLog } from "./ports.ts";
 import { spawn, type Task } from "./task.ts";
 
-/** The work of one turn. */
+/** The backup that runs for one slot. */
 export interface RunningBackup {
   /** Null while it works. */
   readonly outcome: BackupOutcome | null;
@@ -81,7 +81,7 @@ export class BackupLoop {
     if (commands.length > 0) spawn(this.#submit(commands));
   }
 
-  /** A backup would keep its VM from moving live. Its turn stays, and begins again where the VM runs next. */
+  /** Backups stop at a shutdown, because they block live migrations. Each restarts on the next worker of its VM. */
   #isShuttingDown(): boolean {
     const { self, replica } = this.#ports;
     return drainOf(replica.machine.workers.get(self))?.by === "shutdown";
@@ -153,7 +153,7 @@ export class BackupLoop {
     });
   }
 
-  /** What is refused or lost is computed again. */
+  /** Does not retry: a refused or lost command is derived from the state again. */
   *#submit(commands: readonly BackupCommand[]): Task<void> {
     this.#isSubmitting = true;
     try {

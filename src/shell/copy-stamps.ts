@@ -1,4 +1,4 @@
-/** The stamp of a file whose VM belongs to another worker: a second copy, an older one, or the target of a move. */
+/** The stamp of a file whose VM belongs to another worker: a replica, an older one, or the target of a move. */
 
 import { UserError } from "../base/errors.ts";
 import { type Damage, hasDamage } from "../machine/model/disks/damage-record.ts";
@@ -38,7 +38,10 @@ interface Examined {
   readonly verdict: StampVerdict;
 }
 
-/** The owner has all data of an older file, unless it has gone on from a still older one. It may lack that of these. */
+/**
+ * Verdicts for a file that may have data which the owner lacks. An older file has none, unless the VM forked from an
+ * even older one.
+ */
 const mayBeNewer: ReadonlySet<StampVerdict> = new Set(["newer", "unstamped", "foreign", "replaced", "written"]);
 
 export class CopyStamps {
@@ -57,7 +60,7 @@ export class CopyStamps {
     return verdict !== "damaged" && isMismatch(verdict) ? mismatchDamage(verdict, this.#ports.pathOf(uuid)) : null;
   }
 
-  /** Reports a mismatch, which excludes the copy. */
+  /** Returns the file's verdict and stamp. Also reports a mismatch, which excludes the replica unless it is newer. */
   *show(uuid: string): Task<StampAnswer> {
     const examined = yield* this.#turns.run(uuid, this.#examine(uuid));
     if (examined === null) return { verdict: "damaged" };
@@ -82,7 +85,7 @@ export class CopyStamps {
     const present = stampIn(uuid, file);
     const isTrusted = verdict === "matches" || (isDoubt(verdict) && isCompared === true);
     if (!isTrusted) return { verdict, stamp: present };
-    // Either the log went back, or this node has not applied it yet. `beforeFill` can tell, and needs the note.
+    // Either the log was rolled back, or this node lags. Keep the stamp file, which `beforeFill` needs to tell which.
     if (hasLostRecord(uuid, file, recordedStamp(getVmByUuid(this.#ports.machine(), uuid), this.#ports.self)))
       throw new UserError("CONFLICT", "the disk on this worker is newer than its record");
     // A late request must neither take the stamp back, nor end the link of the next run.
@@ -96,7 +99,9 @@ export class CopyStamps {
     return { verdict: "matches", stamp: taken };
   }
 
-  /** The file is in doubt, and differs from the owner's, which is not. */
+  /**
+   * Called when this doubtful replica differs from the owner's trusted file. Keeps it as a snapshot, and reports it.
+   */
   *distrust(uuid: string): Task<void> {
     const examined = yield* this.#turns.run(uuid, this.#examine(uuid));
     if (examined === null || !isDoubt(examined.verdict)) return;
@@ -119,7 +124,7 @@ export class CopyStamps {
     if (examined === null) return null;
     const { file } = examined;
     const stamp = stampIn(uuid, file);
-    // Only here, this node is known to have applied the entry from which the owner acts.
+    // Only at this point is this node known to have applied the owner's entry, so lag cannot explain a newer file.
     const isAhead = provesLostEntries(uuid, file, record, latestRun(vm));
     const verdict = isAhead ? "newer" : examined.verdict;
     // An operator may have replaced the VM's own file on purpose, before the VM went on without it.
@@ -178,7 +183,7 @@ export class CopyStamps {
     return file === null ? null : { file, verdict: copyVerdict(uuid, record, file, confirmed) };
   }
 
-  /** The file is behind, so it differs from the owner's also if it was only copied. */
+  /** The replica is out of sync anyway, so no comparison can tell whether the file was changed or merely copied. */
   *#reportUnverified(uuid: string, isKept: boolean): Task<void> {
     const ports = this.#ports;
     const path = ports.pathOf(uuid);

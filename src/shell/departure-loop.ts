@@ -59,7 +59,7 @@ export class DepartureLoop {
     if (commands.length > 0) spawn(this.#submit(commands));
   }
 
-  /** What is refused or lost is decided again. */
+  /** Does not retry: a refused or lost command is derived from the state again. */
   *#submit(commands: readonly Command[]): Task<void> {
     const { log, clock } = this.#options;
     this.#nextMs = Infinity;

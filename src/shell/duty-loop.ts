@@ -136,7 +136,7 @@ export class DutyLoop {
     this.#step({ kind: "submit-answered", submission, answer });
   }
 
-  /** The reads of one turn share a round. */
+  /** Confirms all due renewals in one event loop iteration, so that they share one round of heartbeats. */
   #confirmDue(): void {
     for (const renewal of this.#renewals.takeDue(this.#options.clock())) spawn(this.#confirm(renewal));
   }

@@ -34,7 +34,7 @@ export function* awaitAnswers(
 ): Task<Refusal | null> {
   const deadlineMs = clock() + timeoutMs - responseReserveMs(timeoutMs);
   const hasAnswered = answersSince(raft, clock());
-  // The next heartbeat would do, but writers of keys may be waiting for the members of a new shard.
+  // Send heartbeats now instead of waiting for the next ones: KV writes may be waiting for a new shard's members.
   if (obstacleOf(raft, change, hasAnswered) !== null) attempts.callRoll(timeoutMs);
   for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(pauseMs + 1, longestPauseMs)) {
     const silent = obstacleOf(raft, change, hasAnswered);
@@ -45,7 +45,7 @@ export function* awaitAnswers(
   }
 }
 
-/** A change that the core refuses does not wait. */
+/** Returns null for a change that the Raft core will refuse anyway, so that it fails without waiting. */
 function obstacleOf(raft: RaftState, change: ConfigurationChange, hasAnswered: HasAnswered): SilentVoters | null {
   const { configuration } = configurationInForce(raft);
   if (raft.role !== "Leader" || isJoint(configuration)) return null;

@@ -49,7 +49,7 @@ export function nextKeepingStep(
 export function upkeepOf(meta: MachineState, state: MachineState): Command | null {
   const share = shareOf(state);
   if (share === undefined) return null;
-  // All members support a level of `meta`.
+  // The shard can follow without asking its members, because all of them support the level of `meta`.
   if (levelOf(state) < levelOf(meta)) return { kind: "cluster-level", level: levelOf(state) + 1 };
   if (treeLimitOf(state) !== treeLimitOf(meta)) return { kind: "tree-limit", limitMib: treeLimitOf(meta) / 2 ** 20 };
   const count = Math.min(share.count, layoutOf(meta).count);

@@ -38,7 +38,7 @@ export function nextMemberStep(view: ShardView): MemberStep | null {
   if (ready !== undefined) return { kind: "promote", id: ready };
   const { voters } = configuration;
   const surplus = voters.filter(({ id }) => !wanted.voters.includes(id));
-  // The others must be enough, and have a majority that answers.
+  // A voter may leave only if enough voters remain, and a majority of them is responsive.
   const mayGo = ({ id }: Member): boolean => {
     const rest = voters.filter((voter) => voter.id !== id);
     return rest.length >= wanted.voters.length && 2 * rest.filter((voter) => isHeard(voter.id)).length > rest.length;

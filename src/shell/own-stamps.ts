@@ -40,7 +40,7 @@ interface Advance {
   /** The worker has just made the file, or has checked it. Otherwise a file that does not match keeps its note. */
   readonly isTrusted?: true;
   readonly seals?: true;
-  /** Which second copy gets the stamp, too: one that is in sync, or any, because a resync has just filled it. */
+  /** Which replica gets the stamp, too: one that is in sync, or any, because a resync has just filled it. */
   readonly shares?: "in-sync" | "any";
   readonly isCompared?: true;
 }
@@ -75,7 +75,7 @@ export class OwnStamps {
   readonly #turns: Turns;
   /** No guest may start while another check still compares its file. */
   readonly #checks = new Turns();
-  /** By uuid: what the second copy has confirmed since the note was written. */
+  /** By uuid: what the replica has confirmed since the note was written. */
   readonly #confirmed = new Map<string, PlacedStamp>();
 
   constructor(ports: StampPorts, turns: Turns) {
@@ -92,7 +92,7 @@ export class OwnStamps {
 
   /**
    * Must precede each use of the file. Returns why it must not be used, after that is reported; otherwise null.
-   * `withCopy`: the second copy is about to be used, too.
+   * `withCopy`: the replica is about to be used, too.
    */
   check(uuid: string, withCopy = false): Task<Damage | null> {
     return this.#checks.run(uuid, this.#check(uuid, withCopy));
@@ -118,14 +118,14 @@ export class OwnStamps {
     return isCertain && !withCopy ? null : yield* this.#checkWithCopy(uuid, file, verdict);
   }
 
-  /** A file is also ahead of a node that has not applied its log yet, as after a restart. */
+  /** Evaluates `holds` again after catching up, because a file also looks too new to a node whose state lags. */
   *#holdsInLatestState(uuid: string, holds: (vm: VmRecord | undefined) => boolean): Task<boolean> {
     if (!holds(getVmByUuid(this.#ports.machine(), uuid))) return false;
     yield* wait(this.#ports.catchUp());
     return holds(getVmByUuid(this.#ports.machine(), uuid));
   }
 
-  /** A run that no seal has ended may have gone back to an earlier moment of itself. Only the copy shows that. */
+  /** Checks the file against its replica. Only that reveals a rollback within a run whose stamp was never sealed. */
   *#checkWithCopy(uuid: string, file: StampedFile, verdict: "matches" | Doubt): Task<Damage | null> {
     const ports = this.#ports;
     // A copy that is behind may still be equal, and so resolve a doubt.
@@ -161,7 +161,9 @@ export class OwnStamps {
     return isSameStamp(note.stamp, recordedStamp(getVmByUuid(machine, uuid), copy.node));
   }
 
-  /** An operator may have changed the file on purpose. Without a copy, only an earlier time proves a change. */
+  /**
+   * Accepts a file that an operator may have changed on purpose. Without a replica, only an earlier mtime proves it.
+   */
   *#acceptChange(uuid: string, verdict: Doubt, isProven: boolean): Task<void> {
     const copy = secondCopyOf(this.#ports.machine(), uuid);
     const hasCopy = copy !== undefined && holdsData(copy);
@@ -171,14 +173,14 @@ export class OwnStamps {
     else yield* this.#tryRenew(uuid, "placed");
   }
 
-  /** The new stamp ends the mismatch, so the log must first protect the other copies. */
+  /** Uses the file despite a mismatch. The log must protect the other copies before a new stamp hides that mismatch. */
   *#goOn(uuid: string, damage: Damage): Task<null> {
     yield* wait(this.#ports.report(uuid, damage, { keepsCopies: true, excludes: true }));
     yield* this.#tryRenew(uuid, "placed");
     return null;
   }
 
-  /** The VM will go on with its copy in sync, whose resync replaces the file here. So that file is kept. */
+  /** Reports the mismatch. A possibly newer file becomes a snapshot first, because the replica will overwrite it. */
   *#refuse(uuid: string, verdict: Mismatch, damage = this.#damageOf(uuid, verdict)): Task<Damage> {
     const ports = this.#ports;
     const mayBeNewer = verdict !== "older" && copyInSync(ports.machine(), { uuid }) !== undefined;
@@ -191,13 +193,13 @@ export class OwnStamps {
     return mismatchDamage(verdict, this.#ports.pathOf(uuid));
   }
 
-  /** A live migration has brought the file, which has the note of the former one. Its guest waits for this. */
+  /** Restamps a live-migrated file if the stamp left by the previous file does not match. The guest waits for this. */
   *afterArrival(uuid: string): Task<void> {
     const { verdict } = yield* this.show(uuid);
     if (verdict !== "damaged" && isMismatch(verdict)) yield* this.advance(uuid, "arrival");
   }
 
-  /** A file in a read-only pool can still be read. The next check then finds the same again. */
+  /** Ignores a failure, so that a file in a read-only pool stays readable. The next check gets the same verdict. */
   #tryRenew(uuid: string, occasion: StampOccasion): Task<void | undefined> {
     return tried(this.renew(uuid, occasion));
   }
@@ -307,14 +309,14 @@ export class OwnStamps {
     const ticked = isRound ? yield* this.#turns.run(uuid, this.#writeTick(copy, true)) : undefined;
     let note = ticked?.note ?? (yield* wait(ports.read(uuid)))?.note;
     if (this.#isBehindAtSameRest(uuid, note)) {
-      // The resync would end the chance to resolve a doubt about the copy.
+      // Compare the files first: after the resync, a doubt about the replica could not be resolved.
       yield* this.check(uuid, true);
       note = (yield* wait(ports.read(uuid)))?.note;
     }
     return note?.uuid === uuid ? { stamp: note.stamp, confirmed: this.#confirmedBy(copy, note) } : undefined;
   }
 
-  /** The copy has taken this stamp with a round. Must end before the guest forgets the changes of that round. */
+  /** Records the stamp that the replica took in a resync round. Must finish before that round's bitmap is dropped. */
   noteFilled(uuid: string, shared: PlacedStamp): Task<void> {
     return this.#turns.run(uuid, this.#noteFilled(uuid, shared));
   }
@@ -324,7 +326,7 @@ export class OwnStamps {
     if (note?.uuid === uuid) yield* this.#write({ ...note, shared });
   }
 
-  /** The log has an exclusion, and the guest goes on alone. If the log loses that entry, only the note shows it. */
+  /** Notes in the stamp file that the log has excluded the replica, so that a loss of this entry can be detected. */
   noteRecorded(uuid: string): Task<void> {
     return this.#turns.run(uuid, this.#noteRecorded(uuid));
   }

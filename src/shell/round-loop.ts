@@ -106,7 +106,7 @@ export class RoundLoop {
     commands.start(turn.sinceIndex, effect.script);
   }
 
-  /** What is refused or lost is decided again. */
+  /** Does not retry: a refused or lost command is derived from the state again. */
   *#submit(command: Command): Task<void> {
     yield* tried(this.#session.submit(command, submitTimeoutMs));
   }

@@ -18,7 +18,7 @@ export interface ClusterView {
   readonly silentMs: (node: NodeId) => number;
 }
 
-/** Somebody waits for a founding or a removal, so these do not wait long for a node. */
+/** How long the founding of a shard or a removal waits for a silent node. Short, because a client is waiting. */
 export const waitsForNodeMs = 10_000;
 
 export function nextShardCommand(view: ClusterView): ShardCommand | null {

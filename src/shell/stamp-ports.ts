@@ -20,9 +20,9 @@ export interface GivenStamp {
 
 export type StampQuestion =
   | { readonly kind: "show" }
-  /** To the second copy: take this stamp durably, unless the file is not the recorded one. */
+  /** To the replica: take this stamp durably, unless the file is not the recorded one. */
   | ({ readonly kind: "take" } & GivenStamp)
-  /** To the second copy: a comparison has confirmed the doubt about its file. */
+  /** To the replica: a comparison has confirmed the doubt about its file. */
   | { readonly kind: "distrust" }
   /** To the owner: check the file as before a start. This may take as long as a comparison. */
   | { readonly kind: "verify" };

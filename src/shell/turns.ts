@@ -4,7 +4,7 @@ import type { Task } from "./task.ts";
 
 /** Runs one task at a time for each key. */
 export class Turns {
-  /** Has a key while a task has its turn. */
+  /** The queued tasks by key. A key is present while one of its tasks runs. */
   readonly #waiting = new Map<string, (() => void)[]>();
 
   *run<Value>(key: string, task: Task<Value>): Task<Value> {

@@ -19,7 +19,7 @@ import type { SharedVolumeRecord, TurnStep } from "../machine/model/disks/shared
 import type { VmEvent, WriterAnswer, WriterAsk } from "../worker/vms/event.ts";
 import type { Pending, Timers } from "./ports.ts";
 
-/** The right to change one image. Each method fails if the VM has got another owner, or a newer turn has begun. */
+/** A fencing epoch: the right to change one image. Methods fail once the VM has a new owner, or a newer epoch began. */
 export interface Turn {
   /** The row after the fence. If it has `replacing`, copy that snapshot back before anything else. */
   readonly volume: SharedVolumeRecord;

@@ -40,7 +40,7 @@ const crampedRaft: RaftOptions = {
 };
 
 const formWithinMs = 60_000;
-/** The limit for every three clients. A cluster without clients has the same limit. */
+/** The rate above which messages count as a storm, per three clients. Fewer than three clients count as three. */
 const mostMessagesPerMs = 10;
 
 /** Runs a simulation in memory to its end. */

@@ -49,7 +49,7 @@ export interface SimulationOptions {
   readonly scarce?: boolean;
   /** The CPUs of each worker. By default 16, or 5 if room is scarce. */
   readonly workerCpus?: number;
-  /** Up to this time passes before a machine begins a request about a VM, so the state changes meanwhile. */
+  /** Maximum delay before a machine begins a request about a VM, so that the state can change meanwhile. */
   readonly slowVmsMs?: number;
   /** Whether the nodes carry out schedules of backups. Only with `leases`. */
   readonly backups?: boolean;

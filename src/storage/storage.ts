@@ -126,11 +126,11 @@ export interface StoredIdentity {
   readonly formerEpoch?: number;
   /** New addresses of members that an admin has given to this node, until the log has them. */
   readonly addressChanges?: readonly AddressChange[] | undefined;
-  /** Set when the node has learned that its data is from the past. It then takes no part in its cluster. */
+  /** Set when the node has learned that its data is stale. It then quarantines itself from its cluster. */
   readonly retired?: Retirement;
 }
 
-/** `member` is the name of the node from which this one has learned it. */
+/** Why a node has quarantined itself. `member` is the name of the node that revealed the problem. */
 export type Retirement =
   /** The cluster was recovered without this node. */
   | { readonly cause: "superseded"; readonly member: string; readonly epoch: number }

@@ -15,7 +15,7 @@ export interface FoundHoles {
   readonly until: number;
 }
 
-/** A copy of holes waits for nothing, so other work gets a turn after this many. */
+/** Copying holes involves no I/O, so yield to the event loop after this many. */
 const holesPerTurn = 1_024;
 
 export class Holes {
@@ -46,7 +46,7 @@ export class Holes {
   }
 }
 
-/** Fewer holes are read sooner than they are found. */
+/** If a file has fewer bytes in holes, reading them is faster than searching for them. */
 const leastBytes = 64 * 1024 * 1024;
 
 /** One search passes this much data: that of a section (`disk-section.ts`), for which a sender opens the file. */

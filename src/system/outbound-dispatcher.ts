@@ -27,7 +27,7 @@ export type ServerTrust = Pick<ConnectionOptions, "secureContext" | "checkServer
 /** No connection could be made, although a proxy was tried. Nothing was sent to the server. */
 export class ProxyError extends Error {
   override readonly name = "ProxyError";
-  /** That of a refused certificate, if there was one. */
+  /** The error code of a rejected certificate, if there was one. */
   readonly code: string;
 
   constructor(message: string, reasons: readonly unknown[]) {
@@ -95,7 +95,7 @@ function usableProxyFor(url: URL): URL | Error | undefined {
 
 function connectDirectly(url: URL, pinned?: readonly string[]): Promise<Socket> {
   if (pinned === undefined) return openSocket(url, {});
-  // A second question to the name server could get another answer.
+  // Use the pinned addresses, because a second DNS lookup could return different ones.
   const addresses = pinned.map((address) => ({ address, family: isIP(address) }));
   const lookup: LookupFunction = (_name, _options, done) => done(null, addresses);
   return openSocket(url, { lookup, autoSelectFamily: true });

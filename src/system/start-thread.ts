@@ -5,10 +5,10 @@ import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { getEnvironmentData, setEnvironmentData, Worker, type WorkerOptions } from "node:worker_threads";
 
-/** The places of two flags that a thread shares with its parent. */
+/** Indexes of the two flags that a thread shares with its parent. */
 const isBusy = 0;
 const isEnding = 1;
-/** A thread that has run out of memory stays busy. */
+/** Limits the wait for `isBusy`, which a thread that has run out of memory never clears. */
 const longestWaitMs = 10_000;
 /** Undefined in the main thread. */
 const ownFlags = getEnvironmentData("flags") as Int32Array | undefined;

@@ -69,8 +69,8 @@ export interface Loaded {
 }
 
 /**
- * The modules that every version of TLC has. The user's module of such a name is used, but operators that the built-in
- * one has too are evaluated by it.
+ * The modules that every version of TLC has. If the user has a module of the same name, it is loaded, but built-in
+ * operators replace its definitions of the same name.
  */
 const standardModules = new Set(["Naturals", "Integers", "Reals", "Sequences", "FiniteSets", "Bags", "TLC"]);
 

@@ -55,7 +55,7 @@ export class Session {
   get(key: Value): Value | undefined {
     this.touch();
     if (typeof key === "number") return this.#kept.get(key);
-    // An option of Java that is not set has its own name as value. Composition of actions needs none here.
+    // As in TLC, an unset Java option has its own name as value. The option for action composition is always on here.
     if (typeof key === "string" && key.startsWith("-D")) return key === "-Dtlc2.tool.impl.Tool.cdot" ? "true" : key;
     const statistics = this.statistics();
     switch (key) {

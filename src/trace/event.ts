@@ -62,13 +62,13 @@ export interface TracedVm {
   readonly claims?: TracedClaims;
 }
 
-/** What a VM in networks has for itself in the whole cluster. `ending`: only its present process has the address. */
+/** The addresses and ports that a VM has claimed in the cluster. An `ending` address lasts until its process ends. */
 export interface TracedClaims {
   readonly addresses: readonly { readonly network: string; readonly address: string; readonly ending?: true }[];
   readonly ports: readonly { readonly protocol: "tcp" | "udp"; readonly address: string; readonly port: number }[];
 }
 
-/** The VM is bound to its worker; with `ending`, until its present process has ended. */
+/** The VM is pinned to its worker; with `ending`, only until its present process has ended. */
 export type TracedBond = "never" | "ending";
 
 /**
@@ -90,7 +90,7 @@ export interface TracedVmChange {
   readonly move?: TracedMove;
   /** The room that the VM needs, if the step changes it. */
   readonly size?: Pick<TracedSize, "cpus" | "memoryMib"> & Partial<TracedSize>;
-  /** The bond after the step. */
+  /** Whether the VM is pinned after the step. */
   readonly bond?: TracedBond;
   /** The claims after the step. */
   readonly claims?: TracedClaims;
@@ -381,7 +381,7 @@ export type TracedClusterStep =
       readonly once?: true;
       /** From level 8 on, and only in the simulator: this cluster runs without leases. */
       readonly withoutLeases?: true;
-      /** The guest runs only together with the second copy that this entry has placed or last excluded. */
+      /** The guest runs only while linked to the replica. Index of the entry that placed or last excluded it. */
       readonly linkedSince?: number;
     }
   /**
@@ -398,9 +398,9 @@ export type TracedClusterStep =
   | { readonly event: "VmReady"; readonly vm: string; readonly uuid: string; readonly generation: number }
   /** After its own restart, the daemon has found the running process of the VM. */
   | { readonly event: "AdoptVm"; readonly vm: string; readonly uuid: string; readonly generation: number }
-  /** The executor is about to take the deadline from the process of a bound VM, or to start it without one. */
+  /** The executor is about to remove the deadline of a pinned VM's process, or to start the process without one. */
   | { readonly event: "FreeVm"; readonly vm: string; readonly uuid: string; readonly generation: number }
-  /** The executor is about to end a free process whose VM has left, because of this wrong assertion. */
+  /** The executor is about to end a pinned process whose VM has failed over after a false fencing confirmation. */
   | { readonly event: "EndSurvivor"; readonly vm: string; readonly uuid: string; readonly asserted: string }
   /** The driver has confirmed that the guest is paused. */
   | { readonly event: "PauseVm"; readonly vm: string; readonly uuid: string; readonly generation: number }

@@ -2,7 +2,7 @@
  * The drawing of a timeline, for `blixard web` and for the report of `blixard verify`. Nodes are lanes, time runs down.
  */
 
-/** A lane, and the rows from one to another. */
+/** A range of rows in one lane. */
 export interface Stretch {
   readonly lane: number;
   readonly from: number;

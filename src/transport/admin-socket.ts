@@ -81,7 +81,7 @@ export function prepareSocketPath(address: string): string {
   check(directory, 0o022);
   const { plain, marked } = fileNames(address);
   const path = join(directory, isInFirstNamespace() === true ? plain : marked);
-  // Commands prefer this name, which a former daemon may have left.
+  // Remove a stale socket with the `marked` name, because commands would prefer it.
   if (isInFirstNamespace() === true) rmSync(join(directory, marked), { force: true });
   if (Buffer.byteLength(path) <= longestPath) return path;
   throw new UserError("INVALID_CONFIG", `${path} is too long for the path of a socket`, {

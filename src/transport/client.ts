@@ -63,8 +63,9 @@ export interface ClientOptions {
 export interface CallOptions {
   readonly timeoutMs?: number;
   /**
-   * If the connection breaks, or the daemon falls silent and one of the `others` answers, the call fails at once and
-   * later calls go there. A connection moves only once, so that a slow network does not use up the time of a command.
+   * Allows a failover to one of the `others`: if the connection breaks, or the daemon is silent and another one
+   * answers, the call fails at once and later calls go to the other daemon. A connection fails over only once, so that
+   * a slow network does not use up the time of a command.
    */
   readonly mayMove?: boolean;
 }
@@ -103,7 +104,7 @@ export interface Connection {
   readonly task: Calls<typeof taskMethods> & Streams<typeof taskMethods>;
   readonly worker: Calls<typeof workerMethods>;
   readonly image: Calls<typeof imageMethods> & Streams<typeof imageMethods>;
-  /** Connects to another daemon of the cluster in the same way. A machine that is off does not use up the time. */
+  /** Connects to another daemon of the cluster with the same options. Calls to a machine that is off fail early. */
   connectTo(address: string, timeoutMs: number): Connection;
   /** Opens the connection over which the disk of a VM comes in a live migration. It does not end with `close`. */
   openDisk(move: Init<VmCarryRequest>): Duplex;
@@ -143,7 +144,7 @@ const reads: ReadonlySet<AnyMethod> = new Set<AnyMethod>([
   imageMethods.fetch,
 ]);
 
-/** Pause between the questions whether a daemon is alive, during a call that may move. */
+/** Pause between liveness probes of the daemon, during a call that may fail over. */
 const probePauseMs = 1_000;
 
 const adviceAboutDaemon = `Start it with \`systemctl start blixard\` or \`blixard node start\`, or name another with --addr. ${firstClusterAdvice}`;
@@ -217,11 +218,11 @@ class Line {
   readonly #source: (() => string | undefined) | undefined;
   readonly #needsOneNode: boolean;
   #race: ChannelRace;
-  /** False without other addresses, after a move, and after `close`. */
+  /** Whether a failover to another daemon is possible. False without `others`, after a failover, and after `close`. */
   #mayMove: boolean;
-  /** The calls that a move ends. */
+  /** The calls that a failover to another daemon ends. */
   readonly #movable = new Set<ClientUnaryCall>();
-  /** Set while there are such calls. */
+  /** Stops the liveness probes. Set while `#movable` has calls. */
   #stopWatching: (() => void) | undefined;
   /** Why the server was not accepted at the last attempt to connect. grpc-js passes on only the text of an error. */
   #refusal: UserError | undefined;
@@ -294,7 +295,7 @@ class Line {
       this.#headers(),
       { deadline },
     );
-    // A reader that is busy with one message learns the error from the next.
+    // Prevents an unhandled `error` event. The loop below throws the error when it reads the next message.
     call.on("error", () => undefined);
     const cancel = (): void => call.cancel();
     signal?.addEventListener("abort", cancel);
@@ -321,7 +322,7 @@ class Line {
     return headers;
   }
 
-  /** After a refused connection it resolves, too, and the call itself fails with the reason. */
+  /** Also resolves if the connection was refused; the call then fails with that reason. */
   async #connect(timeoutMs: number, signal?: AbortSignal): Promise<Attempt> {
     const { kind, attempt } = await this.#race.wait({ timeoutMs, acceptMs: this.#acceptMs, signal });
     if (kind === "silent") throw new NoAnswer(attempt, this.#needsOneNode ? adviceAboutNode : undefined);
@@ -342,7 +343,7 @@ class Line {
     };
   }
 
-  /** Moves when another daemon answers. Until then the calls stay where they are. Returns a function that ends this. */
+  /** Tries the other daemons, and fails over only when one answers. Returns a function that cancels the attempt. */
   #tryOthers(): () => void {
     const race = this.#race.rematch();
     void race.wait({ timeoutMs: Infinity }).then(({ kind }) => kind === "connected" && this.#moveTo(race));
@@ -449,9 +450,9 @@ function connectionLost(address: string, method: AnyMethod): UserError {
 }
 
 /**
- * Asks the daemon again and again who it is. Calls `onSilence` if the answer is late, and the function that this
- * returns if the answer still comes. Returns a function that ends all this. The keepalive of the channel cannot serve,
- * because it would also end calls that cannot be repeated.
+ * Probes the daemon repeatedly with `Identify`. Calls `onSilence` if a response is late, and the callback that
+ * `onSilence` returns if the response still arrives. Returns a function that stops the probes. The channel's keepalive
+ * is unsuitable, because it would also end calls that cannot be retried.
  */
 function watchSilence(client: Client, onSilence: () => () => void): () => void {
   const { path, requestSerialize, responseDeserialize } = clusterMethods.identify;

@@ -20,7 +20,7 @@ export function localDaemons(): readonly string[] {
 
 /** Returns the address of the daemon of this machine; undefined if it has none or several. */
 export function onlyLocalDaemon(): string | undefined {
-  // With the second variable, the user means a daemon that has no socket here.
+  // A user who sets `BLIXARD_DAEMON_UID` means a daemon that has no socket here.
   if (process.env["BLIXARD_FIND_DAEMON"] === "no" || process.env["BLIXARD_DAEMON_UID"]) return undefined;
   const [address, other] = localDaemons();
   return other === undefined ? address : undefined;

@@ -68,7 +68,7 @@ export class Reflection {
       const { thread, waiters, idle } = (this.#running ??= this.#start());
       idle.refresh();
       waiters.push({ resolve, reject });
-      // A view would be sent with all the memory behind it.
+      // Copy the bytes, because `postMessage` would clone the whole underlying buffer of a view.
       thread.postMessage(new Uint8Array(request), []);
     });
   }

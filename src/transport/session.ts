@@ -81,8 +81,8 @@ const retryableCodes: ReadonlySet<string> = new Set([
 ]);
 const resendAfterMs = 50;
 /**
- * Reads count from here. The cluster keeps no replies to them, so they must not use up the window of the writes, which
- * count from 1.
+ * The first sequence number for reads. The cluster stores no replies to reads, so they must not use up the window of
+ * the writes, which are numbered from 1.
  */
 const firstRead = 2 ** 52;
 
@@ -167,7 +167,7 @@ class ClientSession implements Session {
   #ask(operation: Operation, bytes: number): Promise<Answer> {
     return new Promise((resolve, reject) => {
       if (this.#over !== undefined) return reject(this.#over);
-      // The daemon would end the stream because of it, and with it all other requests.
+      // An oversized request would make the daemon close the stream, which all other requests share.
       if (bytes > largestBodyBytes) {
         return reject(
           new UserError("MESSAGE_TOO_LARGE", `a request of ${bytes} bytes is too large`, {

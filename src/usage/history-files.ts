@@ -46,7 +46,7 @@ export class HistoryFiles {
     });
   }
 
-  /** Deletes a history. With `send`, only after that has passed it on. */
+  /** Deletes a history. If `send` is given, it gets the encoded history first, and must succeed. */
   remove(id: string, send?: (bytes: Buffer) => Promise<unknown>): Promise<void> {
     return this.#queues.run(id, async () => {
       if (send !== undefined) await send((await this.#load(id)).encode());

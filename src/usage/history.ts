@@ -156,7 +156,7 @@ export class History {
       this.#weigh(at, place, averageIn(other, at, place), secondsIn(other, at, place));
   }
 
-  /** Makes the slot cover this part of a step. What it has of another step is dropped. */
+  /** Extends the slot at `at` to cover `first` to `last` of `step`. A slot that holds another step is cleared first. */
   #extend(at: number, step: number, first: number, last: number): void {
     const bytes = this.#bytes;
     const known = spanIn(bytes, at);

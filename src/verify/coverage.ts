@@ -1,4 +1,4 @@
-/** Counts, for each law, the accepted steps that could have broken it. */
+/** Counts, for each invariant, the accepted steps that could have broken it. */
 
 import type { State } from "../tla/search/state.ts";
 import type { TraceLine } from "../trace/event.ts";
@@ -22,18 +22,20 @@ export class Coverage {
     return Object.fromEntries(this.#counts);
   }
 
-  /** Returns whether one of the specifications checks this law. */
+  /** Returns whether one of the specifications checks this invariant. */
   has(law: string): boolean {
     return this.#counts.has(law);
   }
 
-  /** Does nothing if no specification checks this law. */
+  /** Does nothing if no specification checks this invariant. */
   add(law: string, steps: number): void {
     const count = this.#counts.get(law);
     if (count !== undefined) this.#counts.set(law, count + steps);
   }
 
-  /** Adds the laws of a specification, and returns the counter of its steps. `isOfShards`: it is `ShardsTrace`. */
+  /**
+   * Adds the invariants of a specification, and returns the counter of its steps. `isOfShards`: it is `ShardsTrace`.
+   */
   counterFor(specification: TraceSpecification, isOfShards = false): StepCounter {
     const laws = lawsOf(specification);
     for (const law of laws) if (!this.has(law)) this.#counts.set(law, 0);
@@ -53,7 +55,7 @@ export class Coverage {
   }
 }
 
-/** Returns the laws that the configuration lists, and those of the table that the actions check. */
+/** Returns the invariants that the configuration lists, and those of the table that the actions check. */
 function lawsOf(specification: TraceSpecification): readonly string[] {
   const listed = [...specification.invariants, ...specification.properties].map(({ name }) => name);
   const isChecked = ([law, { needs }]: readonly [string, LawEntry]): boolean =>
@@ -64,7 +66,8 @@ function lawsOf(specification: TraceSpecification): readonly string[] {
 function ruleOf(law: string, specification: TraceSpecification, isOfShards: boolean): Rule | undefined {
   const entry = lawTable.get(law);
   if (entry !== undefined) return (entry.isOfShards ?? false) === isOfShards ? { law, ...entry } : undefined;
-  // Only a step that changes a variable of a law can break it. The `v` of a property `[A]_v` is no part of the law.
+  // Only a step that changes a variable of an invariant can break it. The `v` of a property `[A]_v` is no part of the
+  // invariant.
   const definitions = [...specification.invariants, ...specification.properties]
     .filter(({ name }) => name === law)
     .flatMap(({ definition }) => {

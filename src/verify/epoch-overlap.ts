@@ -29,12 +29,12 @@ export class EpochOverlap {
   readonly #epochs = new Map<string, number>();
   readonly #seen = new Set<number>();
   readonly #recoveries: Recovery[] = [];
-  /** The first one after each header. */
+  /** The first commit and the first VM launch after each header of each node. */
   readonly #steps = new Map<string, QuorumStep>();
-  /** By epoch and sender: the latest header after which a node has received a message of it. */
+  /** By epoch and sender: the time of the latest header after which any node received a message from this sender. */
   readonly #heardMs = new Map<string, number>();
 
-  /** Number of recoveries of which the lines also have the former epoch. */
+  /** Number of recoveries for which the traces also contain the former epoch. */
   get recoveries(): number {
     return this.#recoveries.length;
   }
@@ -64,7 +64,7 @@ export class EpochOverlap {
   /** Returns a step of a former epoch that has happened after its recovery. */
   find(): Overlap | undefined {
     for (const { node, formerEpoch, timeMs } of this.#recoveries) {
-      // If a member has heard the recovered node after that time, one of the clocks is wrong.
+      // If a former member received a message from the recovered node after the recovery, one of the clocks is wrong.
       if ((this.#heardMs.get(`${formerEpoch} ${node}`) ?? Infinity) > timeMs) continue;
       const later = [...this.#steps.values()].filter(
         ({ placed: { line }, afterMs }) => afterMs > timeMs && epochOf(line.group) === formerEpoch,

@@ -7,7 +7,7 @@ import type { TraceLine } from "../trace/event.ts";
 import { isLongGivenUp } from "../trace/group-names.ts";
 
 export interface GroupProgress {
-  /** The steps up to this entry have had their lines. */
+  /** A line has been selected for every step up to this log index. */
   told: number;
   /** The highest index that a line has named. */
   reached: number;
@@ -32,7 +32,7 @@ export class FirstLines {
     this.#cut = new Set(cut);
   }
 
-  /** True if a node has got past entries for which no line has counted. */
+  /** True if a node has reached entries for which no line was selected. */
   get hasGap(): boolean {
     return [...this.#groups.values()].some(({ told, reached }) => reached > told);
   }
@@ -62,7 +62,7 @@ export class FirstLines {
     this.#groups.set(group, { told: index - 1, reached: index - 1, nodes: { [node]: index - 1 } });
   }
 
-  /** Returns whether the line is the first one that tells of the entry at `index`, or the founding there. */
+  /** Returns whether the line is the first to report the entry at `index`, or the founding of the group at `index`. */
   isFirst({ group, node, event }: TraceLine, index: number): boolean {
     const progress = this.#progressOf(group);
     const from = event === "Recover" ? 0 : (progress.nodes[node] ?? (this.#cut.has(node) ? Infinity : 0));
@@ -72,7 +72,7 @@ export class FirstLines {
     return true;
   }
 
-  /** Follows a line that is no step of shards. */
+  /** Records the progress of a node from a line that is not a shard step. */
   note(line: TraceLine): void {
     const { event } = line;
     if (event === "Apply") this.isFirst(line, line.index);

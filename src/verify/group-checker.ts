@@ -85,7 +85,7 @@ export class GroupChecker {
     return new GroupChecker(this.#rules, this.#laws, this.#bound, this.#frontier.map(next)).check(line) === undefined;
   }
 
-  /** Replaces the states, to forget what they should not know. */
+  /** Replaces each state by `next(state)`, for example to forget the state of a node after a gap. */
   change(next: (state: State) => State): void {
     this.#frontier = this.#frontier.map(next);
   }

@@ -1,6 +1,6 @@
 /**
- * What each law means in plain words, and which steps could break it. A law of the specification that is missing here
- * is checked and reported all the same: see `law-words.ts` and `coverage.ts`.
+ * What each invariant means in plain words, and which steps could break it. An invariant of the specification that is
+ * missing here is checked and reported all the same: see `law-words.ts` and `coverage.ts`.
  */
 
 import type { TraceLine } from "../trace/event.ts";
@@ -28,7 +28,10 @@ export interface LawEntry {
   readonly isMain?: true;
   /** A rejection names the VMs of the line. */
   readonly isAboutVms?: true;
-  /** For a law that `BlixardTrace.cfg` does not list: a variable that a specification has if it checks the law. */
+  /**
+   * For an invariant that `BlixardTrace.cfg` does not list: a variable that a specification has if it checks the
+   * invariant.
+   */
   readonly needs?: string;
   /** The check of all groups together counts its steps. */
   readonly isOfShards?: true;
@@ -288,7 +291,7 @@ function all(laws: Readonly<Record<string, LawEntry>>, common: Partial<LawEntry>
   return Object.entries(laws).map(([law, entry]) => [law, { ...common, ...entry }]);
 }
 
-/** Reports list the laws in this order. */
+/** Reports list the invariants in this order. */
 export const lawTable: ReadonlyMap<string, LawEntry> = new Map([
   ...all(ofConsensus),
   ...all(ofVms, { isAboutVms: true }),

@@ -31,7 +31,7 @@ const none: readonly Value[] = [];
 
 type Confirmations = Pick<GeneratedCode, "step" | "invariant" | "law">;
 
-/** The interpreter decides all that generated code does not confirm, and this confirms nothing. */
+/** Stands in for generated code and confirms nothing, so that the interpreter decides every step and invariant. */
 const noGeneratedCode: Confirmations = {
   step: () => () => undefined,
   invariant: () => () => false,

@@ -8,7 +8,7 @@ import { titleOf } from "../base/workload-name.ts";
 import type { TraceLine } from "../trace/event.ts";
 import type { Examined, OverdueGuest } from "./verdict.ts";
 
-/** The law that rests on the kill budget. */
+/** The invariant that rests on the kill budget. */
 const law = "AtMostOneOwnerRunning";
 /** A suspended machine may have had thousands of guests. */
 const mostNamed = 5;
@@ -40,7 +40,7 @@ export class OverdueGuests {
   }
 }
 
-/** Returns the laws that no report may call held, although no step has violated them. */
+/** Returns the invariants that no report may call held, although no step has violated them. */
 export function unconfirmedLaws({ overdue }: Pick<Examined, "overdue">): readonly string[] {
   return overdue === undefined ? [] : [law];
 }

@@ -159,7 +159,7 @@ export async function checkRun(
       examination.unread(rejection.stop.placed.line);
       examination.warnings.push(waitingText(fault, known));
     }
-    // Copies of different age, and files that grow, may lack the cause of a step. The next check has it.
+    // Copies of different age, and growing files, may lack the cause of a shard step. The next check will see it.
     const isComplete = hasNextCheck ? shards.oldest === waited : run.isPartial !== true;
     const isDue = isComplete && rejection === undefined && examination.steps > 0;
     const verdict = isDue ? await shards.settle(common.incomplete) : undefined;
@@ -285,7 +285,7 @@ async function checkLines(
         laws = lawsOf(specification);
         groupCheckers.renew();
       }
-      // No cause comes so much later than its effect.
+      // If the queue of waiting shard steps is full, the cause of the oldest one will not arrive any more.
       const verdict = shards.isFull ? await shards.settle(common.incomplete) : undefined;
       if (verdict !== undefined) return { ofShards: verdict, finish };
     }
@@ -302,7 +302,7 @@ function lawsOf(specification: TraceSpecification): Laws {
 
 function finishAt(frontiers: Frontiers, { options, shards, gaps, powerCuts }: CheckParts): ReadonlySet<string> {
   const unknown = unknownNodes(frontiers);
-  // Continuing there would not check the lines of these nodes.
+  // Make no checkpoint while a node is unknown: a check that continued there would not check that node's lines.
   if (unknown.size === 0) {
     const hash = (): string => specificationHash(options.specDirectory, options.module ?? "BlixardTrace");
     const others = { shards: shards.checkpoint(), restarts: powerCuts.restarts };

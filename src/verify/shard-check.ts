@@ -176,14 +176,20 @@ export class ShardCheck {
     };
   }
 
-  /** A node writes the cause of a step before it applies the step. So a gap after that excuses nothing. */
+  /**
+   * Returns whether the cause of a step may be in lost lines. A node traces the cause before it applies the step, so
+   * only a node whose gap begins before the step counts.
+   */
   #mayHaveLostCause(line: TraceLine, lost: ReadonlySet<string>): boolean {
     const index = stepIndex(line) ?? Infinity;
     const witnesses = [...lost].filter((node) => !this.#first.hasSeen(node, line.group, index));
     return mayHaveLostCause(line, new Set(witnesses), this.#members);
   }
 
-  /** Whoever proposes a drop has applied the opening before. So no later line can explain it. */
+  /**
+   * True if no later line can explain the oldest waiting step: the proposer of `DropKeys` has already applied the
+   * opening of the shard.
+   */
   get #isHalted(): boolean {
     return this.oldest?.line.event === "DropKeys";
   }

@@ -1,4 +1,4 @@
-/** Tests of accepted steps, by which `law-table.ts` selects those that could have broken a law. */
+/** Tests of accepted steps, by which `law-table.ts` selects those that could have broken an invariant. */
 
 import type { State } from "../tla/search/state.ts";
 import { equal, FunctionValue, fromJson, type Value } from "../tla/values/values.ts";
@@ -57,12 +57,12 @@ export function givesClaim(kind: "addresses" | "ports"): StepTest {
     });
 }
 
-/** An earlier line has given the digest of the state that the node has after this step. */
+/** Whether an earlier line has the digest for the index that the node reaches, so that the step compares the two. */
 export function comparesState({ line, before, after }: AcceptedStep): boolean {
   return new Facts(before).of("digests", Number(new Facts(after).at("applied", line.node))) !== undefined;
 }
 
-/** The history of the steps of shards has this entry already, so it gains a node and no entry. */
+/** Whether `shardSteps` already has this entry, so that the step only adds another node to it. */
 export function repeatsShardStep(step: AcceptedStep): boolean {
   const entries = (state: State): number => (state.get("shardSteps") as FunctionValue).size;
   return entries(step.before) === entries(step.after) && changes("shardSteps")(step);

@@ -41,7 +41,7 @@ export async function* checkInThreads(runs: readonly TraceRun[], options: Verify
     for (const { verdicts } of asked) verdicts.catch(reportedElsewhere);
     for (const { run, verdicts } of asked) {
       const shares = await verdicts;
-      // A gap that one group shows concerns all groups, and their steps together.
+      // A gap found in one group affects all groups and the check of shards, so check the run again undivided.
       const mustRepeat = shares.length > 1 && shares.some(({ gaps }) => gaps !== undefined);
       yield { run: run.root, verdict: mustRepeat ? await pool.check(run, undefined) : firstOf(shares) };
     }

@@ -34,7 +34,7 @@ export function actionNames(): readonly string[] {
   return [...names].filter((name) => name !== "Header").sort();
 }
 
-/** Throws if one of the names of `--require` is no law, so that a typo fails before a long check. */
+/** Throws if one of the names of `--require` is no invariant, so that a typo fails before a long check. */
 export function refuseUnknownLaws(laws: readonly string[], specDirectory: string): void {
   if (laws.length === 0) return;
   const known = new Set([...lawTable.keys(), ...listedLaws(specDirectory)]);

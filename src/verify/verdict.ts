@@ -14,7 +14,7 @@ export interface AcceptedVerdict extends Examined {
   readonly checkpoint?: CheckpointReference;
 }
 
-/** For each law, the number of steps that could have broken it. */
+/** For each invariant, the number of steps that could have broken it. */
 export type Exercised = Readonly<Record<string, number>>;
 
 export interface CheckpointReference {
@@ -135,12 +135,12 @@ export interface BrokenLaw {
 }
 
 export interface Explanation {
-  /** The law that is broken, or else the one that the false condition protects, or else the action. */
+  /** The invariant that is broken, or else the one that the false condition protects, or else the action. */
   readonly law: string;
   /** Id of the node that wrote the line. */
   readonly node: string;
   readonly vms: readonly string[];
-  /** Begins with the law, and has the names of the node and the VMs. */
+  /** Begins with the invariant, and has the names of the node and the VMs. */
   readonly sentence: string;
 }
 

@@ -96,11 +96,11 @@ export interface MemoryProgress {
 export interface SendOptions {
   readonly signal: AbortSignal;
   readonly onProgress?: (progress: MemoryProgress) => void;
-  /** The guest writes the second copy of this row. The volume need not have been mirrored then. */
+  /** The `sinceIndex` of the replica that the guest writes. If set, `mirrorDisk` need not have been called. */
   readonly linkedSince?: number | undefined;
 }
 
-/** Whether a VM waits for its memory. `in-place`: it uses the volume that is here. Otherwise that arrives, too. */
+/** Whether a VM is the target of a live migration. `in-place`: it uses the existing volume, and receives none. */
 export type Waits = boolean | "in-place";
 
 /** Transfers the memory of a VM for a live migration, and before it the volume, if the VM has one. */
@@ -114,7 +114,7 @@ export interface VmMemory {
   acceptVolume(): Promise<Duplex>;
   /**
    * Sends the whole memory. The guest continues to run during most of the transfer; at the end of the stream it is
-   * paused until `resume`, and its volume and its second copy are durable.
+   * paused until `resume`, and its volume and its replica are durable.
    */
   send(options: SendOptions): AsyncIterable<Buffer>;
   /**
@@ -130,14 +130,14 @@ export interface VmMemory {
   receive(pieces: AsyncIterable<Uint8Array>): Promise<void>;
 }
 
-/** The server that receives the second copy of a volume. `link` is its name for this link. */
+/** The server that receives the replica of a volume. `link` is its name for this link. */
 export interface CopyTarget {
   readonly link: string;
   readonly host: string;
   readonly port: number;
   readonly key: Uint8Array;
   readonly bytes: number;
-  /** That of `VmLink.base` if the file lacks only its changes; "" if it is empty. */
+  /** The id from `VmLink.base` if the file lacks only the changes tracked since then; "" if the file is empty. */
   readonly base: string;
   /** The `sinceIndex` of the copy's row. */
   readonly since: number;
@@ -145,19 +145,19 @@ export interface CopyTarget {
   readonly isEqual?: boolean;
   /** Default: the file is filled as fast as possible. */
   readonly pace?: FillPace;
-  /** Whether an orderly end counts as such although earlier links have failed. Default: no. */
+  /** Whether failures of earlier links are ignored when deciding if this link ended cleanly. Default: no. */
   readonly forgetsFormerLinks?: boolean;
 }
 
-/** The worker of a second copy during one round of a resync. `Next` is what it answers to the patch. */
+/** The worker of a replica during one round of a resync. `Next` is what it answers to the patch. */
 export interface PatchReceiver<Next> {
   /** Runs `work`, which uses this server, and cuts the link if the server hangs. */
   watched<T>(server: CopyTarget, work: () => Promise<T>): Promise<T>;
-  /** Resolves when the copy has the patch, which has so many bytes, and is durable. */
+  /** Resolves when the replica has durably applied the patch of `sentBytes` bytes. */
   apply(sentBytes: number): Promise<Next>;
 }
 
-/** A volume with a second copy is to become larger. */
+/** A request to enlarge a volume that has a replica. */
 export interface VolumeGrowth {
   readonly bytes: number;
   /**
@@ -167,7 +167,7 @@ export interface VolumeGrowth {
   relink(target: CopyTarget): Promise<void>;
 }
 
-/** The link over which a guest writes a second copy of its volume. It outlives the daemon. */
+/** The link over which a guest writes a replica of its volume. It outlives the daemon. */
 export interface VmLink {
   /** Whether `attach` has begun, and `detach` has not ended. */
   readonly exists: boolean;
@@ -176,13 +176,13 @@ export interface VmLink {
   /** Whether the whole volume is being sent, while no write of the guest waits for the copy. */
   readonly sendsInBackground: boolean;
   onFailure: () => void;
-  /** Whether the guest waits at its start for the copy of this row, and no `attach` has begun. */
+  /** Whether the new guest waits for the replica with this `sinceIndex`, and no `attach` has begun. */
   isAwaited(since: number): Promise<boolean>;
   /** Returns the name of the link if the guest writes the copy; otherwise null. */
   name(): Promise<string | null>;
   /** Returns the name of the latest link without asking QEMU, or null. */
   storedName(): Promise<string | null>;
-  /** Identifies the copy of which the changes are known. If there is none, they are known from now on. */
+  /** Returns the id of the replica content against which changes are tracked. Starts tracking if necessary. */
   base(): Promise<{ readonly base: string; readonly isNew: boolean }>;
   /** Forgets old changes, so that a repair sends less. `makeDurable` must sync the file of the copy. */
   forgetDurable(makeDurable: () => Promise<unknown>): Promise<void>;
@@ -193,15 +193,15 @@ export interface VmLink {
   noteCompared(atMs?: number): Promise<void>;
   /** Returns those of these chunks of 1 MiB that belong to a disk of the guest. */
   amongDisks(places: readonly number[]): Promise<readonly number[]>;
-  /** Runs `work` while the guest stands still, and both files have all its writes. Rejects if they may not. */
+  /** Runs `work` with the guest paused and all its writes in both files. Rejects if a file may lack a write. */
   whileStill<T>(work: () => Promise<T>): Promise<T>;
   /** Fills the copy. Afterwards no write or flush is done before the copy has it. After an error, call `detach`. */
   attach(target: CopyTarget, onProgress: OnProgress): Promise<void>;
-  /** Returns how much the copy of `base` may lack. */
+  /** Returns how many bytes a replica with the content `base` may lack. */
   changedBytes(): Promise<number>;
   /** Sends the changes up to one moment as a patch, while the guest runs. After an error, call `detach`. */
   sendPatch(target: CopyTarget, receiver: PatchReceiver<unknown>, onProgress: OnProgress): Promise<void>;
-  /** Like `sendPatch`, while the guest stands still. It then writes the copy as after `attach`. */
+  /** Like `sendPatch`, but with the guest paused. The guest then writes to the replica, as after `attach`. */
   sendLastPatch(target: CopyTarget, receiver: PatchReceiver<CopyTarget>): Promise<void>;
   /**
    * Connects a VM that waits for its memory with a file that is equal to its volume when the memory has arrived. The
@@ -238,7 +238,7 @@ export type GuestDisks = Volume & Pick<VmSpec, "cdrom">;
 /** Disks that a guest gets, loses or gets in another size only at its next start. */
 export interface WaitingDisks {
   readonly names: readonly string[];
-  /** For people. */
+  /** Human-readable. */
   readonly reason: string;
 }
 
@@ -255,7 +255,7 @@ export type GuestOutput =
 
 /** What a VM has used since its process began. Times are by `performance.now`. */
 export interface VmCounts extends Omit<Reading, "cpus"> {
-  /** Those that the guest reports. `device` is the MAC address. */
+  /** The network interfaces that the guest reports. `device` is the MAC address. */
   readonly interfaces: readonly DeviceCount[];
   /** Names of its tap devices, whose traffic the kernel counts. */
   readonly taps: readonly string[];
@@ -277,7 +277,7 @@ export interface VmHandle {
   readonly lostGuard?: boolean;
   /** When this handle has last found the process alive. After its end, the watchdog and the guard count, too. */
   readonly aliveMs: number | undefined;
-  /** Looks at the process before it returns the promise. Null if the process has ended, or has no deadline. */
+  /** Checks synchronously that the process is alive. Resolves with null if it has ended or has no deadline. */
   sight(): Promise<Sighting | null>;
   /**
    * Resolves when the guest has reported on its console that it is ready. Rejects with DRIVER_FAILED after
@@ -335,7 +335,7 @@ export interface VmHandle {
   readonly memory?: VmMemory | undefined;
   /** Undefined if the driver does not know what the guest writes between backups. */
   readonly backupMarks?: BackupMarks | undefined;
-  /** Undefined if the driver cannot write a second copy. */
+  /** Undefined if the driver cannot write a replica. */
   readonly link?: VmLink | undefined;
   /** Undefined unless the volume is shared. */
   readonly admission?: VmAdmission | undefined;

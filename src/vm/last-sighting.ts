@@ -48,7 +48,7 @@ export async function readUnreported(dir: RunDir): Promise<EndedSighting | null>
 /** Keeps later daemons from reporting the same process again. It creates no file: the VM may be being deleted. */
 export async function markReported(dir: RunDir, pid: number): Promise<void> {
   const flag = constants.O_WRONLY | constants.O_APPEND;
-  // Without the mark, a line is repeated.
+  // If this fails, the process is merely reported again.
   await appendFile(join(dir.path, "watchdog.log"), reportedLine(pid), { flag }).catch(ignore("absent", "disk-full"));
 }
 

@@ -106,7 +106,7 @@ export interface Mechanism {
    * VM waits for its memory.
    */
   prepare(spec: VmSpec, uuid: string, dir: RunDir, waits?: Waits): Promise<VmCommand>;
-  /** Changes the command so that the guest waits for the link with its second copy. See `VmLink.isAwaited`. */
+  /** Changes the command so that the guest waits for the link with its replica. See `VmLink.isAwaited`. */
   awaitingLink?(command: VmCommand, dir: RunDir, since: number, isArriving: boolean): Promise<VmCommand>;
   /** Copies the disk of the image, if the VM has none yet. */
   copyImageDisk?(spec: VmSpec, dir: RunDir): Promise<void>;

@@ -30,7 +30,7 @@ export interface MountOrderOptions {
 
 export class MountOrder {
   readonly #options: MountOrderOptions;
-  /** The directories whose mounts are ordered. A pool leaves while it is unavailable: its mount may change. */
+  /** The directories whose mounts are ordered. An unavailable pool is removed, because its mount may change. */
   readonly #ordered = new Set<string>();
   #checkAtMs = 0;
 

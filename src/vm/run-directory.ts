@@ -71,7 +71,7 @@ export interface StoredIdentity {
   readonly startTime: string | null;
   /** When the process was launched, by `sinceBootMs`. Absent if the version that started it did not record it. */
   readonly launchedMs?: number;
-  /** Since which start of the machine the process ran: see `presentBoot`. Absent as above. */
+  /** The boot in which the process ran (`presentBoot`). Absent if the version that started it did not record it. */
   readonly boot?: string;
 }
 

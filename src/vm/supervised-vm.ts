@@ -264,10 +264,10 @@ export class SupervisedVm implements VmHandle {
 
   get fitDisks(): VmHandle["fitDisks"] {
     const fit = this.#control.fitDisks?.bind(this.#control);
-    // The checks are those of a file.
+    // The size checks below apply only to files, not to volumes in Ceph.
     if (fit === undefined || this.admission !== undefined) return fit;
     return async (volume) => {
-      // A truncated file would be taken for one that waits for growth.
+      // Otherwise a truncated file would be mistaken for one that has not been enlarged yet.
       if (await hasSizeRecord(this.#dir)) await requireIntactVolume(this.#dir, true);
       return fit(volume).finally(() => noteSize(this.#dir));
     };

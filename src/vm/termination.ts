@@ -7,7 +7,7 @@ import { fallBack, ignore } from "../system/expected-errors.ts";
 import type { RunDir, VmIdentity } from "./driver.ts";
 import { signalKnown } from "./vm-process.ts";
 
-/** Covers concurrent stops, and a disk that is too full for the mark. */
+/** Prevents a second signal if stops run concurrently, or if the disk is too full for the marker file. */
 const terminated = new WeakSet<VmIdentity>();
 
 /**

@@ -177,7 +177,7 @@ const execMs = { sleeping: 200, busy: 3_000 } as const;
 function claimedUuid(pid: number): string | null {
   const beganMs = performance.now();
   for (;;) {
-    // Before the reading: this process may be delayed after it, while the other one completes its `exec`.
+    // Read the clock before /proc: this process may be delayed afterwards, while the other completes its `exec`.
     const waitedMs = performance.now() - beganMs;
     const isBusy = ["R", "D"].includes(processState(pid)?.state ?? "");
     const { uuid, isBlank } = claim(pid);

@@ -85,7 +85,7 @@ function leads(of = "") {
   return stat.slice(stat.lastIndexOf(")") + 2).split(" ")[2] === of;
 }
 
-/** Any error is expected: a file is absent or half written, or the disk fails. A log on it could delay the kill. */
+/** Ignores all errors: a file may be absent or half written. Logging to a failing disk could delay the kill. */
 async function within(ms = 0, work = async () => {}) {
   await Promise.race([work().catch(() => undefined), delay(ms)]);
 }

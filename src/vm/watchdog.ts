@@ -28,7 +28,7 @@ import { commandLine, optionValue, processState } from "./vm-process.ts";
  */
 export const fenceMs = 400;
 
-/** The newest deadline and its time. Former releases take a file with another ending for data of a runner. */
+/** The latest deadline and when it was set. Older releases would take a file with another suffix for runner data. */
 const renewalFile = "lease.new";
 
 interface WatchdogProcess {
@@ -158,7 +158,7 @@ export class Watchdog {
   }
 }
 
-/** Returns whether the lease of the latest process has no end. It must never get one: its guard sleeps for good. */
+/** Returns whether the latest process runs without a deadline. It must never get one: its guard sleeps forever. */
 export async function hasNoDeadline(dir: RunDir): Promise<boolean> {
   const text = await readFile(join(dir.path, "lease"), "latin1").catch(recover("", "ENOENT"));
   return text.startsWith(`${noDeadlineMs} `);
@@ -168,7 +168,7 @@ export async function hasNoDeadline(dir: RunDir): Promise<boolean> {
 export async function readDeadline(dir: RunDir): Promise<Pick<Sighting, "untilMs" | "renewedMs"> | null> {
   const [untilMs] = await readNumbers(dir, "lease");
   if (untilMs === undefined || untilMs >= noDeadlineMs) return null;
-  // The time of an earlier deadline would accuse the worker. That of a later one only says less.
+  // The renewal time of an earlier deadline could suggest a false violation. That of a later one is merely weaker.
   const [recordedUntilMs = 0, renewedMs] = await readNumbers(dir, renewalFile);
   return renewedMs === undefined || recordedUntilMs < untilMs ? { untilMs } : { untilMs, renewedMs };
 }

@@ -95,7 +95,7 @@ export interface ProjectRow {
   readonly use: Readonly<Record<(typeof limitNames)[number], ResourceUse>>;
   /** The ports that its users may publish. */
   readonly ports: string;
-  /** As their flags take them; empty: no limit. */
+  /** These limits have the syntax of their flags. Empty: no limit. */
   readonly snapshots: string;
   readonly pools: string;
 }
@@ -121,7 +121,7 @@ export interface TokenRow {
 }
 
 export interface Invitation {
-  /** Sets a password; empty if the cluster serves no page. */
+  /** The link at which the user sets a password; empty if the cluster serves no web console. */
   readonly link: string;
   readonly token: string;
   readonly expiresAtMs: number;

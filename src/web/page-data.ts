@@ -50,7 +50,7 @@ export interface Frame {
   readonly summary: string;
   readonly verdict: { readonly tone: "good" | "bad" | "none"; readonly word: string; readonly text: string };
   readonly notices: readonly { readonly text: Sentence; readonly link?: Link }[];
-  /** Why the user cannot change VMs, change workers or images, type into guests, or administer. Empty: it can. */
+  /** Why the user may not change VMs, change workers or images, type into guests, or administer. Empty if allowed. */
   readonly refusals: Readonly<Record<"change" | "cluster" | "type" | "admin", string>>;
 }
 
@@ -93,9 +93,9 @@ export interface WorkerRow {
   readonly free: { readonly memory: string; readonly cpus: string; readonly disk: string };
   readonly isDraining: boolean;
   readonly isSilent: boolean;
-  /** The VMs that no lease ends. */
+  /** The pinned VMs of the worker. */
   readonly bound: string;
-  /** Why the cluster would refuse the statement that it is off; empty if it would not. */
+  /** Why the cluster would refuse a fencing confirmation for this worker; empty if it would accept one. */
   readonly offRefusal: string;
 }
 
@@ -128,7 +128,7 @@ export interface ListRow {
   readonly cpus: number;
   readonly memory: string;
   readonly disk: string;
-  /** The obvious action. */
+  /** The default action of the row. */
   readonly action: "console" | "output" | "start" | null;
 }
 
@@ -284,7 +284,7 @@ export interface FormField {
 }
 
 export interface FormSection {
-  /** Empty: it is always in sight. */
+  /** Empty for the section that is always visible. */
   readonly title: string;
   readonly fields: readonly FormField[];
 }

@@ -67,7 +67,7 @@ export class Departures {
     const plans = drain === undefined ? this.#returns(view) : this.#departures(view, drain);
     this.#attempts = new Map([...this.#attempts].filter(([uuid]) => plans.some(([vm]) => vm.uuid === uuid)));
     const commands = this.#begin(view, plans);
-    // A move may make the room or the neighbour that another VM lacks.
+    // Report no VM as blocked while others move: a move may free capacity for it, or satisfy its affinity.
     const isMoving = plans.some(([, { command, waits }]) => command !== undefined || waits !== undefined);
     if (isMoving) return { commands, progress: { kind: "moving" } };
     const blocked = plans.filter(([, { action }]) => action === "blocked");
@@ -81,7 +81,7 @@ export class Departures {
 
   #departures({ state, guestOf, isReachable }: DepartureView, drain: Drain): readonly Plan[] {
     const round = runningRound(state);
-    // There the VM would restart once more.
+    // Avoid workers that are unreachable or still due for maintenance, where the VM would restart again.
     const avoidsRestartOn = (node: NodeId): boolean =>
       !isReachable(node) || (round?.machines.some((one) => one.node === node) === true && !round.done.includes(node));
     const isOwn = (vm: VmRecord): boolean => drain.by !== "operator" || vm.desired !== "stopped" || "migration" in vm;
@@ -133,7 +133,7 @@ export class Departures {
     return commands;
   }
 
-  /** A VM that could move although a move of it has begun is still here, so that move has failed. */
+  /** Returns whether the VM is in its retry backoff. If it can move again after an attempt, that attempt has failed. */
   #pauses(uuid: string, nowMs: number): boolean {
     const attempts = this.#attempts.get(uuid);
     if (attempts === undefined) return false;

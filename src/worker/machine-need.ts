@@ -1,6 +1,6 @@
 /**
  * Decides whether guests on other workers need a machine that shuts down (row W15). When a UPS powers all machines off,
- * those without VMs would otherwise leave first, and take the quorum and the second copies with them.
+ * those without VMs would otherwise leave first, and take the quorum and the replicas with them.
  *
  * Two machines never wait for each other: only guests keep a machine, and each guest ends within its stop timeout.
  */
@@ -75,7 +75,7 @@ export class MachineNeed {
     return [...withMachine, ...guestsOn(state, id).filter((vm) => !isUp(vm) || (isShutDown(state) && !isTask(vm)))];
   }
 
-  /** Returns whether there is a quorum, but none of the voters that stay on. */
+  /** Returns whether a quorum exists now, but would not without the voters that are shutting down. */
   #takesQuorum({ voters, survey, isReachable }: NeedView): boolean {
     if (!voters.includes(this.#self)) return false;
     const others = survey.filter(({ id }) => id !== this.#self && voters.includes(id));

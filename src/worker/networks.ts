@@ -1,6 +1,6 @@
 /**
- * Derives from the state what a worker must have for its networks. The plan says which workers are in a network. It
- * never tells a kernel where a VM is: kernels learn that, so a worker that is late cannot write an old place.
+ * Derives from the state what a worker needs for its networks. The plan says which workers are in a network. It never
+ * tells a kernel which host has a VM: kernels learn that, so a lagging worker cannot install a stale location.
  */
 
 import { ipv4Text, parseIp, rangeOf } from "../base/ip-address.ts";

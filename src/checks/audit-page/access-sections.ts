@@ -1,4 +1,4 @@
-/** The sections that say who was allowed to do what, and who has tried more. */
+/** The sections about the roles of users, and about refused requests. */
 
 import { rightsInWords } from "../../machine/texts/rights-text.ts";
 import { authorText, counted } from "../../web/sentence.ts";

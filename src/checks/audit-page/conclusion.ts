@@ -31,7 +31,8 @@ export function isViolation(verdict: Verdict): boolean {
 }
 
 /**
- * After a gap, the specification allows any step of a node until it knows its state. One law counts all other steps.
+ * Returns the number of steps that were really checked. After a gap, the specification allows any step of a node until
+ * the node resumes. `StepsAreSound` counts only the other steps.
  */
 export function checkedSteps(verdict: Verdict): number {
   return (verdict.kind === "undecided" ? verdict.exercised?.["StepsAreSound"] : undefined) ?? verdict.steps;

@@ -28,16 +28,16 @@ export class ExportSummary {
   readonly acknowledgements = new Latest<ExportAcknowledgement>(mostRows);
   /** The events in which the cluster itself reports a violation, or its acknowledgement. */
   readonly alarms = new Latest<ExportEvent>(mostRows);
-  /** The number of those that report one. */
+  /** The number of alarms that report a violation. */
   reportedViolations = 0;
   /** Changes of members, and requests of people that are about no workload. */
   readonly otherChanges = new Latest<ExportEvent>(mostRows);
-  /** They have a list of their own, so that nobody can displace a change by them. */
+  /** Refused requests have their own list, so that a flood of them cannot push changes off the page. */
   readonly refusals = new Latest<ExportEvent>(mostRows);
   /** The number of requests that these events count. */
   refusedRequests = 0;
   readonly roles = new Latest<ExportRole>(mostRoles);
-  /** Logins are many, and would displace the changes. */
+  /** Logins are only counted, because they are so many that they would push changes off the page. */
   logins = 0;
   readonly vms: VmLives;
   readonly failovers = new Failovers();

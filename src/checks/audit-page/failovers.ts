@@ -11,15 +11,15 @@ const mostNamedWorkloads = 10;
 export interface Failover {
   /** The event with which the cluster declared the worker failed. */
   readonly failure: ExportEvent;
-  /** Bound VMs have no deadline, so they may run until an operator asserts that the machine is off. */
+  /** The fencing confirmation. Pinned VMs have no deadline, so they may run until this event. */
   assertion?: ExportEvent;
   /** The number of workloads that were to run again on other workers. */
   moved: number;
-  /** For each of them that did, its event `running`. */
+  /** The event `running` of each moved workload that has started again. */
   readonly restarts: Latest<ExportEvent>;
 }
 
-/** The return of a worker has no event of its own. A worker without a lease causes none of these. */
+/** Events that show that a failed worker is back, because they need a lease. Its return has no event of its own. */
 const signsOfLife = new Set(["returned", "starting", "running", "stopping", "interrupted"]);
 
 export class Failovers {
@@ -32,7 +32,7 @@ export class Failovers {
   readonly #waiting = new Map<string, Failover>();
   #lastMove: { readonly key: string; readonly index: number; readonly failover: Failover } | undefined;
 
-  /** Returns the event from which on a worker runs no VM, unless it has shown since then that it is back. */
+  /** Returns the event after which a failed worker runs no VM, or undefined if the worker has not failed or is back. */
   failureOf(node: string | undefined): ExportEvent | undefined {
     const failover = this.#failed.get(node ?? "");
     return failover?.assertion ?? failover?.failure;
@@ -61,7 +61,7 @@ export class Failovers {
       const failover = this.#failed.get(from ?? "");
       this.#lastMove = failover && { key, index, failover };
     } else if (what === "pending" && this.#lastMove?.key === key && this.#lastMove.index === index) {
-      // A stopped workload moves, too, but without this event. After two failures in a row, the first one counts.
+      // A stopped workload moves without `pending`, and is not counted. After two failures in a row, the first counts.
       if (waiting !== undefined) return;
       this.#lastMove.failover.moved++;
       this.#waiting.set(key, this.#lastMove.failover);

@@ -1,4 +1,4 @@
-/** The section with each law, and how often the checked steps could have broken it. */
+/** The section with each invariant, and how often the checked steps could have broken it. */
 
 import { lawTable } from "../../verify/law-table.ts";
 import { lawWords, stepWords } from "../../verify/explanations/law-words.ts";
@@ -9,7 +9,7 @@ import type { Findings } from "./findings.ts";
 import { code, type Content, type Markup, markup, paragraph, row, section, table } from "./markup.ts";
 import { quiet } from "./wording.ts";
 
-/** Each topic explains the terms that its laws use. */
+/** Each topic explains the terms that its invariants use. */
 const topics = {
   vms: [
     "Virtual machines",

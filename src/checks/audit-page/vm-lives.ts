@@ -108,7 +108,7 @@ export class VmLives {
     return this.#index.about(event, event.vm);
   }
 
-  /** Returns false if the event is about no workload. `failure` is that of the workload's node, if it is not back. */
+  /** Returns false if the event is not about a workload. `failure` is set while the workload's node is failed. */
   add(event: ExportEvent, failure: Moment | undefined): boolean {
     const { kind, subject, vm } = event;
     if (kind === "access") return this.#addAccess(event);

@@ -141,7 +141,7 @@ function contactText({ silence: { from, until } = {} }: Run, node: string): Cont
   return markup`. The cluster had no contact with ${node} from ${start} until ${momentText(until)}.`;
 }
 
-/** Answers who has deleted the workload. The event of the deletion itself is that of its worker. */
+/** Says who deleted the workload. Prefers `deleteRequest`, because the event `deleted` comes from the worker. */
 function deletionText({ deleteRequest, deleted }: VmLife, wording: Wording): Content {
   if (deleted === undefined) return false;
   const request = deleteRequest ?? deleted;

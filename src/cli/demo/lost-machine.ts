@@ -14,7 +14,7 @@ export interface VmStatus {
   readonly secondCopy?: { readonly worker: string; readonly state: string };
 }
 
-/** Returns whether this machine can receive the second copy of a disk. */
+/** Returns whether this machine can receive the replica of a disk. */
 export function hasCopyServer(): boolean {
   return spawnSync("qemu-nbd", ["--version"], { stdio: "ignore" }).status === 0;
 }

@@ -6,7 +6,7 @@ import { parseMebibytes } from "../../client/values/size.ts";
 /** `Mb/s` and `Mbps` are bits, `MB/s` is bytes. */
 const bitForm = /^(\d{1,9}(?:\.\d{1,2})?)\s?([MmGg])(?:[Bb]its?(?:\/s)?|bps|(?<=[MG])b\/s)$/;
 const bytesPerMegabit = 125_000;
-/** With less, workers of former releases would take a few transfers that share it for stalled. */
+/** If a few transfers shared a lower bandwidth, workers of former releases would consider them stalled. */
 const leastBytesPerSecond = 4 * bytesPerMegabit;
 const mostBytesPerSecond = 2 ** 40;
 

@@ -48,7 +48,7 @@ export function parseCephConfig(text: string, file: string, user: string): CephC
   const settings: Record<string, string> = {};
   const ignored: string[] = [];
   for (const entry of new Map(applying.map((one) => [one.name, one])).values()) {
-    // A stray key would be read as a name. Names of settings have no capitals.
+    // A secret key on a stray line would be parsed as a name, so print only names that look like those of settings.
     if (!listedCephSettings.includes(entry.name))
       ignored.push(/^[a-z\d_]{1,80}$/.test(entry.name) ? entry.name : `line ${entry.line}`);
     else if (entry.value !== "") settings[entry.name] = checkedValue(entry, file);

@@ -12,7 +12,7 @@ const pathArgument = /^(file|path|directory|kernel|initrd|disk)$/;
 export async function refuseUnexpandedPaths(command: Command.Class, argv: readonly string[]): Promise<void> {
   if (!argv.some((word) => word.includes("~"))) return;
   const defined = Object.entries({ ...command.baseFlags, ...command.flags });
-  // The flags of the command would read their files.
+  // Parse with plain copies of the flags, because the real parsers would read the files that they name.
   const flags = Object.fromEntries(
     defined.map(([name, flag]) => {
       const short = flag.char === undefined ? {} : { char: flag.char };

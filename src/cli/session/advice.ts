@@ -1,4 +1,4 @@
-/** The advice of the command line, where the state machine and the client know no commands and no flags. */
+/** Words advice for the command line, because the state machine and the client know nothing of commands and flags. */
 
 import type { Phrase } from "../../base/phrase.ts";
 import { received, says } from "../../machine/texts/phrase-match.ts";

@@ -100,7 +100,7 @@ export abstract class DaemonCommand extends Command {
     return true;
   }
 
-  /** Returns false if the command must not take the daemon of this machine unless the user names it. */
+  /** Returns whether the command may use the local daemon when the user names none. */
   protected mayFindDaemon(parsed: { readonly argv: readonly unknown[]; readonly flags: Output }): boolean {
     return this.mayConnect(parsed);
   }
@@ -142,7 +142,7 @@ export abstract class DaemonCommand extends Command {
     return this.#context === null ? address : ["--context", this.#context.name, ...address];
   }
 
-  /** True if the user has named a daemon or a cluster, or this machine has one daemon. Otherwise, it is the default. */
+  /** True if the user has named a daemon or a cluster, or one local daemon was found. False for the default address. */
   protected get isDaemonNamed(): boolean {
     return (
       this.#isAddressGiven || this.#isDaemonFound || this.#context !== null || Boolean(process.env["BLIXARD_ADDR"])
@@ -261,7 +261,7 @@ export abstract class TraceCommand extends DaemonCommand {
     return flags["history"] === undefined && (argv.length === 0 || flags["follow"] === true);
   }
 
-  /** The files that the user names may be those of another cluster. */
+  /** Does not default to the local daemon if the user names files, because they may belong to another cluster. */
   protected override mayFindDaemon(parsed: { readonly argv: readonly unknown[]; readonly flags: Output }): boolean {
     return parsed.argv.length === 0 && this.mayConnect(parsed);
   }

@@ -1,4 +1,4 @@
-/** Output that is shown again and again: at a terminal it replaces what was there, elsewhere it follows. */
+/** Output that is refreshed repeatedly. At a terminal, it replaces the screen; elsewhere, it is appended. */
 
 import type { Answer } from "./answer.ts";
 import { print, write } from "./output.ts";
@@ -13,7 +13,7 @@ export async function refresh(answer: Answer, isJson: boolean): Promise<void> {
   const { isTTY, rows, columns } = process.stdout;
   if (isJson || isTTY !== true) return print(answer, isJson);
   const text = answer.text(await paintFor(process.stdout, process.env)) ?? "";
-  // A longer line would take two.
+  // Shorten the notes, because one that wraps would take two rows.
   const notes = (answer.notes ?? []).map((note) => shortened(note, columns || Infinity));
   await write(frameOf(text === "" ? [] : text.split("\n"), notes, rows || Infinity));
 }

@@ -24,7 +24,7 @@ export function checkText(check: TraceCheck): string {
   return [progressText(check), detail, skippedText(check)].filter((part) => part !== "").join("; ");
 }
 
-/** Below this time, a check without a checked line has only just read its first ones. */
+/** A check that has not checked any line yet shows its lag only from this duration on. */
 const noticeableMs = 1000;
 
 function progressText(check: TraceCheck): string {

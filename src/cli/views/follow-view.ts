@@ -67,7 +67,7 @@ export async function writeEvents(
   });
 }
 
-/** Asks for the names if an event has an unknown id. What is no member keeps its id, so it is asked for only once. */
+/** Fetches node names if an event has an unknown id. The id of a non-member maps to itself, to avoid asking again. */
 async function addNames(
   names: Map<string, string>,
   events: readonly ClusterEvent[],

@@ -28,7 +28,7 @@ export function shutdownWarnings(status: ShutdownStatus | null): readonly string
   return status.phase === "running" ? status.warnings : [shutdownText(status), ...status.warnings];
 }
 
-/** Resolves when the cluster has reached `goal`. Throws if another command turns it round. */
+/** Resolves when the cluster has reached `goal`. Throws if another command reverses the shutdown or startup. */
 export async function followShutdown(
   daemon: DaemonSession,
   begun: ShutdownStatus,

@@ -33,7 +33,7 @@ export interface SurveyOptions {
   readonly mostMs?: number;
 }
 
-/** The time of each member in a survey that must be quick. */
+/** Timeout per member in a survey that must be quick. */
 export const quickSurveyMs = 1_000;
 /** A busy member may need this time, so it gets up to two thirds of a short time limit. */
 const busyMemberMs = 7_000;
@@ -62,7 +62,7 @@ export async function surveyNodes(
   );
 }
 
-/** Returns the time of each member. The command needs the rest of `requestMs` for its other requests. */
+/** Returns the timeout per member. The command needs the rest of `requestMs` for its other requests. */
 export function surveyTimeOf(requestMs: number): number {
   const thirdMs = requestMs / 3;
   return Math.max(quickSurveyMs, thirdMs, Math.min(busyMemberMs, 2 * thirdMs));

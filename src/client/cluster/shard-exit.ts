@@ -6,7 +6,7 @@ import { type DaemonSession, defaultWaitMs } from "../session/daemon-session.ts"
 import { type ReachedNode, surveyNodes } from "./node-survey.ts";
 import { holdersOf, nameIn, type ShardHealth, shardAdvice, shardHealth } from "./shard-health.ts";
 
-/** The nodes that take their places copy the keys. */
+/** Default timeout for removing members of shards. Their replacements must copy the keys first. */
 const replacedWithinMs = 600_000;
 /** On a busy machine a member may miss one survey. */
 const retryForMs = 3_000;
@@ -40,7 +40,7 @@ export function exitRefusal(
   leaving: readonly string[],
 ): UserError | null {
   const { group, state, voterIds } = known.shard;
-  // A founding is planned again without them.
+  // A shard that is not open yet is planned again without the leaving nodes.
   if (state !== "open") return null;
   const names = leaving.map((id) => nameIn(nodes, id)).join(", ");
   const refusal = (message: string, advice: string): UserError =>

@@ -20,7 +20,7 @@ export interface ShardHealth {
   readonly shard: ShardStatus;
   /** The report of its leader, or else of the member that knows most. Null: no member answers. */
   readonly status: GroupStatus | null;
-  /** Empty unless a majority follows it, or is busy. */
+  /** Empty unless a majority of the voters follows this leader or is merely busy. */
   readonly leaderId: string;
   /** Those that vote at present. */
   readonly voterIds: readonly string[];
@@ -50,8 +50,8 @@ const votersIn = ({ members }: GroupStatus): readonly string[] =>
   members.flatMap(({ id, role }) => (role === "voter" ? [id] : [])).sort();
 
 /**
- * Returns whether a member has not answered in time although it runs: a leader has just heard from it, or it has just
- * led a member that answers.
+ * Returns whether a member has timed out although it is alive: a leader has just heard from it, or it is a leader from
+ * which a follower has just heard.
  */
 export function isBusy(nodes: readonly ReachedNode[], id: string): boolean {
   const node = nodes.find((one) => one.id === id);
@@ -79,10 +79,10 @@ export function healthBy({ voters, answering, following, busy }: VoterCount, isW
   return isWell ? "healthy" : "degraded";
 }
 
-/** Its members must have applied `target`. */
+/** Assesses a shard. Its members must have applied the log up to the index `target`. */
 export function shardHealth(shard: ShardStatus, nodes: readonly ReachedNode[], target = 0): ShardHealth {
   const holders = nodes.filter(({ id }) => holdersOf(shard).includes(id));
-  // A group that was given up has the same name.
+  // Match by id, because a group that a recovery has replaced has the same name.
   const reportOf = (id: string): GroupStatus | undefined =>
     holders.find((node) => node.id === id)?.status?.groups.find((own) => isShard(own) && own.id === shard.id);
   const [status = null] = holders

@@ -5,7 +5,7 @@ import type { ReachedNode } from "../cluster/node-survey.ts";
 /** A disk is slow if a write outlasts the election timeout, or this time. */
 const alwaysSlowMs = 1_000;
 
-/** An outage of a pool concerns all its guests. */
+/** Maximum number of VMs that a warning names. An outage of a pool affects all its guests. */
 const mostNames = 10;
 
 type Member = Pick<ReachedNode, "name" | "status">;

@@ -18,7 +18,7 @@ export interface NewVm {
   readonly isCopy?: boolean;
   /** A daemon creates it for a user of projects. */
   readonly isForTeam?: boolean;
-  /** A held volume with this content. If the new volume comes to its worker, that copies it, and nothing is sent. */
+  /** A point-in-time view with the same content. If the new VM is placed on its worker, it is copied locally. */
   readonly like?: Pick<HeldDisk, "id" | "nodeId">;
   /** Called with the number of bytes that the worker has copied. */
   readonly onCopied?: (bytes: number) => void;

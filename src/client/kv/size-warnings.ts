@@ -7,7 +7,7 @@ import { shardHealth } from "../cluster/shard-health.ts";
 import type { ShardSurvey } from "../cluster/shard-survey.ts";
 
 const warnFromShare = 0.8;
-/** From this size on, a shard saves memory that is worth it. */
+/** From this size of the KV store on, another shard saves enough memory to be worthwhile. */
 const shardFromBytes = 100e6;
 
 /** Returns the warnings of `cluster health` about the size of the keys. */

@@ -51,7 +51,7 @@ export function expiryWarnings(
   ];
 }
 
-/** After `rotate-ca`, only the leader can sign until the other voters have its seal key. It may be lost before. */
+/** Warns if no node can sign: after `rotate-ca`, the leader may be lost before other voters have the seal key. */
 export function signingWarnings(nodes: readonly ReachedNode[]): readonly string[] {
   const answers = nodes.flatMap(({ status }) => (status === null ? [] : [status.canSign]));
   // Older releases do not say whether they can.

@@ -170,7 +170,7 @@ function filesOf(
  * and programs can read them at any time.
  */
 async function updateFiles(directory: string, { "key.pem": key, ...files }: Record<FileName, string>): Promise<void> {
-  // If a login replaces the context meanwhile, these files go with the former one.
+  // Stage inside the directory, so that these files vanish with it if a login replaces the context meanwhile.
   const staged = mkdtempSync(join(directory, ".new-"));
   try {
     await new KeyFiles<FileName>(staged).write(files);
@@ -215,7 +215,7 @@ function moveIfFree(from: string, to: string): boolean {
   return true;
 }
 
-/** Continues for each `writeContext` that was killed after it had moved the former directory away. */
+/** Completes each `writeContext` that was killed after it had moved the former directory away. */
 function finishReplacements(): void {
   try {
     for (const former of readdirSync(contextsDirectory())) {

@@ -21,7 +21,7 @@ export async function requireVmRights(daemon: DaemonSession): Promise<readonly s
   return projects;
 }
 
-/** A daemon that does not answer is left to the command, which first reports what is wrong with its files. */
+/** Returns null if the daemon does not answer, so that the command can first report errors in its input files. */
 async function callerOf({ connection }: DaemonSession): Promise<CallerStatus | null> {
   try {
     return (await connection.cluster.nodeStatus({}, { timeoutMs: briefMs })).caller;

@@ -4,20 +4,20 @@ import { type Connection, connectClient } from "../../transport/client.ts";
 import { DaemonSession } from "../session/daemon-session.ts";
 
 export interface DaemonEndpoint {
-  /** Of the daemon, for messages. */
+  /** The daemon's address, for messages. */
   readonly address: string;
   readonly socket: string;
 }
 
-/** Longer than a hash in the queue, or the requests to a provider of OpenID Connect. */
+/** Timeout of a login. It covers a queued password hash, or the requests to an OpenID Connect provider. */
 const loginMs = 30_000;
 
-/** It can only ask the daemon to verify logins. */
+/** Opens a connection without a user, which can only ask the daemon to verify logins. */
 export function connectForLogins({ address, socket }: DaemonEndpoint): Connection {
   return connectClient(address, { timeoutMs: loginMs, socket, web: { secret: null } });
 }
 
-/** The daemon takes each call for one of the user who has `secret`, at the address that `source` returns. */
+/** Opens a session in the name of the user who has `secret`. `source` returns that user's IP address. */
 export function sessionOfLogin(
   { address, socket }: DaemonEndpoint,
   secret: string,

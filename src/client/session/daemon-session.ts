@@ -84,7 +84,7 @@ export class DaemonSession {
   readonly #isDefaultLimit: boolean;
   readonly #clock: Clock;
   #startMs: number;
-  /** Until a node has answered, another one can take its place. Later requests may depend on it, as an upload does. */
+  /** The session may switch nodes only until one has answered. Later requests, as in an upload, may need that node. */
   #mayMove = true;
 
   constructor(options: SessionOptions) {
@@ -190,7 +190,7 @@ export class DaemonSession {
       yield* open(this.#connection, { timeoutMs: Math.ceil(this.#requestMs(0) + graceMs) });
     } catch (error) {
       if (error instanceof NoAnswer) throw error;
-      // The end of one stream of a command may break another one, so each error at that time has the same cause.
+      // Report any error at the deadline as a timeout, because one stream that times out may break another.
       if (!(error instanceof UserError) || this.#leftMs(0) + graceMs > timerErrorMs) throw error;
       throw new UserError("TIMEOUT", `${this.#tooLong()}, and was ended (daemon at ${this.address})`, { next });
     }

@@ -40,7 +40,7 @@ export function ownText(text: string, nameOf?: NameOfFlag): string {
   return [fact, ...advice.filter((clause) => !isForCommandLine(clause))].join("; ");
 }
 
-/** "Choose another port, or restore with a flag." keeps its first choice. */
+/** Drops the alternatives that need a flag: "Choose another port, or restore with a flag." keeps the first. */
 function otherChoices(sentence: string): string {
   const [first = "", ...others] = sentence.replace(/\.$/, "").split(/(?=, or |; )/);
   return isForCommandLine(first) ? "" : `${[first, ...others.filter((one) => !isForCommandLine(one))].join("")}.`;

@@ -49,7 +49,7 @@ export async function withRetries<T>(attempt: (timeoutMs: number) => Promise<T>,
       const error = requireUserError(thrown);
       mayBeDone ||= kind === "write" && unknown.has(error.code);
       const longestMs = backoffMs(retryPause, tries);
-      // A daemon gives up so long before the deadline. An attempt in that time would only replace its reason.
+      // A daemon gives up `responseReserveMs` before the deadline. A retry after that would only hide its error.
       const timeIsUp = clock.now() + Math.max(longestMs, responseReserveMs(timeoutMs)) >= endMs;
       if (timeIsUp || !mayRepeat(kind, error, wasReached || tries > 0))
         throw verdict(error, mayBeDone, timeIsUp, timeoutMs);

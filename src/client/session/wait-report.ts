@@ -9,7 +9,10 @@ export type Notify = (line: string, isTransient?: boolean) => void;
 const figures = /(?<![\w.-])\d+(?:\.\d+)?(?: (?:[KMGT]i)?B| m?s| min| h)?\b/g;
 const repeatMs = 30_000;
 
-/** One transient line shows the present state. Without those, each state gets a line, and new figures rarely do. */
+/**
+ * Shows the present state in one transient line. If the front end has no transient lines, each new state gets a line,
+ * and lines that differ only in their numbers are throttled.
+ */
 export class WaitReport {
   readonly #notify: Notify;
   readonly #clock: Clock;

@@ -1,4 +1,4 @@
-/** How far the permanent check of traces has come. */
+/** How far continuous verification of traces has come. */
 
 import type { TraceCheck } from "../../transport/messages.generated.ts";
 import { received, says } from "../../machine/texts/phrase-match.ts";

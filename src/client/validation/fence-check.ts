@@ -37,7 +37,9 @@ async function watchdogHangs(guest: ObservedGuest): Promise<boolean> {
   return hasWatchdog;
 }
 
-/** The guard of a guest kills it, too, and would hide a broken watchdog. */
+/**
+ * `watchdogWorks` is checked separately: the guard process also kills the guest, which would hide a broken watchdog.
+ */
 export function fenceFinding({ outcome, lateMs, killBudgetMs }: FenceMeasurement, watchdogWorks: boolean): Finding {
   const late = `still alive ${formatDuration(lateMs)} after its deadline`;
   const budget = `the kill budget of ${formatDuration(killBudgetMs)}`;

@@ -16,7 +16,7 @@ export interface Pings {
   readonly answered: "none" | "small" | "full";
 }
 
-/** An answer has the size of its request, so one guest tries both directions. */
+/** A ping reply is as large as its request, so pings from one guest test both directions. */
 export async function checkNetwork(
   run: ValidationRun,
   sender: ObservedGuest,
@@ -36,7 +36,7 @@ export async function checkNetwork(
   const { findings } = await run.daemon.read((asked, options) =>
     asked.cluster.networkStatus({ name: run.network }, options),
   );
-  // A busy worker may have needed this time to learn of the other one.
+  // Ping again after a failure, because a busy worker may only now have learned of its peer.
   return networkFinding(first.answered === "full" ? first : await ping(15), findings);
 }
 

@@ -12,7 +12,7 @@ import { withGuest } from "./worker-checks.ts";
 /** A backup in a temporary file of this machine. */
 export interface TemporaryBackup {
   write(vm: string): Promise<void>;
-  /** Creates and starts a VM with the settings of the backup, so that of a test guest is a test guest, too. */
+  /** Creates and starts a VM with the settings of the backup, so a restored test guest is a test guest, too. */
   restore(name: string, node: string): Promise<VmView>;
 }
 

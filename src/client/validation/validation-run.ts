@@ -73,7 +73,7 @@ export class ValidationRun {
     this.#renewals = setInterval(() => void this.#renew(), renewEveryMs);
     const title = cutsPower ? "power-cut drill: " : "";
     try {
-      // The state refuses further guests after the end, so the checks need not have noticed the signal.
+      // On an abort, do not wait for the checks: the cluster refuses new test guests once the run has ended.
       await Promise.race([checks(), this.#aborted]);
     } catch (error) {
       await this.#end("interrupted", title);
@@ -148,7 +148,7 @@ export class ValidationRun {
       memoryMib: 128,
       diskMib: testDiskMib,
       failover: "lease",
-      // The worker reports a guest that does not boot before the command gives up, and no start moves elsewhere.
+      // The worker reports a failed boot before the command times out, and before a rollback could move the guest.
       bootDeadlineMs: 0.9 * stepMs,
       startWithinMs: 2 * stepMs,
       ...(pool !== "default" && { storage: pool as Name }),

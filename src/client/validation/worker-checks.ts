@@ -50,7 +50,7 @@ async function checkKvm({ daemon }: ValidationRun, { nodeId }: Worker, guest: Ob
 }
 
 async function checkConfinement(guest: ObservedGuest): Promise<Finding> {
-  // Without the pid, the answer lacks all that only the worker knows.
+  // A view without a pid lacks all fields that come from the worker.
   const reason = await guest.until("its worker to describe the guest", (vm) =>
     vm.pid > 0 ? vm.status?.unconfined : undefined,
   );

@@ -8,7 +8,7 @@ import type { DaemonSession } from "../session/daemon-session.ts";
 
 export type Requests = Pick<DaemonSession, "read" | "write">;
 
-/** Returns the fields of a request for those of the settings that have their own. */
+/** Returns the request fields for those `settings` that have dedicated fields in `VmSetRequest`. */
 export function ownFieldsOf(settings: readonly SettingName[], values: Init<VmCreateRequest>): Init<VmSetRequest> {
   const { cpus, memoryMib, labels = [], restart, restartLimit, restartBackoffMs } = values;
   return {

@@ -44,7 +44,7 @@ export function waitForVm(daemon: DaemonSession, name: string, goal: VmGoal, cha
   return watchVm(daemon, name, goal, (seen) => checkGoal(seen, goal, change, name));
 }
 
-/** Waits until a new VM runs, and the second copy of its volume, if it has one, is in sync and has the image. */
+/** Waits until a new VM runs, and the replica of its volume, if it has one, is in sync and has the image. */
 export function waitForNewVm(daemon: DaemonSession, name: string, created: VmResponse): Promise<VmResponse> {
   return watchVm(daemon, name, "running", (seen) => {
     const result = checkGoal(seen, "running", created, name);
@@ -136,8 +136,8 @@ async function requireMoved(
 }
 
 /**
- * Finds why a move after entry `since` has failed. The record of the VM says it only until the VM starts again, but its
- * events keep it. In them, the end of the guest stands before it.
+ * Finds why a migration after entry `since` has failed. The VM's record loses the reason at the next start, so this
+ * searches the events. Their texts have the reason after the description of the guest's end.
  */
 async function failureSince(daemon: DaemonSession, name: string, since: number): Promise<string> {
   if (kindOf(name) !== "vm") return "";
@@ -191,7 +191,7 @@ export function checkGoal(seen: VmResponse, goal: VmGoal, change: VmResponse, na
   if (vm === null) return { done: false, state: "nothing is known of it" };
   if (goal !== "gone" && vm.uuid !== (change.vm?.uuid ?? vm.uuid)) throw replaced(name);
   if (vm.observed === goal && vm.desired === goal) return { done: true, value: seen };
-  // A VM whose disk is damaged moves to its second copy before it starts.
+  // A VM whose disk is damaged moves to its replica before it starts.
   if (goal === "running" && isMoving(seen)) return moving(vm, name);
   const reported = vm.changedIndex > (change.vm?.changedIndex ?? change.index);
   const over = vm.observed === "failed" || ((goal === "running" || goal === "paused") && vm.observed === "stopped");

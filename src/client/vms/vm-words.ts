@@ -45,7 +45,7 @@ export function exitWords(exit: string): string | null {
   return ended && (endingText(ended.how, ended.code ?? 0, ended.signal ?? "") ?? exitText(exit));
 }
 
-/** Says why a worker was chosen. A failover to the second copy names its worker, as a user does. */
+/** Says why a worker was chosen. A failover to the replica is recorded as `manual`, like a user's choice. */
 export function choiceText(strategy: string, hasDisk: boolean): string {
   if (strategy === "manual" && hasDisk) return `${choices.manual}, or because it has the disk`;
   return Object.hasOwn(choices, strategy) ? choices[strategy as Placement["strategy"]] : `chosen by ${strategy}`;
@@ -59,7 +59,7 @@ export function eventWords(text: string, phrase: Phrase | string | undefined): s
     return `its worker was ${choiceText(strategy, false)}; it should ${desired === "running" ? "run" : `stay ${desired}`}`;
   const [, how = "", code, signal, reason] = matchPhrase(said, "vm-end") ?? [];
   const ending = endingText(how, Number(code), signal);
-  // A reason says all by itself.
+  // If there is a reason, it replaces the generic text.
   return inStandardWords(ending === undefined ? text : reason || ending, phrase || storedPhrase(text));
 }
 

@@ -10,7 +10,7 @@ import { drainWaitMs, killWarnings } from "../vms/stop-time.ts";
 /** Time for a plan, for which the daemon asks workers about their guests. */
 export const planMs = 60_000;
 
-/** Returns the statement with the name of its user. */
+/** Prefixes the text of a fencing confirmation with `USER@HOST`. */
 export function assertedBy(said: string): string {
   return `${userName()}@${hostname()}: ${said}`.slice(0, 256);
 }

@@ -32,7 +32,7 @@ export default class BackupSchedule extends DaemonCommand {
   }
 }
 
-/** An earlier release may have made another key of the same file for this schedule. */
+/** If an earlier release derived a different key from the same key file, picks the key that the schedule uses. */
 async function keyFor(daemon: DaemonSession, name: string, key: BackupKey | undefined): Promise<BackupKey | undefined> {
   if (key?.isAmbiguous !== true) return key;
   const { schedules } = await daemon.read((asked, options) => asked.cluster.listBackups({}, options));

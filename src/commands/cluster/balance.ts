@@ -6,7 +6,7 @@ import { awaitMoved } from "../../client/vms/vm-wait.ts";
 import { planMs } from "../../client/workers/worker-drain.ts";
 import { failedMigrationAdvice } from "../../cli/session/advice.ts";
 
-/** A live migration also sends the disk, and ends by itself if it makes no progress. */
+/** The wait is long, because live migrations also send disks. A migration without progress ends by itself. */
 const movesMs = 86_400_000;
 
 export default class ClusterBalance extends DaemonCommand {

@@ -31,7 +31,7 @@ export default class ClusterPrefer extends DaemonCommand {
     const node = region === "" ? preferredNode(args.node, flags.none) : (args.node ?? "");
     const daemon = this.daemon(flags);
     if (flags.group !== "meta") return this.print(flags, await preferInShard(daemon, flags.group, node));
-    // A former daemon would take the request for --none.
+    // An older daemon would ignore the region, and treat the request as `--none`.
     if (region !== "") requireRegions(await daemon.read((asked, options) => asked.cluster.clusterStatus({}, options)));
     const answer = await daemon.once((asked, options) => asked.cluster.preferLeader({ node, region }, options));
     await this.print(flags, preferred(answer));

@@ -44,7 +44,7 @@ export default class ClusterRestore extends LocalCommand {
       throw new UserError("INVALID_ARGUMENT", "name either a file or a target", {
         next: "Give `cluster restore FILE`, or `cluster restore --from TARGET` with or without --at.",
       });
-    // Refuses the flags of S3 beside a file.
+    // Throws if S3 flags are given together with a local file.
     if (from === undefined) accessOf("", flags);
     const found = from === undefined ? undefined : await lookUpState({ ...flags, from });
     const store = found?.store ?? keyedDirectory(flags["key-file"]);

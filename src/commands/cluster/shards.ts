@@ -11,7 +11,7 @@ const numberOf = (what: string, least: number, most: number) => ({
   parse: async (text: string) => parseWholeNumber(text, what, least, most),
 });
 
-/** Each founding copies keys. */
+/** The wait is long, because the keys of each new shard must be copied. */
 const openWithinMs = 600_000;
 
 export default class ClusterShards extends DaemonCommand {

@@ -35,7 +35,7 @@ export default class ClusterUpgrade extends DaemonCommand {
     const daemon = this.daemon(flags);
     const isCheckOn = () =>
       daemon.read(async (asked, options) => (await asked.cluster.clusterStatus({}, options)).checkOn);
-    // The members can be shown although the list of VMs cannot.
+    // The advice needs the list of VMs. If that cannot be read, show the members without it.
     const withAdvice = async (answer: Answer): Promise<Answer> => ({
       ...answer,
       notes: [...(answer.notes ?? []), ...(await stopTimeoutAdvice(daemon).catch(fallBack([], "UserError")))],

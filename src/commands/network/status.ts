@@ -2,7 +2,7 @@ import { networkArgument } from "../../forms/network-flags.ts";
 import { DaemonCommand } from "../../cli/session/command.ts";
 import { networkStatusAnswer } from "../../cli/views/network-status-view.ts";
 
-/** A worker waits some seconds for packets that are lost. */
+/** Time limit of the request. A worker waits several seconds before it counts its probe packets as lost. */
 const probesMs = 20_000;
 
 export default class NetworkStatus extends DaemonCommand {

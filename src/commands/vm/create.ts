@@ -43,7 +43,7 @@ export default class VmCreate extends DaemonCommand {
     const daemon = this.daemon(flags);
     const given = specOf(args.name, flags);
     const row = catalogueRowOf(flags);
-    // A daemon without networks would ignore the field, and put the VM on the user network. It refuses this call.
+    // This call fails on a daemon without networks, which would otherwise silently put the VM on the user network.
     if (flags.network.some(({ network }) => network !== undefined))
       await daemon.read((asked, options) => asked.cluster.listNetworks({}, options));
     await requireSettingLevels(daemon, [given]);

@@ -107,7 +107,7 @@ export default class VmImport extends DaemonCommand {
   }
 }
 
-/** The cluster would refuse the project only after the disks are unpacked and converted. */
+/** Checks the project early, because the cluster would refuse it only after the disks are unpacked and converted. */
 async function requireProject(own: readonly string[], file: string, named: string | undefined): Promise<void> {
   if (own.length === 0 || (named === undefined ? own.length === 1 : own.includes(named))) return;
   // An archive may name its project, and needs no preparation.

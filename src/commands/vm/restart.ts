@@ -21,7 +21,7 @@ export default class VmRestart extends DaemonCommand {
     const { name } = args;
     const { wait, force } = flags;
     const daemon = this.daemon(flags);
-    // The other half is for the boot.
+    // The shutdown gets half of `--timeout`, and the boot the other half.
     const graceMs = await graceFor(daemon, name, flags, 0.5);
     const changed = await daemon.write((asked, request, options) =>
       asked.vm.restart({ request, name, force, graceMs }, options),

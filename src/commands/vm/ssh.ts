@@ -77,7 +77,7 @@ export default class VmSsh extends DaemonCommand {
     const login = user ?? loginUserOf(vm.image);
     const own = identityOptions(vm, knownHostsFile()).map((option) => option.join("="));
     const args = [
-      // The first value of an option counts.
+      // The user's options come first, because `ssh` uses the first value of each option.
       ...[...(flags.option ?? []), ...own].flatMap((option) => ["-o", option]),
       ...(login === undefined ? [] : ["-l", login]),
       ...(flags.identity === undefined ? ownKeys() : [flags.identity]).flatMap((file) => ["-i", file]),
@@ -125,7 +125,7 @@ export default class VmSsh extends DaemonCommand {
   }
 }
 
-/** `vm create` takes the keys below HOME, but `ssh` looks in the home directory of the account. */
+/** Returns the keys below HOME, which `vm create` uses. `ssh` itself looks only in the account's home directory. */
 function ownKeys(): readonly string[] {
   return findHomeDirectory() === undefined ? [] : identityFiles();
 }

@@ -39,12 +39,12 @@ export default class VmStart extends DaemonCommand {
     const changed = await daemon.write((asked, request, options) =>
       asked.vm.start({ request, name, acceptDataLoss: flags["accept-data-loss"], from }, options),
     );
-    // The operator must also learn the source if the wait fails.
+    // Print which copy the VM starts from before waiting, because the wait may fail.
     if (changed.dataNote !== "") this.notify(changed.dataNote);
     const result = flags.wait
       ? await waitForVm(this.waitingDaemon(flags, startWaitMs()), name, "running", changed)
       : changed;
-    // A VM whose file is damaged starts from its second copy.
+    // A VM whose file is damaged starts from its replica.
     const details = result.vm === null ? null : detailsIn<{ damages?: readonly DiskDamage[] }>(result.vm);
     for (const damage of details?.damages ?? []) this.notify(damageWarning(damage));
     await this.print(flags, vmChanged(name, flags.wait ? "started" : "will start", result));

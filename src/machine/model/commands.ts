@@ -222,7 +222,7 @@ export interface AddressReport {
  * Commands about volumes of VMs and their disks; see `volume-record.ts`. They change nothing that the specification of
  * VMs tracks.
  */
-/** What the owner `node` says about the second copy. `since` is its `sinceIndex`, or 0 if there is none. */
+/** What the owner `node` says about the replica. `since` is its `sinceIndex`, or 0 if there is none. */
 export type SecondCopyCommand = { readonly name: Name; readonly uuid: string; readonly node: NodeId } & (
   | { readonly kind: "volume-place"; readonly since: number }
   | { readonly kind: "volume-in-sync"; readonly since: number; readonly stamps?: StampReport }
@@ -270,7 +270,7 @@ export type VolumeCommand =
 export type TraceCommand =
   /** Reports that the traces of a node use this percentage of their budget; at 100 it has removed unchecked lines. */
   | { readonly kind: "trace-use"; readonly node: NodeId; readonly name: Name; readonly percent: number }
-  /** Switches the permanent check of the traces on or off. */
+  /** Switches continuous verification of the traces on or off. */
   | { readonly kind: "check-set"; readonly isOn: boolean }
   /** Records a checkpoint of the traces. */
   | { readonly kind: "trace-checkpoint"; readonly hash: string; readonly nodes: readonly CheckedTrace[] };
@@ -308,7 +308,7 @@ export type WorkerCommand =
       readonly overlay?: WorkerOverlay;
       readonly snapshots?: WorkerSnapshots;
       readonly pools?: readonly WorkerPool[];
-      /** The files whose pool the state does not have right. */
+      /** The volumes that are in another pool than the replicated state records. */
       readonly stored?: readonly StoredVolume[];
       readonly bridgeAddresses?: readonly BridgeAddress[];
     }
@@ -328,10 +328,10 @@ export type LeaseCommand =
     }
   /** `asserted` names the operator who confirmed that the machine is off. */
   | { readonly kind: "lease-expire"; readonly node: NodeId; readonly epoch: number; readonly asserted?: string }
-  /** Asserts that the machine of an expired lease is off, so that the VMs that are bound to it may leave. */
+  /** Fencing confirmation: the machine of an expired lease is off, so its pinned VMs may fail over. */
   | { readonly kind: "lease-off"; readonly node: NodeId; readonly epoch: number; readonly asserted: string };
 
-/** Reports that a worker still ran a VM which had left it, because of this assertion. */
+/** Reports that a worker still ran a VM which had failed over after the wrong fencing confirmation `asserted`. */
 export interface SurvivorReport {
   readonly kind: "survivor-report";
   readonly name: Name;

@@ -457,7 +457,7 @@ export const regionLevel = 5;
 /** From this level on, keys can be in shards (`shard-record.ts`). */
 export const shardLevel = 5;
 
-/** From this level on, the worker of a second copy keeps the ports of the VM and room for its disks (`takeover.ts`). */
+/** From this level on, the worker of a replica keeps the ports of the VM and room for its disks (`takeover.ts`). */
 export const takeoverLevel = 6;
 
 /** From this level on, placement prefers workers that leave capacity for a failover. */
@@ -475,10 +475,10 @@ export const maintenanceLevel = 6;
 /** From this level on, workers report their snapshots (`snapshot-record.ts`). */
 export const snapshotLevel = 6;
 
-/** From this level on, a VM whose own disk fails moves to its second copy (`rescue.ts`). */
+/** From this level on, a VM whose own disk fails moves to its replica (`rescue.ts`). */
 export const rescueLevel = 6;
 
-/** From this level on, a VM with a second copy migrates live, and its disks grow while it runs. */
+/** From this level on, a VM with a replica migrates live, and its disks grow while it runs. */
 export const liveCopyLevel = 6;
 
 /** From this level on, the durations of a lease can change while VMs run (`lease-terms.ts`). */
@@ -508,7 +508,7 @@ export const damageLevel = 7;
 /** From this level on, the changes since a backup outlive QEMU (`backup-marks.ts`), and archives leave out holes. */
 export const lastingMarksLevel = 7;
 
-/** From this level on, a resync changes a second copy in its place (`vm/replicas/volume-patch.ts`). */
+/** From this level on, a resync changes a replica in its place (`vm/replicas/volume-patch.ts`). */
 export const resyncLevel = 7;
 
 /** From this level on, a disk that a rollback creates again keeps its identity (`snapshot-layout.ts`). */
@@ -535,7 +535,7 @@ export const historyLevel = 7;
 /** From this level on, all workers skip holes when they send a disk (`system/disk-section.ts`). */
 export const sparseSectionLevel = 8;
 
-/** From this level on, a second copy frees deleted disks by itself, because no scrub takes that for damage. */
+/** From this level on, a replica frees deleted disks by itself, because no scrub takes that for damage. */
 export const freedCopyLevel = 8;
 
 /** From this level on, requests that a daemon refuses for lack of rights are events (`refused-access.ts`). */

@@ -69,7 +69,7 @@ export interface VmSpec extends PcSettings {
   readonly failover?: "never" | "lease";
   /** Number of workers that have the volume (`second-copy.ts`). Default: 1. */
   readonly replicas?: number;
-  /** The pool in which the volume and its second copy belong (`pool-record.ts`). Default: the data directory. */
+  /** The pool in which the volume and its replica belong (`pool-record.ts`). Default: the data directory. */
   readonly storage?: Name;
   /** The project against whose limits it counts. */
   readonly project?: string;
@@ -297,7 +297,7 @@ export interface VmRecord {
   readonly damages?: readonly DamageRecord[];
   /** The stamps that the files of its volume have reached, sorted by worker. */
   readonly stamps?: readonly StampRecord[];
-  /** With this run of the stamps, the VM has gone on from an outdated file. Earlier runs may have other data. */
+  /** The stamp run in which the VM continued from an outdated file. Files of earlier runs may have diverged. */
   readonly forkedRun?: number;
   /** Disks that a rollback has created again: their new and their first offsets (`snapshot-layout.ts`). */
   readonly revivals?: readonly { readonly offsetMib: number; readonly originMib: number }[];
@@ -353,7 +353,9 @@ export interface WorkerRecord {
   readonly registeredIndex: number;
   /** Absent if the worker has not said yet whether it can take part in private networks. */
   readonly overlay?: WorkerOverlay;
-  /** Decides its address in each private network. It gets the lowest free one, from 1, with its first `overlay`. */
+  /**
+   * Determines the worker's address in each private network. Its first `overlay` gets the lowest free number from 1.
+   */
   readonly number?: number;
   /** By name. Absent if the worker has none to report. */
   readonly pools?: readonly WorkerPool[];
@@ -393,11 +395,11 @@ export interface LeaseRecord {
   /** Maximum time that the worker needs after that until no VM runs. */
   readonly killBudgetMs: number;
   /**
-   * The last change of these durations: its entry, the process of the daemon that has submitted it, and the lease that
-   * this daemon wants while it keeps running.
+   * The last change of these durations: its entry, the daemon process that submitted it, and the lease duration that
+   * this daemon wants in normal operation.
    */
   readonly changed?: { readonly index: number; readonly by: string; readonly usualMs: number };
-  /** Only of an expired lease: who has asserted that the machine is off, and why. */
+  /** The fencing confirmation of an expired lease: who has confirmed that the machine is off, and why. */
   readonly off?: string;
 }
 

@@ -67,7 +67,7 @@ export function eventsOfRequest(
   if (!decision.accepted) {
     if (by === localAdministrator || isCounted === true) return [];
     const event = eventWith(phrase("request-refused", decision.code, decision.message));
-    // The refusal of an outsider may name another project. Without its project, the team of the VM cannot read it.
+    // A refusal for a user of another project may name that project. Dropping `project` hides it from the VM's team.
     const { project = "", ...withoutProject } = event;
     return [levelOf(state) < projectIdLevel || projects.includes(project) ? event : withoutProject];
   }

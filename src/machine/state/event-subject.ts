@@ -17,7 +17,7 @@ export function workloadOf({ kind, what, subject, text }: Happening): string | n
     case "access":
       return aboutWorkload.test(what) ? subject : null;
     case "backup":
-      // The subject of the others is a schedule.
+      // The other backup events have a schedule as their subject.
       return text[0] === "backup-of" ? subject : null;
     default:
       return null;

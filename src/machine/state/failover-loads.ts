@@ -16,7 +16,7 @@ export interface Load extends VmSize {
 
 /** The VMs of one worker that fail over. A change replaces the maps, so a forecast can share them. */
 export interface FailoverLoad {
-  /** Those with a disk, by the worker of their second copy. */
+  /** Those with a disk, by the worker of their replica. */
   readonly replicated: ReadonlyMap<NodeId, Load>;
   /** Those that can start on any worker, in groups of equal size. */
   readonly diskless: ReadonlyMap<string, Load>;
@@ -28,7 +28,7 @@ export interface Demand extends VmSize {
 
 export interface FailoverViews {
   readonly failoverLoads: Map<NodeId, FailoverLoad>;
-  /** By uuid of the VM. The rows of a VM and of its copy arrive in any order, and the later one makes the sum. */
+  /** By uuid of the VM. The rows of a VM and of its replica arrive in any order; the later one updates the load. */
   readonly replicatedDemands: Map<string, Demand>;
   readonly secondCopies: ReadonlyMap<string, NodeId>;
 }
@@ -51,7 +51,7 @@ export function isInLoad(vm: VmRecord): boolean {
   return runs && vm.owner !== "" && failoverKind(vm) !== null;
 }
 
-/** Adds or removes one VM. `copy` is the worker of its second copy; null for a VM without a disk. */
+/** Adds or removes one VM. `copy` is the worker of its replica; null for a VM without a disk. */
 export function withVm(load: FailoverLoad, size: VmSize, copy: NodeId | null, sign: 1 | -1): FailoverLoad {
   const kind = copy === null ? "diskless" : "replicated";
   const key = copy ?? `${size.cpus} ${size.memoryMib}`;
@@ -63,7 +63,7 @@ export function withVm(load: FailoverLoad, size: VmSize, copy: NodeId | null, si
   return { ...load, [kind]: groups };
 }
 
-/** Enters or removes the record of a VM. */
+/** Adds a VM to the views (`sign` 1) or removes it (-1). */
 export function viewFailover(views: FailoverViews, vm: VmRecord, sign: 1 | -1): void {
   if (!isInLoad(vm)) return;
   const demand = { owner: vm.owner, ...neededSize(vm) };
@@ -74,7 +74,7 @@ export function viewFailover(views: FailoverViews, vm: VmRecord, sign: 1 | -1): 
   if (copy !== undefined) addDemand(views, demand, copy, sign);
 }
 
-/** Enters or removes the second copy that `secondCopies` has for the VM. */
+/** Enters or removes the replica that `secondCopies` has for the VM. */
 export function viewFailoverCopy(views: FailoverViews, uuid: string, sign: 1 | -1): void {
   const demand = views.replicatedDemands.get(uuid);
   const copy = views.secondCopies.get(uuid);

@@ -37,7 +37,7 @@ export function listFormerWorkers({ formerWorkers }: MachineState): readonly For
 export function formerDiskOf(state: MachineState, vm: VmRecord): FormerDiskRecord | undefined {
   const record = state.formerDisks.get(vm.uuid);
   if (record === undefined || record.startedFrom !== undefined || vm.disk !== "made") return undefined;
-  // A move takes the disk of the recovered node along, and makes it no newer.
+  // An `isOwn` record survives a migration, because the migrated disk may still be outdated.
   return record.owner === vm.owner || record.isOwn === true ? record : undefined;
 }
 
@@ -65,7 +65,10 @@ export function lostWorkerRows(state: MachineState, founder: NodeId, epoch: numb
   return [{ table: "mark", key: "lostEpoch", record: epoch }, ...workers, ...disks];
 }
 
-/** The recovered log may lack stamps, so a file that is ahead of it proves nothing. Its stamps still hold. */
+/**
+ * Flags all stamp records as recovered. They remain lower bounds, but the recovered log may lack later stamps, so a
+ * file that is ahead of its record proves nothing.
+ */
 export function recoveredStampRows(state: MachineState): readonly Write[] {
   return listVms(state).flatMap((vm): readonly Write[] => {
     const stamps = vm.stamps?.map((stamp) => ({ ...stamp, isRecovered: true as const }));

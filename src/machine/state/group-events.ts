@@ -132,7 +132,7 @@ function recordLostWorkers(store: Store, founder: NodeId, lost: LostEpoch, lastI
   return changes;
 }
 
-/** The recovered state may lack steps of the round, so a command would run again. Its drains end with it. */
+/** Cancels the maintenance round and its drains. The recovered state may lack steps, so a command could run twice. */
 function cancelRound(store: Store): readonly RowChange[] {
   const { workers, rounds } = store;
   const drained = workers.keys().flatMap((node) => {
@@ -145,8 +145,8 @@ function cancelRound(store: Store): readonly RowChange[] {
 }
 
 /**
- * The recovered state may lack exclusions and failovers. So a second copy may be behind although its row denies it, or
- * newer than the volume: it must neither take over nor be replaced. Any copy may be newer than its row says.
+ * The recovered state may lack exclusions and failovers. So a replica that is recorded as in sync may be stale, or
+ * newer than the primary copy: it must neither take over nor be overwritten. Any copy may be newer than its row says.
  */
 function setCopiesAside(store: Store): readonly RowChange[] {
   const changes: RowChange[] = [];
@@ -158,7 +158,7 @@ function setCopiesAside(store: Store): readonly RowChange[] {
   return changes;
 }
 
-/** A machine that was off in the recovered state may have come back since, and run its bound VMs. */
+/** Drops all fencing confirmations: a machine may have come back in lost entries, and run its pinned VMs. */
 function dropAssertions({ leases }: Store): readonly RowChange[] {
   return leases.keys().flatMap((node) => {
     const { off, ...lease } = present(leases.get(node), "a key of a table has a record");

@@ -20,7 +20,7 @@ export function portsTaken(state: MachineState, node: NodeId, spec: VmSpec): Phr
   return taken && phrase("port-taken", taken.port.protocol, taken.port.address, taken.port.port, taken.vm);
 }
 
-/** Like `portsTaken`, for the ports that VMs need on `node` when their second copies there take over. */
+/** Like `portsTaken`, for the ports that VMs need on `node` when their replicas there take over. */
 export function portsKept(state: MachineState, node: NodeId, spec: VmSpec): Phrase | null {
   if (spec.publish === undefined || levelOf(state) < takeoverLevel) return null;
   const taken = takenPort(state, state.workers.keys(), spec, ({ uuid }) => state.secondCopies.get(uuid) === node);

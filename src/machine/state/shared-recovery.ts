@@ -1,6 +1,6 @@
 /**
- * The effect of a recovery on Ceph. The recovered state may be much older than the images, and the cluster from which
- * it comes may still run. So no row that would overwrite or delete data keeps its force.
+ * The effect of a recovery on Ceph. The recovered state may be much older than the images, and the original cluster may
+ * still run. So the recovery disables every row that would cause data to be overwritten or deleted.
  */
 
 import type { Write } from "../model/decision.ts";
@@ -12,7 +12,7 @@ import { getVmByUuid, listCopies } from "./query.ts";
 import { listSharedPools, listSharedVolumes } from "./shared-volumes.ts";
 import type { MachineState } from "./state.ts";
 
-/** A draft may have become the volume of a VM since, and the entry that drops an image may be uncommitted. */
+/** Forgets drafts and dropped images without deleting them: a draft may be in use by now, and a drop uncommitted. */
 export function sharedRecoveryWrites(state: MachineState): readonly Write[] {
   const pools = listSharedPools(state).map((pool): Write => {
     return { table: "shared-pool", key: pool.name, record: { ...pool, isUnconfirmed: true } };

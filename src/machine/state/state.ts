@@ -93,7 +93,7 @@ export interface MachineState {
   readonly targets: ReadableTable<TargetRecord>;
   /** By `incidentKey`. */
   readonly incidents: ReadableTable<IncidentRecord>;
-  /** In `meta`: the wanted shards, those that exist, and the batches over several that have not ended, and have. */
+  /** In `meta`: the wanted layout, the existing shards, and the pending and the ended cross-shard batches. */
   readonly layout: ReadableTable<LayoutRecord>;
   readonly shards: ReadableTable<ShardRecord>;
   readonly batches: ReadableTable<BatchRecord>;
@@ -132,7 +132,7 @@ export interface MachineState {
   readonly connected: ReadonlyMap<string, ReadonlySet<string>>;
   /** View: names of the VMs in each network, also of those that join or leave it with their next start. */
   readonly networkVms: ReadonlyMap<string, ReadonlySet<string>>;
-  /** The worker that has the second copy of a volume, by uuid of the VM. */
+  /** The worker that has the replica of a volume, by uuid of the VM. */
   readonly secondCopies: ReadonlyMap<string, NodeId>;
   /** View: the workers that have any copy of a volume, in order, by uuid of the VM. */
   readonly copyHolders: ReadonlyMap<string, readonly NodeId[]>;
@@ -141,7 +141,7 @@ export interface MachineState {
   readonly writtenImages: ReadonlyMap<NodeId, ReadonlySet<string>>;
   /** View: the MiB of all VMs in each pool but `default`, whatever their workers. */
   readonly poolUsage: ReadonlyMap<string, number>;
-  /** View: what the others must take over from each worker, and the share of each VM with a second copy in it. */
+  /** View: the load that fails over if a worker is lost, and what each replicated VM contributes to it. */
   readonly failoverLoads: ReadonlyMap<NodeId, FailoverLoad>;
   readonly replicatedDemands: ReadonlyMap<string, Demand>;
   /** View: names of the VMs with a move in progress. */

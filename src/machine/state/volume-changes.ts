@@ -38,7 +38,7 @@ export interface VolumeChange {
   readonly after: VolumePlaces;
 }
 
-/** Call it before the writes are carried out, and the result after that. */
+/** Call this function before the writes are carried out, and the returned callback afterwards. */
 export function watchVolumes(
   state: MachineState,
   command: Command,

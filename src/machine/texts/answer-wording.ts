@@ -34,7 +34,7 @@ export const answerWordings = {
   },
 
   "check-waits": (what: string) => `waiting for ${what}`,
-  /** Lines have no time, so a check knows of those from before its start only how long it has worked on them. */
+  /** Trace lines have no timestamps, so a check cannot tell the age of those from before its start. */
   "check-catches-up": () => "catching up with the lines from before its start",
 
   compacted: (what: string, after: number, first: number) =>

@@ -136,8 +136,8 @@ const formerPlaces = [
 const workloads = new RegExp(`\\b(?!${anotherVm})(?:(${formerPlaces.join("|")})|${title})`, "g");
 
 /**
- * Replaces the workloads that `hides` chooses. `isCertain`: a wording has another workload at this place. Elsewhere,
- * the name may be an ordinary word, as in "the VM needs".
+ * Masks the workload names that `hides` selects. `isCertain` means that a known wording names another workload at this
+ * position. Elsewhere, the match may be an ordinary word, as in "the VM needs".
  */
 export function hideWorkloads(text: string, hides: (name: string, isCertain: boolean) => boolean): string {
   return text.replace(workloads, (words, certain: string | undefined) => {

@@ -1,4 +1,4 @@
-/** How code learns what a text says, and how a front end says it in its own words. */
+/** Matches received texts by their phrase, and lets a front end replace the daemon's wording. */
 
 import { readPhrase } from "../../base/phrase.ts";
 import { matchText } from "./former-texts.ts";
@@ -6,7 +6,7 @@ import type { Phrase, Text, Value } from "./phrase.ts";
 import { isKnown, type OwnWordings, textOf, type WordingName } from "./wording.ts";
 import { standardWordings } from "./standard-wording.ts";
 
-/** Returns the phrase that has come beside a text. If there is none that this release knows, returns the text. */
+/** Returns the phrase that was sent with a text, or the text itself if this release does not know the phrase. */
 export function received(text: string, field: Phrase | string | undefined): Text {
   const phrase = readPhrase(field);
   return phrase !== undefined && isKnown(phrase) ? phrase : text;
@@ -19,7 +19,7 @@ export function matchPhrase(text: Value, ...names: readonly WordingName[]): read
   const [name, ...values] = text;
   if (names.includes(name as WordingName))
     return [text, ...values].map((value) => (typeof value === "number" ? String(value) : textOf(value ?? "")));
-  // A plain value may be the text of a user.
+  // Do not search plain strings, because a user may have written them.
   return values.map((value) => (typeof value === "string" ? undefined : matchPhrase(value, ...names))).find(Boolean);
 }
 

@@ -29,7 +29,7 @@ export function mismatchDamage(verdict: Mismatch | Doubt, path: string): Damage 
   }
 }
 
-/** The VM goes on with its own file. */
+/** The damage for a disk file that was changed from outside. The VM still starts from this file. */
 export function changedDamage(verdict: Doubt, path: string, hasCopy: boolean): Damage {
   const verb = verdict === "written" ? "changed" : "replaced";
   const what = verdict === "backdated" ? "an older file has replaced" : `another program has ${verb}`;
@@ -57,7 +57,7 @@ export function aheadDamage(path: string): Damage {
   };
 }
 
-/** The VM starts from its second copy. */
+/** The damage for a primary copy that is older than its replica. The VM starts from the replica. */
 export function overtakenDamage(path: string): Damage {
   return {
     kind: "outdated",
@@ -79,7 +79,7 @@ export function rolledBackLogDamage(path: string): Damage {
   };
 }
 
-/** A former worker has brought a log that proves this. */
+/** The damage for a newer disk on a worker that has rejoined. The log of that worker proves that it is newer. */
 export function newerDiskDamage(vm: string, worker: string): Damage {
   return {
     kind: "diverged",

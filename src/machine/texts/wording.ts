@@ -142,7 +142,7 @@ export function isKnown(said: Phrase): boolean {
   }
 }
 
-/** A list at the end does not count. */
+/** Returns the number of values that a wording takes, without a rest parameter. */
 export const valueCount = (name: WordingName): number => wordings[name].length;
 
 /** Returns an error that has the text of a phrase, and the phrase beside it. */

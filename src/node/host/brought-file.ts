@@ -1,4 +1,4 @@
-/** `brought.json`: what the log of a former member says about the files that its successor has. */
+/** `brought.json`: what a former member's log says about the files that the new node on its machine has adopted. */
 
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -27,7 +27,7 @@ export interface Brought {
   /** Null if the former member was no worker. */
   readonly worker: WorkerRecord | null;
   readonly workers: readonly FormerWorker[];
-  /** Of all VMs with a disk, by uuid. */
+  /** The former member's view of each VM with a disk, by uuid. */
   readonly views: Readonly<Record<string, DiskView>>;
   /** The VMs with a file here. After the report, only those that wait for `volume import`. */
   readonly vms: readonly BroughtVm[];

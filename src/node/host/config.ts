@@ -27,9 +27,9 @@ export interface DaemonOptions {
   readonly programUser?: string;
   /** Guests on QEMU's user network reach no other machine. */
   readonly isolateGuests?: boolean;
-  /** Ports at which second copies of disks are received, such as `7200-7299`. */
+  /** Ports at which replicas of disks are received, such as `7200-7299`. */
   readonly diskPorts?: string;
-  /** How often the disk of a running VM is compared with its second copy. */
+  /** How often the disk of a running VM is compared with its replica. */
   readonly scrubEveryMs?: number;
   /** Most data that this node sends for migrations, resyncs and images together. Default: `Infinity`. */
   readonly transferBytesPerSecond?: number;

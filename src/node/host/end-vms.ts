@@ -33,14 +33,14 @@ export async function endVmsIn(dataDir: string, options: EndOptions): Promise<re
   return endLocalVms(dataDir, options).finally(() => lock.release());
 }
 
-/** The same for a caller that has the directory. */
+/** Like `endVmsIn`, for a caller that already holds the directory lock. */
 export async function endLocalVms(dataDir: string, options: EndOptions): Promise<readonly EndedVm[]> {
   const ended = await endVms(dataDir, await openRunDirectories({ dataDir }).list(), options);
   await endNetworks(dataDir);
   return ended;
 }
 
-/** Ends the processes without a deadline at once. The caller has the directory, and has detached from its VMs. */
+/** Kills the VMs without a lease deadline. The caller holds the directory lock, and has detached from its VMs. */
 export function endFreeVms(dataDir: string): Promise<readonly EndedVm[]> {
   return killVms(dataDir, true);
 }

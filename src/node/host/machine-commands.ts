@@ -89,7 +89,7 @@ export class CommandDirectory implements MachineCommands {
     return names.map((name) => join(this.#path, name));
   }
 
-  /** Another process may have got the id. */
+  /** Also checks the command line, because the pid may have been reused. */
   #isRunning(directory: string): boolean {
     if (this.#own.get(directory) === null) return true;
     const pid = Number(readOptionalText(join(directory, "pid")));

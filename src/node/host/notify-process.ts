@@ -17,6 +17,6 @@ export async function deliverBy(command: readonly string[], delivery: Delivery):
   if (answer === null) return { failure: `no answer within ${longestMs / 1_000} s` };
   const outcome = answer.value ?? { failure: `its process ${answer.how}` };
   if (outcome.failure === null) return outcome;
-  // The text may come from a server, and the log refuses halves of characters.
+  // The text may come from a server. The round trip through UTF-8 replaces lone surrogates, which the log refuses.
   return { ...outcome, failure: Buffer.from(outcome.failure.slice(0, textLimit)).toString() };
 }

@@ -114,7 +114,7 @@ export async function findShards(
     if (copy === undefined) {
       if (shard > count) break;
       sources.push({ ...about, state: record?.source === "" ? "empty" : "missing", from: null, hasLaterBatch: false });
-      // Nobody knows how far its log reached.
+      // The last index of the missing shard is unknown, so skip ahead by `recoveryGap`.
       lastIndex = Math.max(lastIndex, (record?.indexes?.opened ?? latest.lastIndex) + recoveryGap);
       continue;
     }

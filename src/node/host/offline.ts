@@ -147,7 +147,7 @@ export async function recoverIn(dataDir: string, nowMs: number, choice: ShardCho
     const shards = await readShards(own, storage, choice.from ?? []);
     requireShards(shards?.sources ?? [], choice);
     const [whole, merged] = shards === null ? [recoverable] : withoutShards(recoverable, shards);
-    // If this is repeated after a crash, its own `meta` must be the latest.
+    // Take the highest term, so that this directory has the latest `meta` if a crash makes the recovery run again.
     const currentTerm = Math.max(whole.currentTerm, shards?.latest.lastTerm ?? 0);
     const epoch = nextEpoch(identity.epoch ?? 1, nowMs);
     const done = await found(dataDir, storage, identity, { ...whole, currentTerm }, self, epoch, nowMs);

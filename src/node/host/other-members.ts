@@ -47,7 +47,7 @@ export async function askMember(member: PlacedMember, own: AskingNode): Promise<
 }
 
 async function identifyAt(address: string, security: Security): Promise<IdentifyResponse | UserError> {
-  // A member that is only busy must be found: with it, the recovery could split the cluster.
+  // Use a long timeout: if a busy member were taken for dead, the recovery could split the cluster.
   const client = dial(address, hungDaemonMs, security);
   try {
     return await client.cluster.identify({});

@@ -25,7 +25,7 @@ async function release(dataDir: string): Promise<void> {
   );
 }
 
-/** Returns null if no other node counts on this one. */
+/** Returns null unless this node is a member of a cluster that has other members. */
 function membershipOf(dataDir: string): Promise<{ readonly name: string; readonly others: readonly string[] } | null> {
   return withStorage(dataDir, async (storage) => {
     const identity = await storage.identity();

@@ -6,7 +6,7 @@ import type { Retirement, StoredIdentity } from "../../storage/storage.ts";
 export const joinWithDisks =
   "make a token with `blixard cluster token NAME` on a member, and run `blixard join TOKEN --keep-disks` on this machine";
 
-/** Other members show only the message, so it has the way back, too. */
+/** The message itself says how to rejoin, because other members display only the message. */
 export function retirementError({ nodeId: node, name }: StoredIdentity, retired: Retirement): UserError {
   const remove = `\`blixard cluster remove ${name} --keep-disks\``;
   const back = `run ${remove}, then \`blixard join TOKEN --keep-disks\` on its machine`;

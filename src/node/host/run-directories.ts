@@ -40,7 +40,7 @@ export interface RunDirectories {
   readonly isFree: (dir: RunDir) => Promise<boolean>;
   /** Deletes the volumes that clients sent to an earlier daemon for VMs that were not created. */
   readonly removeIncoming: () => Promise<void>;
-  /** Ends the server of a second copy, and deletes all that describes earlier runs. The VM must have ended. */
+  /** Ends the server of a replica, and deletes all that describes earlier runs. The VM must have ended. */
   readonly forgetRuns: (dir: RunDir) => Promise<void>;
 }
 

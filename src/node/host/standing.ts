@@ -32,7 +32,7 @@ export type Standing = "member" | "former" | "unknown";
 
 interface Seed extends IdentifyResponse {
   readonly at: string;
-  /** It has proved to be in the cluster of the token. */
+  /** The seed has proved that it belongs to the token's cluster. */
   readonly isGenuine: boolean;
 }
 
@@ -59,7 +59,7 @@ export async function standingOf(node: JoiningNode, { seeds, token, keepDisks }:
 }
 
 async function askSeeds(node: JoiningNode, seeds: readonly string[], pin: string | null): Promise<Seed | null> {
-  // The question is no secret. A token that is older than the authority still names the members.
+  // The request is not secret, so fall back to any certificate: the token's pin may predate the current authority.
   const byPin = pin === null ? insecure : securityByPin(temporaryKeys(), pin);
   const anybody = { ...byPin, identifyCertificate: () => ({ kind: "node", id: "" }) as const };
   const ask = async (at: string, security: Security): Promise<Seed> => {

@@ -16,7 +16,7 @@ import { phraseField } from "../../base/phrase.ts";
 /** After a failure the check starts again, for example when the cluster has a leader. Each pause is twice as long. */
 const restartPause = { firstMs: 30_000, lastMs: 600_000 };
 const latestGaps = 3;
-/** The process reports every few seconds. After this time, its last report does not speak for the present. */
+/** The process reports every few seconds. After this time, its last report counts as stale. */
 const freshMs = 10_000;
 const violations = ["TRACE_REFUSED", "INVARIANT_VIOLATED"];
 
@@ -83,7 +83,7 @@ export class TraceCheck {
     this.#log = log;
   }
 
-  /** A process that gets no processor time, or that hangs, falls behind without saying so. */
+  /** Adds the age of a stale report to `behindMs`, because a starved or hung process cannot report its own lag. */
   get status(): TraceCheckStatus {
     const status = this.#status;
     const silentMs = Math.round(performance.now() - this.#reportedMs);
@@ -103,7 +103,7 @@ export class TraceCheck {
     this.#log.info("the violation is acknowledged; the check of traces continues");
     this.#child = undefined;
     this.#status = starting;
-    // It may still try to report the violation.
+    // The old process may still be trying to report the violation.
     child?.kill();
     void this.#ended.then(() => this.#begin());
   }
@@ -124,7 +124,7 @@ export class TraceCheck {
     });
   }
 
-  /** The files of the check survive its sudden end, and the daemon need not wait for a process of low priority. */
+  /** Kills the process. Its files are crash-safe, and a graceful exit could take long at its low priority. */
   stop(): Promise<void> {
     this.#isStopped = true;
     clearTimeout(this.#restart);

@@ -13,7 +13,7 @@ export interface WebAccount {
   readonly gid: number;
 }
 
-/** The first line. It cannot change while the process runs. */
+/** The first line on stdin: settings that cannot change while the process runs. */
 export interface WebPlace {
   readonly host: string;
   readonly port: number;
@@ -24,7 +24,7 @@ export interface WebPlace {
   readonly socket: string;
 }
 
-/** Each further line. */
+/** Each further line on stdin: settings that can change. */
 export interface WebOrders {
   readonly key: string;
   readonly cert: string;
@@ -41,10 +41,7 @@ export type WebReport = { readonly port: number } | { readonly problem: string }
 const mostPrinted = 16_384;
 const run = promisify(execFile);
 
-/**
- * Returns the user for the process, or why it cannot have one without rights. The Debian package creates the first of
- * the two.
- */
+/** Returns an unprivileged user for the process, or why there is none. The Debian package creates `blixard-web`. */
 export async function findWebAccount(): Promise<WebAccount | string> {
   if (process.geteuid?.() !== 0) return "the daemon does not run as root, so it cannot start a process as another user";
   for (const name of ["blixard-web", "nobody"]) {

@@ -125,7 +125,7 @@ export class StoredAddresses {
   maintain(requests: Requests, log: Log): void {
     const { machine, raft } = this.#replica;
     if (this.#identity.stored.addressChanges === undefined || this.#isRecording || raft.leader === null) return;
-    // A former leader does not know this change.
+    // Below `addressLevel`, the leader may run an older release that does not support this change.
     if (raft.role !== "Leader" && levelOf(machine) < addressLevel && this.#open(committedOf(this.#replica)).length > 0)
       return;
     this.#isRecording = true;

@@ -149,7 +149,7 @@ export class Certificates {
     const canSign = this.#signingKey(signing) !== null || (await this.#fetchSealKey(signing).then(yes, no));
     if (former !== undefined && canSign)
       return refuse("the certificate authority is being replaced", "Run `blixard cluster rotate-ca --finish`.");
-    // With the present seal key, its finder could also open the next authority. The other voters fetch the new one.
+    // Use a new seal key, or anyone who has the old one could also open the next authority. The other voters fetch it.
     await keys.useSealKey(createSealKey());
     return this.#addAuthority();
   }
@@ -235,7 +235,7 @@ export class Certificates {
     if (keys.own !== null && !this.#isTrustComplete && this.#membersWithoutKey().length === 0)
       return () => this.#trustAuthorities();
     if (raft.leader === null && !isLeader) return null;
-    // Only voters have it.
+    // Only voters may keep the seal key.
     const isLearner = configuration.learners.some(({ id }) => id === self);
     if (isLearner && keys.sealKey !== null) return () => keys.forgetSealKey();
     const lacksSealKey = isVoter(configuration, self) && this.#signingKey(signing) === null;

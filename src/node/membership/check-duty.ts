@@ -94,7 +94,8 @@ export class CheckDuty {
   async #look(): Promise<void> {
     const { self, config, replica } = this.#options;
     const { leader } = replica.raft;
-    // A violation stays in sight. Without a leader nothing is chosen: this node may be cut off.
+    // Keep a check that has found a violation, so that it stays visible. Without a leader, change nothing: this node
+    // may be partitioned.
     if (leader === null || this.status?.state === "violation") return;
     const { configuration } = committedConfiguration(replica.raft);
     const candidates = checkCandidates(configuration, leader);
@@ -113,7 +114,7 @@ export class CheckDuty {
     if (turn === "run" && config.checkCommand !== null && isCheckOn(replica.machine)) this.#run(config.checkCommand);
   }
 
-  /** Asks one after the other, until one of them checks. */
+  /** Queries the nodes in order, and stops at the first one whose check is running. */
   async #statesOf(nodes: readonly NodeId[]): Promise<readonly (string | null)[]> {
     const states: (string | null)[] = [];
     for (const node of nodes) {
@@ -124,7 +125,9 @@ export class CheckDuty {
     return states;
   }
 
-  /** If no member has the checkpoint, as when a command of a user has recorded it, the one before it stays. */
+  /**
+   * Fetches the latest recorded checkpoint. If no member has it, as when a user recorded it, the previous one stays.
+   */
   async #fetchCheckpoint(holders: readonly NodeId[]): Promise<void> {
     const { self, replica, checkpointStore } = this.#options;
     const hash = listCheckpoints(replica.machine).at(-1)?.hash;

@@ -7,7 +7,7 @@
 import { allVoters, type Configuration } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/message.ts";
 
-/** More members than a cluster usually has voters need not watch each other, or keep its checkpoints. */
+/** Only this many members watch each other and keep checkpoints: about as many as a cluster usually has voters. */
 const mostCandidates = 4;
 
 /** Returns the members that may check, the preferred one first. The leader checks only if it is alone. */
@@ -22,11 +22,11 @@ export interface Turn {
   readonly rank: number;
   /** The states of the checks of the candidates before it; null for one that does not answer or does not check. */
   readonly before: readonly (string | null)[];
-  /** How often in a row none of them had a check at the earlier looks. */
+  /** Number of consecutive earlier polls in which no preceding candidate ran a check. */
   readonly misses: number;
 }
 
-/** `wait`: none of those before this node checks, but they get more time, and one after the other. */
+/** `wait`: no preceding candidate runs a check, but each node waits `rank` polls, so that they take over in order. */
 export function checkTurn({ rank, before, misses }: Turn): "run" | "stop" | "keep" | "wait" {
   if (rank < 0 || before.some((state) => state === "following" || state === "violation")) return "stop";
   if (before.includes("starting")) return "keep";

@@ -75,7 +75,7 @@ export class ClosingWatch {
     await Promise.all(watches.map(({ ended }) => ended));
   }
 
-  /** Returns their watches, and limits the time of each: the node may be frozen or cut off. */
+  /** Returns the watches of removed members, and starts a timeout for each: the node may be frozen or partitioned. */
   #ofFormerMembers(): readonly Watch[] {
     const watches = [...this.#watches].flatMap(([node, watch]) => (this.#options.isMember(node) ? [] : [watch]));
     for (const watch of watches) watch.limit ??= setTimeout(() => watch.cancel.abort(), 2 * longestClosingMs).unref();

@@ -62,7 +62,7 @@ export class DuplicateCheck {
     return isNode && answer.instance !== "" ? answer.instance : null;
   }
 
-  /** Called when somebody asks who this daemon is. Only a copy has the key of this node. */
+  /** Called for each `Identify` request. Another instance with this node's key must be a duplicate. */
   noteQuestion({ instance }: IdentifyRequest, caller: Caller): void {
     const { self } = this.#parts;
     if (caller.kind === "node" && caller.id === self && instance !== "" && instance !== this.instance)

@@ -1,4 +1,4 @@
-/** Asks the guard of copies (`copy-guard.ts`) before the first step of a command, at every level. */
+/** Runs the safety check for disk copies (`copy-guard.ts`) before the first step of a command, at every level. */
 
 import { UserError } from "../../base/errors.ts";
 import { type CopyObjection, copyObjection, type Sacrifice } from "../../machine/decisions/disks/copy-guard.ts";

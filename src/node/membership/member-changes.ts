@@ -217,10 +217,10 @@ export class MemberChanges {
     });
   }
 
-  /** Asks the guard that the leader asks for the change itself, before the steps that precede the change. */
+  /** Runs the leader's quorum safety check early, before the steps that precede the configuration change. */
   async #guardQuorum(change: ConfigurationChange, deadline: number): Promise<void> {
     const silent = await callRoll(this.#options, deadline - this.#options.clock(), (hasAnswered) => {
-      // A change that is in progress ends with its new voters.
+      // If a joint change is in progress, check against its new voters.
       const { voters, learners } = this.#inForce.configuration;
       const next = nextConfiguration({ voters, learners }, change, () => 0, 0);
       return "code" in next ? null : silentVoters({ voters, learners }, next, hasAnswered);
@@ -229,7 +229,7 @@ export class MemberChanges {
       throw new UserError("WRONG_STATE", silent.problem, { next: `Nothing was changed. ${silent.advice}` });
   }
 
-  /** A configuration cannot be refused when it is applied, so from level 7 on an entry before it asks the guard. */
+  /** Applying a configuration cannot fail, so from level 7 on a preceding `worker-leave` entry repeats this check. */
   async #guardCopies(leaving: readonly NodeId[], deadline: number): Promise<void> {
     const { replica, requests, clock } = this.#options;
     for (const node of leaving)

@@ -36,7 +36,7 @@ export async function checkedListen(node: StartingNode): Promise<string> {
   const change = addresses.unrecorded(self.id);
   if (change !== undefined) await requireVacated(change, self.name, keys);
   if (isSameAddress(address, self.address)) return listen;
-  // The log of a node that was off lacks the change.
+  // Ask other members: the address may have been changed while this node was down.
   const others = all.filter((member) => member !== self).slice(0, mostAsked);
   const known = await Promise.all(others.map((other) => addressKnownTo(other, node)));
   if (known.some((one) => isSameAddress(one, address))) return listen;

@@ -1,4 +1,4 @@
-/** What the checks for nodes from the past use: for former epochs, for copies, and for rollbacks. */
+/** Dependencies of the checks for stale nodes: nodes of a former epoch, duplicates, and rolled-back nodes. */
 
 import type { NodeId } from "../../raft/message.ts";
 import type { Replica } from "../../replica/replica.ts";
@@ -22,7 +22,7 @@ export interface PastParts extends Ports<"self" | "requests" | "dialNode" | "clo
   readonly security: TlsSecurity;
   readonly transport: () => RunningPeerTransport;
   readonly trace: TraceWriter;
-  /** Ends the part of this node in its cluster for good. */
+  /** Permanently quarantines this node. */
   readonly retire: (retirement: Retirement) => void;
 }
 

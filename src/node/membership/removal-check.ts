@@ -16,7 +16,7 @@ import { wrongAddress } from "./own-address.ts";
 /** Silence proves nothing: the next member is asked, and later all of them again. */
 const answerWithinMs = 2_000;
 const askAgainMs = 1_000;
-/** So many members ask within `askAgainMs`. */
+/** Maximum number of members that ask within one `askAgainMs`. */
 const askingAtOnce = 7;
 
 /**
@@ -58,7 +58,7 @@ export class RemovalCheck {
     const { replica, self, clusterId, clock } = this.#options;
     const { configuration, index } = committedConfiguration(replica.raft);
     const { leader, role, heardLeaderMs, options } = replica.raft;
-    // A learner keeps its leader however long that is silent.
+    // A learner never forgets its leader, so check when it last heard from it.
     const isSilent = role !== "Leader" && clock() - heardLeaderMs > 2 * options.electionTimeoutMs;
     if (leader !== null && !isSilent) this.#leaderSeenMs = clock();
     const leaderlessMs = this.#isKeyed ? clock() - this.#leaderSeenMs : 0;
@@ -122,8 +122,8 @@ export class RemovalCheck {
   }
 
   /**
-   * The same in a cluster without keys, whose members may run the first release. Its log looks like that of a joining
-   * node that is behind, so only a consistent read counts. 0: this node is a member.
+   * Like `#removalKnownTo`, in a cluster without keys, whose members may run the first release. A lagging log may also
+   * lack a node that has just joined, so only a consistent read counts. 0: this node is a member.
    */
   async #absenceKnownTo(client: Connection): Promise<number | null> {
     const { group, clusterId, epoch } = await client.cluster.clusterStatus({ read: { consistent: true } });

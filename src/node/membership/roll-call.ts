@@ -1,6 +1,6 @@
 /**
- * Finds out which members answer the leader from now on. Commands ask their guards with the result before their first
- * step, because a machine that has just died still has its lease and its vote.
+ * Finds out which members answer the leader from now on. Commands run their safety checks on the result before their
+ * first step, because a machine that has just died still has its lease and its vote.
  */
 
 import { nextBackoffMs } from "../../base/backoff.ts";
@@ -20,8 +20,8 @@ export interface RollCallParts {
 const retryPause = { firstMs: 20, lastMs: 250 };
 
 /**
- * Returns null as soon as `objection` does, and otherwise its last result after `timeoutMs`. Without an objection to
- * the silence of all members, nobody is asked.
+ * Polls until `objection` returns null for the members that have answered. After `timeoutMs`, returns its last result.
+ * Sends no request if `objection` returns null even without any answers.
  */
 export async function callRoll<Objection>(
   parts: RollCallParts,
@@ -43,7 +43,7 @@ export async function callRoll<Objection>(
   }
 }
 
-/** Every release reports in its status when it has last heard each member, so the leader need not know this call. */
+/** Uses the last-heard times in the leader's status, which every release reports, so an older leader works too. */
 async function answersAtLeader(
   { replica: { raft }, requests, dialNode }: RollCallParts,
   sinceMs: number,

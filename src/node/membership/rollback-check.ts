@@ -23,7 +23,7 @@ export class RollbackCheck {
     this.#parts = parts;
   }
 
-  /** A rollback breaks all connections. The question must precede a snapshot, which would hide the loss. */
+  /** A rolled-back member always reconnects. Check it at once, before a Raft snapshot hides the lost entries. */
   noteConnected(member: NodeId): void {
     for (const { raft } of this.#parts.loop.replicas.values()) void this.#examine(raft, member);
   }
@@ -40,7 +40,7 @@ export class RollbackCheck {
     }
   }
 
-  /** Returns whether this node has lost what the leader says. */
+  /** Returns whether this node has lost entries that, according to the leader, it had acknowledged. */
   answer(leader: NodeId, group: GroupId, question: RollbackQuestion): boolean {
     const raft = this.#parts.loop.replicas.get(group)?.raft;
     if (raft === undefined || !hasForgotten(raft, question)) return false;

@@ -9,7 +9,7 @@ import type { Clock } from "../../shell/ports.ts";
 import { oneTimeEnvelope } from "../requests/one-time-envelope.ts";
 import type { Requests } from "../requests/requests.ts";
 
-/** Returns when other nodes have taken their places. That goes on from the rows of `meta` if this daemon dies. */
+/** Waits until the `leaving` nodes are replaced in all shards. The replacement continues if this daemon dies. */
 export async function leaveShards(
   { replica, requests, clock }: { readonly replica: Replica; readonly requests: Requests; readonly clock: Clock },
   leaving: readonly Pick<Member, "id" | "name">[],

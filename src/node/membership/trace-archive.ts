@@ -144,7 +144,7 @@ export class TraceArchive {
     this.#round?.abort();
   }
 
-  /** The node waits only briefly, so all other work gives way. */
+  /** Cancels all other archive work first, because the removed node waits only briefly. */
   #keepLastLines(node: NodeId, calls: HeldCalls, end: AbortSignal): Promise<void> {
     this.#postponeRound();
     this.#keeping.abort();

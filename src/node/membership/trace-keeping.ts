@@ -49,7 +49,7 @@ export class TraceKeeping {
     if (acknowledged !== this.#acknowledged) trace.rotate();
     this.#acknowledged = acknowledged;
     const checkpoints = listCheckpoints(state);
-    // The lines after the last but one are kept, so that the last section can be checked again.
+    // Keep the lines after the second-to-last checkpoint, so that the last section can be checked again.
     const [former] = checkpoints.length < keptCheckpoints ? [] : checkpoints;
     notices.checkedSeq = former?.nodes.find(({ node }) => node === self)?.seq ?? 0;
     if (notices.unreported !== null && !this.#isReporting && clock() >= this.#notBeforeMs)

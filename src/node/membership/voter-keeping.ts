@@ -55,7 +55,7 @@ export class VoterKeeping {
     const { replica, requests, log } = this.#options;
     const { configuration } = committedConfiguration(replica.raft);
     const { length } = configuration.voters;
-    // While a voter is being replaced, one more votes. So write down their number before. An older cluster keeps it.
+    // A replacement temporarily adds a voter, so record the wanted count first. An older cluster keeps its count.
     if (change.kind !== "prefer" && hasEnoughVoters(replica) && voterSettingOf(replica.machine) === null)
       return setVoters(requests, { count: length, isHeld: false }, ownCommitMs);
     if (!(await this.#isConfirmed(change))) return;
@@ -64,7 +64,7 @@ export class VoterKeeping {
     log.info(changeTexts[change.kind], { member: change.id, name });
   }
 
-  /** A member that has just died still counts as heard. After the roll call it does not, and the next plan differs. */
+  /** Confirms the change with a roll call and a second plan, because a member that has just died still looks alive. */
   async #isConfirmed(change: VoterChange): Promise<boolean> {
     const { raft } = this.#options.replica;
     const { voters } = configurationInForce(raft).configuration;

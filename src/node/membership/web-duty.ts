@@ -46,7 +46,7 @@ export class WebDuty {
   #network: DaemonNetwork | null = null;
   #started: Started | null = null;
   #pauseMs: number = restartPause.firstMs;
-  /** Why the last look has failed. The process may serve on with its former certificate. */
+  /** Why the last periodic update failed. The process may keep serving with its previous certificate. */
   #problem = "";
   /** Why the last start with the present settings has failed. It counts until the next one has a result. */
   #failedStart: WebReport | null = null;

@@ -249,7 +249,7 @@ export function stateInWords(machine: MachineState, vm: VmRecord): string {
   return observedState(vm, volumeWait(machine, vm) ?? workerWait(machine, vm), undefined);
 }
 
-/** Returns why the state of a bound VM is unknown, or null. A VM whose end was reported keeps its state. */
+/** Returns why the state of a pinned VM is unknown, or null. A VM whose end was reported keeps its state. */
 function unseenText(machine: MachineState, vm: VmRecord): string | null {
   if (!mayRunUnseen(machine, vm) || hasNoProcess(vm)) return null;
   const worker = machine.workers.get(vm.owner)?.name ?? vm.owner;

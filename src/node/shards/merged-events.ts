@@ -76,7 +76,7 @@ export async function* mergedEvents(
   }
 }
 
-/** Takes the earliest entry. Returns null if none is left, or if a group needs its next page, which it then lacks. */
+/** Takes the earliest entry. Returns null if none is left, or after removing a used-up page that must be refilled. */
 function advance(
   pages: Map<number, Reading>,
   cursors: Map<number, number>,

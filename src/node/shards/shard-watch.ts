@@ -103,7 +103,7 @@ export async function* watchShards(watch: ShardWatch, cursors: Cursors): AsyncGe
       if (asked.has(shard) || (caughtUp.has(shard) && !follow)) continue;
       const page = pageOf(watch, shard, after, caughtUp.has(shard), !answered.has(shard), marked.ms > -Infinity);
       const named = page.then((value) => [shard, value] as const);
-      // The reader may be gone when it fails.
+      // Avoids an unhandled rejection if the request fails after the reader has gone.
       named.catch(reportedElsewhere);
       asked.set(shard, named);
     }

@@ -29,7 +29,7 @@ export interface ExecutorOptions extends Ports<"self" | "machine" | "requests" |
   readonly trace: TraceWriter;
   readonly vmCount: VmCount;
   readonly pacer: TransferPacer;
-  /** Where this worker receives second copies. */
+  /** Where this worker receives replicas. */
   readonly copyPlace: { readonly host: string; readonly ports: PortRange; readonly confines?: () => boolean };
   readonly scrubEveryMs: number;
   readonly bootDeadlineMs: number;

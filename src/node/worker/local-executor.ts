@@ -242,7 +242,7 @@ export class LocalExecutor {
     return salvageVolume(this.#options, this.#vms, vm);
   }
 
-  /** Answers the owner of a VM. The regular checks of all copies would take all threads if their pool hangs. */
+  /** Answers a VM's owner. Periodic checks go through `unlessStalled`, or a hung pool would block all threads. */
   serveCopy(request: LinkCopyRequest, signal: AbortSignal): ReturnType<CopyKeeper["serve"]> {
     const serve = () => this.#copyKeeper.serve(request, signal);
     const isRegular = ["check", "sync", "hash"].includes(request.step) && isUuid(request.uuid);
@@ -354,7 +354,10 @@ export class LocalExecutor {
     return { ...received, stamps: await disks.advanceStamp(uuid, "placed", signal) };
   }
 
-  /** Precedes each resync and each move to this worker. The file here may have data that their source lacks. */
+  /**
+   * Keeps a copy that a start has skipped as a snapshot. Precedes each resync and migration to this worker, whose
+   * source may lack some of its data.
+   */
   async #keepPassedOver(uuid: string): Promise<void> {
     const { machine, self, log } = this.#options;
     const index = passedOverAt(machine(), uuid, self);

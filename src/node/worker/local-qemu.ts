@@ -63,7 +63,7 @@ export class LocalQemu {
     const { machine, self } = this.#options;
     if (waits) return getVm(machine(), spec.name)?.migration?.model ?? hostModel;
     if (getsHostModel(machine(), spec)) return hostModel;
-    // A guest that cannot migrate live is better than none.
+    // If QEMU cannot be queried, start the guest with the host model, even though it then cannot migrate live.
     const own = await this.#options.describe().catch((error: unknown) => void this.#warn(error));
     return own === undefined ? hostModel : commonModel(machine(), self, own);
   }

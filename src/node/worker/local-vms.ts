@@ -48,7 +48,7 @@ const jobsWithFiles: ReadonlySet<JobKind> = new Set([
   "fetch",
 ]);
 
-/** These bring the data of a read-only pool into safety. */
+/** Jobs that may run on a read-only pool, so that its data can be rescued. */
 const readingJobs: ReadonlySet<JobKind> = new Set(["read", "send", "backup"]);
 
 /** These jobs and requests replace, move or delete a volume, or prepare it for a new process. */
@@ -199,7 +199,7 @@ export class LocalVms {
     const vm = getVmByUuid(machine(), uuid);
     const dir = runs.of(uuid);
     if (vm === undefined) return {};
-    // A volume that cannot be seen does not count, so that its last copy is not given up for it.
+    // Report an unreachable volume as absent, so that nobody relies on it and deletes the last other copy.
     const hasData = await within(dataLookMs, findData(dir, vm.spec), false).catch(fallBack(false, "POOL_UNAVAILABLE"));
     const isRunning = this.#handles.has(uuid);
     const isolated = isRunning ? (readIsolation(dir) ?? this.#bridges.obstacleOf(vm.spec)) : null;
@@ -229,9 +229,9 @@ export class LocalVms {
       return void (await this.#driver(request.spec.driver).makeVolume(request.spec, this.#directoryFor(request)));
     if (request.kind === "check-volume" && request.volume !== undefined)
       return void (await volumeOf(this.#directoryFor(request)).fit(request.spec));
-    // A launch must be known at once, because a renewal may follow it.
+    // Register a launch before any `await`, because a lease renewal may follow immediately.
     if (request.kind === "launch") return this.#launch(request);
-    // The request that ends the process may follow at once.
+    // Check the process before any `await`, because the next request may kill it.
     if (request.kind === "sight") return this.#handles.get(request.uuid)?.sight() ?? null;
     // The other requests that use the volume belong to a job that keeps the link from changing.
     // A guest on a shared volume has no link, and is first resumed within such a job.
@@ -277,7 +277,7 @@ export class LocalVms {
     }
   }
 
-  /** Ends the link over which the owner of a VM, or a former one, writes its second copy here. */
+  /** Ends the link over which the owner of a VM, or a former one, writes its replica here. */
   endCopyServer(uuid: string): Promise<void> {
     const { runs } = this.#options;
     return this.asJob(uuid, "link", () => new CopyServer(runs.of(uuid)).end());
@@ -340,7 +340,7 @@ export class LocalVms {
     return driver;
   }
 
-  /** Work on a shared volume stays with it, also if the state names another one meanwhile, or none. */
+  /** Ties the directory to the Ceph volume of the request, even if the state later names another one, or none. */
   #directoryFor({ uuid, volume }: { readonly uuid: string; readonly volume?: SharedVolumeRecord }): VolumeHome {
     const { runs, sharedVolumes } = this.#options;
     return volume === undefined ? runs.of(uuid) : { ...runs.of(uuid), sharedVolume: () => sharedVolumes.store(volume) };
@@ -412,7 +412,7 @@ export class LocalVms {
     for (const { uuid, pid } of this.#sighted.splice(0)) this.#markReported(uuid, pid);
   }
 
-  /** A worker that has stopped has written no line, so the next daemon must. */
+  /** Skipped after `stop`: the worker has then written no trace line, so the next daemon must report the process. */
   #markReported(uuid: string, pid: number): void {
     if (!this.#isStopped) void markReported(this.#options.runs.of(uuid), pid);
   }
@@ -449,7 +449,7 @@ export class LocalVms {
   }
 }
 
-/** If that is unknown, the worker resumes the guest, which has no effect on one that runs. */
+/** In doubt, returns true. The worker then resumes the guest, which is harmless if it is running. */
 async function mayBePaused(handle: VmHandle): Promise<boolean> {
   const status = await handle.status(briefMs);
   return status === "paused" || (status === "unresponsive" && (await handle.mayBePaused?.()) === true);

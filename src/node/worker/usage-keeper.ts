@@ -95,7 +95,7 @@ export class UsageKeeper {
 
   async #markMoves(): Promise<void> {
     const { machine, self } = this.#parts;
-    // A former daemon has marked the moves up to the last one in the history of the worker.
+    // After a restart, skip the migrations that the former daemon has already marked in the worker's graphs.
     const sinceMs =
       this.#seenIndex === null ? await this.files.use(workerId, ({ marks }) => marks.at(-1)?.timeMs ?? 0) : 0;
     const state = machine();

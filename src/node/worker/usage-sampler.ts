@@ -38,7 +38,7 @@ export interface Measured {
 /** Those who watch a graph get a new sample at most this often. */
 const shortestMs = 1_000;
 const vmsAtOnce = 20;
-/** The answer of a guest costs several times as much as the rest of a sample. So more guests than these take turns. */
+/** Maximum number of guests queried per round, because a query costs several times the rest of a sample. */
 export const guestsInRound = 10;
 
 export class UsageSampler {
@@ -105,7 +105,7 @@ export class UsageSampler {
       ));
     const readings: Promise<unknown>[] = [];
     for (const [at, handle] of handles.entries()) {
-      // Heartbeats must not wait for all of them.
+      // Yield regularly, so that sampling many VMs does not delay heartbeats.
       if (at > 0 && at % vmsAtOnce === 0) await nextTurn();
       const vm = getVmByUuid(this.#parts.machine(), handle.identity.uuid);
       if (vm === undefined || kindOf(vm.spec.name) !== "vm") continue;

@@ -1,4 +1,4 @@
-/** Ends the VMs and the servers of second copies in order, before the machine shuts down (row W15). */
+/** Ends the VMs and the servers of replicas in order, before the machine shuts down (row W15). */
 
 import { SerialQueue } from "../../base/serial-queue.ts";
 import { briefMs, within } from "../../base/time-limits.ts";
@@ -87,7 +87,7 @@ export class VmShutdown {
     );
   }
 
-  /** A graceful stop resumes the guest. One that is suspended for a live migration may continue on another worker. */
+  /** Returns whether a graceful stop may resume the guest. One suspended for a live migration may run elsewhere. */
   async #mayContinue(handle: WatchedVm): Promise<boolean> {
     const isOwn = (): boolean => {
       const vm = getVmByUuid(this.#options.machine(), handle.identity.uuid);
@@ -99,7 +99,7 @@ export class VmShutdown {
     return !isSent && (desired === "paused" || (await handle.status(briefMs)) !== "paused") && isOwn();
   }
 
-  /** Otherwise the guests on other workers would wait for seconds when the network of this machine goes down. */
+  /** Breaks the links to local replicas, or their guests would hang for seconds when this machine goes offline. */
   async breakCopyLinks(): Promise<void> {
     const { self, machine, runs } = this.#options;
     if (!this.#worker().isEnding) return;

@@ -12,7 +12,7 @@ import type { Clock, Pending } from "../ports.ts";
 export type Notes = ReadonlyMap<string, string>;
 
 export interface Blocklist {
-  /** Ceph's own time of its last change. Each `block` is one, even if it leaves the entry as it is. */
+  /** When the blocklist last changed, by Ceph's clock. Each `block` updates it, even if the entry stays the same. */
   readonly changedMs: number;
   /** The end of each entry, by address. An entry counts until Ceph has removed it, which takes a few seconds more. */
   readonly untilMs: ReadonlyMap<string, number>;
@@ -43,11 +43,11 @@ export interface ImagePort {
   block(address: string, seconds: number): Pending<void>;
   /** Gives false if the key lacks this right. It also succeeds if there is no entry. */
   unblock(address: string): Pending<boolean>;
-  /** The lock of any other client stays. */
+  /** Breaks only the locks of these clients. */
   breakLocks(addresses: readonly string[]): Pending<void>;
 }
 
-/** A worker at one image. */
+/** What a worker needs to operate on one image. */
 export interface ImageSite {
   readonly ceph: ImagePort;
   /** The key of its row. */

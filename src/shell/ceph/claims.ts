@@ -26,7 +26,7 @@ export interface ClaimedImage {
   readonly isUsedByOther: boolean;
 }
 
-/** The number is at least the time, so that it also exceeds those in the images if the notes of the pool are lost. */
+/** The claim number is at least the wall time, so it exceeds those in images even if the pool's metadata is lost. */
 export function* claimPool(pool: PoolPort, epoch: number, wallMs: number): Task<void> {
   for (let own: string | null = null; ;) {
     const { claim } = parsePoolNotes(yield* wait(pool.list()));
@@ -57,7 +57,7 @@ export function* readClaimed(site: ImageSite): Task<ClaimedImage> {
   return { pool, notes, claim, isUsedByOther: noted !== null && noted.epoch !== site.epoch };
 }
 
-/** Like `readClaimed`, for work that relies on the row. The next turn takes the image over. */
+/** Like `readClaimed`, but also throws if another cluster used the image last. The next fencing epoch clears that. */
 export function* readUndisturbed(site: ImageSite): Task<ClaimedImage> {
   const claimed = yield* readClaimed(site);
   if (!claimed.isUsedByOther) return claimed;
@@ -80,7 +80,7 @@ export function* noteWriters(site: ImageSite, addresses: readonly string[]): Tas
 /** Precedes the first write of a replacement. Returns the number for `noteDone`. */
 export function* noteCopy(site: ImageSite, before: string): Task<number> {
   const number = nextCopyNumber((yield* wait(site.ceph.ownNotes())) ?? new Map());
-  // The number is from before any later writer only if this one is still admitted after the read.
+  // Confirm that this writer is still admitted. Only then was `number` read before any later writer began.
   yield* wait(site.catchUp());
   const row = site.machine().sharedVolumes.get(site.image);
   if (row?.replacing !== before || !unfencedWriters(row).some(({ node }) => node === site.self))

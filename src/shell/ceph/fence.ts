@@ -18,17 +18,17 @@ import { writerKey } from "./image-notes.ts";
 import { endedNote, hasEnded, type PoolNotes, renewalNote } from "./pool-notes.ts";
 
 const hourMs = 3_600_000;
-/** A process that has ended may still have writes in flight. One that is frozen may continue at any time. */
+/** Blocklist durations. An ended process may still have writes in flight; a frozen one may continue at any time. */
 export const entryMs = { ended: hourMs, unknown: 10 * 365 * 24 * hourMs } as const;
-/** A removal begins within this time after its note, and its request has the same limit. */
+/** `renew` sends its unblock request within this time after recording the renewal. The request has the same limit. */
 const removalMs = 30_000;
 export const renewalMs = 2 * removalMs;
-/** Each costs a request, so one release forgets only so many notes of earlier ones. */
+/** Maximum number of old `ended` notes that one release deletes, because each costs a request. */
 const mostForgotten = 4;
 
 interface Fence {
   readonly addresses: readonly string[];
-  /** These probably have an entry already. */
+  /** Addresses that are probably blocklisted already. */
   readonly others: readonly string[];
   readonly mayRenew: boolean;
 }
@@ -53,7 +53,8 @@ export function* releaseWriters(site: ImageSite, addresses: readonly string[], i
     return;
   }
   const { pool } = yield* readClaimed(site);
-  // This worker may never reach the log again. Without the note, the next owner would wait for the short entry to end.
+  // Record the exit in Ceph, in case this worker never reaches the log again. Otherwise the next owner would have to
+  // wait for the short blocklist entry to expire.
   for (const address of addresses.filter((one) => !hasEnded(pool, one)))
     yield* wait(ceph.pool.add(endedNote(wallClock(), address)));
   const list = yield* enforce(site, yield* readPoolNotes(site), { addresses, others: [], mayRenew: false });
@@ -100,18 +101,24 @@ function* addEntries({ ceph }: ImageSite, pool: PoolNotes, { addresses, others }
     return yield* wait(ceph.blocklist());
   }
   const list = yield* add(addresses);
-  // An admin has removed these, or they have just ended.
+  // Add the entries that an admin has removed, or that have just expired.
   const absent = [...addresses, ...others].filter((address) => !list.untilMs.has(address));
   return absent.length === 0 ? list : yield* add(absent);
 }
 
-/** The note of a writer is forgotten when its entry has been read back. For an ended process, once is enough. */
+/**
+ * Returns whether the address is blocklisted for long enough. For an ended process, one verification suffices; the
+ * absence of its writer key in the metadata shows that this was done.
+ */
 function isEnough(list: Blocklist, pool: PoolNotes, notes: Notes | null, address: string): boolean {
   if (!hasEnded(pool, address)) return isLasting(list, address);
   return notes?.has(writerKey(address)) !== true || leftMs(list, address) >= entryMs.ended / 2;
 }
 
-/** Returns false if the key may not remove entries. After an error, the note stays, because a removal may follow. */
+/**
+ * Replaces a short blocklist entry by a long one. Returns false if the key may not remove entries. After an error, the
+ * renewal stays recorded, because the removal may still take effect.
+ */
 function* renew(site: ImageSite, address: string): Task<boolean> {
   const { ceph, clock } = site;
   const beganMs = clock();
@@ -125,7 +132,7 @@ function* renew(site: ImageSite, address: string): Task<boolean> {
   return !isRefused;
 }
 
-/** A daemon that was killed leaves its note. Its removal is over when its worker has been alive for `renewalMs`. */
+/** Deletes the renewal notes of killed daemons. No unblock is pending once the worker was alive for `renewalMs`. */
 function* forgetEndedRenewals(site: ImageSite, { renewals }: PoolNotes, addresses: readonly string[]): Task<void> {
   const { awaitedRenewals: awaited, clock } = site;
   for (const { note, node } of renewals.filter(({ address }) => addresses.includes(address))) {

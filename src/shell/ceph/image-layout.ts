@@ -37,8 +37,8 @@ export function requireLayout({ ceph }: ImageSite, notes: Notes, volume: Volume)
 }
 
 /**
- * Returns the disks of the image if they do not lead to `known`. With `mayBeOlder`, `known` may be from before the
- * image got a disk, so a disk that it lacks does not count as deleted.
+ * Returns the layout recorded in the image, unless `known` equals it or derives from it. With `mayBeOlder`, `known` may
+ * predate a disk of the image, so a disk that it lacks does not count as deleted.
  */
 export function newerLayout(notes: Notes, known: Volume, mayBeOlder: boolean): Volume | null {
   const noted = layoutIn(notes);

@@ -24,7 +24,7 @@ export function layoutKey(claim: Claim | null, layout: Volume): string {
   return `layout.${claim?.number ?? 0}.${layout.diskMib}.${disksOf(layout).length}`;
 }
 
-/** With the number 0 or without one, an address names a whole machine. */
+/** Skips addresses whose nonce is 0 or missing, because they name a whole machine. */
 export function writersIn(notes: Notes): readonly string[] {
   const found = matching(notes, /^writer\.((?:[\w.-]{1,80}|\[[\da-f:.]{1,80}\]):\d{1,5}\/[1-9]\d{0,19})$/);
   return found.map(([, address = ""]) => address).sort();
@@ -39,12 +39,12 @@ export function claimIn(notes: Notes): Claim | null {
   return latestClaim(found.map(([, number, epoch]) => ({ number: Number(number), epoch: Number(epoch) })));
 }
 
-/** A recovered cluster uses the indexes of its log again, so they cannot order the copies. */
+/** Replacements have their own counter, because a recovered cluster reuses log indexes. */
 export function nextCopyNumber(notes: Notes): number {
   return Math.max(latestCopy(notes), closedCopies(notes)) + 1;
 }
 
-/** Returns the snapshot that must be copied back. Only the last copy that has begun knows what the image has. */
+/** Returns the snapshot to copy back if the latest replacement is unfinished. Earlier ones do not matter. */
 export function openReplacement(notes: Notes): string | undefined {
   const latest = latestCopy(notes);
   return latest <= closedCopies(notes) || notes.has(`done.${latest}`) ? undefined : notes.get(`copy.${latest}`);

@@ -17,7 +17,7 @@ export function* surveyImage(site: ImageSite): Task<ImageSurvey> {
   const { notes, ...claimed } = yield* readClaimed(site);
   if (notes === null) return { addresses: [] };
   const found = { ...claimed, notes };
-  // Whatever this cluster has noted was committed before. So a daemon that was frozen finds it in its row after this.
+  // This daemon may have been frozen. The cluster commits before it writes metadata, so catching up updates the row.
   if (strangersIn(site, notes).length > 0 || newerDisks(site, found) !== undefined) yield* wait(site.catchUp());
   const row = site.machine().sharedVolumes.get(site.image);
   const strangers = row?.isInDoubt === true ? [] : strangersIn(site, notes);
@@ -65,7 +65,10 @@ function* requireHarmless(site: ImageSite, { pool, notes }: Found, strangers: re
   if (unknown !== undefined) throw unknownWriter(site, unknown);
 }
 
-/** A cluster that has lost the pool may still note one copy, which it then never begins. The value voids that note. */
+/**
+ * Returns the claim to record in the image, if it is missing. A cluster that has lost the pool may still record one
+ * replacement, which it never begins; the claim's value invalidates that record.
+ */
 function missingClaim({ claim, notes }: Found, isOpen: boolean): Pick<ImageSurvey, "claimNote"> {
   if (claim === null || notes.has(claimKey(claim))) return {};
   return { claimNote: { key: claimKey(claim), value: String(isOpen ? 0 : nextCopyNumber(notes)) } };

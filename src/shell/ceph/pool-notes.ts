@@ -53,7 +53,7 @@ export function parsePoolNotes(notes: readonly string[]): PoolNotes {
   return { claim: latestClaim(claims), ended, renewals };
 }
 
-/** Two clusters that confirm at once may take the same number. */
+/** The epoch breaks ties, because two clusters that confirm at once may take the same number. */
 export function latestClaim(claims: readonly (Claim | null)[]): Claim | null {
   const given = claims.filter((claim) => claim !== null);
   return given.sort((one, other) => one.number - other.number || one.epoch - other.epoch).at(-1) ?? null;

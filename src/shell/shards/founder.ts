@@ -55,7 +55,7 @@ const pageRows = 4_000;
 
 export class Founder {
   readonly #parts: FounderParts;
-  /** By the parent, which refuses while a batch has locked keys. Writers wait, so the first pauses are very short. */
+  /** Backoff for a parent shard that refuses while a batch has locked keys. It starts short, because writers wait. */
   readonly #refusals = new GrowingPauses(1, stepWithinMs);
   #isBusy = false;
   #isStopped = false;
@@ -69,7 +69,7 @@ export class Founder {
   get founding(): GroupId | null {
     const { self, groups } = this.#parts;
     if (!this.#isBusy) return null;
-    // The row has the id before the reply does.
+    // Fall back to the row of `meta`, which has the group id before the reply arrives.
     return (
       this.#group ?? listShards(groups.meta.replica.machine).find(({ founder }) => founder === self)?.group ?? null
     );

@@ -112,7 +112,7 @@ export class KeyGroups {
     const begin: Envelope = { ...envelope, command: { kind: "batch-begin", asked, operations } };
     const begun = yield* this.calls.attempt(0, { kind: "submit", envelope: begin }, timeoutMs);
     const { id: group, replica, requests } = this.#meta;
-    // Without an id, it is the reply from the time when `meta` had the keys.
+    // No batch id: this is a retry, and the stored reply dates from when `meta` had the keys.
     const { id } = begun.ok ? (begun.value as Partial<BatchBegun>) : {};
     if (id === undefined) return { reply: begun, group };
     for (; ; yield* wait(requests.nextChange(deadline - this.#clock()))) {
@@ -133,7 +133,7 @@ export class KeyGroups {
     }
   }
 
-  /** Returns the reply from the time when one group had all these keys. Each of their shards has taken it along. */
+  /** Returns the stored reply if the request ran when one group had all these keys. Each new shard inherits it. */
   *#earlierReply(envelope: Envelope, operations: readonly KvOperation[], deadline: number): Task<GroupReply | null> {
     const { calls } = this;
     const parts = partsOf(this.#machine, operations);
@@ -175,7 +175,7 @@ export class KeyGroups {
     if (shards.length === 1 || listing.read?.consistent !== true) return mergedListing(yield* read, listing);
     const whole = { meta: this.#meta, calls, listing, deadline: this.#clock() + leftMs };
     const page = mergedListing(yield* wholePages(whole, read), listing);
-    // A client continues after the last key of a page.
+    // Retry an empty page, because a client needs a last key to continue from.
     if (page.more && page.records.length === 0)
       throw new UserError("CHANGE_PENDING", "the first keys were deleted during the listing");
     return page;
@@ -188,7 +188,7 @@ export class KeyGroups {
       try {
         return yield* attempt(deadline - this.#clock());
       } catch (error) {
-        // The requests of `meta` have done all that is possible.
+        // Without shards, the request to `meta` has already done its own retries.
         if (!mayPass(error) || (!this.isSharded && error.code !== "CHANGE_PENDING")) throw error;
         if (deadline - this.#clock() <= retryMs) throw this.#failure(error, timeoutMs, write?.isInDoubt === true);
         yield* wait(this.#meta.requests.nextChange(retryMs));

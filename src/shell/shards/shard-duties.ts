@@ -101,7 +101,7 @@ export class ShardDuties {
     const rows = listShards(machine);
     const isChanged = rows.length !== this.#rows.length || rows.some((row, at) => row !== this.#rows[at]);
     this.#rows = rows;
-    // The replica of `meta` is in the middle of a step.
+    // Deferred, because the replica of `meta` is in the middle of a step.
     if (isChanged) this.#ports.soon(() => this.#follow());
     this.#batches.wake();
   }

@@ -66,7 +66,7 @@ export class ShardKeeping {
       if (record !== undefined && step !== null) yield* this.#carryOut(group, record, step);
       else if (upkeep !== null) yield* this.#submit(group, upkeep);
       else if (record?.founder == null) return;
-      // Writers wait for a founding.
+      // Keep checking while the shard is being founded, because writers wait for it.
       else yield* wait(group.requests.nextChange(foundingPauseMs));
     }
   }

@@ -106,7 +106,7 @@ function* until(group: Group, deadline: number, obstacle: () => string | null): 
   }
 }
 
-/** A request that would be held back does not go to the log. */
+/** Waits for locked keys, and throws for moved ones, before it proposes a request that the log would refuse. */
 function* submit(group: Group, envelope: Envelope, deadline: number): Task<Reply> {
   const { replica, requests } = group;
   const obstacle = (): string | null => {
@@ -235,7 +235,7 @@ function* requestsAfter(group: Group, { after, mayOmit }: Asked<"requests">, atL
   return { ...page, more: page.reached < replica.appliedIndex };
 }
 
-/** The former leader reports only that it has stepped down. */
+/** Waits until the new leader is known, because the former one reports only that it has stepped down. */
 function* transfer(group: Group, to: NodeId | null, deadline: number): Task<NodeId | null> {
   const { replica, requests } = group;
   yield* wait(requests.transfer(to, deadline - group.clock()));

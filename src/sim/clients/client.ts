@@ -30,7 +30,7 @@ const onceLimit = 50;
 const vmNames = 5;
 /** Additional VMs if clients move VMs all the time: each can have only one move at a time. */
 const moreVms = 20;
-/** The name of a VM with a disk. The daemon refuses to move such a VM, so clients do not ask for it. */
+/** The name of a VM that always has a disk. Unless `movesDisks` is set, clients request no cold migration of it. */
 const withDisk = "vm-4";
 
 export interface ClientOptions {
@@ -224,7 +224,7 @@ export class Client {
         start: this.#chance.happens(0.8),
       };
     }
-    // A change of a VM that exists. Its room and its traces must follow.
+    // Change an existing VM, to test that its reservation and its trace lines follow the change.
     if (kind < 0.5 && movesDisks && moveShare !== undefined) return this.#vmChange(name);
     if (kind < 0.55) return { kind: "vm-stop", name, force: this.#chance.happens(0.3) };
     if (kind < 0.6) return { kind: "vm-pause", name };
@@ -240,7 +240,7 @@ export class Client {
     return { kind: "vm-set", name, cpus: this.#chance.pick([1, 2]), memoryMib: this.#chance.pick([32, 64, 1_024]) };
   }
 
-  /** The guests of VMs must have the disks that the state has decided. */
+  /** Draws a command about disks, to test that guests get the disks that the state has recorded. */
   #volumeCommand(name: Name): Command {
     const disk = this.#chance.pick(["data", "logs"]);
     const kind = this.#chance.next();

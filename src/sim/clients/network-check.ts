@@ -1,4 +1,4 @@
-/** Checks at the end of a run that the plans of the workers let every two guests of a network meet. */
+/** Checks at the end of a run that the network plans of the workers connect every two guests of a network. */
 
 import type { NetworkPlan } from "../../machine/model/networks/network-plan.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
@@ -43,7 +43,7 @@ function guestsOn({ id, replica, host }: SimulatedNode): readonly Guest[] {
     );
 }
 
-/** Returns what keeps the packets of `one` from `other`, or null. */
+/** Returns why the packets of `one` cannot reach `other`, or null if they can. */
 function obstacleBetween(one: Guest, other: Guest): string | null {
   const here = one.plan;
   const there = other.plan;

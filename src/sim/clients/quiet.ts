@@ -183,10 +183,9 @@ function unfinished(world: World, operator: Operator, clients: readonly Client[]
 }
 
 /**
- * Returns whether the move of a VM cannot go on: all copies of its disk are on workers that were removed from the
- * cluster, or the VM was preempted, and there is no room on the worker with its disk. The third case cannot happen to
- * daemons, because they register as workers only when they have a lease: the worker was removed before it had one, so
- * its lease cannot expire.
+ * Returns whether a migration is stuck for a valid reason: all copies of the disk are on removed workers; or the VM was
+ * preempted, and the worker with its disk has no capacity; or the owner was removed before it had a lease that could
+ * expire. The last case occurs only here, because daemons register as workers only when they have a lease.
  */
 function cannotMove(world: World, machine: MachineState, name: string): boolean {
   const vm = getVm(machine, name);

@@ -41,7 +41,7 @@ export class MemoryDisk implements NodeDisk {
     then();
   }
 
-  /** Writes after a lost one do not fit. The chain of checksums reveals this at the next start. */
+  /** Ignores writes to a damaged disk, as after a lost write. The chain of checksums shows it at the next start. */
   #commit(write: GroupWrite): void {
     if (this.#damage !== null) return;
     this.#disk.commit(write);

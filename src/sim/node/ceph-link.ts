@@ -1,4 +1,4 @@
-/** The way from a simulated machine to Ceph. Requests and writes can arrive long after their sender has gone. */
+/** The connection from a simulated machine to Ceph. Requests and writes can arrive long after their sender died. */
 
 import { UserError } from "../../base/errors.ts";
 import type { Pending } from "../../shell/ports.ts";
@@ -14,7 +14,7 @@ interface Pace {
 }
 
 const ofWrites: Pace = { mostMs: 30, slowChance: 0.03 };
-/** A start has a dozen requests. */
+/** Requests are faster than writes, because the start of a VM needs a dozen of them. */
 const ofRequests: Pace = { mostMs: 15, slowChance: 0.01 };
 const slowMs = 2_500;
 const retryMs = 100;
@@ -34,7 +34,7 @@ export class CephLink implements CephWay {
     return !host.isFrozen && world.ceph.isReachedBy(member.name);
   }
 
-  /** Calls `arrive` when a message reaches Ceph, whatever has become of the daemon. */
+  /** Calls `arrive` when a message reaches Ceph, even if the daemon has died meanwhile. */
   send(arrive: () => void, mayWait = true, pace = ofWrites): void {
     const { scheduler, ceph } = this.#node.world;
     const attempt = (): void => {

@@ -1,4 +1,4 @@
-/** The simulated Ceph, as `shell/ceph` asks it. */
+/** Implements the ports of `shell/ceph` on the simulated Ceph. */
 
 import { UserError } from "../../base/errors.ts";
 import type { ImagePort } from "../../shell/ceph/ceph-port.ts";
@@ -8,7 +8,10 @@ import type { Ceph, Image } from "../world/ceph.ts";
 /** Takes requests to Ceph. An effect may throw a `UserError`. */
 export interface CephWay {
   ask<Value>(effect: () => Value): Pending<Value>;
-  /** `what` is for the problem if the sender must change nothing. Without `mayBeLate`, a timeout ends the request. */
+  /**
+   * `what` describes the change in the problem that is recorded if the sender is not allowed to change anything. If
+   * `mayBeLate` is false, a timeout ends the request.
+   */
   change<Value>(what: string, effect: () => Value, mayBeLate?: boolean): Pending<Value>;
 }
 

@@ -1,4 +1,4 @@
-/** Links between simulated guests and the second copies of their volumes. They outlive daemons, as real ones do. */
+/** Links between simulated guests and the replicas of their volumes. They outlive daemons, as real ones do. */
 
 import type { Request } from "../../worker/vms/event.ts";
 import { joinedVm, mayFill, mayReopen, usesVolume } from "../../worker/vms/second-copy.ts";
@@ -9,7 +9,7 @@ import type { SimulatedNode } from "./node.ts";
 
 const fillMs = { least: 20, most: 600 };
 const lookEveryMs = 20;
-/** So often the copy is made durable, and the oldest marked writes are forgotten. */
+/** Interval at which the replica is made durable, and the oldest writes leave the dirty bitmap. */
 const ageEveryMs = 1_500;
 
 type FillRequest = Extract<Request, { kind: "link-copy" | "join-copy" | "fill-copy" | "watch-link" }>;
@@ -67,7 +67,7 @@ export class CopyLinks {
     return since;
   }
 
-  /** Holds a guest that has just started until it is linked or unlinked. */
+  /** Keeps a newly started guest paused until it is linked to its replica, or unlinked. */
   awaitLink(uuid: string, since: number): void {
     const volume = this.#node.host.volumes.fileOf(uuid);
     if (volume === undefined) return;
@@ -76,13 +76,13 @@ export class CopyLinks {
     if (isBroken) this.#node.host.pauseOf(uuid)?.stop("awaits-link");
   }
 
-  /** Holds a guest that arrives until it is linked or unlinked. */
+  /** Keeps a guest that arrives by live migration paused until it is linked to its replica, or unlinked. */
   awaitJoin(uuid: string, since: number): void {
     this.#joined.set(uuid, { file: noFile(), since, isBroken: true });
     for (const reason of ["arriving", "awaits-link"] as const) this.#node.host.pauseOf(uuid)?.stop(reason);
   }
 
-  /** Called when a guest continues. One that has arrived writes its copy from now on. */
+  /** Called when a guest resumes. After a live migration, the guest writes its replica from now on. */
   completeJoin(uuid: string): void {
     const link = this.#joined.get(uuid);
     const volume = this.#node.host.volumes.fileOf(uuid);
@@ -98,7 +98,7 @@ export class CopyLinks {
     return this.#joined.has(uuid) || this.#node.host.volumes.fileOf(uuid)?.link !== undefined;
   }
 
-  /** Flushes the second copy of a guest that is about to be suspended. Returns false if its link is broken. */
+  /** Flushes the replica of a guest that is about to be suspended. Returns false if its link is broken. */
   flush(uuid: string): boolean {
     const { host } = this.#node;
     const link = host.volumes.fileOf(uuid)?.link;
@@ -107,7 +107,7 @@ export class CopyLinks {
     return link?.isBroken !== true;
   }
 
-  /** The marks of writes end with the process. One that ends in order flushes both files. */
+  /** Called when a process ends, which loses its dirty bitmap. A clean shutdown flushes the volume and the replica. */
   endProcess(uuid: string, isOrderly: boolean): void {
     const volume = this.#node.host.volumes.fileOf(uuid);
     const link = volume?.link;
@@ -218,7 +218,7 @@ export class CopyLinks {
     });
   }
 
-  /** Returns a new file for the copy. The copy on the host `repaired` gets only the marked records. */
+  /** Returns a new file for the replica. With `repaired`, the existing replica there gets only the dirty records. */
   #filled(uuid: string, volume: GuestVolume, repaired: SimulatedNode | undefined): GuestVolume {
     this.#node.host.volumes.advance(uuid);
     const former = repaired?.host.volumes.fileOf(uuid);

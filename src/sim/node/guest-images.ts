@@ -17,7 +17,7 @@ interface Guest {
 
 export class GuestImages {
   readonly link: CephLink;
-  /** The addresses of the processes that have closed their images in order. A power cut loses this record. */
+  /** The addresses of the processes that have closed their images cleanly. A power cut clears this set. */
   readonly closed = new Set<string>();
   readonly #node: SimulatedNode;
   /** By uuid of the VM. */

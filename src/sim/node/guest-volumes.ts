@@ -21,13 +21,13 @@ export interface GuestVolume {
   modifiedMs?: number;
   /** Since when the guest writes, or null if it does not. */
   sinceMs: number | null;
-  /** The second copy, which gets every record until the link is broken. */
+  /** The replica, which gets every record until the link is broken. */
   link?: { readonly file: GuestVolume; readonly since: number; isBroken: boolean; isAwaited?: boolean } | undefined;
   /** Why the guest stands still until its process ends. */
   fault?: DiskFault | undefined;
-  /** The row of the second copy to which this file was equal when it came to rest. */
+  /** The `since` of the replica that was equal to this file when the guest's process ended. */
   equalSince?: number | undefined;
-  /** The guest's process knows that this copy lacks at most the records `after` this number. */
+  /** The dirty bitmap in the guest's process: the replica `file` lacks at most the records after number `after`. */
   marked?: { readonly file: GuestVolume; after: number } | undefined;
 }
 
@@ -40,9 +40,9 @@ export class GuestVolumes {
   readonly #inodes = new WeakMap<GuestVolume, string>();
   #files = 0;
   #boot = { count: 0, atMs: 0 };
-  /** The notes beside the files. */
+  /** The stamps that are stored beside the files. */
   readonly notes = new Map<string, StampNote>();
-  /** The file to which the marked writes of an owner refer. This lies in the data directory, and not in the pool. */
+  /** The file to which the owner's dirty bitmap refers. This record is in the data directory, not in the pool. */
   readonly bases = new Map<string, GuestVolume>();
   /** The files that have become snapshots. */
   readonly kept: (Pick<GuestVolume, "records" | "origin"> & { readonly uuid: string })[] = [];
@@ -135,7 +135,7 @@ export class GuestVolumes {
     const flushed = disk.records - (disk.records % recordsPerFlush);
     disk.durable = Math.max(disk.durable, flushed);
     this.#world.written.set(uuid, { records: disk.records, flushed });
-    // A copy that has lost records has a gap.
+    // A replica that has lost records does not advance, because it would have a gap.
     if (link === undefined || link.isBroken || link.file.records !== before) return;
     link.file.records = disk.records;
     if (more > 0) link.file.modifiedMs = Math.max(link.file.modifiedMs ?? 0, disk.sinceMs);
@@ -157,7 +157,7 @@ export class GuestVolumes {
     return this.#volumes.get(uuid);
   }
 
-  /** Puts a filled copy in the place of the former one, whose stamp it gets. */
+  /** Replaces the file of a replica after a resync. The new file inherits the stamp. */
   place(uuid: string, file: GuestVolume): void {
     this.#volumes.set(uuid, file);
     this.bases.delete(uuid);
@@ -181,7 +181,7 @@ export class GuestVolumes {
   #factsOf(file: GuestVolume): FileFacts {
     const inode = this.#inodes.get(file) ?? String(++this.#files);
     this.#inodes.set(file, inode);
-    // A whole second would pass for a rounded time.
+    // Add 0.5 ms, because a time in whole seconds would look rounded.
     return {
       inode,
       birth: "",
@@ -197,7 +197,7 @@ export class GuestVolumes {
     if (file !== undefined) this.kept.push({ uuid, records: file.records, origin: file.origin });
   }
 
-  /** Simulates a power cut. From the latest copy, it may take what the guest has not flushed. */
+  /** Simulates a power cut. Even the latest copy may lose the records that the guest has not flushed. */
   losePower(): void {
     for (const [uuid, disk] of this.#volumes) {
       this.end(uuid);

@@ -392,7 +392,7 @@ export class Host {
       recordProblem(this.#world, `VM ${process.name} continues on a disk that a former link may still write`);
     this.links.completeJoin(uuid);
     process.pause.resumeAfter("resume");
-    // The driver would hold a guest that awaits its admission. Here it writes, which shows the mistake of the worker.
+    // The real driver keeps a guest paused until it is admitted. Here it writes, to expose a bug of the worker.
     if (this.images.clientOf(uuid) !== undefined) this.images.begin(uuid);
     else if (this.volumes.has(uuid)) this.volumes.begin(uuid, process.name);
     if (process.awaitsBoot) this.#boot(process);
@@ -436,7 +436,7 @@ export class Host {
     if (this.hangsInKernel || (!force && this.trouble.stop === "fails")) return false;
     if (!force && this.trouble.stop === "hangs") return true;
     const process = this.processes.get(uuid);
-    // In a trace, `host-stop` says that the guest has run until then.
+    // An overdue process ends with `host-kill`, because `host-stop` in a trace means that the guest ran until then.
     const how = force && process?.isOverdue === true ? "host-kill" : "host-stop";
     // A new process of the same VM must not be stopped.
     this.#world.scheduler.after(
@@ -460,7 +460,7 @@ export class Host {
       const isSynced = kindOf(process.name) === "task" || this.volumes.has(process.uuid);
       const isNew = this.#node.clock.localMs() - process.startedMs < writeBackMs;
       process.afterPowerCut = isNew && !isSynced ? "nothing" : "directory";
-      // No daemon will look for it.
+      // Without its directory, no daemon will look for this process.
       if (process.afterPowerCut === "nothing") this.processes.delete(process.uuid);
     }
   }

@@ -1,6 +1,6 @@
 /**
- * The simulated programs that write an image at rest. They get their turns from the real worker, and take the steps of
- * a copier in `spec/SharedVolumes.tla`. All errors are `UserError`s.
+ * The simulated programs that write an image that no guest uses. They get their fencing epochs from the real worker,
+ * and take the steps of a copier in `spec/SharedVolumes.tla`. All errors are `UserError`s.
  */
 
 import { present } from "../../base/assert.ts";
@@ -47,7 +47,7 @@ export class ImageTools {
     };
   }
 
-  /** Creates the image of a draft. `finish` may commit a step in the same turn. */
+  /** Creates the image of a staging volume. `finish` may commit a step in the same fencing epoch. */
   *make(name: string, content: string, finish?: (turn: Turn) => Task<void>): Task<void> {
     const link = this.#link;
     yield* wait(link.change("creates an image", () => this.#node.world.ceph.create(name)));
@@ -58,7 +58,7 @@ export class ImageTools {
     });
   }
 
-  /** Undoes a replacement that is open. */
+  /** Rolls back an unfinished replacement. */
   copyBack(name: string): Task<void> {
     return this.inTurn(name, (turn, client) => this.#copyBack(turn, client));
   }
@@ -109,7 +109,7 @@ export class ImageTools {
     const snapshot = `before-${client.addresses.join()}`;
     yield* wait(this.#link.change("takes a snapshot", () => image.snapshots.set(snapshot, image.content)));
     yield* wait(turn.commit({ kind: "shared-replace", snapshot }));
-    // Until the entry that closes it, the replacement may count or not.
+    // Until `shared-replaced` is committed, a guest may find either the old or the new content.
     image.promised.add(content);
     yield* this.#copy(turn, client, snapshot, content);
     yield* wait(turn.commit({ kind: "shared-replaced" }));

@@ -75,7 +75,7 @@ export class LinkStamps {
     return { stamps, found: found === null ? undefined : tracedResync(found, whole) };
   }
 
-  /** After a move to the second copy, the guest goes on with the file here. */
+  /** Checks stamps before `join`: after a live migration to the worker with the replica, the guest uses that file. */
   beforeJoin({ to }: Asked, join: () => void): void {
     const node = this.#node;
     const uuid = this.#uuid;
@@ -107,7 +107,9 @@ export class LinkStamps {
     spawn(this.#stamps.own.noteRecorded(this.#uuid));
   }
 
-  /** Also watches the own file, for as long as the request is open. */
+  /**
+   * Advances the stamp periodically while the request is open, and reports a disk fault if the file fails its check.
+   */
   keepTicking(hasWritten = false): void {
     const node = this.#node;
     const uuid = this.#uuid;

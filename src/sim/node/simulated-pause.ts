@@ -1,4 +1,4 @@
-/** Stops and resumes a simulated guest by the rules of the QEMU driver. It outlives daemons, as their markers do. */
+/** Pauses and resumes a simulated guest like the QEMU driver. The state outlives the daemon, like marker files. */
 
 import { type PauseReason, PauseReasons, type PauseStep } from "../../machine/model/vms/pause-reasons.ts";
 

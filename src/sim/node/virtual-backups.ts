@@ -1,7 +1,7 @@
 /**
- * Scheduled backups on a simulated node. The loop, the turns, the choice of expired files and the times of verification
- * are those of the daemon. The process of a turn takes the steps of `backup/scheduled-backup.ts` in the same order, on
- * files without content. It boots no copy.
+ * Scheduled backups on a simulated node. The loop, the backup slots, the choice of expired files and the times of
+ * verification are those of the daemon. The backup process takes the steps of `backup/scheduled-backup.ts` in the same
+ * order, on files without content. It boots no copy.
  */
 
 import { UserError } from "../../base/errors.ts";
@@ -84,7 +84,7 @@ class VirtualTurn implements RunningBackup {
     const { node, target } = this.#parts;
     const { key, runMs, turn, vm, lastGood } = this.#job;
     const own = yield* this.#access(() => target.list(key));
-    // An earlier turn may have ended between its file and its report.
+    // An earlier attempt may have written its file, and ended before it reported this.
     const written = own.find((file) => file.runMs === runMs && target.chainLength(key, file.name) > 0);
     if (written !== undefined) return { file: written, isVerified: true };
     const latest = own[0]?.name ?? "";

@@ -22,7 +22,7 @@ import { pending } from "./virtual-timers.ts";
 
 const times = { bootDeadlineMs: 5_000, stopGraceMs: 2_000, moves: { advanceWithinMs: 4_000, handOverWithinMs: 1_500 } };
 const drivers: ReadonlySet<DriverName> = new Set<DriverName>(["process", "qemu"]);
-/** Leases count on the time that these requests take. */
+/** Requests that `slowVmsMs` does not delay, because leases depend on their timing. */
 const urgent: ReadonlySet<MachineRequest["kind"]> = new Set(["launch", "renew", "sight", "stop"]);
 
 /** Callbacks for the outcome of a request. */

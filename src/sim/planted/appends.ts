@@ -199,7 +199,7 @@ const plantedLeaders: readonly (() => PlantedBug)[] = [
     caughtBy: ["AdvanceCommitIndex"],
     ...changingMessage("AppendEntriesResponse", (message, raft) => {
       const last = byMatch(raft).at(-1);
-      // Without its own acknowledgements, a learner would never become a voter.
+      // Leave the acknowledgements of learners intact, because otherwise no learner would become a voter.
       const isWrong = message.matchIndex % 2 === 0 && raft.progress.get(message.from)?.isLearner === false;
       return raft.role === "Leader" && message.success && isWrong && last !== undefined ? { from: last } : undefined;
     }),

@@ -14,7 +14,7 @@ export const plantedBonds: readonly (() => PlantedBug)[] = [
   () => ({
     name: "bound-vm-started-without-a-lease",
     caughtBy: ["LaunchVm", "two owners"],
-    // Its reports do not claim a lease, so that the start is the first wrong step.
+    // Remove `holdsLease` from reports, so that the start is the first wrong step.
     changeEvent: (event) => {
       if (event.event !== "ReportVm") return event;
       const { holdsLease: _, ...rest } = event;

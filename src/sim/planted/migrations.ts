@@ -202,7 +202,7 @@ export const plantedMigrations: readonly (() => PlantedBug)[] = [
   () => ({
     name: "memory-awaited-without-the-image",
     caughtBy: ["image"],
-    // The worker asks for something else instead, because it needs an answer.
+    // Replace `bring-image` by a harmless request, because the worker waits for an answer.
     vmEffects: ({ id: self }, effects) =>
       effects.map((effect) =>
         effect.kind === "bring-image" && effect.vm.owner !== self

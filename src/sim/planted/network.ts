@@ -66,7 +66,7 @@ export const plantedNetwork: readonly (() => PlantedBug)[] = [
   () => ({ name: "groups-mixed-up", caughtBy, ...deliveringStrayMessages((message) => message) }),
   () => ({
     name: "message-of-another-cluster-accepted",
-    // Its sender has no trace here.
+    // `TRACE_GAP` counts too, because the sender of the message has no trace in this run.
     caughtBy: [...caughtBy, "TRACE_GAP"],
     ...deliveringStrayMessages((message) => ({ ...message, from: message.from.replace("00000000", "ffffffff") })),
   }),

@@ -69,10 +69,10 @@ export interface PlantedBug {
    */
   readonly disks?: "deleted-when-sent" | "reported-too-early" | "not-synced" | "last-part-omitted";
   /**
-   * A second copy is reported before it is durable; QEMU connects again after its link has broken; a repair sends only
-   * the writes since the exclusion; a worker does not end the link to its copy when it takes over; the files count as
-   * equal after any end of the process; or a guest runs before it has its link. In a live migration, the guest
-   * continues at the target without its link.
+   * A replica is reported before it is durable; QEMU connects again after its link has broken; a repair sends only the
+   * writes since the exclusion; a worker does not end the link to its copy when it takes over; the files count as equal
+   * after any end of the process; or a guest runs before it has its link. In a live migration, the guest continues at
+   * the target without its link.
    */
   readonly links?:
     | "not-synced"

@@ -155,7 +155,7 @@ export class KeyModel {
     if (result !== refusal) this.tree.write(request.operations, { ...origin, write: { name: nameOf(request) } });
   }
 
-  /** The group must have the keys as the tree does, as far as it would let anybody read them. */
+  /** Checks that each readable key of the group (owned and not locked) has the same state as in the model's tree. */
   #checkKeys(group: GroupId, keys: Iterable<{ readonly key: string }>, law: string): void {
     const state = this.stateOf(group);
     for (const { key } of keys) {
@@ -208,7 +208,7 @@ export class KeyModel {
     this.#takeEffect(request, resultOf({ ok: true, index: 0, value: outcome }), { batch: id });
   }
 
-  /** Nobody releases a lock of this batch any more, so no shard may still grant one. */
+  /** Checks that every shard has finished an ended batch, because a lock granted later would never be released. */
   #checkEnd(id: number): void {
     const { meta } = this;
     for (const { key } of getBatch(meta, id)?.operations ?? []) {
@@ -240,7 +240,10 @@ export class KeyModel {
     this.checkGroup(group);
   }
 
-  /** A recovered shard may lack writes, but none of a batch that `meta` keeps. The tree continues with its keys. */
+  /**
+   * Resets the model's tree to the keys of a recovered shard. The shard may have lost writes, but not those of a batch
+   * that `meta` still records.
+   */
   #acceptLosses(shard: number, state: MachineState, keys: ReadonlySet<string>): void {
     const doubtful = new Set<string>();
     for (const request of this.#requests.values()) {

@@ -1,4 +1,4 @@
-/** With the faults `late` and `duplicate`, the commands of a node itself also come seconds later. */
+/** With the faults `late` and `duplicate`, delays or repeats by seconds the commands that nodes submit themselves. */
 
 import type { Command, Envelope } from "../../machine/model/commands.ts";
 import { clientOfNode } from "../../machine/model/access/requester.ts";
@@ -10,7 +10,7 @@ import { attemptMs, noAnswer } from "./shard-world.ts";
 const ofNode = clientOfNode("");
 const ofLateCommand = clientOfNode("late-");
 
-/** Runs before a node submits a command. Throws `UserError` if the command only comes later. */
+/** Runs before a node submits a command. Throws `UserError` if the command is delayed instead of being sent now. */
 export function* disturb(node: ShardNode, group: GroupId, { client, command }: Envelope): Task<void> {
   const { chance, world } = node;
   if (!client.startsWith(ofNode) || client.startsWith(ofLateCommand)) return;

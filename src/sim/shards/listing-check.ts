@@ -36,7 +36,7 @@ export function beginListing(world: ShardWorld, listing: Listing): (page: Listed
       const fits = changes.map((change) => isSameState(change, seen));
       return [{ key, has: changes.slice(0, fits.indexOf(true) + 1), lacks: changes.slice(fits.lastIndexOf(true) + 1) }];
     });
-    // A recovery takes writes back.
+    // Skip these checks after a recovery, which may have undone writes.
     const problem = shardStats.recoveries === recoveries ? (halfOf(shown) ?? positionProblem(page, shown)) : undefined;
     if (problem !== undefined) recordProblem(world, problem);
   };

@@ -29,7 +29,7 @@ export function shardPorts(node: ShardNode, groups: Groups): ShardPorts {
     newId: () => node.newId(),
     start: (task) => node.startTask(task),
     soon: (work) => node.soon(work),
-    // The source of a new shard goes on while its keys are copied.
+    // Let virtual time pass, so that the parent of a new shard keeps working while its keys are copied.
     nextTurn: () => node.startTask(node.sleep(chance.exponential(13))),
     addMember: (requests, member, timeoutMs) => requests.change({ kind: "add-learner", member }, timeoutMs),
     readLog: (id) => node.startTask(storedGroup(node, id)),

@@ -9,7 +9,7 @@ export interface TargetFile extends KnownFile {
   readonly runMs: number;
 }
 
-/** Some accesses hang for so long that their worker loses its turn. */
+/** Probability that an access hangs for so long that its worker loses its backup slot. */
 const stallChance = 0.02;
 const stallMs = 6_000;
 

@@ -1,6 +1,6 @@
 /**
- * A simulated Ceph, with the laws of `spec/SharedVolumes.tla`. It has no lock, because a lock is no fence: only the
- * blocklist stops a write. The content of an image is a text that names its last write.
+ * A simulated Ceph, with the invariants of `spec/SharedVolumes.tla`. It has no lock, because a lock is no fence: only
+ * the blocklist stops a write. The content of an image is a text that names its last write.
  * `test/system/drivers/ceph-contract.test.ts` compares it with a real Ceph.
  */
 
@@ -20,11 +20,11 @@ export interface Image {
   content: string;
   readonly snapshots: Map<string, string>;
   readonly notes: Map<string, string>;
-  /** Disks have no places here, so it stays 0 unless a test sets it. */
+  /** The simulator does not model the layout of disks, so the size stays 0 unless a test sets it. */
   bytes: number;
   /** The processes that have it open. */
   readonly clients: Set<Client>;
-  /** Only the simulator knows these: the last client that could begin to write, and what a guest may find. */
+  /** For the checks only: the last client that could begin to write, and the contents that a guest may find. */
   newest: Client | null;
   promised: Set<string>;
 }
@@ -46,7 +46,10 @@ export class Ceph {
   isDown = false;
   /** The names of the hosts that do not reach it. */
   readonly cutOff = new Set<string>();
-  /** The hosts of a recovered cluster until an admin confirms the pool, and those of the former one after that. */
+  /**
+   * The hosts that must not change the pool: those of a recovered cluster until an admin confirms the pool, and those
+   * of the former cluster after that.
+   */
   readonly unconfirmed = new Set<string>();
   /** The clients that an admin has blocked. */
   readonly doomed = new Set<Client>();
@@ -101,7 +104,7 @@ export class Ceph {
     return addresses.filter((address) => !this.#isListed(address));
   }
 
-  /** Ceph keeps the first end of an entry. */
+  /** Adds an address to the blocklist. As in Ceph, an address that is listed already keeps its expiry time. */
   block(address: string, forMs: number): void {
     const { nowMs } = this.#scheduler;
     this.#changedMs = nowMs;
@@ -122,7 +125,7 @@ export class Ceph {
     };
   }
 
-  /** A process whose entry ends within a day can still write after that. */
+  /** Whether an address is blocked for more than a day. A shorter entry is no fence: the process can write later. */
   #isFenced(address: string): boolean {
     const { nowMs } = this.#scheduler;
     const { enforcedFromMs = Infinity, untilMs = 0 } = this.#blocklist.get(address) ?? {};
@@ -142,12 +145,12 @@ export class Ceph {
     });
   }
 
-  /** From now on, no write of an earlier client may arrive. */
+  /** Records `client` as the newest writer, unless it is fenced. From then on, no earlier client's write may arrive. */
   beginWriting(client: Client): void {
     if (!client.addresses.every((address) => this.#isFenced(address))) client.image.newest = client;
   }
 
-  /** A guest begins to read the image. */
+  /** Called when a guest begins to read the image. Reports a problem if the content is not among those `promised`. */
   checkContent(client: Client): void {
     const { name, content, promised } = client.image;
     if (this.isBlocked(client) || promised.has(content)) return;

@@ -101,7 +101,7 @@ export class Network {
     });
   }
 
-  /** Cuts the link from `from` to `to`, also for messages in transit. Returns the links to pass to `mend`. */
+  /** Cuts the link from `from` to `to`, also for messages in transit. Returns the links to pass to `repair`. */
   cut(from: NodeId, to: NodeId): readonly Link[] {
     const link = this.#link(from, to);
     link.cuts += 1;

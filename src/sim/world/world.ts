@@ -75,11 +75,11 @@ export interface World {
   /** Whether workers have little room, so that VMs preempt others. */
   readonly scarce: boolean;
   readonly workerCpus: number;
-  /** Up to this time passes before a machine begins a request about a VM. */
+  /** Maximum delay before a machine begins a request about a VM. */
   readonly slowVmsMs: number;
   /** Null if the nodes carry out no schedules of backups. */
   backups: BackupTarget | null;
-  /** It does nothing until a VM is in a pool of it. */
+  /** The simulated Ceph. It is idle until a VM uses one of its pools. */
   readonly ceph: Ceph;
   /** Probability that a started process never becomes ready. */
   hangChance: number;

@@ -34,7 +34,7 @@ const naturalSet: SetValue = new RuleSet("Nat", (value) => typeof value === "num
 const integerSet: SetValue = new RuleSet("Int", isInteger, "number");
 const realSet: SetValue = new RuleSet("Real", isInteger, "number");
 
-/** Makes the modules of numbers. Results beyond `largest`, or below the negative of its successor, are errors. */
+/** Makes the modules of numbers. Results outside `-largest - 1` .. `largest` are errors. */
 export function arithmeticModules(largest: number): Readonly<Record<string, BuiltinModule>> {
   const exact = (value: number): number => {
     if (value <= largest && value >= -largest - 1) return value;

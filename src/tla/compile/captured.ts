@@ -4,7 +4,7 @@ import { outer, type Binding, type Scope } from "./scope.ts";
 import type { Expression } from "../parse/syntax.ts";
 import { visitPartsIn } from "./surroundings.ts";
 
-/** What an expression may read that is evaluated after its value has been made. */
+/** What the body of a lazy function or set may read when it is evaluated later. */
 interface Captured {
   state: boolean;
   next: boolean;

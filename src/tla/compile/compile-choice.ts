@@ -11,10 +11,10 @@ import { FunctionValue, type Value } from "../values/value-kinds.ts";
 
 type Choose = Extract<Expression, { kind: "choose" }>;
 
-/** Smaller sets are searched. */
+/** Minimum size of a set for these shortcuts. Smaller sets use the plain search. */
 const fewestElements = 32;
 
-/** `set` is the compiled set of the CHOOSE, and `search` all of it. The search also makes all errors. */
+/** `set` is the compiled set of the CHOOSE. `search` is the plain search, the fallback that also reports all errors. */
 export function compileChoice(node: Choose, scope: Scope, set: Code, search: Code): Code {
   if (node.bound?.tuple !== false) return search;
   // The search evaluates the set a second time, which is cheap only for a name or an interval.
@@ -66,7 +66,7 @@ function compileLookup({ bound, body }: Choose, scope: Scope, set: Code, search:
   };
 }
 
-/** The index ends before the first element that has no text in this field. */
+/** Maps each string in `field` to its first index. Stops at the first element whose field is not a string. */
 function firstPlaces(sequence: Sequence, field: string): ReadonlyMap<Value, number> {
   const places = new Map<Value, number>();
   for (let index = 1; index <= sequence.size; index++) {

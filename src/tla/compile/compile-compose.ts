@@ -62,7 +62,7 @@ export function compileCompositionTest(first: Expression, second: Expression, at
   });
   const { registers } = scope.compilation;
   return (frame) => {
-    // The search may assign variables, and the array of the caller is not for that.
+    // The search may assign variables, so it gets a copy of the caller's array.
     const { next } = registers;
     registers.next = next.slice();
     const found = run(frame);

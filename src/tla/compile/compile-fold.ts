@@ -18,7 +18,7 @@ import { argumentsOf, nameOf } from "../parse/walk.ts";
 import { isVast } from "../values/set-algebra.ts";
 import { SetValue } from "../values/value-kinds.ts";
 
-/** Smaller sets take the recursion. */
+/** Minimum size of a set for the loop. Smaller sets are evaluated by the recursion. */
 export const fewestFolded = 32;
 
 export interface Fold {

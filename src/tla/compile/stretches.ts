@@ -42,7 +42,7 @@ export function compileStretches(
       // An operator such as RandomElement has another value for each element.
       return registers.unstableReads === unstableReads ? runs : undefined;
     } catch (error) {
-      // The plain evaluation may end before it gets there.
+      // Fall back to the plain evaluation, which may end before it reaches this error.
       if (error instanceof TlaError || error instanceof Fault) return undefined;
       throw error;
     }
@@ -72,7 +72,7 @@ function indexedTables(body: Expression, name: string): readonly Expression[] | 
       return !mentionsName(node.fn, inner);
     }
     if (nameOf(node) === name) return false;
-    // In these, a table may have its value of another state.
+    // Inside these expressions, a table may be evaluated in another state.
     if (["prime", "unchanged", "enabled", "step", "let"].includes(node.kind)) return !mentionsName(node, own);
     let isFine = true;
     visitParts(node, (part, names) => {

@@ -61,7 +61,7 @@ class Binder {
     );
   }
 
-  /** `large` returns code for a large set, which may be undefined; `plain` works for any set. */
+  /** Tries the code of `large` for a large set. If that yields undefined, or the set is small, runs `plain`. */
   code(body: string, plain: string, large: () => string): string {
     const context = this.#context;
     const { source } = context;
@@ -217,8 +217,8 @@ export function binderValue(node: Expression, context: Context): string | undefi
 }
 
 /**
- * A function is often made from its former value, and is the next former value. If both are equal, the former one is
- * kept, because a tally recognises its parts.
+ * Returns `former` if `made` is equal to it. A function is often computed from its own previous value, and keeping the
+ * same object lets a `Tally` recognise the unchanged parts.
  */
 function orFormer(made: Value | undefined, former: Value): Value | undefined {
   return made !== undefined && equal(made, former) ? former : made;

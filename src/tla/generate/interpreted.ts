@@ -14,7 +14,7 @@ export function interpreted(node: Expression, context: Context): string {
     { kind: "operator", name: "LAMBDA", parameters, body: node, local: true, at: node.at },
     context.scope,
   );
-  // A local name has one value, that of the first state.
+  // A primed local name is not supported, because only its value in the unprimed state is available.
   if (parameters.some((_, index) => primesParameter(operator, index))) return context.unsupported;
   return context.source.call(callOf(operator), ...locals.map(([, local]) => passedOn(local, context)));
 }

@@ -177,7 +177,7 @@ export function withDefinitions(
 /** Gives `node` a name that occurs `uses` times. Adds the code that must run before its first use to `steps`. */
 export function defined(node: Expression, uses: number, context: Context, steps: string[]): Local {
   const { source } = context;
-  // The next state differs between the branches of an action.
+  // Do not cache a value that depends on the next state, which differs between the branches of an action.
   if (context.isOfStep(node)) return { kind: "defined", node, context, isOfStep: true };
   const local = { kind: "defined", node, context, isOfStep: false, cache: source.variable() } as const;
   if (uses <= 1 || isCheap(node, context)) return local;
@@ -187,7 +187,7 @@ export function defined(node: Expression, uses: number, context: Context, steps:
 }
 
 function evaluatedNow(node: Expression, context: Context, steps: string[]): Local {
-  // Another name for a variable may be primed.
+  // Keep an alias of a variable as an expression, because the alias may be primed.
   if (context.isOfStep(node) || context.variableOf(node) !== undefined) return defined(node, 1, context, steps);
   const text = context.source.variable();
   steps.push(`${text}=${context.value(node)}`);

@@ -27,7 +27,7 @@ export function neededBy(operator: Operator, use: Use): Names {
   return known.get(operator)!;
 }
 
-/** The conjuncts of an action are all true, unless the line is rejected. */
+/** Returns the names that `node` nearly always evaluates. An action evaluates all conjuncts unless it is rejected. */
 export function neededIn(node: Expression, scope: Scope, use: Use): Names {
   const inValue = (part: Expression): Names => neededIn(part, scope, "value");
   const inPart = (part: Expression): Names => neededIn(part, scope, use);

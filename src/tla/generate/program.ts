@@ -90,7 +90,8 @@ export class Program implements Generator {
       if (this.evaluate(generated, none, now) !== true) return false;
       count = 0;
       for (const place of places) {
-        // The interpreter and values that are kept for a state mark nothing. They count their reads.
+        // The interpreter and cached values only count their reads. If the count changed, assume all variables were
+        // read.
         if (marks[place] === 0 && registers.reads === reads) continue;
         read[count] = place;
         values[count++] = now[place]!;

@@ -17,7 +17,7 @@ import { filterSet, isVast, SetBuilder, setOf } from "../values/set-algebra.ts";
 import { FunctionValue, SetValue, type Value } from "../values/value-kinds.ts";
 import { canonical } from "./canonical.ts";
 
-/** One object for all, because a new error collects the stack. */
+/** One shared error object, because creating an error captures a stack trace. */
 const givenUp = new Fault("generated code has no value for this expression");
 
 export function giveUp(): never {

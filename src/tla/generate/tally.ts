@@ -40,18 +40,18 @@ interface Evaluation<T> {
 
 /** Smaller sets are evaluated as a whole. */
 export const fewestTallied = 64;
-/** Each node has its own tables, and each may be summed for each worker. */
+/** Maximum number of cached evaluations. Each node has its own tables, and each may be summed for each worker. */
 const mostEvaluations = 512;
-/** After more changes, the earlier evaluation is kept, too: it may belong to a node that lags behind. */
+/** Up to this many changes, an evaluation replaces the earlier one. Beyond it, a lagging node may need the earlier. */
 const fewChanges = 16;
-/** Of evaluations with the same wholes. Tables that differ in everything would otherwise fill the memory. */
+/** Limit of cached evaluations with the same `wholes`. Entirely different tables would otherwise fill the memory. */
 const mostAlike = 16;
 
 export class Tally<T> {
   readonly #totals: Totals<T>;
   /** The one that was used last is at the end. */
   readonly #evaluations: Evaluation<T>[] = [];
-  /** The hashes of the wholes that occurred. Wholes that never recur are not worth an evaluation that is kept. */
+  /** Hashes of the `wholes` seen so far. An evaluation is cached only if its `wholes` have occurred before. */
   readonly #seen = new Set<number>();
 
   constructor(totals: Totals<T>) {

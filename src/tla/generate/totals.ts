@@ -30,7 +30,7 @@ export const images: Totals<LargeFunction> = {
     typeof element === "number" ? giveUp() : sign > 0 ? total.with(element, result) : total.without(element),
 };
 
-/** A set, and how many more times than once each of its elements was added. */
+/** A multiset: `repeats` counts how often each element was added after the first time. */
 export interface Counted {
   readonly set: FiniteSet;
   readonly repeats: TrieNode | undefined;
@@ -83,7 +83,7 @@ export function zeroLike(value: Value): Value {
 /** The elements by a key, which is a string. */
 export interface Index {
   readonly groups: LargeFunction;
-  /** The keys of several elements. */
+  /** The keys that more than one element has. */
   readonly shared: FiniteSet;
 }
 

@@ -1,7 +1,7 @@
 import { TlaError, type Place, type Source } from "../values/fault.ts";
 import type { SyntaxNode } from "./syntax.ts";
 
-/** Parser and compiler are recursive. */
+/** Maximum nesting of expressions. The parser and the compiler are recursive, and must not exhaust the stack. */
 const mostDepth = 500;
 
 /** Gives access to the syntax tree of one module: text and place of a node, and its meaningful children. */

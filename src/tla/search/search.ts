@@ -229,7 +229,7 @@ export class Search {
     return undefined;
   }
 
-  /** Returns false also for an error, which the whole property may not have. */
+  /** Returns whether all parts hold. An error counts as false, because the whole property may evaluate without it. */
   #allHold(parts: readonly Verdicts[], before: State, after: State): boolean {
     try {
       for (const part of parts) if (!part.holds(before, this.#before, after, this.#after)) return false;

@@ -1,7 +1,7 @@
 import type { Specification, State } from "../specification.ts";
 import { TupleTable } from "../values/tuple-table.ts";
 
-/** After this many evaluations, the table is given up unless it has answered at least as often. */
+/** From this many cached results on, the cache is dropped if it has had fewer hits than it has entries. */
 const trial = 4096;
 const mostKept = 1 << 18;
 

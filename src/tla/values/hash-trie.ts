@@ -156,7 +156,7 @@ export function visitChanges(a: TrieNode | undefined, b: TrieNode | undefined, v
     for (let bit = 1; bit !== 0; bit <<= 1) visitChanges(childOf(a, bit), childOf(b, bit), visit);
     return;
   }
-  // One of the two has hardly more than one entry.
+  // One of the two nodes is not a branch, so it rarely has more than one entry.
   const [few, others] = a instanceof Branch ? [b, a] : [a, b];
   const unmatched = new Set<Entry>();
   visitEntries(few, (entry) => unmatched.add(entry));

@@ -18,7 +18,7 @@ const searchedSize = 8;
 export const mostFields = sharedSize;
 
 const fieldNumbers = new Map<string, number>();
-/** Fields with higher numbers are searched. */
+/** `Shape.placeOf` caches the indexes of fields with numbers below this one, and searches for the others. */
 const mostNumbered = 512;
 const noPlaces = new Uint8Array(mostNumbered);
 
@@ -162,7 +162,7 @@ export class LargeFunction extends FunctionValue {
   readonly within: number;
   #sorted: readonly Value[] | undefined;
   #set: SetValue | undefined;
-  /** An expression often reads several fields of one entry. */
+  /** Caches the last lookup, because an expression often reads several fields of one entry. */
   #last: Entry | undefined;
 
   constructor(size: number, hash: number, trie: TrieNode | undefined, within: number) {

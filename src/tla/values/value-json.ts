@@ -27,7 +27,7 @@ function layoutOf(keys: readonly string[]): Layout {
 }
 
 function sameKeys(a: readonly string[], b: readonly string[]): boolean {
-  // Lines of traces begin with the same keys.
+  // Compare from the end, because all trace lines begin with the same keys.
   for (let i = a.length - 1; i >= 0; i--) if (a[i] !== b[i]) return false;
   return true;
 }

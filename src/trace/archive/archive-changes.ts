@@ -25,9 +25,9 @@ import { extentOf } from "./file-extent.ts";
 import { archiveDirectory, type HeldCheckpoint, type HeldTrace } from "./held-file.ts";
 import { directoriesIn, headerOf, namesIn } from "./held-listing.ts";
 
-/** The node needs the rest of its disk more urgently: a twentieth, or this much of a large one. */
+/** The archive leaves a twentieth of the disk free for the node, or this much of a large disk. */
 const reserveBytes = 4 * 2 ** 30;
-/** By this time, the archives have the copies that the check has made of a former member. */
+/** Age at which the check's copies of a former member's trace are removed. The archives have them by then. */
 const formerCopiesMs = 7 * 86_400_000;
 
 function arrivingIn(dataDir: string): string {

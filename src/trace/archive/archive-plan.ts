@@ -29,7 +29,7 @@ export type WantedFile = Copies<HeldTrace | HeldCheckpoint>;
 
 const dayMs = 86_400_000;
 
-/** Returns the files that the archive lacks, the newest first. Each comes with the copies that would be a gain. */
+/** Returns the files to fetch, the newest first, each with the copies that have more lines than the archived one. */
 export function missingFiles(offers: Offers, rules: ArchiveRules): readonly WantedFile[] {
   return wantedFiles(offers, rules).flatMap((copies) => {
     const kept = copies.find((copy) => isKept(copy, rules));
@@ -38,7 +38,7 @@ export function missingFiles(offers: Offers, rules: ArchiveRules): readonly Want
   });
 }
 
-/** Returns the files to remove from the archive. Only its own content counts, because a transfer may fail. */
+/** Returns the files to remove from the archive. Files not yet fetched do not count, because a transfer may fail. */
 export function surplusFiles(offers: Offers, rules: ArchiveRules): readonly Offer<HeldTrace | HeldCheckpoint>[] {
   const traces = offers.traces.filter((file) => isKept(file, rules));
   const checkpoints = offers.checkpoints.filter((file) => isKept(file, rules));

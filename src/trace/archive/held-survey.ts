@@ -37,7 +37,7 @@ export class HeldSurvey {
     this.#calls = calls;
     this.#silenceMs = silenceMs;
     this.#signal = signal;
-    // Each call listens.
+    // Each call in progress adds a listener to `signal`.
     setMaxListeners(0, signal);
   }
 
@@ -75,7 +75,7 @@ export class HeldSurvey {
   /** Returns the text of an error that says that a member cannot be read. Throws all others. */
   reasonOf(error: unknown): string {
     this.#signal.throwIfAborted();
-    // The session of a command comes from a bundle, which has its own copy of the class.
+    // Compare by name: the session of a command comes from a bundle, which has its own copy of `UserError`.
     if (error instanceof Error && error.name === "UserError") return error.message;
     throw error;
   }

@@ -21,7 +21,7 @@ export function clockAfter({ traces }: Offers, toMs: number, members: readonly s
     const reaching = own.findIndex(({ timeMs }) => timeMs >= toMs);
     const next = reaching < 0 ? undefined : own[reaching + 1];
     if (next !== undefined) return next.firstClock - 1;
-    // The last lines of a node that has ended before are known to the others, up to those that had no effect.
+    // If a former member ended before `toMs`, the clocks of the others cover all of its lines that had an effect.
     return reaching < 0 && !members.includes(id) ? (own.at(-1)?.firstClock ?? 0) : Infinity;
   });
   return clocks.length === 0 ? Infinity : Math.max(...clocks);

@@ -47,7 +47,7 @@ export function writeEvidence(
   const file = new ExportFile(path);
   let count = 0;
   try {
-    // Without `redacted: false`, the same traces give the same hash as with former releases.
+    // Omit `redacted: false`, so that the same traces give the same hash as in former releases.
     file.write(chain.add("head", { form: tracesForm, ...(redact && { redacted: true }), group: group ?? null }));
     for (const { line } of lines) {
       if (line.event !== "Header" && !isSelected(line.group, group)) continue;

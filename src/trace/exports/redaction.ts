@@ -62,7 +62,7 @@ export class LineRedactor {
       case "node-name":
         return this.nodes.of(text);
       case "address":
-        // This address stands for all others, so the specification must recognize it.
+        // Keep the wildcard address, because the specification must recognize it.
         return text === "0.0.0.0" ? text : this.#addresses.of(text);
       case "free-text":
         return text === "" ? "" : "redacted";

@@ -9,14 +9,14 @@ export interface TracedDisk {
   /** The worker to which a move copies the disk, or `""`. */
   readonly target: string;
   readonly arrived: boolean;
-  /** The files on other workers, sorted by worker. The first three states are those of a second copy. */
+  /** The files on other workers, sorted by worker. The first three states are those of a replica. */
   readonly copies: readonly {
     readonly node: string;
     readonly state: "empty" | "behind" | "in-sync" | "kept" | "only" | "forgotten";
     /** The entry that has placed, excluded or left the copy. */
     readonly since: number;
   }[];
-  /** From level 7 on: the entry until which each copy had all data, if that is known. Absent if it is for none. */
+  /** From level 7 on: the log index up to which each copy was in sync. Absent if this is known for no copy. */
   readonly synced?: readonly { readonly node: string; readonly index: number }[];
   /** From level 8 on: the stamp that each worker's file has reached. `last`: that tick has ended the run. */
   readonly stamps?: readonly (TracedStamp & { readonly node: string; readonly last: boolean })[];
@@ -28,7 +28,7 @@ export interface TracedStamp {
   readonly tick: number;
 }
 
-/** The stamp that a resync has found on a copy; whether it has compared or sent all of it, and has kept the file. */
+/** The stamp that a resync found on a copy. `whole`: all data was compared or sent. `kept`: the file was kept. */
 export interface TracedResync extends TracedStamp {
   readonly whole: boolean;
   readonly kept: boolean;
@@ -50,20 +50,20 @@ export interface TracedDiskChange {
 
 /** What a worker does with the files. `since` is that of the report which follows. */
 export type TracedDiskStep = { readonly vm: string; readonly uuid: string } &
-  /** The home is about to create the disk; the target of a move has all of it. */
+  /** `MakeDisk`: the owner is about to create the disk. `ReceiveDisk`: a migration target has the whole disk. */
   (
     | { readonly event: "MakeDisk" | "ReceiveDisk"; readonly since: number }
-    /** The home is about to give the disk other content, as entry `since` allows. From level 7 on. */
+    /** The owner is about to replace the content of the disk, as entry `since` allows. From level 7 on. */
     | { readonly event: "ReplaceDisk"; readonly since: number }
-    /** The second copy on worker `to` is equal to the disk, and durable. A running guest writes both from now on. */
+    /** The replica on worker `to` is equal to the disk, and durable. A running guest writes both from now on. */
     | { readonly event: "SyncCopy"; readonly to: string; readonly since: number; readonly found?: TracedResync }
     /** The worker is about to let a guest use the disk; with `linkedSince`, only together with that copy in sync. */
     | {
         readonly event: "OpenDisk";
         readonly linkedSince?: number;
-        /** From level 8 on, for a start: the run of the stamp that the file had, and of the one that it has got. */
+        /** From level 8 on, for a start: the `run` of the file's stamp before and after the start. */
         readonly runs?: { readonly found: number; readonly next: number };
       }
-    /** The worker is about to let the guest write without the second copy; to delete its file. */
+    /** The worker is about to let the guest write without the replica (`UnlinkCopy`), or to delete its own file. */
     | { readonly event: "UnlinkCopy" | "DeleteDisk" }
   );

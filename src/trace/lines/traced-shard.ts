@@ -5,7 +5,7 @@
 
 /** What a shard has when it is founded. */
 export interface TracedShare {
-  /** The number of shards by which it knows its keys. */
+  /** The shard count from which this shard computes which keys it owns. */
   readonly count: number;
   /** The entry of its parent that gave it the keys; 0 after a recovery. */
   readonly parted: number;

@@ -14,7 +14,7 @@ export function runsByCluster(paths: readonly string[]): readonly TraceRun[] {
   const allFiles = runs.flatMap(({ files }) => files);
   const [first, ...others] = runs.flatMap((run) => (run.isMarked === true ? [run] : divide(run, paths, allFiles)));
   if (first !== undefined) return [withWarnings(first, unread.map(unreadText)), ...others];
-  // There is nothing else to check. Reading these files shows what they are, and the error says what helps.
+  // No trace was found. Return the unrecognised files, so that reading them gives an error with advice.
   return unread.length === 0 ? [] : [{ root: paths.join(" "), files: unread }];
 }
 
@@ -69,7 +69,10 @@ function filesOf({ files }: LinkedNode): readonly string[] {
   return files.map(({ path }) => path);
 }
 
-/** Returns for each file its highest directory, up to a named one, that has no foreign file; else the file itself. */
+/**
+ * Returns, for each file, the highest directory within `paths` that contains this file and no `foreign` one. If there
+ * is none, returns the file itself.
+ */
 function placesOf(files: readonly string[], foreign: readonly string[], paths: readonly string[]): readonly string[] {
   const named = new Set(paths.map((path) => resolve(path)));
   const shared = new Set([...new Set(foreign.map((file) => resolve(dirname(file))))].flatMap(withParents));

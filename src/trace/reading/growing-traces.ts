@@ -191,7 +191,7 @@ export class GrowingTrace {
   }
 }
 
-/** A reader that has the file open does not see that its daemon has repaired it. */
+/** Reopens the file to check for a torn last line, because an open reader does not see a repair by the daemon. */
 function isStillTorn(path: string): boolean {
   const file = ifPresent(() => new LineFile(path));
   let text = file?.next();

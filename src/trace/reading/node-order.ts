@@ -48,8 +48,8 @@ export class NodeOrder {
   }
 
   /**
-   * Lets a header follow lines that its node has lost, as in a power cut, and returns the number of the first of them.
-   * Such a header begins the next incarnation after a file that `isTorn`, or has the number of a line that a copy kept.
+   * Accepts a header after lost lines, as after a power cut, and returns the number of the first lost line. Such a
+   * header begins the next incarnation after a torn file, or reuses the number of a line that survived in a copy.
    */
   passLoss({ incarnation, seq }: TraceLine, isTorn: boolean): number | undefined {
     if (this.#incarnation === 0 || incarnation <= this.#incarnation) return undefined;

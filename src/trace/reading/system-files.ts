@@ -16,13 +16,13 @@ export function isSystemDirectory(name: string): boolean {
   return systemDirectory.test(name);
 }
 
-/** A name alone never hides a trace: the content decides. */
+/** Returns whether the file has the name of a system file, and its content is not a trace. */
 export function isSystemFile(path: string): boolean {
   if (!systemName.test(basename(path)) && !metadataDirectory.test(path)) return false;
   try {
     return !new FileBeginning(path).isTrace;
   } catch (error) {
-    // The lock of an editor is a link to nowhere. The reader of the file reports all other errors.
+    // An editor's lock file is a dangling symlink. The reader of the file reports all other errors.
     return (error as NodeJS.ErrnoException).code === "ENOENT";
   }
 }

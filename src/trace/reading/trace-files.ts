@@ -129,7 +129,7 @@ interface FoundFile {
 
 function* walk(path: string, marked: string | undefined, isNamed: boolean): Generator<FoundFile> {
   if (!isDirectory(path)) {
-    // A shell names these for `verify run/*`.
+    // Skip the files that lie beside traces, because a shell passes them for `verify run/*`.
     const isCompanion = [verdictFile, periodFile, copiesMark, removedRecord].includes(basename(path));
     if (!isCompanion && !isSystemFile(path)) yield { path, marked, isTrace: true };
     return;

@@ -17,7 +17,7 @@ import { parseTraceFileName, unfinishedSuffix } from "../trace-file-name.ts";
 import { firstSeq, traceFilesIn, type TracePiece, type TracePlace } from "./trace-pieces.ts";
 
 const pieceBytes = 256 * 1024;
-/** By this time, the voters have the checked files in their archives (`archive/`). */
+/** Age at which checked files are removed. The voters have archived them by then (`archive/`). */
 const retentionMs = 7 * 86_400_000;
 
 export class TraceCopy {

@@ -13,12 +13,12 @@ const weekMs = 7 * dayMs;
 const compressedShare = 1 / 20;
 
 /**
- * Returns the compressed bytes that a day adds, by the `files` of the last week; the oldest comes first. Null if they
- * cover less than a day, because a busy hour says nothing about a year, unless they fill half of the budget even so.
+ * Returns the compressed bytes per day over the last week. `files` begins with the oldest. Returns null if they cover
+ * less than a day, which is too short to extrapolate, unless they already fill half of the budget.
  */
 export function bytesPerDay(files: readonly SizedFile[], nowMs: number, budgetBytes: number): number | null {
   const lastOld = files.findLastIndex(({ changedMs }) => changedMs <= nowMs - weekMs);
-  // Only the end of a file has a time, so the first one only marks the beginning of the second.
+  // A file has only the time of its end, so the first file serves only as the start of the measured span.
   const [first, ...later] = files.slice(Math.max(0, lastOld));
   const spanMs = nowMs - (first?.changedMs ?? nowMs);
   const bytes = later.reduce((sum, file) => sum + file.bytes * (file.isCompressed ? 1 : compressedShare), 0);

@@ -15,11 +15,11 @@ import { bytesPerDay } from "./growth.ts";
 /** Delay before the upkeep, because a daemon that starts or has just filled a file has more urgent work. */
 const delayMs = 2000;
 /**
- * Less than this is not worth a thread at once, which takes a third as much processor time as the start of a daemon. A
- * daemon closes such a small file when it joins a cluster.
+ * Below this size, the upkeep is postponed, because its thread takes a third as much CPU time as the start of a daemon.
+ * A daemon closes such a small file when it joins a cluster.
  */
 const smallBytes = 256 * 1024;
-/** The delay for so little, in the daemon. */
+/** How long the daemon postpones the upkeep of less than `smallBytes`. */
 export const smallFilesMs = 30_000;
 
 export interface UpkeepTask {
@@ -50,7 +50,7 @@ export class TraceUpkeep {
   #timer: NodeJS.Timeout | undefined;
   #thread: Worker | undefined;
   readonly #smallFileDelayMs: number;
-  /** Small files are waiting for others. */
+  /** True while the upkeep is postponed because the closed files are small. */
   #isDelayed = false;
 
   /**

@@ -36,7 +36,7 @@ export type Caller =
       /** Another node makes this call for the user, who has called that node. */
       readonly isForwarded?: true;
     }
-  /** The process of the web console, at its socket. In its own name, it can only ask the daemon to verify logins. */
+  /** The web console process, on its Unix socket. Without a user's secret, it may only have logins verified. */
   | { readonly kind: "web" }
   /**
    * A process on this machine that administers the daemon. It needs no credentials. `mayBeNode`: daemons of this

@@ -5,11 +5,11 @@ import { rightsInWords } from "../../machine/texts/rights-text.ts";
 import type { Role } from "../../machine/model/access/role.ts";
 import type { Caller } from "./caller.ts";
 
-/** Each of these is one bit. A method has the bits of the roles that it names, a caller those that it satisfies. */
+/** One bit per requirement. A method has the bits of the roles that it allows; a caller, those that it satisfies. */
 const bits = { stranger: 1, former: 32, web: 64, node: 2, viewer: 4, operator: 8, admin: 16 } as const;
 export type Requirement = keyof typeof bits;
 
-/** A user of projects satisfies none of these requirements. Only methods that are open to such users get these bits. */
+/** Users who are limited to projects get these bits instead of `bits`. Only methods open to such users have them. */
 const projectBits = { viewer: 128, operator: 256 } as const;
 
 /** The meaning of a method for a user who is limited to projects. The head of `blixard.proto` explains the words. */

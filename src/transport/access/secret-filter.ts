@@ -60,7 +60,7 @@ async function* eachWithoutSecrets(messages: AsyncIterable<unknown>): AsyncItera
 type Unary<Request, Response> = (request: Request, context: CallContext) => Promise<Response>;
 type Plan = Unary<VmCreateRequest, Init<VmPlanResponse>>;
 
-/** What a viewer has read or exported must not become the setting of a VM or a program. */
+/** Refuses a request that contains the placeholder which viewers read or export in place of a secret. */
 function refusingHidden<Request extends { readonly name: string }, Response>(
   handle: Unary<Request, Response>,
 ): Unary<Request, Response> {

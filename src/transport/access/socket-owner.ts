@@ -157,7 +157,7 @@ function wordOf(bytes: readonly number[]): string {
 }
 
 const zeros = "0".repeat(8);
-/** Begins the form of an IPv4 address at an IPv6 socket. */
+/** The prefix of an IPv4-mapped IPv6 address, in the kernel's format. */
 const mapping = `${zeros}${zeros}${wordOf([0, 0, 0xff, 0xff])}`;
 
 function withoutMapping(address: string): string {

@@ -6,7 +6,7 @@ import type { Caller } from "./caller.ts";
 /** Returns the user for whom a secret stands now. */
 export type IdentifySecret = (secret: string) => Extract<Caller, { kind: "user" }> | undefined;
 
-/** The web process has one connection for each login. */
+/** Maximum number of logins per connection. The web process normally uses one connection for each login. */
 const mostSecrets = 16;
 const ended: Caller = { kind: "stranger", reason: "the login has ended", next: "Log in again." };
 const misplaced: Caller = { kind: "stranger", reason: "only the web console may pass on a secret" };
@@ -28,7 +28,7 @@ export class WebSecrets {
     });
   }
 
-  /** Returns who makes a call with `secret` on a connection of `caller`. It never has the rights of the connection. */
+  /** Returns the user whom `secret` identifies. The call never inherits the rights of the connection's `caller`. */
   callerOf(caller: Caller, secret: string): Caller {
     if (caller.kind !== "web") return misplaced;
     const user = this.#identify(secret);

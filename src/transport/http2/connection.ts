@@ -110,7 +110,7 @@ export class Connection implements CallConnection, IncomingEvents {
   readonly #socket: Socket;
   readonly #parts: ConnectionParts;
   readonly #rights: number;
-  /** Null for callers that belong to the cluster, who have no limits for these. */
+  /** The limits for an unauthenticated caller. Null for callers that belong to the cluster. */
   readonly #stranger: StrangerRules | null;
   readonly #frames = new IncomingFrames(this, "client");
   readonly #calls = new Map<number, ServedCall>();

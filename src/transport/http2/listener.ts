@@ -77,7 +77,7 @@ export class Listener {
       process.umask(before);
     }
     await listening;
-    // It must be closed first: that removes the file, which belongs to the next process as soon as the port is free.
+    // Close this server before the port. Closing unlinks the socket file, which the next daemon may own by then.
     this.#servers.unshift(server.on("error", () => {}));
     this.#startTicks();
   }
@@ -134,8 +134,8 @@ export class Listener {
   }
 
   /**
-   * A connection from another machine counts as that of a stranger until its other side has proved who it is. Programs
-   * on this machine may open thousands at once, so these count only if they turn out to be those of strangers.
+   * A remote connection counts against the limit for unauthenticated callers until it has authenticated. Local programs
+   * may open thousands of connections at once, so these count only if their authentication fails.
    */
   #count(socket: Socket): void {
     const ends = endsOf(socket);

@@ -14,7 +14,7 @@ export interface CallConnection {
   readonly caller: Caller;
   /** Requests that handlers are working on, including those that the client has cancelled. */
   working: number;
-  /** Seconds from one ping to the next. The client may be silent for as many times longer. */
+  /** Seconds between pings. The client's silence timeout is multiplied by the same number. */
   pingEveryS: number;
   /** Upper limit for the size of a request. */
   readonly largestRequest: number;

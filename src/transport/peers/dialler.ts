@@ -22,7 +22,7 @@ export interface DialLimits {
 }
 
 export interface DialEvents extends PeerStreamEvents {
-  /** An attempt has had another `connectTimeoutMs` without an answer, and goes on. */
+  /** Called each time an attempt has waited another `connectTimeoutMs` without an answer, and continues. */
   overdue(reason: string): void;
 }
 
@@ -41,7 +41,7 @@ export class Dialler {
   #address: string | undefined;
   #timer: NodeJS.Timeout | undefined;
   #failures = 0;
-  /** The attempts since the last greeting that the peer's machine has accepted, and that have run out of time. */
+  /** Number of attempts since the last Hello that got a TCP connection, but then timed out. */
   #lateAttempts = 0;
   #upSinceMs = 0;
   #slowdown = 1;
@@ -170,7 +170,7 @@ export class Dialler {
         { firstMs: connectTimeoutMs * this.#slowdown, lastMs: hungDaemonMs },
         this.#lateAttempts,
       );
-      // A machine that is cut off gets no more time, so that it is reached soon after its return.
+      // Extend only an accepted connection. Fresh attempts reach a partitioned machine sooner after its return.
       if (dialled.isAccepted && waitedMs < limitMs) {
         this.#awaitGreeting(dialled, stream, waitedMs);
         return this.#events.overdue(reason);

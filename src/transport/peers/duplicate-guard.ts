@@ -1,7 +1,7 @@
 /**
- * Keeps a second daemon with a copy of a data directory from taking the place of the first. It has the same id and key,
- * and a higher number of starts, so it looks like a restart. But the connection of a daemon that has ended is closed,
- * or its address answers with the new instance.
+ * Keeps a second daemon with a copy of a data directory from replacing the first. The duplicate has the same id and
+ * key, and a higher incarnation, so it looks like a restart. After a real restart, however, the old connection is
+ * closed, or the new instance answers at the recorded address.
  */
 
 import { type PeerStream, Refusal } from "./peer-stream.ts";
@@ -40,7 +40,7 @@ export class DuplicateGuard {
     throw new Refusal("an earlier daemon of this node is still connected");
   }
 
-  /** Without an answer nothing is known. The connection of a daemon that has ended is then closed by its pings. */
+  /** Asks which instance runs at the recorded address. Without an answer, failed pings close a dead connection. */
   async #examine(connected: string, { instance, call }: PeerStream): Promise<void> {
     const { remote } = call;
     this.#isAsking = true;

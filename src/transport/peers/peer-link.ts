@@ -241,7 +241,7 @@ export class PeerLink implements DialEvents {
     this.#dialler.up();
     this.#lastTrouble = "";
     this.#choose();
-    // The daemon at the recorded address is the node.
+    // The daemon at the recorded address is the genuine node, so drop a stream from any other instance.
     if (this.#duplicates !== undefined && this.#accepted?.instance !== stream.instance)
       this.#accepted?.abort(status.ABORTED, "another daemon answers at the address of this node");
   }

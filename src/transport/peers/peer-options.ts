@@ -19,8 +19,8 @@ export interface PeerLimits extends DialLimits {
   /** A link is idle after one to two times this long without a message. */
   readonly idleAfterMs: number;
   /**
-   * All idle links of a node together ping and reconnect as often as this many others. Most links of a large cluster
-   * are idle. At the usual pace, a dead rack or a busy moment would make all members reconnect to each other.
+   * All idle links of a node together ping and reconnect as often as this many active links. Most links of a large
+   * cluster are idle. At the usual rate, a dead rack or a load peak would make all members reconnect to each other.
    */
   readonly idleLinksAtFullPace: number;
 }

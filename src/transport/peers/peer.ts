@@ -219,7 +219,10 @@ class Peers implements RunningPeerTransport {
     this.#checkAddress(hello);
   }
 
-  /** The original of a data directory that has moved has the same key, but an older configuration. */
+  /**
+   * Refuses a daemon that runs from the old copy of a moved data directory. It has the same key, but another address
+   * and an older configuration.
+   */
   #checkAddress({ nodeId, address, configurationIndex }: Hello): void {
     const recorded = this.#links.get(nodeId)?.address ?? address;
     const isOlder = configurationIndex > 0 && configurationIndex < (this.#options.configurationIndex?.() ?? 0);

@@ -1,4 +1,4 @@
-/** Allows something a number of times at once, and after that so many times per second. */
+/** A token bucket: allows a burst of `most` uses, and refills at `perSecond`. */
 
 export class Allowance {
   readonly #most: number;

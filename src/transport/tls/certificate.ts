@@ -107,7 +107,7 @@ export function certifyOwnKey(uri: string, keys: KeyPair, nowMs: number): X509Ce
   return certify(name, keys.publicKey, extensions, { name, keys }, nowMs, nodeDays);
 }
 
-/** Creates a self-signed certificate for a host name, for a client that gets it on another way. */
+/** Creates a self-signed certificate for a host name. The client must receive it out of band. */
 export function certifyHost(name: string, keys: KeyPair, nowMs: number): X509Certificate {
   const extensions = extensionsOf(keys.publicKey, keys, hostName(name));
   return certify(name, keys.publicKey, extensions, { name, keys }, nowMs, nodeDays);

@@ -67,7 +67,7 @@ class Handshakes {
   readonly #queue: HandshakeQueue;
   /** Connections whose handshake has not ended, by their ends. */
   readonly #unfinished = new Map<string, Socket>();
-  /** Addresses from which nodes have proved their identity. Those of members may be names, which cannot be compared. */
+  /** IP addresses from which nodes have authenticated. The configured addresses may be host names instead. */
   readonly #nodes = new Set<string>();
   #keys: TlsKeys | null = null;
 

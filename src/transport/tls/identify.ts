@@ -43,7 +43,7 @@ export function identify(certificate: X509Certificate | undefined, known: KnownK
   if (subject === undefined) return unknown;
   const { id } = subject;
   if (subject.kind === "user") {
-    // A user can sign the certificate, because only the key counts.
+    // A user's certificate may be self-signed, because only its key is checked.
     const user = known.userOf(id);
     if (user?.keys.includes(publicKey) !== true) return { ...unknown, reason: `no user ${id} has this key` };
     const { role, number, projects } = user;

@@ -154,7 +154,7 @@ export class NodeKeys {
     });
   }
 
-  /** Returns what other keys lack that this node has. */
+  /** Returns why the reloaded keys `read` cannot replace the present ones, or null. */
   #problemOf(read: NodeKeys, isKnown: (hash: string) => boolean): string | null {
     if (this.#own !== null && read.#own === null) return "node.key is missing";
     if (this.#authorities.length > 0 && read.#authorities.length === 0) return "ca.pem has no certificate";
@@ -214,7 +214,7 @@ export class NodeKeys {
   }
 }
 
-/** Returns a key that is stored nowhere, for a question that strangers may ask. */
+/** Returns a throwaway key with a self-signed certificate, for calls that need no authentication. */
 export function temporaryKeys(): TlsKeys {
   const pair = createKeyPair();
   return ownKeyOf(pair, certifyOwnKey(uriOf("", { kind: "node", id: randomUUID() }), pair, Date.now()).toString()).tls;

@@ -12,7 +12,7 @@ const authorityDays = 10 * 365;
 const webDays = 90;
 const asServer = extension(extensionNames.extendedKeyUsage, sequence(identifier("1.3.6.1.5.5.7.3.1")));
 
-/** `hosts` must have a name and an IP address: a kind that the constraints do not mention would be free. */
+/** `hosts` must include a DNS name and an IP address: name constraints leave an unlisted type unrestricted. */
 export function certifyWebAuthority(
   clusterId: string,
   keys: KeyPair,

@@ -75,8 +75,8 @@ export class Continuation {
   }
 
   /**
-   * If a node has restarted without lines that were checked before, this header has the number of one of them. Then it
-   * and the later lines count as new, and the result is the header with its `lostFromSeq`.
+   * Handles the header of a node that lost already checked lines before its restart, and reuses their numbers. The
+   * lines from this header on count as new. Returns the header with `lostFromSeq`, or undefined if none were lost.
    */
   rewind(placed: PlacedLine): PlacedLine | undefined {
     const { node, seq, incarnation } = placed.line;
@@ -121,7 +121,7 @@ export class Continuation {
     const valueOf = readValues(from.records);
     const known = [...this.#nodes.values()];
     const former = new Set([...this.#nodes.keys(), ...lostNodes(knownSoFar(from.lost, known), known)]);
-    // A variable that a later specification has added is about lines that the former one did not know.
+    // A variable that the checkpoint lacks gets its initial value: it concerns only lines of a newer specification.
     const stateOf = (references: readonly ValueReference[]): State => {
       const values = initial.variables.map((name) => {
         const reference = references[from.variables.indexOf(name)];

@@ -37,7 +37,7 @@ export class LineChain {
     return { seq: this.#seq, clock: this.#clock, incarnation: this.#incarnation, hash: this.#hash, file: this.#file };
   }
 
-  /** Adds the next line. Returns true if it was checked before. Throws `TraceFault` if it differs from what was. */
+  /** Adds the next line. Returns true if it was checked before. Throws `TraceFault` if checked lines have changed. */
   add({ line, text = JSON.stringify(line), file, number }: PlacedLine): boolean {
     const { seq, hash } = this.#start;
     if (line.event === "Header") this.#begin(line.seq);
@@ -61,7 +61,7 @@ export class LineChain {
   /** Continues with the file whose first line has the number `seq`. */
   #begin(seq: number): void {
     const start = this.#start;
-    // The files before these may be there only in part.
+    // Earlier files may be missing, so take the hash before this file from the checkpoint.
     if (this.#seq <= start.seq && seq === start.seq + 1) this.#hash = start.hash;
     else if (this.#seq === 0 ? seq > 1 : this.#seq < start.seq && seq === start.file.seq) this.#hash = start.file.hash;
     this.#file = { seq, hash: this.#hash };

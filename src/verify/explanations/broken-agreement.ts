@@ -1,4 +1,4 @@
-/** Names the law that a line breaks if it contradicts the committed entries: about members, owners or digests. */
+/** Names the invariant that a line breaks if it contradicts the committed entries: about members, owners or digests. */
 
 import { FunctionValue, type Value } from "../../tla/values/value-kinds.ts";
 import type { TracedConfiguration, TraceLine } from "../../trace/event.ts";
@@ -119,7 +119,7 @@ function ownerAt(
   return Number(field(first, "upTo") ?? 0) > index ? undefined : field(field(field(first, "table"), vm), "owner");
 }
 
-/** Compares the whole state that a line contains with what the entries up to `index` have made. */
+/** Compares the whole state in a line with the state that results from the entries up to `index`. */
 function rows(
   { node, vms, digest }: Step<"RestoreRows" | "ApplySnapshot" | "Resume">,
   index: number,

@@ -1,6 +1,6 @@
 /**
- * Names the law behind a condition of `Effects.tla`, `Kills.tla`, `Expiries.tla` or `Deadlines.tla`, or behind outdated
- * members.
+ * Names the invariant behind a condition of `Effects.tla`, `Kills.tla`, `Expiries.tla` or `Deadlines.tla`, or behind
+ * outdated members.
  */
 
 import type { TraceLine } from "../../trace/event.ts";
@@ -64,7 +64,7 @@ function ofAgreement(line: TraceLine, conjunct: string): BrokenLaw | undefined {
   return undefined;
 }
 
-/** Names the entries of the line that have no effect. At least one of them was due. */
+/** Names the entries that the line applies without an effect. At least one of them should have had an effect. */
 function ignored(line: Step<"Apply">, facts: Facts): BrokenLaw {
   const { node, vmChanges, leaseChanges = [], roomChanges = [] } = line;
   const changed = new Set([...vmChanges, ...leaseChanges, ...roomChanges].map(({ index }) => index));

@@ -1,4 +1,4 @@
-/** Names the law behind a condition of `Disks.tla` or `Quotas.tla`, or behind the agreement within a shard. */
+/** Names the invariant behind a condition of `Disks.tla` or `Quotas.tla`, or behind the agreement within a shard. */
 
 import type { TracedDiskChange, TraceLine } from "../../trace/event.ts";
 import { brokenCause } from "./broken-cause.ts";

@@ -1,4 +1,4 @@
-/** Names the law behind a condition of `Images.tla`. */
+/** Names the invariant behind a condition of `Images.tla`. */
 
 import type { TraceLine } from "../../trace/event.ts";
 import type { BrokenLaw } from "../verdict.ts";

@@ -1,4 +1,4 @@
-/** Names the law behind a condition of `Members.tla` or `Epochs.tla`. */
+/** Names the invariant behind a condition of `Members.tla` or `Epochs.tla`. */
 
 import type { TraceLine } from "../../trace/event.ts";
 import { recoveryLaw } from "../former-epoch.ts";

@@ -1,4 +1,4 @@
-/** Explains a rejected line in one sentence that names the law, the node and the VMs. */
+/** Explains a rejected line in one sentence that names the invariant, the node and the VMs. */
 
 import type { State } from "../../tla/search/state.ts";
 import type { TraceLine } from "../../trace/event.ts";
@@ -15,7 +15,7 @@ import { reasons, refusedSteps } from "./refused-steps.ts";
 
 const mostVms = 3;
 
-/** A law with its facts. `vms` replaces the VMs of the line. */
+/** An invariant with its facts. `vms` replaces the VMs of the line. */
 interface Cause extends BrokenLaw {
   readonly vms?: readonly string[];
 }
@@ -39,7 +39,7 @@ export function explain(rejected: RejectedLine, examination: Examination): Expla
     (objection.kind === "broken"
       ? ofInvariant(line, step, objection)
       : (ofEntry(rejected, state) ?? ofCondition(rejected, step, isKnown ? words.law : undefined)));
-  // `breaks` has this law for a digest, which belongs to no single VM.
+  // If `VmsAgree` comes from `finding.breaks`, it is about a digest, which belongs to no single VM.
   const isAboutRecords = cause.law === "VmsAgree" && finding.breaks === undefined;
   return explanationOf(isAboutRecords ? { ...cause, vms: vmsOf(line, state) } : cause, line, state, examination);
 }
@@ -99,7 +99,7 @@ function ofEntry({ line, finding, specification }: RejectedLine, state: State | 
   };
 }
 
-/** A condition of the action is false. If the law that it protects is unknown, the action stands for it. */
+/** Explains a false condition of the action. Names the invariant that the condition protects, or else the action. */
 function ofCondition({ line, finding }: RejectedLine, step: string, protectedLaw: string | undefined): Cause {
   const [first] = finding.differences;
   const reason =

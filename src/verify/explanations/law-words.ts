@@ -1,6 +1,6 @@
 import { lawTable } from "../law-table.ts";
 
-/** Returns what a law says in plain words. Without an entry in the table, these are the words of its name. */
+/** Returns what an invariant says in plain words. Without an entry in the table, these are the words of its name. */
 export function lawWords(law: string): string {
   return lawTable.get(law)?.words ?? wordsOfName(law);
 }
@@ -11,7 +11,7 @@ export function wordsOfName(name: string): string {
   return words.replaceAll(/\bvm(?=s?\b)/g, "VM");
 }
 
-/** Returns what one step that exercises the law is called, and what several are. */
+/** Returns what one step that exercises the invariant is called, and what several are. */
 export function stepWords(law: string): readonly [string, string] {
   return lawTable.get(law)?.steps ?? ["step", "steps"];
 }

@@ -30,7 +30,7 @@ function namesIn(line: TraceLine, facts: Facts | undefined): readonly string[] {
   return processes.flatMap((process) => nameOf(field(process, "uuid")));
 }
 
-/** For a line with all VMs of a node, returns those that the entries have made otherwise. If none is known, all. */
+/** Returns the VMs in `line` whose records differ from the result of the log, or all VMs if no difference is known. */
 function differingVms(
   line: Extract<TraceLine, { readonly vms: unknown }>,
   facts: Facts | undefined,
@@ -53,8 +53,8 @@ export interface CommandEntry {
 }
 
 /**
- * Returns the first entry with whose effects `conjunct` is false: the line is refused for the same reason if it ends
- * there. Returns undefined if the line applies no such command.
+ * Returns the first entry whose effects make `conjunct` false, by a binary search over prefixes of the line. Returns
+ * undefined if the line applies no such command.
  */
 export function firstWrongEntry(
   line: ApplyLine,

@@ -20,7 +20,7 @@ const defaultBound = 64;
 
 interface Founding {
   readonly bootstraps: PlacedLine[];
-  /** Connects each node with another one of its cluster. */
+  /** Union-find: maps each node to another node of its cluster. */
   readonly clusters: Map<string, string>;
 }
 
@@ -37,7 +37,7 @@ export class MissingEnd extends TraceFault {
   }
 }
 
-/** What the lines of all nodes show together. */
+/** Collects the last line of each node, and which nodes form a cluster in each group. */
 export class Overview {
   readonly #lastLines = new Map<string, TraceLine>();
   readonly #groups = new Map<string, Founding>();

@@ -1,6 +1,6 @@
 /**
- * Words for a step that the specification does not allow: what the node does, and the law that the conditions of this
- * action protect. An event that is missing here is named as it is; see `explanation.ts`.
+ * Words for a step that the specification does not allow: what the node does, and the invariant that the conditions of
+ * this action protect. An event that is missing here is named as it is; see `explanation.ts`.
  */
 
 import type { TraceLine } from "../../trace/event.ts";

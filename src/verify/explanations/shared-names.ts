@@ -11,7 +11,7 @@ export class SharedNames {
   readonly #names = new Map<string, string>();
   /** By name: the nodes with this name that are members at the same time. */
   readonly #together = new Map<string, ReadonlySet<string>>();
-  /** By name: the node that has written lines since then. */
+  /** By name: the node that has written a line since several members have had this name. */
   readonly #writer = new Map<string, string>();
 
   /** `members` are those that a line before these traces has named. */

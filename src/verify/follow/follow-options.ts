@@ -27,9 +27,9 @@ export interface FollowOptions extends Omit<RunCheckOptions, "share" | "onProgre
   /** Called regularly, and at the end if all lines were accepted, when `continuation` contains the next checkpoint. */
   readonly onCheckpoint?: (skipped: readonly SkippedRange[]) => void;
   /**
-   * With it, the check goes on without the last lines of members that have failed, and makes no checkpoint meanwhile.
-   * When such a member answers or is removed, the check begins again where the result says; undefined: at line 1. It
-   * also does when a node that it has taken for lost appears as a member.
+   * If set, the check continues without the last lines of failed members, and makes no checkpoint meanwhile. It
+   * restarts when such a member answers or is removed, or when a node that counted as lost appears as a member. Returns
+   * where the check restarts; undefined means line 1.
    */
   readonly beginAgain?: () => Continuation | undefined;
   /** Returns whether the check must get past this violation; see `skipped-lines.ts`. */

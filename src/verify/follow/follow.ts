@@ -56,9 +56,9 @@ const msBetweenPauses = 50;
 /** A pass with many VMs can take minutes, in which the last state would say that the check is not behind. */
 const msBetweenStates = 2_000;
 const defaultCheckpointEveryMs = 600_000;
-/** Recording a checkpoint in the cluster causes new lines. Without this limit, an idle cluster would write on. */
+/** Recording a checkpoint causes new lines. Without this minimum, an idle cluster would write checkpoints forever. */
 const fewestLinesBetweenCheckpoints = 256;
-/** A source says whether a node has more lines. For directories, only time can tell. */
+/** A source reports whether a node has more lines. With plain directories, the check has to rely on timeouts. */
 const defaultTimes = {
   directories: { silenceTimeoutMs: 60_000, settlingMs: 2_000 },
   source: { silenceTimeoutMs: 3_000, settlingMs: 0 },
@@ -99,7 +99,7 @@ class Follower {
   #hasCaughtUp = false;
   #missing: { readonly node: string; readonly sinceMs: number } | undefined;
   #held: HeldLine | undefined;
-  /** The step of shards that waits longest, since when, and when a later pass has read all traces to their ends. */
+  /** The oldest waiting shard step, the start of its wait, and when a later pass had read all traces to their ends. */
   #shardWait: { readonly placed: PlacedLine; readonly sinceMs: number; readMs?: number } | undefined;
   /** When the lines were read that were checked while a step of shards waited. */
   readonly #readTimes = new WeakMap<object, number>();
@@ -193,7 +193,7 @@ class Follower {
     this.#traces.close();
   }
 
-  /** Returns whether lines may still come whose effects were believed. */
+  /** Returns whether lines may still arrive from a node that the check has treated as lost. */
   #mustBeginAgain(): boolean {
     const { without, foundLost } = this.#checker;
     if ([...without].some((node) => this.#members.get(node)?.state !== "silent")) return true;
@@ -205,7 +205,7 @@ class Follower {
     return this.#checkedSeqs.get(node) ?? this.#options.continuation?.readUpTo(node) ?? 0;
   }
 
-  /** An aborted wait ends the loop of the caller. */
+  /** Sleeps. Resolves early if `signal` is aborted, which also ends the loop of the caller. */
   #rest(ms: number): Promise<void> {
     return setTimeout(Math.max(0, ms), undefined, { signal: this.#options.signal }).catch(ignore("AbortError"));
   }
@@ -215,7 +215,7 @@ class Follower {
     return silent.map(({ node }) => node).filter((node) => !this.#checker.isLost(node));
   }
 
-  /** The silent members, if a step of shards has waited so long that only they can have its cause. */
+  /** The silent members, if a shard step has waited so long that its cause can only be in their lines. */
   get #neededByShards(): readonly string[] {
     const wait = this.#shardWait;
     const isWaiting = wait !== undefined && wait.placed === this.#checker.shards.oldest;
@@ -252,7 +252,7 @@ class Follower {
     this.#checkpointLines = this.#examination.lines;
     const frontiers = this.#checker.compactFrontiers();
     const unknown = this.#checker.unknownIn(frontiers);
-    // A former member writes no line with its state any more.
+    // Do not wait for a former member to resume: it will never write another line with its state.
     const { openNodes, ranges } = this.#checker.skipped;
     const isAwaited = (node: string): boolean => this.#members.has(node) || !openNodes.has(node);
     const { without, powerCuts, shards, lost } = this.#checker;
@@ -263,7 +263,7 @@ class Follower {
     return unknown;
   }
 
-  /** Finds new traces and files. A node is asked for more only when its copy was read, so the copies grow no faster. */
+  /** Finds new traces and files. For backpressure, asks a node for more lines only when its copy has been read. */
   async #findTraces(): Promise<void> {
     const { source, signal, continuation } = this.#options;
     const members = (await source?.fetch((node) => !this.#unread.has(node), signal)) ?? [];
@@ -276,7 +276,10 @@ class Follower {
     await this.#include();
   }
 
-  /** Asks once for each of `nodes` that is no member. The lines of a lost node do not fit what was believed of it. */
+  /**
+   * Fetches the archived trace of each of `nodes` that is not a member, once. Skips lost nodes, because their lines
+   * would not fit the state that the check has assumed for them.
+   */
   async #fetchFormer(nodes: readonly string[]): Promise<void> {
     const { source, signal, continuation } = this.#options;
     const isLost = (node: string): boolean =>
@@ -301,7 +304,7 @@ class Follower {
     return this.#overview.lastLineOf(node)?.event === "CloseTrace";
   }
 
-  /** Believes what others have received from failed members, when all their lines that have arrived are checked. */
+  /** Treats failed members as lost for the time being, once all lines that they have delivered are checked. */
   async #leaveOutFailed(): Promise<void> {
     if (this.#options.beginAgain === undefined) return;
     const failed = this.#silent.filter(
@@ -326,7 +329,7 @@ class Follower {
     this.#queue.beginPass();
     this.#isAllRead = true;
     for (const node of this.#checker.servers) {
-      // Its late lines do not fit a state in which their effects were believed.
+      // Skip a node that counts as lost for now: the state already assumes the effects of its late lines.
       const trace = this.#checker.without.has(node) ? undefined : this.#traces.of(node);
       const state = this.#members.get(node)?.state;
       if (trace === undefined || this.#readTrace(trace, nowMs)) this.#unread.delete(node);
@@ -339,7 +342,7 @@ class Follower {
     if (this.#isAllRead) this.#readAllMs = nowMs;
   }
 
-  /** Returns whether this was all. */
+  /** Queues lines of `trace`, up to `mostWaiting`. Returns whether the end of the trace was reached. */
   #readTrace(trace: GrowingTrace, nowMs: number): boolean {
     for (let capacity = mostWaiting - this.#queue.waiting(trace.node); capacity > 0; capacity--) {
       const placed = trace.next();
@@ -367,7 +370,7 @@ class Follower {
         onState?.(this.state());
         reportedMs = performance.now();
       }
-      // The time in which a busy machine has run other processes counts as rest.
+      // Throttle by CPU time, so that time spent waiting for a CPU on a busy machine counts as part of the pause.
       const { user, system } = process.cpuUsage(used);
       const share = workShare?.() ?? 1;
       if (share < 1) await this.#rest((user + system) / 1000 / share - (performance.now() - pausedMs));

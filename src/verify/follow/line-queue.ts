@@ -28,7 +28,7 @@ class NodeQueue {
   at = 0;
   /** The last pass that reached the end of the trace. */
   endedIn = 0;
-  /** The last pass that certainly reached it, and the first one that reached it at all. */
+  /** The last pass that certainly reached the end of the trace. `firstEndedIn` is the first to reach any end. */
   certainlyEndedIn = 0;
   firstEndedIn = Infinity;
   /** Clock of the last line. The clocks of all later lines are larger. */
@@ -90,8 +90,8 @@ export class LineQueue {
   }
 
   /**
-   * For the first waiting line of a node, returns whether it may depend on other waiting lines, and the nodes of which
-   * it may depend on lines that were not read.
+   * Takes the first waiting line of a node. Returns whether the line may depend on other waiting lines, and the nodes
+   * on whose unread lines it may depend.
    */
   possibleCauses({ line }: PlacedLine): { readonly isQueued: boolean; readonly nodes: readonly string[] } {
     const pass = this.#queueOf(line.node).head?.pass ?? this.#pass;

@@ -50,7 +50,7 @@ export class SkippedLines {
     this.#extend(violating);
   }
 
-  /** Takes a line that the specification has allowed. Returns whether that says nothing, because it was skipped. */
+  /** Takes a line that the specification has allowed. Returns true if it is in a skipped range, and thus unchecked. */
   skips(line: TraceLine): boolean {
     const range = this.#open.size === 0 ? undefined : this.#open.get(keyOf(line));
     if (range === undefined) return false;

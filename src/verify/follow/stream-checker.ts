@@ -100,7 +100,9 @@ export class StreamChecker {
     return this.#known.find(({ node }) => node === id)?.name ?? id;
   }
 
-  /** Believes what other nodes have received from these, from the next `include` on. */
+  /**
+   * Treats `nodes` as lost from the next `include` on: messages from them are accepted without a line that sent them.
+   */
   lose(nodes: readonly string[]): void {
     for (const node of nodes) this.#foundLost.add(node);
   }
@@ -143,8 +145,8 @@ export class StreamChecker {
   }
 
   /**
-   * Adds those of `nodes` that are new. This must happen before a line names them. A node that the user calls lost is
-   * checked as usual while it `hasLines` that wait.
+   * Adds those of `nodes` that are new. This must happen before a line names them. A node that the user has declared
+   * lost is checked as usual as long as `hasLines` is true for it.
    */
   async include(nodes: readonly TracedNode[], hasLines: (node: string) => boolean = () => false): Promise<void> {
     const { continuation } = this.#options;

@@ -39,7 +39,7 @@ export class LateLines {
   }
 }
 
-/** A grant that may have been dropped is believed, for this line only. */
+/** Checks a forwarded read. If `DropHistory` may have dropped its grant, adds the grant for this line only. */
 function checkAnswer(line: Answer, value: Value, checker: GroupChecker): Objection | undefined {
   const grant = record({ server: line.from, term: line.messageTerm, number: line.round, index: line.index });
   if (!checker.frontier.some((state) => mayBeDropped(state, line.node, grant))) return checker.check(value);
@@ -54,7 +54,10 @@ function checkAnswer(line: Answer, value: Value, checker: GroupChecker): Objecti
   return objection;
 }
 
-/** The state has noted the round of the leader and the committed entries at the question. Both may have come later. */
+/**
+ * Corrects the state after a late `AskReadIndex`. The step has recorded the current round of the leader and the
+ * committed entries, but both may be newer than the request.
+ */
 function withEarlierQuestion(state: State, node: string): State {
   const asked = ofNode(state, "readAsked", node) as FunctionValue;
   const noRound = withValue(asked.get("round") as FunctionValue, "term", 0);
@@ -62,7 +65,7 @@ function withEarlierQuestion(state: State, node: string): State {
   return withOfNode(state, "readAsked", node, withValue(withValue(asked, "round", noRound), "floor", floor));
 }
 
-/** Whether `node` has a late question, and the grant is older than all that are kept of its leader. */
+/** Whether the `AskReadIndex` of `node` was checked late, and `grant` is older than all kept grants of its leader. */
 function mayBeDropped(state: State, node: string, grant: FunctionValue): boolean {
   if (!state.variables.includes("readAsked")) return false;
   const asked = ofNode(state, "readAsked", node) as FunctionValue;

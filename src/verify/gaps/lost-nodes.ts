@@ -11,7 +11,7 @@ import type { TracedNode } from "../traced-node.ts";
 
 const idPattern = /^[0-9a-f]{8}-/;
 
-/** The nodes that count as lost at the present line. A gap excuses only what lies in it. */
+/** The nodes that count as lost at the present line. A node is checked as usual up to its last known line. */
 export class LostSoFar {
   readonly ids = new Set<string>();
   readonly #lastSeqs: ReadonlyMap<string, number>;

@@ -49,7 +49,7 @@ export interface PowerCutOptions {
   readonly continuation: Continuation | undefined;
   /** Gets each line that the specification has allowed, with the states around it. */
   readonly onStep: (line: TraceLine, before: State | undefined, after: State | undefined) => void;
-  /** Gets the reason in words, and the lost lines if it is about those. */
+  /** Called for each gap with the reason in words. `gap` is the range of lost lines, if lines were lost. */
   readonly onGap: (node: string, why: string, gap?: TraceGap) => void;
 }
 
@@ -232,7 +232,7 @@ export class PowerCuts {
     return this.#excuse({ objection, placed, value }, checker) ? undefined : { objection, placed, value };
   }
 
-  /** The gap of an unknown sender does not excuse a message that contradicts its disk. */
+  /** Checks a line. A message from a node with a gap is refused if it contradicts that node's disk at its restart. */
   #objection({ line }: PlacedLine, value: Value, checker: GroupChecker): Objection | undefined {
     const check = (): Objection | undefined => this.#late.check(line, value, checker);
     if (this.#postponed.size === 0 || !("messageTerm" in line)) return check();
@@ -294,7 +294,7 @@ export class PowerCuts {
     return this.#options.mayLoseLines && state !== undefined && knowsGaps(state);
   }
 
-  /** Notes that a line was accepted only because of these gaps. A checkpoint may have brought them. */
+  /** Records that a line was accepted only because of these gaps, which may come from a checkpoint. */
   #noteExcuse({ line, file, number }: PlacedLine, gaps: readonly Restart[]): void {
     for (const restart of gaps) this.#noteLoss(restart, restart.loss ?? "assumed");
     const assumed = gaps.find(({ loss }) => loss === "assumed");
@@ -340,7 +340,7 @@ function disproves(line: TraceLine, restart: TraceLine): boolean {
   return fields.some((field) => line[field] !== restart[field]);
 }
 
-/** Invariants compare the nodes with each other, and so does the answer to a read. */
+/** Whether a wrong order of lines may cause the objection. Invariants and forwarded reads compare several nodes. */
 function dependsOnOrder({ event }: TraceLine, { kind }: Objection): boolean {
   return kind === "broken" || event === "ServeForwardedRead";
 }

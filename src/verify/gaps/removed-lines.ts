@@ -82,7 +82,10 @@ const processVariables: ReadonlyMap<string, string | number> = new Map<string, s
   ["launches", 2],
 ]);
 
-/** Its tables are forgotten as in a restart, because `Resume` may bring others for the same entry. */
+/**
+ * The variables of an unknown node. Its tables are reset as in a restart, because `Resume` may contain different tables
+ * for the same log index.
+ */
 const ofUnknownNode: Readonly<Record<string, Value>> = {
   role: "Unknown",
   applied: 0,
@@ -91,8 +94,8 @@ const ofUnknownNode: Readonly<Record<string, Value>> = {
 };
 
 /**
- * Returns the state after the action `LoseTrack(node)` of the specification, without the processes of the node. They
- * may end in the missing lines. Its line `Resume` says which ones it may have then, as for a node of `Cut`.
+ * Returns the state after the action `LoseTrack(node)` of the specification. Also removes the node's processes, which
+ * may end in the missing lines. Its next `Resume` line says which processes it may have, as for a node in `Cut`.
  */
 export function withUnknown(state: State, node: string): State {
   const values = state.values.map((value, at) => {

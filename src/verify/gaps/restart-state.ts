@@ -19,7 +19,7 @@ export function nodesOf(state: State): readonly string[] {
   return (state.get("role") as FunctionValue).keys() as readonly string[];
 }
 
-/** Returns an index of a line as the logs of `state` count it. */
+/** Converts a log index in a trace line to an index into the logs of `state`. */
 export function indexIn(state: State, index: number): number {
   const skipped = Number((state.get("origin") as FunctionValue).get("skipped"));
   return index > skipped ? index - skipped : Math.min(index, 1);
@@ -33,7 +33,7 @@ export function isAhead(line: RestartLine, state: State): boolean {
   const log = known("log") as FunctionValue;
   const last = indexIn(state, line.lastLogIndex);
   if (last > log.size || indexIn(state, line.commitIndex) > Number(known("commitIndex"))) return true;
-  // Only the leader of its term can have replaced entries since then.
+  // Only the leader of the node's current term can have replaced entries during the lost lines.
   return last > 0 && line.lastLogTerm === line.term && (log.get(last) as FunctionValue).get("term") !== line.term;
 }
 
@@ -68,7 +68,10 @@ export function lossOfLines(node: string, found?: DiskState | null): Value {
   return fromJson({ event: "LoseLines", node, ...found });
 }
 
-/** A checkpoint of level 7 does not say what a gap has left open. So each gap counts as ending at the checkpoint. */
+/**
+ * Converts the state of a level 7 checkpoint, which does not record what nodes may have done in gaps. Each gap is
+ * treated as if it ended at the checkpoint.
+ */
 export function withFormerGaps(state: State, rules: StepRules): State {
   const messages = state.get("messages") as SetValue;
   return nodesOf(state)

@@ -115,7 +115,7 @@ function concernsTerm(line: TraceLine, term: number, found: GroupRestart): boole
   return concerned <= found.term + (isPreVote ? 1 : 0);
 }
 
-/** Returns whether the line receives a vote or an acknowledgement of `node` that its disk did not have afterwards. */
+/** Returns whether the line receives a vote or an acknowledgement that the disk of `node` lacked at its restart. */
 export function contradicts(line: TraceLine, node: string, found: DiskState): boolean {
   if (!("messageTerm" in line) || line.from !== node || line.messageTerm !== found.term) return false;
   if (line.event === "HandleAppendEntriesResponse") return line.success && line.matchIndex > found.lastLogIndex;

@@ -23,7 +23,7 @@ interface CheckedKey {
   readonly outcome: SearchOutcome;
 }
 
-/** Checks a history. The limits apply to each key. Stale reads are not checked here; see `history-sessions.ts`. */
+/** Checks a history. The limits apply to each key. For stale reads, see `test/histories/history-sessions.ts`. */
 export function checkLinearizability(
   history: readonly HistoryOperation[],
   bounds: Partial<SearchBounds> = {},

@@ -48,7 +48,10 @@ export interface ModelReport extends ModelBegun, ModelProgress {
 /** A single thread explores this many states before other threads could start. */
 const fewStates = 5_000;
 
-/** Each thread would have its own registers and its own random constants, and would write the first lines again. */
+/**
+ * Operators that need a single thread. Otherwise each thread would have its own registers and random constants, and
+ * would write the first CSV lines again.
+ */
 const forOneThread = /\b(TLCSet|RandomSubset|RandomSetOfSubsets|CSVWrite|CSVWriteRecord)\b/;
 
 /** Number of states between two progress reports. */

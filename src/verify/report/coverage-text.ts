@@ -9,7 +9,7 @@ import type { AcceptedVerdict } from "../verdict.ts";
 
 const width = 120;
 
-/** Returns a line for each main law, and one for all the rest. Another specification has only main laws. */
+/** Returns a line for each main invariant, and one for all the rest. Another specification has only main invariants. */
 export function mainLawsText(verdict: AcceptedVerdict): string[] {
   const all = Object.entries(verdict.exercised);
   const chosen = all.filter(([law]) => lawTable.get(law)?.isMain === true);
@@ -21,7 +21,7 @@ export function mainLawsText(verdict: AcceptedVerdict): string[] {
   return [...main.map(([law, count]) => `  ${lawText(law, count, verdict)}`), `  ${held}${absent} (see --details)`];
 }
 
-/** Returns a line for each law, and the actions that never came up. */
+/** Returns a line for each invariant, and the actions that never came up. */
 export function allLawsText(verdict: AcceptedVerdict): string[] {
   const all = Object.entries(verdict.exercised);
   const column = Math.max(0, ...all.map(([law]) => law.length));

@@ -10,7 +10,7 @@ import type { Verdict } from "../verdict.ts";
 
 /**
  * Returns an `::error` for each run that was not accepted and a `::warning` for each warning. If all runs were
- * accepted, also returns a `::notice`, and an `::error` if one of the `required` laws was not exercised.
+ * accepted, also returns a `::notice`, and an `::error` if one of the `required` invariants was not exercised.
  */
 export function githubAnnotations(
   { verdict, runs }: VerifyResult,

@@ -20,7 +20,7 @@ interface Suite {
   readonly warnings: readonly string[];
 }
 
-/** Returns the complete document. `required` are the laws that the runs must exercise. */
+/** Returns the complete document. `required` are the invariants that the runs must exercise. */
 export function junitXml({ verdict, runs }: VerifyResult, required: readonly string[] = []): string {
   const suites = runs.map(suiteOf);
   // If nothing was checked, the verdict belongs to no run and gets its own suite.

@@ -17,7 +17,7 @@ const blockSize = 1024;
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** The values that the specification compares with each other. */
+/** Maps values that the specification compares with each other to smaller numbers in the same order. */
 class Scale {
   readonly #limit: number;
   /** The blocks with a value. Variables begin with 0. */
@@ -39,7 +39,7 @@ class Scale {
     this.#largest = Math.max(this.#largest, value);
   }
 
-  /** Returns the new value. Differences up to `reach` stay as they are, and larger ones stay larger. */
+  /** Returns the reduced value. Differences up to `reach` are preserved, and larger ones stay above `reach`. */
   small(value: number, reach: number): number {
     if (!this.isTooLarge) return value;
     this.#places ??= this.#placesFor(Math.ceil(reach / blockSize) + 2);
@@ -56,8 +56,8 @@ class Scale {
 type Kind = "daemon clock" | "machine clock" | "round" | "index";
 
 /**
- * A clock needs room for the durations that are added to it. TLC stores every entry of a log, also those before the
- * first line, so indices are made small much earlier.
+ * The values above which numbers are reduced. A clock needs headroom for the durations that are added to it. The limit
+ * for indices is much lower, because TLC stores every log entry, also those before the first line.
  */
 const limits: Readonly<Record<Kind, number>> = {
   "daemon clock": 2 ** 30,
@@ -125,7 +125,8 @@ export class SmallNumbers {
   }
 
   #scaleOf(kind: Kind, { node, group, uuid }: Fields): Scale {
-    // The time of a task is compared with its own start. Lines about shards name the indices of other groups.
+    // Each task has its own time scale, because its time is compared only with its own start. All groups share the
+    // scale of indices, because lines about shards name the indices of other groups.
     const owners = { "daemon clock": [node], "machine clock": [node, uuid], round: [group], index: [] };
     const key = [kind, ...owners[kind]].join(" ");
     let scale = this.#scales.get(key);

@@ -197,7 +197,7 @@ class GroupWriter {
     if (this.#waiting.length === chunkSize) this.#writeJson();
   }
 
-  /** The node is believed only after a further line, because the laws must hold after its last one, too. */
+  /** Marks `node` as lost after an extra line, so that the invariants are still checked after its last real line. */
   endLinesOf(node: string): void {
     if (this.#module === shardsModule) return;
     this.add({ event: endEvent, node });

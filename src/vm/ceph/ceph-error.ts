@@ -30,7 +30,7 @@ export function ifRefused(...reasons: readonly Errno[]): (error: unknown) => und
   };
 }
 
-/** A handler for `catch`. A pool that Ceph does not know says nothing about its content: it may have been renamed. */
+/** A `catch` handler that ignores ENOENT, unless the pool itself is missing: it may only have been renamed. */
 export function ifAbsent(error: unknown): undefined {
   if (!isRefusal(error, "ENOENT") || error.message.includes("opening pool")) throw error;
 }

@@ -19,7 +19,7 @@ const fenceSeconds = 10 * 365 * 24 * 3_600;
 const withoutMachineFiles = { log_file: "", admin_socket: "", crash_dir: "" };
 /** librbd blocklists the dead holder of a lock by itself. Nothing could extend its default of an hour. */
 const lastingFence = { rbd_blocklist_expire_seconds: String(fenceSeconds) };
-/** By default, a client also accepts monitors that prove nothing. */
+/** By default, a client also accepts unauthenticated monitors. */
 const withCephx = { auth_client_required: "cephx" };
 
 /** Returns a `ceph.conf`. `keyring` is a plain path, which may be relative to the working directory of the client. */

@@ -34,12 +34,12 @@ export function imageSpec({ access }: CephRunner, { namespace, image }: ImageNam
   return `${access.cephPool}/${namespace}/${image}`;
 }
 
-/** Returns whether the address names one client. With the number 0 or without one, it names a whole machine. */
+/** Returns whether the address names one client. If its nonce is 0 or missing, it names a whole machine. */
 export function isClientAddress(address: string): boolean {
   return /^(?:[\d.]+|\[[\da-f:.]+\]):\d+\/[1-9]\d*$/.test(address);
 }
 
-/** Makes the OSDs refuse this client for `seconds` from now. If it has an entry, this succeeds and changes nothing. */
+/** Makes the OSDs refuse this client for `seconds` from now. Does nothing if the client is already blocklisted. */
 export async function blocklist(ceph: CephRunner, address: string, seconds: number, options?: RunOptions) {
   assert(isClientAddress(address), "only the address of a single client is blocklisted");
   await ceph.ceph(["osd", "blocklist", "add", address, String(seconds)], options);
@@ -72,7 +72,7 @@ export function locksOf(ceph: CephRunner, image: ImageName, options?: RunOptions
   return ceph.rbdJson<ImageLock[]>(["lock", "ls", imageSpec(ceph, image)], options);
 }
 
-/** The caller has blocklisted the holder, for the time that it needs. */
+/** Does not blocklist the lock holder: the caller must have done that, with a duration of its choice. */
 export async function breakLock(ceph: CephRunner, image: ImageName, lock: ImageLock, options?: RunOptions) {
   const words = ["lock", "rm", "--rbd_blocklist_on_break_lock=false", imageSpec(ceph, image), lock.id, lock.locker];
   await ceph.rbd(words, options).catch(ifRefused("ENOENT"));

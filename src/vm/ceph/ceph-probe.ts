@@ -1,4 +1,4 @@
-/** Finds out whether this machine can use a Ceph pool, and why not. Each problem follows the name of the pool. */
+/** Checks whether this machine can use a Ceph pool. In messages, each problem text follows the pool's name. */
 
 import { existsSync } from "node:fs";
 import { readdir } from "node:fs/promises";
@@ -97,7 +97,7 @@ function isFull(health: CephHealth, cephPool: string): boolean {
   return detailsOf(health, "POOL_FULL").some((line) => line.includes(`'${cephPool}'`));
 }
 
-/** Such a group stalls the guests that have data in it, while all others go on. */
+/** An inactive placement group stalls only the guests that have data in it. */
 export function hasInactiveGroups(health: CephHealth, usage: CephUsage, cephPool: string): boolean {
   const id = usage.pools.find(({ name }) => name === cephPool)?.id;
   return detailsOf(health, "PG_AVAILABILITY").some((line) => line.startsWith(`pg ${id}.`));

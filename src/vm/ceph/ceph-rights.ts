@@ -5,7 +5,7 @@ import { assert } from "../../base/assert.ts";
 /** The name of a VM's namespace is also that of its Ceph user. The key of the pool manages only such users. */
 const vmNamePattern = "blixard-[0-9a-z-]+";
 
-/** It reads the maps of the cluster. Unlike `profile rbd`, it cannot blocklist other clients. */
+/** Lets a VM read the cluster maps. Unlike `profile rbd`, it does not let the VM blocklist other clients. */
 const vmMonitorCap = "profile simple-rados-client";
 /** These allow nothing. Ceph refuses an empty cap. */
 const vmManagerCap = "allow command none";

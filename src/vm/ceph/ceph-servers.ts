@@ -38,7 +38,7 @@ function ownAddresses(): readonly string[] {
   return Object.values(networkInterfaces()).flatMap((addresses = []) => addresses.map(({ address }) => address));
 }
 
-/** Addresses of the link count too, because the firewall rejects them as well. */
+/** Link-local addresses count as this machine, because the firewall rejects them as well. */
 export function isAnyHere(servers: readonly CephServer[], own: readonly string[]): boolean {
   const rejected = new BlockList();
   rejected.addSubnet("127.0.0.0", 8);

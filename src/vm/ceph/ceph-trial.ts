@@ -17,13 +17,13 @@ import { ProtectedInTrash } from "./rbd-trash.ts";
 
 export interface CephFacts {
   readonly fsid: string;
-  /** No disk was tried. */
+  /** True if writing was not allowed, so no trial image was created. */
   readonly isReadOnly: boolean;
   readonly space: PoolSpace | null;
 }
 
 const options = { timeoutMs: probeTimeoutMs };
-/** The time of the trial follows, in seconds since the epoch. */
+/** Prefix of a trial's namespace. The start time follows, in seconds since the epoch. */
 const trialPrefix = "blixard-trial-";
 /** A younger image may be that of a trial which another cluster runs right now. */
 const abandonedAfterMs = 3_600_000;
@@ -37,7 +37,7 @@ export async function accessProblem(ceph: CephRunner): Promise<string | null> {
   return failure === null ? null : diagnose(ceph, failure, options);
 }
 
-/** Asks what is the same for all machines. If `mayWrite` agrees, it does once all that a VM will do, and undoes it. */
+/** Runs the checks that one machine can do for all. If `mayWrite` allows, tests VM I/O on a temporary image. */
 export async function examineCeph(
   ceph: CephRunner,
   mayWrite: () => Promise<boolean>,
@@ -56,7 +56,7 @@ export async function examineCeph(
 }
 
 async function trialProblem(ceph: CephRunner): Promise<string | null> {
-  // No client has this address, because their numbers are random and large.
+  // Test the right to blocklist. No client has this address, because nonces are large random numbers.
   await blocklist(ceph, "127.0.0.1:0/1", 1, options);
   await removeAbandoned(ceph);
   const image = trialImage(ceph, `${trialPrefix}${Math.floor(Date.now() / 1_000)}-${randomBytes(6).toString("hex")}`);
@@ -78,7 +78,7 @@ function trialImage(ceph: CephRunner, namespace: string): RbdImage {
   return new RbdImage(ceph, { namespace, image: "trial" }, "trial");
 }
 
-/** A daemon may have ended during its trial. */
+/** Removes the images of trials that a daemon did not finish. */
 async function removeAbandoned(ceph: CephRunner): Promise<void> {
   const all = await ceph.rbdJson<readonly { name: string }[]>(["namespace", "ls", ceph.access.cephPool], options);
   for (const { name } of all) {

@@ -7,9 +7,9 @@ import { type CephHealth, probeTimeoutMs, spaceIn, tryWrite, usageOf } from "./c
 import type { CephRunner, RunOptions } from "./ceph-runner.ts";
 
 const checkEveryMs = 10_000;
-/** While there is a problem, so that its end is noticed soon. */
+/** Check interval while the pool has a problem, so that its recovery is noticed soon. */
 const recheckEveryMs = 2_000;
-/** For the questions that need the program `ceph`. */
+/** Interval of the checks that need the expensive program `ceph`. */
 const surveyEveryMs = 60_000;
 
 export class CephWatch {
@@ -36,7 +36,7 @@ export class CephWatch {
     return this.#problem;
   }
 
-  /** At the last survey that has succeeded. */
+  /** The pool's space, as of the last successful survey. */
   get space(): PoolSpace | null {
     return this.#space;
   }
@@ -89,7 +89,7 @@ export class CephWatch {
   async #survey(): Promise<string | null> {
     const { ceph } = this;
     const { cephPool } = ceph.access;
-    // Other monitors can answer only after a time in which none has.
+    // Check the fsid only at first and after a problem: another Ceph can replace this one only after an outage.
     const foreign = this.#problem === null ? null : fsidProblem(ceph, await fsidOf(ceph, this.#options));
     if (foreign !== null) return foreign;
     const usage = await usageOf(ceph, this.#options);

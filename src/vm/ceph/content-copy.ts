@@ -16,7 +16,7 @@ export interface ContentSource extends ChunkSource {
   readonly bytes: number;
   /** The chunks that may have data, if they are known. */
   readonly data?: ChunkSet;
-  /** The chunks in which it may differ from the image, if they are known. */
+  /** The chunks in which the source may differ from the image, if known. */
   readonly differing?: ChunkSet;
 }
 

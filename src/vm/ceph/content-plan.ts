@@ -36,7 +36,7 @@ export function segmentsOf(present: Volume, saved: Volume | undefined, sourceMib
   return [...copied, ...zerosBetween([...copied, ...kept], present.diskMib)].sort(byOffset);
 }
 
-/** The image gets the source as it is, and zeros behind it. */
+/** Returns segments that copy the source unchanged, and zero the rest of the image. */
 export function plainSegments(sourceMib: number, imageMib: number): readonly Segment[] {
   const whole = { offsetMib: 0, diskMib: sourceMib, fromMib: 0 };
   return [whole, ...zerosBetween([whole], imageMib)];

@@ -16,7 +16,7 @@ import { ImageWriter, type WriterSite } from "./image-writer.ts";
 
 type Reader = Pick<BlockDevice, "read">;
 
-/** No replacement is open. */
+/** Must not be called while a replacement is in progress (`image-replacement.ts`). */
 export async function fitImage(site: WriterSite, layout: Volume & PcSettings): Promise<void> {
   const { image, place, record } = site;
   await record.keepLayout(layout);
@@ -40,7 +40,7 @@ export async function fitImage(site: WriterSite, layout: Volume & PcSettings): P
   });
 }
 
-/** The size of the image says which disks were copied to their new places. After `rbd resize`, that is not true. */
+/** The image size implies which disks were relocated. Throws if a manual `rbd resize` has made that untrue. */
 export async function requireRelocated(reader: Reader, data: ChunkSet, layout: Volume, bytes: number): Promise<void> {
   for (const disk of disksOf(layout)) {
     const left = (disk.former ?? []).filter(({ untilMib }) => untilMib * chunkBytes <= bytes);
@@ -53,7 +53,7 @@ export async function requireRelocated(reader: Reader, data: ChunkSet, layout: V
   }
 }
 
-/** An object of Ceph that a range shares with another one stays, so its chunks are read. */
+/** Reads the chunks, because a Ceph object that spans two ranges stays allocated when one range is zeroed. */
 async function hasData(reader: Reader, data: ChunkSet, ranges: readonly Range[]): Promise<boolean> {
   const chunk = Buffer.alloc(chunkBytes);
   for (const { offsetMib, diskMib } of ranges)

@@ -1,4 +1,4 @@
-/** What the cluster knows and notes about an image, as the work on the image needs it. */
+/** The interface through which operations on an image read and update its record in the cluster. */
 
 import type { SharedVolumeRecord, TurnStep } from "../../machine/model/disks/shared-volume-record.ts";
 import type { Volume } from "../../machine/model/disks/volume-layout.ts";
@@ -18,9 +18,9 @@ export interface ImageTurn {
 
 /** The steps of `shell/ceph`. Each throws `CONFLICT` if another cluster has the pool. */
 export interface ImageSteps {
-  /** Also returns whether another cluster has used the image since the last turn of this one. */
+  /** Also returns whether another cluster has used the image since this cluster's last fencing epoch. */
   requireClaim(): Promise<{ readonly isUsedByOther: boolean }>;
-  /** Precedes each use of the image with these disks. Also throws if it has others. */
+  /** Must precede each use of the image with this layout. Also throws if the image has other disks. */
   keepLayout(layout: Volume): Promise<void>;
   /** The last step before an admitted process may write. */
   noteWriters(addresses: readonly string[]): Promise<void>;
@@ -30,12 +30,12 @@ export interface ImageSteps {
 }
 
 export interface ImageRecord extends ImageSteps {
-  /** As this worker has applied it. Throws if the row is deleted. */
+  /** Returns the row in this worker's applied state. Throws if the row is deleted. */
   row(): SharedVolumeRecord;
-  /** Returns a text that changes with each admission of a writer, and never comes back. */
+  /** Returns a token that changes with each admission of a writer, and never repeats. */
   stamp(): string;
-  /** Throws unless this worker may now make a change that needs no turn, such as a snapshot. */
+  /** Throws unless this worker may make a change that needs no fencing epoch, such as a snapshot. */
   requireRight(): void;
-  /** Waits for the end of another turn of this worker. Fails while the VM runs. */
+  /** Begins a fencing epoch, after this worker's previous one has ended. Fails while the VM runs. */
   begin(signal?: AbortSignal): Promise<ImageTurn>;
 }

@@ -21,7 +21,7 @@ import { ImageWriter, type WriterSite } from "./image-writer.ts";
 import type { RbdImage } from "./rbd-image.ts";
 import type { HeldImage, RbdSnapshots } from "./rbd-snapshots.ts";
 
-/** An image during a turn. */
+/** Access to an image during one fencing epoch. */
 export interface ImageWork extends WriterSite {
   readonly snapshots: RbdSnapshots;
 }
@@ -34,7 +34,7 @@ export interface NewContent {
   readonly check: () => Promise<void>;
 }
 
-/** No replacement is open. */
+/** Must not be called while another replacement is open. */
 export async function replaceContent(
   work: ImageWork,
   content: NewContent,
@@ -45,7 +45,7 @@ export async function replaceContent(
   const { former } = replacement;
   if ((await snapshots.list()).some(({ name }) => name === former)) throw existingSnapshot(former);
   const replace = async (writer: ImageWriter): Promise<void> => {
-    // With all disks in their places, the size stays the same until the end. So the way back is a plain copy.
+    // Relocate the disks first. The image size then stays constant, so undoing the replacement is a plain copy.
     const layout = layoutOf(replacement.present());
     await work.record.keepLayout(layout);
     await requireRelocated(writer, writer.data, layout, await writer.size());
@@ -72,7 +72,7 @@ export async function undoOpenReplacement(work: ImageWork): Promise<void> {
   const { image, record, snapshots } = work;
   if (record.row().replacing === undefined) return;
   await ImageWriter.use(work, async (writer) => {
-    // This daemon may have been frozen. Its admission shows that the row is that of its own turn.
+    // Read the row again: this daemon may have been frozen. The admission proves that its fencing epoch is current.
     const { replacing: before } = record.row();
     if (before === undefined) return;
     const held = await snapshots.open(before);

@@ -29,7 +29,7 @@ import { rbdNode, writeClientFiles } from "./image-client.ts";
 import type { RbdImage } from "./rbd-image.ts";
 
 const socketName = "nbd.sock";
-/** The server leaves its working directory, so it inherits its directory. */
+/** `qemu-nbd` changes its working directory, so it reaches its files through an inherited descriptor. */
 const base = inheritedPath(3);
 const pollMs = 10;
 const notFoundStatus = 127;

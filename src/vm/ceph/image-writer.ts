@@ -46,7 +46,7 @@ export class ImageWriter implements BlockDevice {
     this.data = data;
   }
 
-  /** The writer must be closed before its turn ends. */
+  /** The caller must close the writer before the fencing epoch ends. */
   static async open(site: WriterSite): Promise<ImageWriter> {
     const data = await site.image.chunks();
     return new ImageWriter(site, await admit(site), data);
@@ -108,7 +108,7 @@ export class ImageWriter implements BlockDevice {
     return this.#use((client) => client.flush());
   }
 
-  /** A server knows only the size that the image had at its start, so another one is admitted. */
+  /** Restarts and readmits the server, because `qemu-nbd` reads the image size only at its start. */
   async grow(bytes: number): Promise<void> {
     if ((await this.size()) >= bytes) return;
     await this.flush();
@@ -143,6 +143,6 @@ async function end({ turn }: WriterSite, { server, addresses }: Admitted): Promi
     await turn.release(addresses, isOrderly);
   } catch (error) {
     if (!isError(error, UserError)) logUnexpected(error);
-    // The worker releases it after the turn.
+    // The worker releases this writer when the fencing epoch has ended.
   }
 }

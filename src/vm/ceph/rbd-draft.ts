@@ -27,7 +27,7 @@ export class RbdDraft implements VolumeDraft {
     this.isFilled = isFilled;
   }
 
-  /** The image exists, and has no content yet. The draft ends the turn, unless this fails. */
+  /** The image must exist and be empty. If this succeeds, the draft is responsible for ending `work.turn`. */
   static async open(work: ImageWork, wanted: NewVolume): Promise<RbdDraft> {
     await work.image.grow(wanted.bytes);
     const writer = await ImageWriter.open(work);
@@ -67,7 +67,7 @@ export class RbdDraft implements VolumeDraft {
     });
   }
 
-  /** The image is deleted after the entry that drops its row. */
+  /** Only closes the draft. The image is deleted later, when a log entry has dropped its row. */
   withdraw(): Promise<void> {
     return this.close();
   }

@@ -117,7 +117,7 @@ export class RbdImage {
     return notes;
   }
 
-  /** `create` may have ended before its note. The image then has no byte. */
+  /** An empty image without a cluster id counts as ours: `create` may have been interrupted before it wrote the id. */
   async #isOwn(notes: Notes): Promise<boolean> {
     if (notes.has("cluster")) return notes.get("cluster") === this.#clusterId;
     const info = await this.#info();
@@ -186,7 +186,7 @@ export class RbdImage {
     return unblock(this.ceph, address);
   }
 
-  /** These clients are on the blocklist. The lock of any other client stays. */
+  /** Breaks the locks of these clients, which must be blocklisted. Other locks stay. */
   async breakLocks(addresses: readonly string[]): Promise<void> {
     for (const lock of (await locksOf(this.ceph, this.name).catch(ifAbsent)) ?? [])
       if (addresses.includes(lock.address)) await breakLock(this.ceph, this.name, lock);

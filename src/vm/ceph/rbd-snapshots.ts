@@ -1,6 +1,6 @@
 /**
- * The snapshots of an image, which are RBD's own. Each begins as a *hold*, with a name that no user can choose. It then
- * gets its description, under its id, and its name. So no snapshot is without its description, or has a former one.
+ * The RBD snapshots of an image. Each is created under a reserved temporary name (a *hold*). Its description is then
+ * stored under its id, and it is renamed last. So a named snapshot never has a missing or stale description.
  */
 
 import { randomUUID } from "node:crypto";
@@ -22,7 +22,7 @@ import type { Notes, RbdImage, RbdSnapshot } from "./rbd-image.ts";
 
 const holdPrefix = "hold.";
 const notePrefix = "snapshot.";
-/** The holds of this daemon that are not released. Any other one was left behind. */
+/** The temporary snapshots that this daemon still uses. All others are leftovers. */
 const openHolds = new Set<string>();
 
 type SnapshotNote = Omit<VolumeSnapshot, "name">;
@@ -146,7 +146,7 @@ export class RbdSnapshots {
   }
 
   async #described(): Promise<readonly { readonly found: RbdSnapshot; readonly snapshot: VolumeSnapshot }[]> {
-    // The list comes first, because a note precedes its name.
+    // List the snapshots before reading their metadata, which is written before a snapshot gets its name.
     const named = (await this.#image.snapshots()).filter(({ name }) => !name.startsWith(holdPrefix));
     const notes = named.length === 0 ? null : await this.#image.notes();
     return named
@@ -167,7 +167,7 @@ export class RbdSnapshots {
   }
 }
 
-/** A damaged note costs only the time and the disks of the snapshot. */
+/** If the metadata is damaged, the snapshot loses only its creation time and disk layout. */
 function snapshotOf({ id, name, size }: RbdSnapshot, notes: Notes | null): VolumeSnapshot | null {
   const text = notes?.get(notePrefix + id);
   if (text === undefined) return null;

@@ -43,7 +43,7 @@ import { RbdDraft } from "./rbd-draft.ts";
 import type { RbdImage } from "./rbd-image.ts";
 import { RbdSnapshots } from "./rbd-snapshots.ts";
 
-/** By image: a replacement, and the removal of the snapshot that it needs for its way back. */
+/** Serializes, for each image, replacements and the removal of the snapshot that is needed to undo one. */
 const replacements = new SerialQueues<RbdImage>();
 
 const mibOf = (bytes: number): number => Math.ceil(bytes / chunkBytes);
@@ -86,7 +86,7 @@ export class RbdVolume implements VolumeStore {
       const offsetMib = imageOffsetMib(layout);
       await this.#image.grow(offsetMib * chunkBytes + (await stat(disk.path)).size);
       await ImageWriter.use(work, async (writer) => {
-        // It may have been made while this call waited for its turn.
+        // Another call may have created the volume while this one waited for its fencing epoch.
         if (await this.exists()) return;
         await copyImageDisk(disk, writer, offsetMib);
         await this.#image.noteComplete();
@@ -280,13 +280,13 @@ export class RbdVolume implements VolumeStore {
     });
   }
 
-  /** For a change that needs no turn. */
+  /** Checks that this worker may make a change that needs no fencing epoch. */
   #requireRight(): ReturnType<ImageRecord["requireClaim"]> {
     this.#record.requireRight();
     return this.#record.requireClaim();
   }
 
-  /** Runs `run` while no other process can write the image, and it is no mixture of two contents. */
+  /** Runs `run` with exclusive write access to the image, after undoing any unfinished replacement. */
   async #inTurn<T>(run: (work: ImageWork) => Promise<T>, signal?: AbortSignal): Promise<T> {
     const work = await this.#begin(signal);
     try {

@@ -14,7 +14,7 @@ const systemCalls: Partial<Record<NodeJS.Architecture, readonly [number, number]
   arm64: [8, 14],
 };
 
-/** It asks first, because on some file systems the removal of an absent ACL changes the ctime. */
+/** Checks for an ACL before removing it: on some file systems, removing an absent ACL changes the ctime. */
 const program = `
 my ($get, $remove) = map { $_ + 0 } splice @ARGV, 0, 2;
 my @names = ("system.posix_acl_access", "system.posix_acl_default");

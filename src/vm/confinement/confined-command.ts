@@ -50,7 +50,7 @@ export function withRights(rights: Rights, command: readonly string[]): readonly
 
 const underSameParent = '[ "${BLIXARD_PARENT:-$PPID}" = "$PPID" ] && exec "$@"';
 
-/** Does the same for a program in a confined directory. It inherits these files, and `pid` names its process. */
+/** Like `withRights`, in a confined directory. The launcher opens `inherited` and writes the file `pid`. */
 export function launched(
   rights: Rights,
   inherited: readonly Inherited[],

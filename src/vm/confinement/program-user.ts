@@ -17,7 +17,7 @@ export interface ProgramUser {
 
 const run = promisify(execFile);
 
-/** Looks up a user of this machine. Throws `UserError` if programs cannot be protected from each other by it. */
+/** Looks up a local user. Throws `UserError` if that user is unknown or root, or if the daemon is not root. */
 export async function findProgramUser(name: string): Promise<ProgramUser> {
   const refuse = (why: string, next: string): never => {
     throw new UserError("INVALID_CONFIG", `programs cannot run as user ${name}: ${why}`, { next });

@@ -18,7 +18,7 @@ const busySamples = 3;
 /** Requests that were in flight through a whole interval in which their queue completed none. */
 interface Suspicion {
   readonly requests: number;
-  /** The numbers of the sample before the first such interval, and of that after the last one. */
+  /** `since` is the number of the sample before the first such interval; `last`, of the sample after the last one. */
   readonly since: number;
   readonly last: number;
 }
@@ -46,7 +46,7 @@ export class DiskStall {
   note(sample: QueueSample): void {
     this.#sample += 1;
     this.#silentSamples = sample === "silent" ? this.#silentSamples + 1 : 0;
-    // A guest that gives up a request makes QEMU wait for it, so silence continues a stall.
+    // When a guest aborts a request, QEMU blocks until it ends. So an unresponsive QEMU counts as still stalled.
     const counts = sample === "silent" ? this.#queues : sample;
     this.#queues = new Map([...counts].map(([name, count]) => [name, this.#next(this.#queues.get(name), count)]));
   }

@@ -45,7 +45,7 @@ export class VmCounters {
   }
 }
 
-/** Is asked again only when it has been answered. A late answer comes with the next one. */
+/** A query with at most one request in flight. A late answer is returned by the next call. */
 class Question {
   readonly #ask: () => Promise<readonly DeviceCount[]>;
   #isOpen = false;

@@ -66,7 +66,7 @@ function vlanWarnings({ links, ports }: Bridges, bridge: string, wanted: number)
   return [`${lack}; run on its worker: bridge vlan add dev ${uplinks[0]} vid ${wanted}`];
 }
 
-/** Taps lead to guests. A veth leads to a container, unless the bridge has no other way out. */
+/** Taps lead to guests, and veths usually to containers. A veth counts only if the bridge has no other uplink. */
 function uplinksOf(links: readonly Link[], bridge: string): readonly string[] {
   const ports = links.filter(({ master, linkinfo }) => master === bridge && linkinfo?.info_kind !== "tun");
   const real = ports.filter(({ linkinfo }) => linkinfo?.info_kind !== "veth");

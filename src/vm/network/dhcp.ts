@@ -5,7 +5,7 @@ import { overlayMtu } from "../../machine/model/networks/nic.ts";
 export interface Lease {
   readonly address: string;
   readonly prefix: number;
-  /** It is the name server, too. */
+  /** Address of the DHCP server, which is also the name server. */
   readonly server: string;
   readonly hostname: string;
   readonly domain: string;
@@ -69,7 +69,7 @@ export function answerDhcp(asked: Buffer, leaseOf: (mac: string) => Lease | unde
   return { message: answer(ack, lease.address, leased), to };
 }
 
-/** There is no router: the way out is another interface. */
+/** Announces no router, because outbound traffic uses another interface of the guest. */
 function settingsOf({ prefix, server, hostname, domain }: Lease): readonly Buffer[] {
   const mask = Buffer.alloc(4);
   mask.writeUInt32BE(2 ** 32 - 2 ** (32 - prefix));

@@ -71,7 +71,7 @@ export class Esp {
   async associations(): Promise<readonly Association[]> {
     const listed = await this.#run(["ip", "xfrm", "state", "list", "reqid", String(reqid)]);
     const found = [...listed.matchAll(/^src (\S+) dst (\S+)\s+proto esp spi (0x[0-9a-f]+)/gm)];
-    // With index 0, the kernel only notes that it misses a key.
+    // A state with SPI 0 is only the kernel's placeholder for a missing key.
     return found.map(([, from = "", to = "", spi]) => ({ from, to, spi: Number(spi) })).filter(({ spi }) => spi > 0);
   }
 
@@ -90,7 +90,7 @@ export class Esp {
     await this.#batch(this.#selectors().map((selector) => `xfrm policy delete ${selector}`));
   }
 
-  /** Those for received packets come first. */
+  /** The inbound selectors come first. */
   #selectors(): readonly string[] {
     return ["in", "out"].flatMap((direction) =>
       everywhere.map((all) => `src ${all} dst ${all} proto ${udp} dport ${encryptedPort} dir ${direction}`),

@@ -11,8 +11,8 @@ export const machineTable = "inet blixard_networks";
 export const replyTable = "ip blixard_replies";
 
 /**
- * Source ports of VXLAN packets. Only root can choose them. Otherwise every program on a worker could send into every
- * network, and so could a guest through its way out.
+ * Source ports of VXLAN packets. Only root can bind them. Otherwise any program on a worker could inject packets into
+ * any network, and so could a guest through outbound NAT.
  */
 export const sourcePorts = { first: 896, last: 1023 } as const;
 

@@ -73,7 +73,7 @@ export class GuestServices {
     const zones = [this.#network, ...guest.networks].flatMap((network) => this.#zones.get(network) ?? []);
     const own = answerFromZones(query, question, zones);
     if (own !== null) return own;
-    // Questions would carry data out of a network that has no way out.
+    // Do not forward for a guest without outbound access: DNS queries could carry data out of its network.
     if (!guest.hasWayOut || !this.#hasResolvers) return failure(query, question, failures.refused);
     return (await this.#forwarder.ask(query, question, byTcp)) ?? failure(query, question, failures.server);
   }

@@ -65,7 +65,7 @@ export class JoinedNetwork {
     if (failures[0] !== undefined) throw explained(failures[0], plan);
   }
 
-  /** Everything continues to work. */
+  /** Releases only this daemon's handles. The namespace and its process keep working. */
   async close(): Promise<void> {
     await this.process.settled();
     this.#namespace.close();

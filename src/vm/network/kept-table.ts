@@ -6,7 +6,7 @@ import type { runTool } from "./tools.ts";
 
 export class KeptTable {
   readonly #name: string;
-  /** How nftables has listed the table when this daemon has set it. */
+  /** The listing of the table right after this daemon installed it. */
   #listed: string | null = null;
 
   constructor(name: string) {

@@ -23,7 +23,7 @@ export class MachineNetworks {
   readonly #table = new KeptTable(machineTable);
   /** Whether this directory may have made the table. Other daemons of the machine must not delete it. */
   #mayHaveTable = false;
-  /** An earlier daemon may have left it. */
+  /** Initially true, because an earlier daemon may have left the table. */
   #mayHaveReplyTable = true;
 
   constructor(dataDir: string, options: Omit<ProcessOptions, "onEnd">) {
@@ -45,7 +45,10 @@ export class MachineNetworks {
     return joined;
   }
 
-  /** Removes the networks that have no plan. One with a guest stays, unless `byForce`: no guest gets a tap again. */
+  /**
+   * Removes the networks that have no plan. One that still has a guest stays, unless `byForce`, because a running guest
+   * cannot get a new tap.
+   */
   async keepOnly(plans: readonly NetworkPlan[], byForce = false): Promise<void> {
     for (const name of await this.#present()) {
       this.#mayHaveTable = true;
@@ -75,7 +78,7 @@ export class MachineNetworks {
     }
     this.#mayHaveTable = true;
     this.#mayHaveReplyTable = true;
-    // The whole table would list every client.
+    // List only one chain, because the listing of the whole table includes every client.
     const listed = await runTool(["nft", "list", "chain", ...replyTable.split(" "), "in"]).catch(
       fallBack("", ToolError),
     );
@@ -93,7 +96,7 @@ export class MachineNetworks {
     if (!this.#mayHaveTable) return;
     await runTool(["nft", "-f", "-"], deletionOf(machineTable));
     await this.#deleteReplyTable();
-    // Most machines have none.
+    // Most machines have no ESP policies or keys.
     await new Esp().clear().catch(ignore(ToolError));
     this.#mayHaveTable = false;
   }

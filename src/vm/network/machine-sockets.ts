@@ -57,7 +57,7 @@ export function machineSockets(namespace: number, user: number | null, onEnd: ()
       child.send({ id, ...wish });
     });
   return async (wishes, receive) => {
-    // In turn, because the child would accept the clients of a socket that waits to be passed on.
+    // One at a time: while a listening socket waits to be passed on, the child would accept its clients.
     for (const [place, wish] of wishes.entries()) await open(wish, (opened) => receive(place, opened));
   };
 }

@@ -124,8 +124,8 @@ function bridgeChanges({ self, range, serviceAddress }: NetworkPlan, bridge: Dev
 }
 
 /**
- * Returns whether a learned entry names another place than the state. To delete it is safe even if the state is the
- * older of the two: packets to an unknown address go to all workers.
+ * Returns whether a learned forwarding entry and the cluster state disagree on the host of a MAC address. Deleting the
+ * entry is safe even if the state is stale: packets to an unknown address are flooded to all workers.
  */
 function isOutdated({ places, self }: NetworkPlan, { mac, ifname, dst, master, state }: Forwarding): boolean {
   const host = places[mac];

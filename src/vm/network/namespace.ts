@@ -47,10 +47,10 @@ export class Namespace {
     return devices.split("\n").some((line) => line.trimStart().startsWith(prefix));
   }
 
-  /** Ends all processes of the network, and deletes its directory. Without a user, the kernel deletes the devices. */
+  /** Kills the network's processes and deletes its directory. The kernel then removes the unused namespace. */
   static async remove(path: string): Promise<void> {
     const found = await processesOf(await realpath(path));
-    // The kernel takes its time, and the next network may need the port of the tunnel.
+    // Delete the tunnel now: the kernel removes a namespace lazily, and the next network may need the port.
     for (const { pid } of found.slice(0, 1))
       await runTool(["nsenter", `--net=/proc/${pid}/ns/net`, "ip", "link", "del", "vx"]).catch(ignore(ToolError));
     for (const { pid } of found) kill(pid);

@@ -20,7 +20,7 @@ import { machineObstacle } from "../confinement/confinement-support.ts";
 const logFile = "process.log";
 
 export interface ProcessOptions {
-  /** Of the program. A process of another version is replaced. */
+  /** Version of the program. A process of another version is replaced. */
   readonly version: string;
   /** Returns the name servers to which the questions of guests go. */
   readonly resolvers: () => Promise<readonly string[]>;

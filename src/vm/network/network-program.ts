@@ -84,8 +84,8 @@ const control = createServer({ allowHalfOpen: true }, (daemon) => {
 });
 control.listen(controlSocket);
 
-// No daemon finds this process without its directory, and a new one needs the ports and the id of the tunnel. Only
-// root can delete the tunnel, so a shell waits for the end of this process. It reads nothing of it.
+// Exit when the directory is deleted: no daemon could find this process, and a new one needs the ports and the tunnel
+// id. Only root can delete the tunnel, so a root shell waits for this exit. It ignores what it reads.
 const deleteTunnel = 'read -r _; case $(readlink /proc/$$/cwd) in *" (deleted)") exec ip link del vx ;; esac';
 const cleaner = spawn("/bin/sh", ["-c", deleteTunnel], {
   stdio: ["pipe", "ignore", "ignore"],

@@ -1,4 +1,4 @@
-/** Tests the way to the other workers of a network, inside the network, and answers their tests. */
+/** Probes connectivity to the other workers through a private network, and answers their probes. */
 
 import { createSocket } from "node:dgram";
 import { once } from "node:events";

@@ -27,9 +27,9 @@ export type ProcessRequest =
   | { readonly kind: "retire" };
 
 export interface ProcessStatus {
-  /** Its arguments. They name the version of the program. */
+  /** The arguments of the process, which include the version of the program. */
   readonly identity: string;
-  /** Of its tables. */
+  /** Version of the tables that the process has. */
   readonly version: string;
   readonly closed: readonly ClosedPort[];
 }

@@ -19,7 +19,7 @@ async function open(kind = "", address = "", port = 0) {
   return socket;
 }
 
-/** This process must not take a client or a packet away, so it closes each socket at once. */
+/** Closes each socket right after passing it on, so that this process takes no connection or packet from it. */
 async function pass({ id = 0, kind = "", address = "", port = 0 }) {
   const opened = await open(kind, address, port).catch((error) => String(error.code ?? error.message));
   if (typeof opened === "string") process.send?.({ id, error: opened });

@@ -18,9 +18,9 @@ export interface DiskDescription {
   readonly node: string;
   readonly worker: string;
   readonly spec: VmSpec;
-  /** Of the image of the VM, whose files are in the data directory. */
+  /** Manifest of the VM's image, whose files are in the data directory. */
   readonly manifest?: ImageManifest;
-  /** Set if the VM had another worker. */
+  /** Set if these files are only a copy: the VM's owner was another worker. */
   readonly isCopy?: true;
 }
 

@@ -36,7 +36,7 @@ export interface NewPool extends PoolMarker {
   readonly path: string;
   /** Default: the size that the pool has, or the free space. */
   readonly sizeMib?: number | undefined;
-  /** The room of disks in `path` that the pool may get. The default size includes it. */
+  /** Space used by existing disks in `path` that the pool may adopt. The default size includes it. */
   readonly foundMib?: number;
   /** The disk of the pool is lost, so the pool is made again, without its files. */
   readonly isNewDisk?: boolean | undefined;
@@ -175,7 +175,7 @@ function unknownPool(which: string): never {
   });
 }
 
-/** Words the errors of a directory that is no pool yet, or not any more. */
+/** Runs `work` with a timeout on a directory that has no `PoolWatch`, and turns its failures into `UserError`s. */
 async function inTime<T>(path: string, work: () => Promise<T>): Promise<T> {
   const next = "Check that the disk is mounted and works, and that the user of the daemon may write there.";
   const done = await within(

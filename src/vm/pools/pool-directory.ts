@@ -38,7 +38,7 @@ export interface PoolSpace {
 export interface PoolProblem {
   /** `away`: it is not mounted, or hangs. `unreadable` and `read-only`: its file system has given an error. */
   readonly kind: "away" | "unreadable" | "read-only";
-  /** Follows the name of the pool. */
+  /** In messages, this text follows the name of the pool. */
   readonly text: string;
 }
 
@@ -107,7 +107,7 @@ export async function readMarker(directory: string): Promise<PoolMarker | undefi
   return isWhole ? { cluster, node, pool } : undefined;
 }
 
-/** The page cache would answer a read, also if the disk hangs. */
+/** The probe is a synced write, because the page cache would answer a read even if the disk hangs. */
 async function writeProbe(directory: string): Promise<void> {
   await withFile(join(directory, probeFile), constants.O_WRONLY | constants.O_CREAT, async (file) => {
     await file.write("\n", 0);

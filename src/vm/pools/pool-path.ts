@@ -7,7 +7,7 @@ import { UserError } from "../../base/errors.ts";
 import { ignore } from "../../system/expected-errors.ts";
 import { daemonFileThreads, fileThreads } from "../../system/file-threads.ts";
 
-/** The kernel of a worker that has lost its lease can still send writes to these. */
+/** Network and cluster file systems. The kernel of a worker that has lost its lease can still write to them. */
 const sharedTypes =
   /^(?:nfs4?|cifs|smb3|ceph|9p|afs|lustre|beegfs|gpfs|gfs2|ocfs2|fuse\.(?:sshfs|glusterfs|ceph-fuse|rclone|s3fs|juicefs))$/;
 const volatileTypes = /^(?:tmpfs|ramfs)$/;

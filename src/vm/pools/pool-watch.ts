@@ -58,7 +58,7 @@ export class PoolWatch {
     return this.#problem !== unchecked;
   }
 
-  /** At the last check that has succeeded. */
+  /** The pool's space, as of the last successful check. */
   get space(): PoolSpace | null {
     return this.#space;
   }
@@ -78,7 +78,7 @@ export class PoolWatch {
     return this.#nextCheck;
   }
 
-  /** Runs a short `work` in its turn. Throws when the pool stalls, which then stays so until the work has ended. */
+  /** Queues a short `work`. Throws if the pool stalls; the pool then counts as stalled until `work` has ended. */
   bounded<T>(work: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const giveUp = (): void => reject(this.#error());
@@ -92,7 +92,7 @@ export class PoolWatch {
         });
       };
       this.#onStall.add(giveUp);
-      // During a stall, the work meets `require` before it touches the pool.
+      // During a stall, start at once: `require` fails the work before it touches the pool.
       if (this.#isStalled || this.#calls.size < mostCalls) begin();
       else this.#queued.push(begin);
     });

@@ -67,7 +67,7 @@ export async function relocateVolume(dir: RunDir, pool: string | null, options: 
   await endRelocation(dir);
 }
 
-/** Deletes the files of a relocation that do not count. May be repeated. */
+/** Deletes the unused side of a relocation: the old files after the switch, the new ones before it. Idempotent. */
 export async function endRelocation(dir: RunDir): Promise<void> {
   if (!isRelocating(dir)) return;
   // The former files may be deleted only when no power cut can bring their link back.
@@ -154,7 +154,7 @@ async function switchLink(dir: RunDir, pool: string | null, copied: readonly Mov
     files.map(({ name, ino, bytes, mtimeMs }) => `${name} ${ino} ${bytes} ${mtimeMs}`).join();
   if (stamps(await filesOf(dir)) !== stamps(copied))
     throw new UserError("CONFLICT", "the disks or their snapshots changed while they were copied");
-  // Nothing may come between this check and the change. The run directory is on the disk of the log.
+  // No `await` between this check and the rename. A synchronous call is safe: the run directory is on the log's disk.
   signal.throwIfAborted();
   if (pool === null) renameSync(at(poolLink), at(formerLink));
   else renameSync(at(nextLink), at(poolLink));

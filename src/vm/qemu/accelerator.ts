@@ -5,7 +5,7 @@ import { open, readFile } from "node:fs/promises";
 import { fallBack } from "../../system/expected-errors.ts";
 import type { KvmObstacle } from "../driver.ts";
 
-/** Returns `kvm` if nothing is in the way of it. */
+/** Returns `kvm` if KVM is usable, otherwise `tcg`. */
 export async function detectAccelerator(): Promise<"kvm" | "tcg"> {
   return (await findKvmObstacle()) === null ? "kvm" : "tcg";
 }

@@ -56,7 +56,10 @@ export class GuestPause extends PauseReasons {
     this.end(step);
   }
 
-  /** Returns false if a reason is left. `send` must not wait before it sends, because a reason may come at any time. */
+  /**
+   * Resumes the guest, or returns false if a reason to pause remains. `send` must send synchronously, because a new
+   * reason may be added at any time.
+   */
   async resumeIfFree(send: (command: string) => Promise<unknown>): Promise<boolean> {
     if (!this.mayResume) return false;
     await send("cont");

@@ -30,7 +30,7 @@ export async function appArmorObstacle(swtpm: string, dataDir: string, directory
   };
 }
 
-/** Tries it, because the profile may be switched off or extended. */
+/** Starts `swtpm` to find out, because the AppArmor profile may be disabled or extended. */
 async function isDenied(swtpm: string, directory: string): Promise<boolean> {
   const cwd = await mkdtemp(join(directory, "probe-"));
   const args = ["socket", "--tpm2", "--tpmstate", "dir=.", "--ctrl", "type=unixio,path=probe.sock"];

@@ -145,7 +145,7 @@ export function qemuArguments(machine: QemuMachine): readonly string[] {
     ...(boot === undefined ? [] : agentPort(own(guestAgentSocket))),
     ...(waits !== false ? ["-incoming", `unix:${own(memorySocket)}`] : []),
     ...(waits !== false || machine.sharedNode !== undefined ? ["-S"] : []),
-    // Only QEMU may write the last state of the TPM into a shared volume, so it outlives its guest.
+    // Only QEMU may write the final TPM state to a volume in Ceph, so QEMU must stay after the guest's shutdown.
     ...(machine.sharedNode !== undefined && pc.tpm === true ? ["-no-shutdown"] : []),
     "-sandbox", sandbox,
   ];
@@ -283,7 +283,7 @@ function forward({ protocol, address, port, guestPort }: PublishedPort): string 
 export const volumeNode = "top";
 /** Block node between several disks and the volume. A filter is inserted below it, for all of them at once. */
 export const frontNode = "front";
-/** Names of the block nodes of several disks begin with this; their places in the volume follow. */
+/** Prefix of the block node of each disk in a volume with several. The disk's offset in MiB follows. */
 export const rangePrefix = "range-";
 
 /**

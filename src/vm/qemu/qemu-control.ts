@@ -80,7 +80,7 @@ export class QemuControl implements VmControl {
   readonly #userPorts: UserPorts;
   readonly #diskErrors: DiskErrors;
   readonly #stalls: StallWatch;
-  /** Resolves when nothing is left of what a former daemon did with the disks. */
+  /** Resolves when the unfinished disk operations of a former daemon are cleaned up. */
   readonly #released: Promise<void>;
   #guest: GuestMachine | undefined;
   #hasConnected = false;
@@ -130,7 +130,7 @@ export class QemuControl implements VmControl {
     this.#describe();
   }
 
-  /** Finds the reasons for a pause that only QEMU has recorded. At a later connection, this daemon knows better. */
+  /** Restores pause reasons from QEMU's event file. After a reconnect, it checks only for fencing. */
   async #readEvents(): Promise<void> {
     await this.admission?.readEvents();
     if (this.#hasConnected) return;
@@ -237,7 +237,7 @@ export class QemuControl implements VmControl {
   }
 
   async resume(deadlineMs: number): Promise<void> {
-    // Some reasons are unknown until there is a connection.
+    // Connect first: some pause reasons are known only after `#readEvents`.
     if (!((await this.#connection.connect(deadlineMs)) instanceof QmpClient)) return;
     const pause = this.#pause;
     await pause.endMarked("resume");
@@ -276,7 +276,7 @@ export class QemuControl implements VmControl {
     return { names: [volume.cdrom], reason: "it has no second CD drive yet" };
   }
 
-  /** These are the requests of the guest, without those of backups, moves and the second copy. */
+  /** These are the requests of the guest, without those of backups, moves and the replica. */
   async diskCounts(): Promise<readonly DeviceCount[]> {
     const found = await this.#qmp.must<readonly BlockStats[]>("query-blockstats");
     const timeMs = performance.now();

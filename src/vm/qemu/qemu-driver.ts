@@ -86,7 +86,7 @@ export interface QemuDriverOptions {
   readonly guestAccess?: boolean;
   /** Whether a server of the shared volume of this VM has an address of this machine. Default: no. */
   readonly isServedHere?: (uuid: string) => Promise<boolean>;
-  /** Whether no daemon will guard a VM that starts now without letting its QEMU reach such a server. Default: no. */
+  /** Whether every daemon that may adopt a VM that starts now lets its QEMU reach such a server. Default: no. */
   readonly admitsCeph?: () => boolean;
   /** Whether a VM that starts now is confined and gets a scope, as far as that is possible. Default: no. */
   readonly confines?: () => boolean;
@@ -100,7 +100,7 @@ export interface QemuDriverOptions {
 
 export function qemuDriver(options: QemuDriverOptions): VmDriver {
   const userNetwork = new UserNetwork();
-  /** The marks of backups for the VMs that are starting, by run directory. */
+  /** The dirty bitmaps for backups that starting VMs inherit, by run directory. */
   const marks = new Map<string, AnchoredMarks>();
   return localDriver({
     name: "qemu",

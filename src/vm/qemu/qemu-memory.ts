@@ -81,12 +81,12 @@ export class QemuMemory implements VmMemory {
     this.#disk = new DiskMirror(dir, qmp);
   }
 
-  /** A hold is between the volume and the guest, so a mirror of the volume would miss data, and the other way round. */
+  /** A point-in-time view and a mirror both sit between guest and volume, so one of them would miss writes. */
   #assertNoHold(): void {
     assert(!this.#isVolumeHeld, "the table of jobs admits one backup, snapshot, resize or live migration at a time");
   }
 
-  /** The job of a cancelled live migration ends at once, so that a stop never waits. QEMU's clean-up follows it. */
+  /** Waits for QEMU to clean up after a cancelled live migration, whose job ends early so that a stop never waits. */
   async #beginHold(): Promise<void> {
     await within(hangMs, Promise.allSettled([this.#mirrored, this.#cancelled, this.#formerEnded]), []);
     if (this.#disk.isActive || this.#pause.has("leaving"))
@@ -239,12 +239,12 @@ export class QemuMemory implements VmMemory {
     }
   }
 
-  /** Without an answer it may have its memory, so the caller must keep the process. */
+  /** Returns false if QEMU does not answer: it may have received its memory, so the caller must keep the process. */
   async isAwaited(): Promise<boolean> {
     return (await this.#qmp.runState().catch(fallBack(null, QmpError))) === "inmigrate";
   }
 
-  /** The adoption of all VMs waits for this. So the recorded events answer for a QEMU that is silent. */
+  /** Falls back to the recorded events if QEMU does not answer, because the adoption of all VMs waits for this. */
   async sent(): Promise<{ readonly stillMs: number } | null> {
     await this.#cancelled;
     const isOwn = this.#hasBegun && this.#pause.has("leaving");

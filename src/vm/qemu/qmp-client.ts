@@ -155,7 +155,7 @@ export class QmpClient {
     const waiting = this.#waiting.get(id);
     this.#waiting.delete(id);
     clearTimeout(waiting?.timer);
-    // QEMU works through its queue, so the commands behind this one have advanced.
+    // QEMU is making progress, so restart the timeouts of the commands that are queued behind this one.
     if (this.#unanswered.delete(id)) for (const [other, { timer }] of this.#waiting) if (other > id) timer?.refresh();
     this.#sendNext();
     if ("return" in message) return waiting?.resolve({ kind: "ok", value: message["return"] });

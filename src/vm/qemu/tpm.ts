@@ -134,7 +134,7 @@ export class TpmWriter {
         if (name === stateFile) void this.flush();
       }).on("error", () => undefined);
     } catch {
-      // The kernel has no more watches, so the timer checks each time.
+      // The inotify limit is reached, so rely on the timer.
     }
   }
 

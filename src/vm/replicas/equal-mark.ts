@@ -1,6 +1,6 @@
 /**
- * Marks that a volume at rest is equal to its second copy, so that the next start needs no comparison. The mark names
- * the row of the copy (`since`), and is void when the file has changed. A mark that is lost costs only the comparison.
+ * Marks that a volume at rest is equal to its replica, so that the next start needs no comparison. The mark names the
+ * row of the copy (`since`), and is void when the file has changed. A mark that is lost costs only the comparison.
  */
 
 import type { BigIntStats } from "node:fs";
@@ -22,12 +22,12 @@ export async function markEqual(dir: RunDir, since: number, makeEqual?: () => Pr
   await writeJson(dir, file, { since, stamp }).catch(ignore("disk-full"));
 }
 
-/** A comparison has shown that the volume, which was copied since its mark, is still equal to the copy. */
+/** Renews the marker of a volume that was copied to a new file, after a comparison found it equal to the replica. */
 export async function renewEqualMark(dir: RunDir, since: number): Promise<void> {
   if ((await readJson(dir, file))?.["since"] === since) await markEqual(dir, since);
 }
 
-/** Returns whether the mark holds for this row. It is removed durably, because a guest is about to write. */
+/** Returns whether the marker is valid for the replica `since`. Removes it durably, because a guest will write. */
 export async function takeEqualMark(dir: RunDir, since: number): Promise<boolean> {
   try {
     const mark = await readJson(dir, file);
@@ -41,13 +41,13 @@ export async function takeEqualMark(dir: RunDir, since: number): Promise<boolean
   }
 }
 
-/** Marks only that no guest writes the volume any more. The copy of the row `since` has all that it has flushed. */
+/** Records only that no guest writes the volume any more. The replica `since` has all flushed writes. */
 export async function markResting(dir: RunDir, since: number): Promise<void> {
   const stamp = await stat(volumePath(dir), { bigint: true }).then(stampText, fallBack(null, "absent"));
   if (stamp !== null) await writeJson(dir, file, { restingSince: since, stamp }).catch(ignore("disk-full"));
 }
 
-/** Returns whether the very file that was marked for this row has been written since. */
+/** Returns whether the file that was marked for the replica `since` has been modified in place afterwards. */
 export async function isWrittenSinceMark(dir: RunDir, since: number): Promise<boolean> {
   const mark = await readJson(dir, file);
   if (mark === null || (mark["since"] ?? mark["restingSince"]) !== since) return false;

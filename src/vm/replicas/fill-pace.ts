@@ -1,4 +1,4 @@
-/** How fast a driver may fill a second copy. The daemon decides that for all transfers of the node. */
+/** How fast a driver may fill a replica. The daemon decides that for all transfers of the node. */
 
 export interface FillPace {
   /** Must be called before each job that runs beside the guest. */
@@ -13,7 +13,7 @@ export interface JobOrder {
 }
 
 export interface JobTurn {
-  /** The most data that may be on its way, a power of two; null: any. */
+  /** Maximum bytes in flight, a power of two; null: unlimited. */
   readonly windowBytes: number | null;
   /** Returns the speed that the job may have now: 0 while another job has its turn, `Infinity` without a limit. */
   bytesPerSecond(): number;

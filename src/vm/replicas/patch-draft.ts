@@ -1,7 +1,7 @@
 /**
- * A patch for a second copy while it is received (`volume-patch.ts`). Only the daemon that has begun a draft commits
- * it. That daemon has had the files open since before their first write, so the kernel tells it of each write that is
- * lost, and there was no power cut.
+ * A patch for a replica while it is received (`volume-patch.ts`). Only the daemon that has begun a draft commits it.
+ * That daemon has had the files open since before their first write, so the kernel tells it of each write that is lost,
+ * and there was no power cut.
  */
 
 import type { BigIntStats } from "node:fs";

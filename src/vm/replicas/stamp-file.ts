@@ -23,7 +23,7 @@ export const stampFile = `${volumeFile}.stamp.json`;
 const sectorBytes = 512;
 /** Errors that the file or its disk cause. */
 const lostCodes = new Set(["ENOENT", "EIO", "EISDIR", "EBADMSG", "EUCLEAN"]);
-/** A reader must not meet a note and a file of two moments. The keys are paths of run directories. */
+/** Serializes access by run directory, so that a reader sees stamp and volume file at the same moment. */
 const queues = new SerialQueues<string>();
 
 const notePath = (dir: RunDir): string => join(volumeDirectory(dir), stampFile);
@@ -49,7 +49,7 @@ export function keepingStamp(dir: RunDir, replace: () => Promise<void>): Promise
     const { file: _, isSealed: __, ...withoutFile } = note;
     await writeNote(dir, withoutFile);
     await replace();
-    // Until the next stamp, a failure costs only the check of the file.
+    // If this fails, the identity of the file just goes unchecked until the next stamp.
     await factsOf(dir)
       .then((file) => writeNote(dir, { ...withoutFile, file }))
       .catch(ignore("disk-full"));

@@ -56,22 +56,22 @@ export function patchProgress(volume: string): number {
   return progress.get(volume) ?? 0;
 }
 
-/** Resolves when the file is no mixture. Throws `DISK_FULL`, `DISK_FAILED` or an error of the file system otherwise. */
+/** Finishes a half-applied patch, if any. May throw `DISK_FULL`, `DISK_FAILED` or a file system error. */
 export function completePatch(volume: string): Promise<void> {
   return inTurn(volume, () => complete(volume));
 }
 
-/** Runs `work` while the file is no mixture, and no patch is committed. */
+/** Finishes a half-applied patch, then runs `work`. No patch can be committed meanwhile. */
 export function whileWhole<T>(volume: string, work: () => Promise<T>): Promise<T> {
   return inTurn(volume, () => complete(volume).then(work));
 }
 
-/** Runs `replace`, which replaces or deletes the file. A mixture that cannot be completed is deleted before. */
+/** Runs `replace`, which replaces or deletes the file. First deletes a half-patched file that cannot be completed. */
 export function replacingVolume<T>(volume: string, replace: () => Promise<T>): Promise<T> {
   return inTurn(volume, async () => {
     await complete(volume).catch(async (error: unknown) => {
       if (!(await hasMark(volume))) throw error;
-      // After a crash, the mixture must not be without its mark, and the mark must not meet the next file.
+      // Order matters in a crash: a half-patched file must keep its marker, and the next file must not inherit it.
       await rm(volume, { force: true });
       await syncDirectory(dirname(volume));
       await removePatch(volume);
@@ -119,7 +119,7 @@ function inTurn<T>(volume: string, work: () => Promise<T>): Promise<T> {
   return queues.run(volume, () => work().finally(() => progress.delete(volume)));
 }
 
-/** The answer is durable: a daemon may have ended right after it wrote or removed the mark. */
+/** Syncs the directory before it returns: a daemon may have died right after writing or removing the marker. */
 async function hasMark(volume: string): Promise<boolean> {
   const names = await readdir(patchDirectory(volume)).catch(recover(null, "absent"));
   if (names === null) return false;
@@ -183,7 +183,7 @@ function continues(run: Extent, next: Extent): boolean {
   return next.offset === run.offset + run.length && run.length + next.length <= chunkBytes;
 }
 
-/** A shorter range of zeros is written, because a hole takes a process. */
+/** Short ranges of zeros are written instead, because punching a hole needs a child process. */
 function becomesHole({ offset, length }: Extent): boolean {
   return offset === null && length >= chunkBytes;
 }
@@ -262,7 +262,7 @@ function whileLocked(volume: string, command: readonly string[]): Promise<unknow
   return promisify(execFile)("flock", [join(patchDirectory(volume), patchFiles.chunks), ...command]);
 }
 
-/** The mark goes first, and durably, because a part of a patch would make the copy a mixture. */
+/** Durably removes the marker first, because applying a partly deleted patch would corrupt the replica. */
 async function removePatch(volume: string): Promise<void> {
   const directory = patchDirectory(volume);
   const hadMark = await rm(join(directory, markFile)).then(() => true, recover(false, "absent"));

@@ -1,6 +1,6 @@
 /**
- * Compares a volume with its second copy while the guest writes both. A chunk may differ because it was written between
- * the two reads. So it counts as damaged only if it still differs while the guest stands still.
+ * Compares a volume with its replica while the guest writes both. A chunk may differ because it was written between the
+ * two reads. So it counts as damaged only if it still differs while the guest stands still.
  */
 
 import { stat } from "node:fs/promises";
@@ -16,7 +16,7 @@ import { hashesAt, isEqual, listDataAt } from "../volumes/volume-transfer.ts";
 
 /** Chunks in one request: while the guest runs, and while it stands still. */
 export const scrubChunks = { running: 64, still: 4 } as const;
-/** Most chunks that a guest writes are equal at one of these attempts, so it need not stand still. */
+/** Comparisons of a chunk before the guest is paused. Most chunks that are being written match in one of them. */
 const attempts = 3;
 const pauseMs = 100;
 

@@ -1,11 +1,10 @@
 /**
- * Keeps which MiB of a volume its backups lack, while no QEMU knows it (`qemu/disks/backup-bitmaps.ts`). Marks are
- * complete up to their *anchor*, and void without it. Marks that are lost, damaged or void cost only a comparison of
- * hashes.
+ * Stores the dirty bitmaps for backups ("marks") while no QEMU has them (`qemu/disks/backup-bitmaps.ts`). They are
+ * complete up to their *anchor*, and invalid without it. Without valid bitmaps, a backup only has to compare hashes.
  *
- * At rest, the anchor is the stamp of the volume's file, which each write, resize or replacement changes. Only a power
- * cut can keep a write and lose its stamp. So these marks are removed durably before a guest or a copy server writes.
- * The stamp of an image in Ceph names the last admission of a writer.
+ * For a stopped VM, the anchor is the stamp of the volume file, which each write, resize or replacement changes. Only a
+ * power cut can keep a write and lose its stamp, so the bitmaps are removed durably before a guest or a replica server
+ * writes. The stamp of an image in Ceph identifies the last admission of a writer.
  */
 
 import type { BigIntStats } from "node:fs";
@@ -40,14 +39,14 @@ export const mostHolds = 66;
 const restingFile = "resting-marks.json";
 /** The steps in which file systems count the time of a file: ticks of the kernel, or whole seconds. */
 const timeStepMs = { fine: 20, coarse: 2_000 } as const;
-/** The changes of the file at rest, by run directory. */
+/** Serializes changes to `restingFile`, by run directory. */
 const queues = new SerialQueues<string>();
 
 export function holdName(series: string, id: string): string {
   return `${series}:${id}`;
 }
 
-/** A new hold replaces the others of its series. That of its base stays, because the new backup may fail. */
+/** A new backup outdates the other bitmaps of its series. That of its base stays, because the backup may fail. */
 export function isOutdatedBy({ series, since }: WriteTracking, name: string): boolean {
   return name.startsWith(holdName(series, "")) && name !== holdName(series, since);
 }
@@ -137,7 +136,7 @@ export async function dropRestingMarks(dir: RunDir): Promise<void> {
   await takeRestingMarks(dir);
 }
 
-/** Adds to the hold of a volume at rest what was written since an earlier hold, if that is known. Never rejects. */
+/** Adds to the view of a stopped VM's volume the chunks changed since an earlier view, if known. Never rejects. */
 export async function trackRestingVolume(
   dir: RunDir,
   held: HeldVolume,

@@ -8,7 +8,7 @@ import type { HeldVolume } from "./held-volume.ts";
 import { punchGaps } from "../volumes/volume-fitting.ts";
 import { isZero } from "../volumes/volume-transfer.ts";
 
-/** So many chunks of zeros are read sooner than they are found. */
+/** Reading this many chunks of zeros is faster than searching for holes. */
 const toleratedZeroChunks = 64;
 
 /** Shows the ranges of deleted disks as holes, also if their worker has not freed them yet. */

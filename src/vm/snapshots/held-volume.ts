@@ -14,22 +14,22 @@ import { type ChunkSource, syncVolume } from "../volumes/volume-transfer.ts";
 import type { SnapshotDescription } from "./snapshot-description.ts";
 import { canShare, shareFile } from "./shared-file.ts";
 
-/** Asks the driver to know what the guest writes between the holds of a series of backups. */
+/** Asks the driver to track the guest's writes between the backups of a series. */
 export interface WriteTracking {
   readonly series: string;
-  /** Of this hold. No other has it. */
+  /** Unique id of this point-in-time view. */
   readonly id: string;
   /** Id of the earlier hold on whose backup this one builds, or "". */
   readonly since: string;
-  /** Whether this knowledge is kept through an orderly stop and a live migration. */
+  /** Whether the tracking survives a clean stop and a live migration. */
   readonly lasts?: boolean;
 }
 
-/** What the guest has written since the holds of its backups. A live migration takes it along. */
+/** Dirty bitmaps of what the guest has written since its backups. A live migration transfers them. */
 export interface BackupMarks {
-  /** The next backups compare hashes. */
+  /** Drops all bitmaps, so that the next backups compare hashes. */
   forget(): Promise<void>;
-  /** At the source, before `send`. After `send`, the result returns the marks, or no bytes. Neither rejects. */
+  /** Call at the source before `send`, and call the result after it for the bitmaps (maybe empty). Neither rejects. */
   depart(): Promise<() => Promise<Uint8Array>>;
   /** At the target, after `receive`. The guest must not continue before this has resolved. */
   arrive(marks: Uint8Array): Promise<void>;
@@ -87,7 +87,7 @@ export async function holdSharedVolume(path: string, atPoint: AtPoint): Promise<
   if (!(await canShare(dirname(path)))) return null;
   const copy = join(dirname(path), "held.copy");
   await rm(copy, { force: true }); // a former daemon may have left it
-  // Before the file system copies the file, it writes what is in memory, and the guest waits. So little must be left.
+  // A reflink first writes back dirty pages while the guest waits. Sync now, so that few are left.
   await syncVolume(path);
   try {
     let isShared = false;

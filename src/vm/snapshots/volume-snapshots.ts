@@ -215,7 +215,7 @@ export async function undoReplacements(parent: string, pool: string | null = nul
   }
 }
 
-/** A snapshot that is only another name of the volume would change with it. */
+/** Removes `before-` snapshots that are still hard links to the volume, and would change with it. */
 async function undoReplacement(dir: RunDir): Promise<void> {
   for (const name of await otherNamesOfVolume(dir)) if (name.startsWith(formerPrefix)) await removeSnapshot(dir, name);
 }

@@ -17,7 +17,7 @@ export async function hasDeletedData(dir: RunDir, layout: Volume): Promise<boole
   return (await gapsWithData(volumePath(dir), layout)).length > 0;
 }
 
-/** A reader fails if the file changes. One that begins after the call of `isRead` waits for the end of this. */
+/** Defers while `isRead`, because a change would make the reader fail. Later readers wait until this has ended. */
 export function freeDeletedRanges(dir: RunDir, layout: Volume, isRead: () => boolean): Promise<Freeing> {
   const path = volumePath(dir);
   return whileWhole(path, async () => {

@@ -70,7 +70,7 @@ export class FileVolume implements VolumeStore {
 
   async makeFromImage(layout: Volume, { path, sha256 }: ImageDisk): Promise<void> {
     const own = volumePath(this.#dir);
-    // The image would replace a volume that only cannot be read.
+    // Other errors than a missing file are thrown, or the image would replace a volume that is merely unreadable.
     const isThere = await access(own).then(() => true, recover(false, "absent"));
     if (!isThere) await provideDisk(path, own, sha256, imageOffsetMib(layout) * mebibyte);
   }
@@ -133,7 +133,7 @@ export class FileVolume implements VolumeStore {
     return holdSharedVolume(volumePath(this.#dir), atPoint);
   }
 
-  /** The file of a hold has no name, so the kernel frees it when its daemon ends. */
+  /** Nothing to do: the file of a point-in-time view is unlinked, so the kernel frees it when its daemon ends. */
   async releaseFormerHolds(): Promise<void> {}
 
   listSnapshots(): Promise<readonly VolumeSnapshot[]> {

@@ -108,7 +108,7 @@ export class IncomingVolume {
     const { place, data } = chunk;
     await requireIntactChunk(chunk, this.bytes);
     try {
-      // How much will come is not always known before.
+      // Check the free space repeatedly, because the amount of data is not always known in advance.
       if (this.#unsyncedBytes === 0)
         requireRoom(await this.#freeBytes(volumeDirectory(this.#draft)), Math.min(this.bytes, syncEveryBytes));
       if (this.#completion !== null) throw new UserError("WRONG_STATE", "the disk is complete, and takes no more data");

@@ -219,7 +219,7 @@ export class NbdClient {
   async #readInto(target: Buffer): Promise<void> {
     for (let done = 0; done < target.length;) {
       if (this.#rest.length === 0) {
-        // Nobody can release the volume while a read is in progress.
+        // Reads need a timeout, because the volume cannot be released while one is in progress.
         const timer = setTimeout(() => this.#socket.destroy(this.#failure("it does not answer")), this.#timeoutMs);
         const next = await this.#pieces.next().finally(() => clearTimeout(timer));
         if (next.done === true) throw this.#failure("it closed the connection");

@@ -24,7 +24,7 @@ export const firmwareFiles = {
   secure: { code: "/usr/share/OVMF/OVMF_CODE_4M.secboot.fd", variables: "/usr/share/OVMF/OVMF_VARS_4M.ms.fd" },
 } as const;
 
-/** Gives the firmware its first variables. No process uses the volume. This can end at any step and be repeated. */
+/** Writes the initial UEFI variables. No process may use the volume. Safe to repeat after a crash at any step. */
 export async function prepareVariables(device: BlockDevice, volume: Volume & PcSettings): Promise<void> {
   const unused = await findUnusedVariables(device, volume);
   if (unused === null) return;
@@ -36,12 +36,12 @@ export async function prepareVariables(device: BlockDevice, volume: Volume & PcS
   await device.flush();
   await device.write(variables.subarray(0, sector), position);
   if (variables === template) return;
-  // A live migration does not send this part, so it must not differ from that of a new file.
+  // Zero the old variables: a live migration skips this range, so it must equal that of a new file.
   await device.flush();
   await device.write(Buffer.alloc(smallVariables.bytes), position + smallVariables.offset);
 }
 
-/** Returns the place of the firmware's variables, and the MiB that begins there, if it has none yet. */
+/** If the UEFI variables are not initialized, returns their offset and the MiB that begins there; otherwise null. */
 export async function findUnusedVariables(device: Pick<BlockDevice, "read">, { nvram, firmware }: Volume & PcSettings) {
   if (nvram === undefined || (firmware !== "uefi" && firmware !== "secure")) return null;
   const position = nvram.offsetMib * mebibyte + nvramOffsets[firmware];

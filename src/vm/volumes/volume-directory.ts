@@ -102,7 +102,7 @@ export async function makeVolumeDirectory(dir: RunDir, name: string): Promise<vo
   await syncDirectory(pool);
 }
 
-/** A directory of this name may have data of a former node, or belong to a run directory that was renamed. */
+/** Finds a free name: an existing directory may have a former node's data, or belong to a renamed run directory. */
 export async function unusedPath(pool: string, name: string): Promise<string> {
   const taken = new Set(await readdir(pool));
   let unused = name;

@@ -61,7 +61,7 @@ export async function requireVolume(dir: RunDir, volume: Volume & PcSettings): P
   if (volume.disks !== undefined) await ensureVolume(dir, volume);
 }
 
-/** Throws unless the second copy here has the size of the volume. Another worker writes it, so it is not changed. */
+/** Throws unless the replica here has the size of the volume. Another worker writes it, so it is not changed. */
 export async function requireWholeCopy(dir: RunDir, { diskMib }: Volume): Promise<void> {
   await requireIntactVolume(dir);
   if ((await stat(volumePath(dir))).size < diskMib * 1024 * 1024)

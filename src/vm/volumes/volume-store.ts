@@ -1,7 +1,7 @@
 /**
  * Interface for the volume of one VM and its snapshots. `file-volume.ts` keeps them in files of this worker, and
  * `ceph/rbd-volume.ts` in an image of Ceph. Both pass `test/conformance/vm/volume-contract.ts`, and `volume-choice.ts`
- * chooses between them. Second copies and transfers between workers exist only for files, and are not part of this.
+ * chooses between them. Replicas and transfers between workers exist only for files, and are not part of this.
  *
  * A storage that does not answer causes `POOL_UNAVAILABLE`. It never makes a volume or a snapshot look absent. The
  * caller runs one change at a time, and none while a guest runs, unless a method allows that.

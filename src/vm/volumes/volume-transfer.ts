@@ -218,7 +218,7 @@ class IncompleteCopy {
   }
 
   static async open(options: ReceiveOptions, part: string): Promise<IncompleteCopy> {
-    // The source has all that a missing or unreadable older copy had.
+    // The older copy only saves traffic. If it is missing or unreadable, the source sends everything.
     const older = await ChunkReader.open(options.older ?? options.path).catch(fallBack(null, "absent"));
     const file = await open(part, constants.O_RDWR | constants.O_CREAT, 0o600);
     return new IncompleteCopy(options, file, await ChunkReader.open(part), older);
@@ -270,7 +270,7 @@ class IncompleteCopy {
   async #hashOlder(first: number, until: number): Promise<Section> {
     const older = this.#older && (await hashSection(this.#older, first, until, this.#total).catch(fallBack(null)));
     if (older !== null) return older;
-    // The source has all that an unreadable older copy had.
+    // Drop an unreadable older copy; the source sends those chunks instead.
     await this.#older?.close();
     this.#older = null;
     return { first, until, hashes: new Map() };

@@ -17,7 +17,7 @@ interface Dependency {
 
 const policy = { needs: "restart", advice: 'Add the policy, such as "restart": "always".' };
 
-/** Fields that a daemon ignores without another field, which a request that was written by hand easily lacks. */
+/** Fields that a daemon ignores unless another field is set. A hand-written request easily omits that other field. */
 export const dependentFields: Readonly<Record<string, Dependency>> = {
   "VmSetRequest.values": {
     needs: "settings",

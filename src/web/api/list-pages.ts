@@ -25,7 +25,7 @@ export function pagingOf(mapping: JsonMapping, request: string, response: string
   const has = (message: string, name: string): boolean => mapping.fieldsOf(message).some((it) => it.name === name);
   const isInParts = has(request, "after") && has(response, "truncated");
   const lists = mapping.fieldsOf(response).filter((field) => field.repeated && isMessage(field));
-  // A list in parts may begin with other things, as that of backups does with the schedules.
+  // In a paged answer, the items are the last list. For example, the schedules precede the backups.
   const items = isInParts ? lists.at(-1) : lists[0];
   if (items === undefined || !/List[A-Z]/.test(response)) return null;
   const texts = mapping.fieldsOf(items.typeName).filter(isText);

@@ -65,7 +65,7 @@ function operationOf(mapping: JsonMapping, operation: Operation, comments: Comme
       ...(call.kind === "write" ? [keyParameter] : []),
     ],
     ...(verb === "POST" && { requestBody: body }),
-    // Generators take `default` for a further kind of success.
+    // No `default` response, because code generators would treat it as another kind of success.
     responses: { 200: answer, "4XX": refusal, "5XX": refusal },
   };
 }
@@ -158,7 +158,7 @@ function propertyOf(message: string, field: Field, comments: Comments): JsonObje
     rule && `Requests may not ${rule.values === undefined ? "set this field" : `give ${rule.values.join(" or ")}`}.`,
   );
   const type = typeOf(field);
-  // A reference may have nothing beside it.
+  // OpenAPI 3.0 allows no siblings of `$ref`, so wrap it in `allOf`.
   return "$ref" in type && "description" in description
     ? { allOf: [type], ...description }
     : { ...type, ...description };

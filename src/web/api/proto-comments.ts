@@ -20,7 +20,7 @@ export function readComments(proto: string): ReadonlyMap<string, string> {
     parent = opened ?? parent;
     const [, call, field] = member.exec(code) ?? [];
     const name = call ?? field?.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase());
-    // The comment beside a call names its roles.
+    // Omit the trailing comment of a call, which only lists its roles.
     const text = [...above, call === undefined ? comment : ""].join(" ").trim();
     if (text !== "" && (opened ?? name) !== undefined) comments.set(opened ?? `${parent}.${name}`, text);
     above = [];

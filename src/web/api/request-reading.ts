@@ -6,7 +6,7 @@ import { type JsonMapping, type JsonObject, invalid, isMessage, scalarOf, unknow
 import { type WantedPage, wantedPage } from "./list-pages.ts";
 import type { Operation } from "./operations.ts";
 
-/** A parameter of the query. The fields of `read` stand beside the others. */
+/** A query parameter. The fields of the nested message `read` are parameters at the top level, too. */
 export interface Parameter {
   readonly field: Field;
   /** The message that has the field. */
@@ -58,7 +58,7 @@ export function readRequest(
   if (paging === null) return { request: withDefaults(call, request), page: wantedPage() };
   const limit = single(query, "limit");
   const page = wantedPage(single(query, "after"), limit === undefined ? undefined : valueOf("integer", limit));
-  // An encoder passes over fields that its message does not have.
+  // The encoder ignores the fields of `page` that the request message lacks.
   return { request: withDefaults(call, paging.isInParts ? { ...request, ...page } : request), page };
 }
 
@@ -88,7 +88,7 @@ function single(query: URLSearchParams, name: string): string | undefined {
   return text;
 }
 
-/** A text that is no value of the type stays a text, and is refused as such. */
+/** Converts a query parameter to `type`. An invalid value stays a string, which the later type check refuses. */
 function valueOf(type: string, text: string): unknown {
   if (type === "boolean") return text === "true" || (text === "false" ? false : text);
   return type !== "string" && /^\d+(\.\d+)?$/.test(text) ? Number(text) : text;

@@ -14,7 +14,7 @@ export interface Action {
   readonly clear: () => void;
 }
 
-/** They do not say whether an earlier attempt has worked. */
+/** Errors of a retry that do not show whether an earlier attempt has succeeded. */
 const undecided = ["UNREACHABLE", "NO_LEADER", "NOT_LEADER", "OVERLOADED"];
 const askForMs = 120_000;
 

@@ -15,7 +15,7 @@ import { call } from "./server.ts";
 const filesHref = (schedule: string, vm = ""): string => `/backups/${schedule}${vm === "" ? "" : `?vm=${vm}`}`;
 const clusterState = "Cluster state";
 
-/** Backups stay for years. */
+/** Formats a time, with the year if it is not the current one, because backups are kept for years. */
 function dateText(timeMs: number): string {
   const year = new Date(timeMs).getFullYear();
   return year === new Date().getFullYear() ? timeText(timeMs) : `${year} ${timeText(timeMs)}`;
@@ -155,7 +155,7 @@ const restoreColumns = [
   { title: "Begun", cell: ({ begunMs, origin }: RestoreRow) => `${timeText(begunMs)} ${origin}` },
 ];
 
-/** So many restores that have ended are shown. */
+/** Number of finished restores that the page shows. */
 const endedRestores = 3;
 
 function Restores() {

@@ -19,7 +19,7 @@ const day = 1_440;
 const tickMinutes = [10, 15, 30, 3 * hour, 6 * hour, 12 * hour, day, 2 * day];
 const tickPixels = 60;
 
-// The policy of the page allows no style element.
+// Load the style sheet by a link, because the content security policy allows no `<style>` element.
 await new Promise((loaded) => {
   const sheet = Object.assign(document.createElement("link"), { rel: "stylesheet", href: "/files/charts.css" });
   document.head.append(Object.assign(sheet, { onload: loaded, onerror: loaded }));
@@ -170,7 +170,7 @@ class Chart {
     };
   }
 
-  /** The size of the VM if the curve stays below it, otherwise a power of two, whose half is a round figure, too. */
+  /** Returns the top of the y axis: the VM's size if the curve fits, otherwise a power of two, which halves evenly. */
   #top(most: number): number {
     const least = (this.#usage && this.#graph.limit?.(this.#usage)[0]) || this.#graph.leastTop;
     return most <= least ? least : 2 ** Math.ceil(Math.log2(most));
@@ -193,7 +193,7 @@ class Chart {
   }
 }
 
-/** A canvas understands neither the variables of the style sheet nor `light-dark`. */
+/** Resolves a CSS variable to a colour, because a canvas understands neither variables nor `light-dark`. */
 function colourOf(parent: HTMLElement, name: string): string {
   const probe = element(parent, "i");
   probe.style.color = `var(--${name})`;

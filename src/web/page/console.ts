@@ -29,7 +29,8 @@ const terminal = new Terminal({
 });
 terminal.open(guestElement());
 
-// The output begins with old lines, and several pages may show it. Answers to its questions would be typed each time.
+// Do not answer terminal queries (CSI n, CSI c). Old output is replayed, possibly in several tabs, and each answer
+// would be typed into the guest again.
 for (const final of ["n", "c"]) {
   for (const prefix of ["", "?", ">"])
     terminal.parser.registerCsiHandler(prefix ? { prefix, final } : { final }, () => true);
@@ -69,7 +70,7 @@ whileVisible(async (signal) => {
   let isFirst = true;
   for await (const outcome of stream<string>(`${parameter("service")}.Logs`, { name }, signal)) {
     if ("error" in outcome) return (showStatus(`No new output: ${outcome.error.message}`), "again");
-    // Each stream begins with the last lines.
+    // Clear the terminal, because each new stream replays the last lines.
     if (isFirst) terminal.reset();
     if (isFirst) showStatus("");
     isFirst = false;

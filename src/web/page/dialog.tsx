@@ -63,9 +63,9 @@ interface CallProps<T> {
   readonly needs?: keyof Frame["refusals"];
   /** The name that the user must type first. */
   readonly confirm?: string;
-  /** It asks for no name, but data may be lost. */
+  /** The action may lose data, although the dialog asks for no typed confirmation. */
   readonly isDangerous?: boolean;
-  /** They stay in sight with the button, however long the dialog is. */
+  /** Notes that stay visible with the button when a long dialog scrolls. */
   readonly notes?: ComponentChildren;
   readonly onDone?: (answer: T) => void;
   readonly children?: ComponentChildren;

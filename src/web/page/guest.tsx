@@ -14,7 +14,7 @@ export function Guest({ page: { row, group, mayHaveScreen } }: { page: WorkloadP
   const [held, setHeld] = useState<readonly Modifier[]>([]);
   const guest = useRef<HTMLIFrameElement>(null);
   const section = useRef<HTMLElement>(null);
-  // A lost connection must not load the frame again: its last output would be gone.
+  // Keep `mayType` true after a lost connection. A change would reload the frame, and lose its last output.
   const hasTyped = useRef(false);
   const mayType = (hasTyped.current ||= row.kind === "vm" && frame.refusals.type === "");
   const takesKeys = mayType && group === "running";

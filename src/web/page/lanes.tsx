@@ -31,7 +31,7 @@ const steps: Record<string, number> = {
   Home: -1e6,
 };
 
-/** The rows in sight change in steps of this size. */
+/** Number of rows that are drawn beyond the window. The drawn range moves in steps of this size. */
 const rowsBeyond = 20;
 
 function useSight(list: { readonly current: HTMLElement | null }): Sight {
@@ -110,7 +110,10 @@ export function Lanes({ timeline, label, selected = -1, onSelect }: LanesProps) 
   );
 }
 
-/** A time is shown once. The first row of a day that is not the day of the row before it, or today, names the day. */
+/**
+ * Returns the time label of each row. Omits a repeated time, and adds the day if it differs from that of the previous
+ * row, or for the first row from today.
+ */
 function timesOf(rows: readonly Step[]): readonly string[] {
   let day = dayOf(Date.now());
   let time = "";

@@ -170,7 +170,7 @@ function Table({ rows, isSorted = false, selection }: TableProps) {
 
 const mostLabels = 3;
 
-/** A project or a label, which filters the list. The keyboard has the field for that. */
+/** A project or a label as a link that filters the list. It is no tab stop: keyboard users have the filter field. */
 function Tag({ row: { kind }, text }: { row: ListRow; text: string }) {
   return (
     <a class="tag" href={`/${kind}s?${new URLSearchParams({ q: text })}`} title={text} tabIndex={-1}>

@@ -13,7 +13,7 @@ export interface Live {
   readonly refusal: CallError | null;
 }
 
-/** The server sends a line every 5 s. */
+/** The connection counts as lost after this silence. The server sends a line every 5 s. */
 const silenceMs = 20_000;
 
 /** `token` counts the tokens that the page has got. */
@@ -38,7 +38,7 @@ export function useLive(address: string, token: number): Live {
           setLive({ update, address, lostMs: null, refusal: null });
         }
       } catch {
-        // The notice says it.
+        // Ignore the error. The page shows a notice about the lost connection (`lostMs`).
       } finally {
         clearTimeout(timer);
       }

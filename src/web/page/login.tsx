@@ -10,7 +10,7 @@ import { isConsole, noServer } from "./server.ts";
 
 const UserContext = createContext<LoginState["user"]>(null);
 
-/** The ticket of a link from a node that has failed. It leaves the address at once. */
+/** The login ticket in a link from the console of a failed node. It is removed from the URL at once. */
 const ticket = /^#ticket=([\w.-]+)$/.exec(location.hash)?.[1];
 if (ticket !== undefined) history.replaceState(null, "", location.href.replace(/#.*/, ""));
 

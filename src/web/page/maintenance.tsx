@@ -1,4 +1,4 @@
-/** The page about rounds of maintenance. From here a round only reboots: a command needs the command line. */
+/** The page about rounds of maintenance. It starts only reboots; a round with a command needs the command line. */
 
 import { useState } from "preact/hooks";
 import { patchCommand } from "../../forms/patch-command.ts";
@@ -16,7 +16,7 @@ const fallbacks = [
   { value: "restart", label: "restarts on another worker" },
   { value: "shutdown", label: "shuts down with its machine" },
 ];
-/** A plan asks all members. */
+/** The plan is refreshed rarely, because each refresh queries all members. */
 const planEveryMs = 10_000;
 
 const columns = [

@@ -34,7 +34,7 @@ export function Menu({ label, groups }: { label: string; groups: readonly (reado
   useLayoutEffect(() => {
     list.current?.querySelector<HTMLElement>("[tabindex='0']")?.focus();
   }, [isOpen, present?.label]);
-  // A dialog returns the focus to the element that had it before.
+  // Focus the button first, so that a dialog opened from the menu returns the focus to it.
   const close = (): void => {
     button.current?.focus();
     setFocused(null);

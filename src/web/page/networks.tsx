@@ -128,7 +128,7 @@ function PoolFields({ field }: { field: ReturnType<typeof useForm>[1] }) {
 
 function TestDialog({ name }: { name: string }) {
   const [outcome, setOutcome] = useState<Outcome<readonly Finding[]> | null>(null);
-  // The workers send probes, so it is asked once.
+  // Call once and do not poll, because each call makes the workers send probes.
   useEffect(() => void call<readonly Finding[]>("Network.Check", { name }).then(setOutcome), [name]);
   return (
     <Dialog title={`Test of network ${name}`}>

@@ -79,7 +79,7 @@ export function CreateDialog({ image = "default" }: { image?: string }) {
   const isRead = form.sections.length > 0;
   const plan = usePlan(isRead ? { ...withoutPasswords(form.sections, changed), name: name || "new-vm" } : null);
   const workers = plan?.workers.filter((one, at) => at < 3 || one.name === picked) ?? [];
-  // The cluster's own choice is not named: it holds also for later moves.
+  // Omit `--node` for the worker that the cluster would choose anyway, because it also constrains later migrations.
   const node = workers.slice(1).some((one) => one.name === picked && one.fits) ? picked : "";
   const words = [...flagWords(form.sections, changed), ...(node === "" ? [] : ["--node", node])];
   return (
@@ -142,7 +142,7 @@ export function MoveDialog({ page: { row, group, sharedPool } }: { page: Workloa
   const to = target?.name ?? "";
   const liveRefusal = plan?.liveRefusal || (target?.liveRefusal ?? "");
   const canLive = target !== undefined && liveRefusal === "";
-  // A wish for a live move never turns into a restart by itself.
+  // If the user has chosen a live migration, never fall back to a cold one.
   const live = wish === null ? canLive : wish === "live";
   // If there is no plan, the cluster chooses the worker.
   const isReady = plan === null ? error !== null : to !== "" && (canLive || !live);

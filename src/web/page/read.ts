@@ -10,7 +10,7 @@ export interface Read<T> {
   readonly error: CallError | null;
 }
 
-/** A user who types causes one call. */
+/** Debounce delay, so that a burst of keystrokes causes only one call. */
 const typingMs = 120;
 
 /** Asks again after each change of `fields`, and after each `everyMs` while the tab is visible. Null asks nothing. */

@@ -87,7 +87,7 @@ function type(text: string): void {
   }
 }
 
-// noVNC sends the key first.
+// Release the modifiers in a timer, so that noVNC sends the key first.
 addEventListener("keyup", () => held.length > 0 && setTimeout(() => (hold([]), report("released"))), true);
 
 onOrders((order) => {

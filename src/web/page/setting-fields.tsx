@@ -40,7 +40,7 @@ export function SettingSections({ sections, values, onInput, needed }: SectionsP
   );
 }
 
-/** No name has a space. */
+/** The option for a custom value. Its value is a space, which no real name contains. */
 const other = { value: " ", label: "other…" };
 
 function Setting({ field, value, ...props }: { field: FormField; value: string } & Pick<SectionsProps, "onInput">) {
@@ -74,7 +74,7 @@ export function changedValues(sections: readonly FormSection[], values: Values, 
   return Object.fromEntries(changed.map(({ flag }) => [flag, values[flag] ?? ""]));
 }
 
-/** A plan needs only to know that a password is given, and its hash takes time. */
+/** Blanks the passwords. A plan needs to know only that a password is given, and hashing it is slow. */
 export function withoutPasswords(sections: readonly FormSection[], values: Values): Values {
   const secret = fieldsIn(sections).flatMap(({ flag, is }) => (is === "secret" ? [flag] : []));
   return Object.fromEntries(Object.entries(values).map(([flag, text]) => [flag, secret.includes(flag) ? "" : text]));

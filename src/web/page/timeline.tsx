@@ -13,7 +13,7 @@ export function TimelineView({ page }: { page: TimelinePage }) {
   const found = timeline.rows.findIndex(({ id }) => id === wanted);
   const selected = found < 0 ? timeline.rows.length - 1 : found;
   const step = timeline.rows[selected];
-  // A step that the address names, and the latest of many events, come into sight.
+  // Scroll to the step that the URL names, or to the latest event.
   useEffect(() => {
     if (found >= 0 || level === "events")
       document.querySelector("[aria-selected=true]")?.scrollIntoView({ block: "nearest" });

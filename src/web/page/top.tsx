@@ -1,4 +1,4 @@
-/** The top of every page: where you are, and whether it can be trusted. */
+/** The header of every page: the navigation, and whether the shown state can be trusted. */
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Frame, PageData } from "../page-data.ts";

@@ -1,4 +1,4 @@
-/** Sends a file to the job that waits for it. The job says what becomes of it. */
+/** Uploads a file to the server job that waits for it. The job reports the outcome. */
 
 import { type Outcome, uploadPieceBytes } from "../page-data.ts";
 import { linesOf, pause } from "./server.ts";

@@ -33,7 +33,7 @@ export class Actions {
     this.#workloads = workloads;
   }
 
-  /** Whether work goes on that needs the link, although no request may be open. */
+  /** Whether a running job still needs the connection to the daemon, even if no request is open. */
   get isBusy(): boolean {
     return this.jobs.running > 0;
   }
@@ -79,7 +79,7 @@ export class Actions {
     const outcome = work().then(
       (value) => ({ value }),
       (thrown: unknown) => {
-        // The cluster knows the id, and decides about the next attempt.
+        // The cluster deduplicates by the request id, so forget the error and let a retry reach the cluster.
         if (hasRequestId) this.#outcomes.delete(key);
         return { error: errorOf(thrown, hasRequestId) };
       },

@@ -23,9 +23,9 @@ import { namesOfFields, withOwnAdvice } from "../../client/session/own-advice.ts
 /** As much as the daemon takes in one message. */
 const mostBodyBytes = 4 * 1024 * 1024;
 const callMs = 30_000;
-/** Changes without a request id, such as those of the members, wait for other nodes. */
+/** Timeout of changes without a request id. Some, such as membership changes, wait for other nodes. */
 const onceMs = 120_000;
-/** An error within this time gets its status. After it, the head is sent although the stream is silent. */
+/** A silent stream delays its response head for this long, so that an early error can still set the HTTP status. */
 const headAfterMs = 2_000;
 
 const advice = { UNREACHABLE: "Try again, or send the request to another node.", TIMEOUT: "Try again." };
@@ -112,7 +112,7 @@ function refuseOther({ operations, withheld }: Api, { address, response }: Excha
 
 interface Caller {
   readonly visitor: Visitor;
-  /** Refuses in the words of the operation. */
+  /** Sends a refusal whose text names the fields of this operation. */
   readonly refuseOwn: Refuse;
 }
 

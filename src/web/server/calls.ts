@@ -34,7 +34,7 @@ function change(kind: Kind, method: Method, more: (fields: Fields) => object = (
   const run = async ({ fields, write, workloads }: CallParts): Promise<object> => {
     const asked = { name: fields.text("name"), acceptDataLoss: false, from: "", uuid: "", ...more(fields) };
     const { vm, warnings } = await write((daemon, request, options) => method(daemon)({ ...asked, request }, options));
-    // The next page shows the result, also if its event has not arrived yet.
+    // Add a new workload to the mirror now, so that the next page shows it even before its event arrives.
     if (vm !== null && vm.desired !== "deleted" && workloads[kind].get(vm.name) === undefined) workloads[kind].set(vm);
     return warnings.length === 0 ? {} : { warnings };
   };

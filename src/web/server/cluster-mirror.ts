@@ -12,7 +12,7 @@ import { Repeater } from "./repeater.ts";
 import { WorkloadMirror } from "./workload-mirror.ts";
 import { matchPhrase, received } from "../../machine/texts/phrase-match.ts";
 
-/** Half of the time within which a page shows what the leader knows. */
+/** Poll interval of the status. A page lags behind the leader by at most twice this time. */
 const statusMs = 1_000;
 const surveyMs = 2_000;
 /** The pause while no page is open. */
@@ -21,7 +21,7 @@ const memberMs = 5_000;
 /** An election is usually over before this time. */
 const electionMs = 2_000;
 const keptEvents = 4_096;
-/** Besides the voters and the members of shards, so many members are asked in each round. */
+/** Number of members that each round asks in addition to the voters and the members of shards. */
 const othersInRound = 8;
 
 export class ClusterMirror implements ClusterState {
@@ -82,7 +82,7 @@ export class ClusterMirror implements ClusterState {
     return this.workloadMirror.isRead && this.#polledMs > 0;
   }
 
-  /** Whether the state is no older than it is while a page is open. */
+  /** Whether the last poll is as recent as it would be with an open page. */
   get isFresh(): boolean {
     return Date.now() - this.#polledMs < 2 * statusMs;
   }
@@ -98,12 +98,12 @@ export class ClusterMirror implements ClusterState {
     return () => this.#listeners.delete(listener);
   }
 
-  /** A browser loads the page. The poll runs meanwhile, so that its first request need not wait for one. */
+  /** Starts a poll while a browser loads the page, so that the page's first request need not wait for one. */
   prepare(): void {
     if (!this.isFresh) this.#status.wake();
   }
 
-  /** A page shows what machines or workloads use. */
+  /** Records that an open page shows the resource usage of machines or workloads. */
   seeUse(): void {
     this.#useSeenMs = Date.now();
   }
@@ -114,7 +114,7 @@ export class ClusterMirror implements ClusterState {
       await this.#lookForLeader();
       const { workers } = await this.#link.session.once((daemon, options) => daemon.worker.list({}, options));
       if (this.lost !== null) this.workloadMirror.readAll();
-      // No event tells a user of projects that a VM has left them.
+      // Poll the list for a user limited to projects, because no event reports that a VM has left those projects.
       if (projectsOf(this).length > 0) this.workloadMirror.seeList("vm");
       this.#setWorkers(workers);
       this.lost = null;
@@ -129,7 +129,7 @@ export class ClusterMirror implements ClusterState {
     }
   }
 
-  /** The daemon may be cut off from a majority that works on. */
+  /** Switches to a member that knows a leader, because the current daemon may be cut off from a working majority. */
   async #lookForLeader(): Promise<void> {
     const hasLeader = ({ groups }: NodeStatusResponse): boolean => (groups[0]?.leaderId ?? "") !== "";
     const isLate = Date.now() - this.#leaderSeenMs > electionMs;
@@ -150,7 +150,7 @@ export class ClusterMirror implements ClusterState {
       if (!workers.some((worker) => worker.nodeId === node && isSilent(worker))) this.silentSinceMs.delete(node);
     for (const { nodeId, health, silentMs } of workers) {
       if ((health !== "degraded" && health !== "failed") || this.silentSinceMs.has(nodeId)) continue;
-      // A leader counts only from its election on.
+      // A leader measures `silentMs` only since its election, so use the event `failed` if that is earlier.
       const failed = this.events.findLast((event) => event.kind === "worker" && event.nodeId === nodeId);
       const failedMs = health === "failed" && failed?.what === "failed" ? failed.timeMs : Infinity;
       this.silentSinceMs.set(nodeId, Math.min(failedMs, Date.now() - silentMs));
@@ -179,7 +179,7 @@ export class ClusterMirror implements ClusterState {
       const status = await session
         .once((daemon, options) => daemon.cluster.nodeStatus({ nodeId, withUse }, options), memberMs)
         .catch(fallBack(null, "UserError"));
-      // If the daemon itself has failed, nothing is known about the member.
+      // Throw if the connected daemon is what has failed, so that the member is not wrongly shown as silent.
       if (status === null) await session.once((daemon, options) => daemon.cluster.identify({}, options), memberMs);
       if (signal.aborted || (status !== null && status.nodeId !== nodeId)) return;
       this.statuses.set(nodeId, status);

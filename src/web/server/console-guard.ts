@@ -22,7 +22,7 @@ export function isAmong(address: string, addresses: readonly string[]): boolean 
 /** An IPv6 socket shows IPv4 addresses in a form of its own. */
 export const plainAddress = (address = ""): string => address.replace(/^::ffff:(?=\d+\.)/i, "");
 
-/** Returns the IP address of the browser. Each proxy appends its client's; what stands before may be made up. */
+/** Returns the browser's IP address. Believes only those entries of `X-Forwarded-For` that `proxies` have appended. */
 export function sourceOf(peer: string | undefined, headers: IncomingHttpHeaders, proxies: readonly string[]): string {
   const forwarded = String(headers["x-forwarded-for"] ?? "").split(",");
   let source = plainAddress(peer);

@@ -8,7 +8,7 @@ import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { createInterface } from "node:readline";
 import { withAdvice } from "../../base/errors.ts";
-// Downloads would load it on demand, when this process may not be able to read the directory of the program.
+// Import it now: after dropping root, this process may be unable to read the module when a download needs it.
 import "../../importers/http-request.ts";
 import type { WebAccount, WebOrders, WebPlace, WebReport } from "../../node/host/web-process.ts";
 import { logUnexpectedErrors } from "../../system/expected-errors.ts";

@@ -7,11 +7,11 @@ import { UserError } from "../../base/errors.ts";
 import { fallBack } from "../../system/expected-errors.ts";
 import type { NodeStatusResponse } from "../../transport/messages.generated.ts";
 
-/** Connects to the member at an address, or with null to the daemon that the user has named. Null: it may not. */
+/** Connects to the address `member`, or for null to the daemon that the user named. Returns null if not allowed. */
 export type Connect = (member: string | null) => DaemonSession | null;
 
 const answerMs = 4_000;
-/** Requests that are being repeated may still use the former connection. */
+/** Delay before a replaced connection is closed, because retries of requests may still use it. */
 const closeAfterMs = 60_000;
 const mostTried = 8;
 

@@ -15,7 +15,7 @@ export interface Site {
   readonly routes: readonly Route[];
   /** Returns why the request may come from another site, or null. */
   readonly foreignSite: (request: IncomingMessage, route: Route | undefined) => string | null;
-  /** Returns who asks. Throws unless that is somebody who may use the route. */
+  /** Returns the session of the requesting user. Throws unless this user may use the route. */
   readonly admit: (exchange: Exchange, route: UserRoute) => Promise<Visitor> | Visitor;
   /** Called before a request gets a refusal that no daemon has seen. */
   readonly onRefusal?: (exchange: Exchange, route: UserRoute, refusal: WebRefusal) => Promise<void>;
@@ -60,7 +60,7 @@ const refusePage: Refuse = (response, status, error) =>
 
 export function dispatcher(site: Site): RequestListener {
   return (request, response) => {
-    // Nobody waits for the rest of a body that the handler has not read.
+    // If the handler has not read the whole body, close the connection instead of waiting for the rest.
     response.once("finish", () => request.complete || request.socket.destroySoon());
     answer(site, request, response).catch((error: unknown) => {
       if (!request.socket.destroyed) reportBug(error);
@@ -102,7 +102,7 @@ async function answerUser(site: Site, exchange: Exchange, route: UserRoute): Pro
   }
 }
 
-/** The route of all paths counts only if there is no other one. */
+/** Returns the routes that match `pathname`. The catch-all route counts only if no other route matches. */
 function routesAt(routes: readonly Route[], pathname: string): readonly Route[] {
   const all = routes.filter(({ path }) =>
     path.endsWith("*") ? pathname.startsWith(path.slice(0, -1)) : path === pathname,

@@ -6,7 +6,7 @@ import type { IncomingHttpHeaders } from "node:http";
 /** Any port is allowed, because `ssh -L` may choose another one. */
 const localHost = /^(127\.0\.0\.1|localhost)(:\d{1,5})?$/;
 
-/** Returns why the request may come from another site, or null. A name that leads to 127.0.0.1 is another site. */
+/** Returns why the request may be cross-site, or null. Other names for 127.0.0.1 are refused (DNS rebinding). */
 export function foreignSite({ host = "", origin }: IncomingHttpHeaders): string | null {
   if (!localHost.test(host)) return "this web console answers only at 127.0.0.1 and localhost";
   return origin === undefined || origin === `http://${host}` ? null : "this web console answers no other site";

@@ -16,7 +16,7 @@ export class HealthMirror {
   /** The statuses of the members come from `state`, so that no member is asked twice. */
   constructor(link: DaemonLink, state: ClusterState, changed: () => void, signal: AbortSignal) {
     const poll = async (): Promise<void> => {
-      // The warnings are about the whole cluster.
+      // Skip users who are limited to projects, because the warnings concern the whole cluster.
       if (!this.#isInSight || projectsOf(state).length > 0) return;
       const status = await link.session.once((daemon, options) =>
         daemon.cluster.clusterStatus({ withCopies: true }, options),
@@ -29,7 +29,7 @@ export class HealthMirror {
     this.#poller.start(poll, () => pollMs, signal);
   }
 
-  /** An overview is in sight. */
+  /** Records that an overview page is open, which keeps the poll running. */
   see(): void {
     if (!this.#isInSight) this.#poller.wake();
     this.#seenMs = Date.now();

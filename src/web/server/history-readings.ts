@@ -8,7 +8,7 @@ import type { DaemonLink } from "./daemon-link.ts";
 import { reportBug } from "./repeater.ts";
 
 const keptReadings = 8;
-/** Gaps may be filled, and a voter may come back. New events come from the mirror. */
+/** Time after which events are read again, since gaps may be filled or a voter be back. The mirror has new events. */
 const freshMs = 30_000;
 
 interface Entry {
@@ -20,7 +20,7 @@ interface Entry {
 export class HistoryReadings {
   readonly #link: DaemonLink;
   readonly #changed: () => void;
-  /** The one that was used last is the last. */
+  /** An LRU cache: the most recently used entry comes last. */
   readonly #entries = new Map<string, Entry>();
 
   constructor(link: DaemonLink, changed: () => void) {

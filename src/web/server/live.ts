@@ -7,7 +7,7 @@ import { reportBug } from "./repeater.ts";
 
 /** Changes within this time become one line. */
 const pauseMs = 100;
-/** After a time without pages, the first line waits so long for a new poll. */
+/** If the mirror is stale because no page was open, the first line waits up to this long for a new poll. */
 const freshMs = 100;
 /** An empty line shows the browser that the connection works. */
 const heartbeatMs = 5_000;
@@ -28,7 +28,7 @@ export function sendLive(response: ServerResponse, address: URL, pages: Pages, m
       reportBug(error);
       response.destroy();
     }
-    // A large page takes at most a quarter of the time.
+    // Throttle updates, so that computing a large page takes at most a quarter of the server's time.
     notBeforeMs = performance.now() + Math.max(pauseMs, 3 * (performance.now() - beganMs));
   };
   const schedule = (): void => void (timer ??= setTimeout(send, Math.max(0, notBeforeMs - performance.now())));

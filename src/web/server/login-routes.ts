@@ -16,7 +16,7 @@ export interface LoginParts {
 }
 
 const deviceMs = 400 * 86_400_000;
-/** The time that a user has at the provider. */
+/** Time limit for a login at the OpenID Connect provider. */
 const providerMs = 15 * 60_000;
 
 export function loginRoutes(parts: LoginParts): readonly Route[] {
@@ -44,7 +44,7 @@ async function sendState({ visitors, orders }: LoginParts, { request, response }
 async function sendNodes({ visitors }: LoginParts, { request, response }: Exchange, { link }: Visitor): Promise<void> {
   const { servers } = await link.session.read((daemon, options) => daemon.cluster.getWeb({}, options));
   const { ticket } = await visitors.daemon.cluster.createLoginTicket({ secret: cookieOf(request, "login") });
-  // A browser that reaches this node on loopback is on the machine, where the other ones may be, too.
+  // A browser that reaches this node on loopback is on its machine, so it may reach other loopback consoles, too.
   const isLocal = servers.some(({ name, restriction }) => name === link.status.name && restriction !== "");
   const value: readonly OtherConsole[] = servers
     .filter(({ name, url, restriction }) => name !== link.status.name && url !== "" && (restriction === "" || isLocal))

@@ -1,4 +1,4 @@
-/** From the address of a page to its content. It also tells the mirrors what is in sight. */
+/** Computes the content of a page from its URL, and tells the mirrors which data is being viewed. */
 
 import { fullName, kindOf, shortName } from "../../base/workload-name.ts";
 import { clusterSections } from "../cluster-data.ts";
@@ -25,7 +25,7 @@ import type { ClusterMirror } from "./cluster-mirror.ts";
 import type { HistoryReadings } from "./history-readings.ts";
 import type { TraceReadings } from "./trace-readings.ts";
 
-/** So many rows of a page get their progress and advice. */
+/** Maximum number of rows of a page for which progress and advice are fetched. */
 const mostDetailed = 12;
 const readingTraces: PageData = { is: "loading", text: "Reading the traces of the nodes…" };
 

@@ -4,11 +4,11 @@ import type { IncomingMessage } from "node:http";
 import { UserError } from "../../base/errors.ts";
 import { within } from "../../base/time-limits.ts";
 
-/** A client has this much time. It earns more by sending, so only a stalled or trickling request runs out of it. */
+/** Initial time limit for a body. Received bytes extend it, so only a stalled or very slow request times out. */
 const firstTimeoutMs = 10_000;
 const longestTimeoutMs = 60_000;
 const leastBytesPerMs = 8;
-/** So much is read beyond the limit. Otherwise a client that is still sending would get a reset, not the refusal. */
+/** Bytes that are read beyond the limit, so that a client that is still sending gets the refusal and not a reset. */
 const surplusBytes = 1024 * 1024;
 
 /** Throws at once if the request announces far more than `mostBytes`. */

@@ -59,7 +59,7 @@ class Follower<Item> {
       await delay(roundMs, null, { ref: false });
     }
     this.#isRunning = false;
-    // The next page must not show old rows as all that there is.
+    // Drop the result, so that a page that is opened later does not show stale rows as complete.
     this.reading = null;
   }
 
@@ -84,7 +84,7 @@ class Follower<Item> {
     try {
       await lines.read((line) => take(line) || (this.#lines.set(node, "complete"), false), signal);
     } catch (error) {
-      // A second attempt would pass on the lines before the damage again.
+      // Remember the damage and do not retry, because a retry would deliver the lines before it again.
       const { code = "", message } = error as NodeJS.ErrnoException;
       if (code === "TRACE_INVALID" || code.startsWith("Z_")) this.#lines.set(node, { damage: message });
       throw error;
@@ -105,7 +105,7 @@ export class TraceReadings {
     this.#signal = signal;
   }
 
-  /** Returns the lines about a workload from an entry on; null until they are read. `nodes` have had it. */
+  /** Returns the lines about a workload from `fromIndex` on; null until they are read. `nodes` have hosted it. */
   story(vm: string, fromIndex: number, nodes: readonly string[]): Reading<Landmark> | null {
     const open = async (): Promise<Source<Landmark>> => {
       const byNode = new Map<string, Landmarks>();

@@ -16,7 +16,7 @@ type Receiver = (offset: number, piece: Buffer) => Promise<number>;
 /** By the jobs of a user and the id, so that nobody else can add to an upload. */
 const receivers = new WeakMap<Jobs, Map<string, Receiver>>();
 const stallMs = 120_000;
-/** Other programs need the disk, too. */
+/** Disk space that an upload must leave free for other programs. */
 const spareBytes = 256 * 1024 * 1024;
 
 export async function requireRoom(file: string, bytes: number): Promise<void> {
@@ -66,7 +66,7 @@ export async function receiveUpload<T>(
     };
     own.set(id, (offset, piece) => pieces.run(() => append(offset, piece)));
   });
-  // It is awaited as soon as there is a directory.
+  // Prevent an unhandled rejection: `complete` is awaited only after the directory is made.
   complete.catch(reportedElsewhere);
   try {
     return await withScratch(async (directory) => {

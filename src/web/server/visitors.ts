@@ -86,7 +86,7 @@ export class Visitors {
     if (known !== undefined) void this.#end(secret, known);
     const connect = (member: string | null) =>
       member === null ? sessionOfLogin(this.#endpoint, secret, requestSource) : null;
-    // If the daemon does not answer, nothing is known about the login.
+    // Keep the session if the daemon does not answer, because the login may still be valid.
     const verify = (): Promise<void> => this.#check(secret, visit).catch(reportBug);
     const onRefusal = (request: RefusedRequest): Promise<void> => this.reportRefusal(secret, request);
     const visitor = DaemonLink.open(connect).then((link) => new Visitor(link, settings, verify, onRefusal));
@@ -96,9 +96,9 @@ export class Visitors {
     return visit;
   }
 
-  /** The mirror has what the former rights could read, so it ends with a change of the rights, too. */
+  /** Ends an idle or invalid session. A change of rights ends it too: its mirror holds data read with the old ones. */
   async #check(secret: string, visit: Visit): Promise<void> {
-    // A download goes on when its tab is closed.
+    // A running job, such as a download, keeps the session alive after its tab is closed.
     if ((await visit.visitor.catch(reportedElsewhere))?.isBusy === true) visit.usedMs = performance.now();
     const isIdle = visit.open.size === 0 && performance.now() - visit.usedMs > idleMs;
     const user = isIdle ? null : await this.userOf(secret);

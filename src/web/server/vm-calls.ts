@@ -76,7 +76,7 @@ async function planOf({ session }: CallParts, request: Init<VmCreateRequest>): P
 async function planCreate(parts: CallParts): Promise<PlanData> {
   const request = await newVm(parts);
   const { workers, refusal, preempts } = await planOf(parts, request);
-  // The reasons are beside the workers.
+  // The dialog already shows beside each worker why it lacks capacity, so this refusal would only repeat that.
   const isSaid = refusal?.code === "NO_CAPACITY" && says(received(refusal.message, refusal.phrase), "no-room");
   return {
     workers: workers.slice(0, mostWorkers).map(({ name, verdict, reason, reasonPhrase, score }) => ({

@@ -23,7 +23,7 @@ import type { Fields } from "./fields.ts";
 import { newVmDefaults } from "../../client/vms/new-vm-defaults.ts";
 
 const isFilled = (fields: Fields, { flag }: FormField): boolean => fields.text(flag).trim() !== "";
-/** It stands for the name of a file, also in errors. */
+/** The pseudo file name of a field whose flag expects a file. Errors show this name, too. */
 const sourceName = ({ label }: FormField): string => `the text in “${label}”`;
 
 async function parsedFlags(fields: Fields, form: readonly FormField[]): Promise<SettingFlags> {
@@ -36,7 +36,7 @@ async function parsedFlags(fields: Fields, form: readonly FormField[]): Promise<
     return isFreeText(field) ? [] : (is === "list" ? text.split(/\s+/) : [text]).map((word) => `--${flag}=${word}`);
   });
   const { os, ...flags } = (await Parser.parse(argv, { flags: formFlags })).flags;
-  // A description may look like a flag.
+  // Free text bypasses the flag parser, because a description may look like a flag.
   const texts = filled.filter(isFreeText).map(({ flag }) => [flag, fields.text(flag)]);
   return withPreset({ ...flags, ...Object.fromEntries(texts) } as SettingFlags, os);
 }

@@ -1,4 +1,4 @@
-/** Keeps the lists of VMs, services and tasks. It reads them once, and then what events name and what is in sight. */
+/** Keeps the lists of VMs, services and tasks. After a full read, refreshes only what events name or pages show. */
 
 import { inParallel } from "../../base/serial-queue.ts";
 import { userErrorOf } from "../../client/session/user-error.ts";
@@ -15,7 +15,7 @@ import { unreachableNote } from "../../client/snapshots/snapshot-notes.ts";
 import { type ListedSnapshots, noSnapshots } from "../views/workload-page.ts";
 
 const pollMs = 2_000;
-/** A page names what it shows about every second. */
+/** An item counts as visible for this long after a page has reported it, which pages do about every second. */
 const inSightMs = 4_000;
 /** A list up to this length is one request, which is cheaper than a request for each row in sight. */
 const shortList = 500;
@@ -61,7 +61,7 @@ export class WorkloadMirror {
   /** Notes what an event has changed. */
   hear(event: ClusterEvent): void {
     const kind = workloadKindOf(event);
-    // The state of a worker is a part of that of its VMs, and a new name does not say the former one.
+    // Reread everything: a worker's state affects all its VMs, and the subject of a rename is only the new name.
     if (event.kind === "worker" || event.what === "renamed") return this.readAll();
     if (kind === null) return;
     this.#outdated.add(fullName(kind, event.subject));
@@ -77,7 +77,7 @@ export class WorkloadMirror {
     this.#listSeenMs[kind] = Date.now();
   }
 
-  /** Only the answer about one workload has its progress and advice. */
+  /** Marks a workload as visible, so that it is polled singly. Lists lack its progress and advice. */
   see(kind: Kind, name: string): void {
     if (!this.#seenMs.has(fullName(kind, name))) this.#poller.wake();
     this.#seenMs.set(fullName(kind, name), Date.now());

@@ -65,7 +65,7 @@ const ofCauses: Readonly<Record<Cause, string>> = {
   resumption: "is asked to resume",
 };
 const bad = ["failed", "violation", "ended-twice", "unhealthy", "maintenance-failed"];
-/** Their texts repeat what the sentence says. */
+/** Events whose own text is omitted, because it only repeats the sentence of the row. */
 const complete = [
   "vm created",
   "vm moved",

@@ -71,7 +71,10 @@ function isBetter(one: Placed, other: Placed): boolean {
   return ofLeader(one) === ofLeader(other) ? one.position < other.position : ofLeader(one);
 }
 
-/** If the lines of a leader are missing, a follower may apply an entry after the next leader has decided another. */
+/**
+ * Adjusts positions so that entries appear in log order. If a leader's lines are missing, a follower's line may apply
+ * an entry after the next leader has committed a later one.
+ */
 function inOrderOfLog(entries: readonly Placed[]): readonly Placed[] {
   let next = Infinity;
   return entries
@@ -82,8 +85,8 @@ function inOrderOfLog(entries: readonly Placed[]): readonly Placed[] {
 }
 
 /**
- * A daemon that starts again continues its old clock, which is far behind. So its first lines are placed before the
- * first message that it receives, or until then by its wall clock.
+ * Returns the position of a line in the timeline. A restarted daemon continues its old logical clock, which is far
+ * behind. So its first lines go just before its first received message, or by its wall clock if it has received none.
  */
 function positionOf(line: TraceLine, { incarnation }: Landmark, lastBefore: (timeMs: number) => number): number {
   if (line.incarnation === 1) return line.clock;

@@ -25,7 +25,7 @@ export interface Landmark {
   readonly commits: readonly Commit[];
 }
 
-/** `Apply` follows its decision within few steps. */
+/** Number of commits to remember. `Apply` follows its commit within a few steps. */
 const recentCommits = 16;
 const mostLandmarks = 20_000;
 

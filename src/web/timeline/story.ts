@@ -20,7 +20,7 @@ export interface Story {
   readonly isChecked: boolean;
   /** Two bars lie side by side, or a worker has found the workload alive after it had left or had to end. */
   readonly mayHaveRunTwice: boolean;
-  /** What operators have asserted about machines that had it. */
+  /** The fencing confirmations for machines that hosted the workload. */
   readonly assertions: readonly string[];
   /** Earlier rows are left out. */
   readonly isCut: boolean;
@@ -30,7 +30,7 @@ type Expiry = Extract<TraceLine, { readonly event: "ExpireLease" }>;
 
 export const starts = ["LaunchVm", "AdoptVm", "ContinueVm"];
 export const ends = ["VmEnded", "SuspendVm"];
-/** They say nothing that the next row does not say. */
+/** Events that get no row, because the next row says the same. */
 const unshown = ["ReportVm", "OpenDisk"];
 const alive = ["starting", "running", "paused"];
 
@@ -103,7 +103,7 @@ class Teller {
 
   #step(line: TraceLine, startMs: number): void {
     const { node, event } = line;
-    // A daemon that starts also writes this line for a second copy, on which the VM has never run.
+    // A daemon that starts also writes this line for a replica, on which the VM has never run.
     const isOfCopy = line.event === "VmEnded" && line.how === "unknown" && !this.#started.has(node) && !this.#has(node);
     if (line.event === "FindOverdueVm" && line.overdueMs <= line.killBudgetMs && !line.runs) return;
     const isShown = "vm" in line ? !unshown.includes(event) && !isOfCopy : this.#has(node);
@@ -124,7 +124,10 @@ class Teller {
     if (ends.includes(event) || (event === "LoseLease" && !this.#free.has(node))) this.#runs.end(node, row);
   }
 
-  /** A worker that is cut off notices it before the leader gives it up. Its silence has begun before both. */
+  /**
+   * Adds the start of a worker's silence before its own loss of the lease. The silence is known only from the leader's
+   * `ExpireLease`, which comes later.
+   */
   #beforeLoss(line: TraceLine, later: () => readonly Happening[]): void {
     const isLoss = line.event === "LoseLease" || (line.event === "VmEnded" && line.how === "lease-expired");
     if (!isLoss || !this.#has(line.node) || this.#expired.has(line.node)) return;
@@ -226,12 +229,12 @@ class Teller {
       stored: stored ?? [],
       entry: index,
       timeMs: event?.timeMs,
-      // Workers report in the name of the administrators of their machines.
+      // Hide the author `@local` of a worker's report, because no person has made it.
       by: (isReport && !isCreation && event?.by === "@local" ? "" : event?.by) || undefined,
     });
   }
 
-  /** Events of elections repeat the time of an earlier entry. */
+  /** Returns the event of the entry at `index`. Skips elections, which repeat the time of an earlier entry. */
   #eventAt(index: number): StepContext["events"][number] | undefined {
     return this.#context.events.find((event) => event.index === index && event.kind !== "leader");
   }

@@ -14,7 +14,7 @@ export interface CheckState extends StepContext {
   readonly isWhole: boolean;
 }
 
-/** A check that is further behind does not speak for the present. */
+/** If the check lags by more than this, its verdict does not count as current. */
 const mostBehindMs = 60_000;
 
 export function checkState(state: ClusterState): CheckState {

@@ -26,13 +26,13 @@ export interface ClusterState {
   readonly isCheckOn: boolean;
   readonly shards?: readonly ShardStatus[];
   readonly warnings?: readonly HealthWarning[];
-  /** The daemon has found a place for the VMs of each worker. False also while that is unknown. */
+  /** The VMs of any one failed worker would fit on the others. False also while that is unknown. */
   readonly hasFailoverCapacity?: boolean;
   /** How many members should vote. 0: all. */
   readonly wantedVoters?: number;
   /** The lists have been read once. */
   readonly isRead: boolean;
-  /** No leader is known, and that is more than an election. */
+  /** No leader has been known for longer than an election takes. */
   readonly lacksLeader: boolean;
   /** Since when no daemon answers, and why, if one has said that. */
   readonly lost: { readonly sinceMs: number; readonly reason: string } | null;

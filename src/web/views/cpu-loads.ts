@@ -2,7 +2,7 @@
 
 import type { MachineUse, VmView } from "../../transport/messages.generated.ts";
 
-/** The average of a longer time would not be the present load. */
+/** Maximum time between two samples. An average over a longer time would not be the current load. */
 const oldestMs = 60_000;
 
 interface Sample {

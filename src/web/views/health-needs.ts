@@ -14,7 +14,7 @@ const links: Readonly<Partial<Record<WarningTopic, Link>>> = {
   maintenance: { label: "Maintenance", href: "/maintenance" },
 };
 
-/** `shownVms` have a row already, which also says that they lack their second copy. */
+/** `shownVms` have a row already, which also says that they lack their replica. */
 export function healthNeeds(state: ClusterState, shownVms: readonly string[]): readonly Need[] {
   const names = membersOf(state).map(({ name }) => name);
   const warnings = (state.warnings ?? [])

@@ -30,7 +30,7 @@ export function imagesData(
   };
 }
 
-/** An image of the catalogue has its name from there, with which a VM gets the size of its row. */
+/** Returns the images to choose from. A catalogue image has its catalogue name, so that VMs get its default sizes. */
 export function imageChoices(images: readonly ImageView[], rows: readonly CatalogueRow[]): readonly Choice[] {
   const choices = images.map((image): Choice => {
     const row = rowOf(image, rows);

@@ -29,7 +29,7 @@ const notableKinds = ["vm", "service", "worker", "member", "leader", "trace"];
 
 export function overviewPage(state: ClusterState): OverviewPage {
   const { silentSinceMs } = state;
-  // The load of a worker would show only the VMs of the user.
+  // Hide workers from a user limited to projects, because their load would include only that user's VMs.
   const workers = projectsOf(state).length > 0 ? [] : state.workers;
   const silentFirst = workers.toSorted(
     (a, b) => Number(silentSinceMs.has(b.nodeId)) - Number(silentSinceMs.has(a.nodeId)),

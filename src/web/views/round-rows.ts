@@ -77,7 +77,7 @@ export function roundPlan({ turns, moves, problems, problemPhrases }: Maintenanc
     const which = unprotectedCount > vms.length ? counted(unprotectedCount, "VM") : listed(vms);
     return vms.length === 0 ? [] : [`Without a replica while ${name} reboots: ${which}.`];
   });
-  // What is more than a live migration must be in sight.
+  // Put live migrations last, so that the more disruptive actions are visible.
   const sorted = all.toSorted((one, other) => Number(one.action === "live") - Number(other.action === "live"));
   return {
     order,
@@ -87,7 +87,7 @@ export function roundPlan({ turns, moves, problems, problemPhrases }: Maintenanc
   };
 }
 
-/** The daemon advises flags, for which the dialog has fields. */
+/** Replaces the daemon's advice, which names flags, by texts that refer to the fields of the dialog. */
 const ownWordings: OwnWordings = {
   "round-move-blocked": (why) => `${why}; stop it, or choose above what happens to it`,
   "round-member-silent": (member, why) => `${member} does not answer: ${why}; start it, or leave it out`,

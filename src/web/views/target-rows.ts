@@ -25,7 +25,7 @@ function exactDuration(ms: number): string {
   return ms % 60_000 === 0 ? `${ms / 60_000}m` : `${ms / 1_000}s`;
 }
 
-/** The cluster does not know whether a target works before it has something to send, so no state claims that. */
+/** Returns the state of a target. No state says that it works: the cluster learns that only when it sends something. */
 function stateOf({ failure, unsent, suggestedFormat }: NotifyTargetView): State {
   if (failure !== "") return { word: "failing", tone: "bad", reason: failure };
   if (suggestedFormat !== "") {

@@ -123,7 +123,7 @@ export function formFields(purpose: Purpose, choices: Choices = {}): readonly Fo
     flagsOf(name).map((flag) => {
       const options = choices[flag as keyof Choices];
       const field = { ...fieldOf(flag, comesFromFile(name)), ...lookOf.get(flag)?.look, ...(options && { options }) };
-      // The cluster does not tell secret values, nor whether the user has left the field empty on purpose.
+      // The cluster never returns secret values, so their fields begin empty, and an empty field means unchanged.
       const isHidden = purpose === "change" && vmSettings[name].isSecret === true;
       return isHidden ? { ...field, isKept: true, placeholder: "unchanged" } : field;
     }),

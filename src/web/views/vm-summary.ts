@@ -42,7 +42,7 @@ export function vmSummary(state: ClusterState): VmSummary {
   return { headline: isSettled ? settledHeadline(state, count) : part, isWell: true, rest };
 }
 
-/** Stopped VMs come last, because they need nobody. */
+/** Stopped VMs come last, because they need no attention. */
 function rankOf(word: string): number {
   const rank = [...predicates.keys()].indexOf(word);
   return rank >= 0 ? rank : predicates.size + Number(word === "stopped");

@@ -31,7 +31,7 @@ const titles: Readonly<Record<string, string>> = {
   env: "Environment",
   cwd: "Directory",
 };
-/** Other parts of the page show them. */
+/** Settings that the list of settings omits, because other parts of the page show them. */
 const elsewhere: readonly SettingName[] = ["description", "disk", "volume", "replicas"];
 
 export interface ListedSnapshots {

@@ -43,7 +43,7 @@ export interface Workload extends Pick<VmView, "name" | "cpus" | "memoryMib" | "
 export interface Load {
   /** Those that run or should, the largest first. */
   readonly reserving: readonly Workload[];
-  /** The names of those that no lease ends. */
+  /** The names of the pinned VMs. */
   readonly bound: readonly string[];
 }
 
@@ -53,7 +53,7 @@ type HostOf = (node: string) => string | undefined;
 export class Workloads {
   readonly kind: Kind;
   readonly counts: Record<Group, number> = { running: 0, waiting: 0, failed: 0, stopped: 0 };
-  /** Those that need the user. */
+  /** The workloads that need the user's attention. */
   readonly troubled = new Set<Workload>();
   readonly #words = new Map<string, number>();
   /** Without the stopped ones. `load` is computed when it is needed. */
@@ -152,7 +152,7 @@ function workloadOf(kind: Kind, view: VmView, hostOf: HostOf): Workload {
   const details = detailsIn<Details>(view) ?? {};
   const { name, ownerName: worker, cpus, memoryMib, diskMib } = view;
   const { publish = [], addresses = [], labels = [], project = "", description = "" } = details;
-  // One that was never started is pending for its worker.
+  // A workload that was never started is `pending` in its record. Show it as stopped.
   const observed = view.observed === "pending" && view.desired === "stopped" ? "stopped" : view.observed;
   const word = kind === "task" ? (details.state ?? observed) : observed;
   const group = groupOf(word);
@@ -178,7 +178,10 @@ function workloadOf(kind: Kind, view: VmView, hostOf: HostOf): Workload {
   };
 }
 
-/** Nobody can connect to 0.0.0.0, and 127.0.0.1 would seem to be the machine of the browser. */
+/**
+ * Formats a published port. Names the worker instead of 0.0.0.0, to which nobody can connect, and instead of 127.0.0.1,
+ * which would seem to be the browser's machine.
+ */
 function portText({ protocol, address, port }: PublishedPort, worker: string, host = worker): string {
   const number = protocol === "udp" ? `${port}/udp` : port;
   if (address.startsWith("127.")) return `port ${number} only on ${worker}`;

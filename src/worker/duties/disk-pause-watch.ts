@@ -8,7 +8,7 @@ import type { NodeId } from "../../machine/model/records.ts";
 import { getVmByUuid, workerName } from "../../machine/state/query.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 
-/** The exclusion of a failed second copy pauses a guest for a moment, too. */
+/** The exclusion of a failed replica pauses a guest for a moment, too. */
 const graceMs = 5_000;
 /** A guest is continued from time to time to try its disk. Pauses with less than this between them belong together. */
 const calmMs = 30_000;
@@ -55,7 +55,7 @@ export class DiskPauseWatch {
       const open = machine.incidents.get(incidentKey(problem));
       const known = this.#pauses.get(uuid);
       if (blocked === null && known === undefined && open === undefined) continue;
-      // A restarted daemon finds an open incident, and must watch the guest for the whole time of calm.
+      // A restarted daemon must watch the guest for a full `calmMs` before it closes an open incident.
       const { firstMs = nowMs, lastMs = nowMs } = known ?? {};
       const isCalm = blocked === null && nowMs - lastMs >= calmMs;
       if (isCalm && open === undefined) continue;

@@ -41,7 +41,7 @@ export class FailoverWatch {
     );
   }
 
-  /** Returns whether the incident of this worker stays open. The failure of a worker is no cure. */
+  /** Returns whether this worker's incident stays open. It also does if the worker, or every other one, has failed. */
   lasts(machine: MachineState, node: NodeId): boolean {
     if (!machine.workers.has(node)) return false;
     const others = listWorkers(machine).filter(({ worker }) => worker.node !== node);

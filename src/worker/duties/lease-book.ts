@@ -130,7 +130,7 @@ export class LeaseBook {
     if (lease?.held !== true) return "failed";
     const silentMs = this.silentMs(state, node, nowMs);
     if (silentMs < Math.max(this.#policy.degradedAfterMs, usualLeaseMs(lease) * healthyShare)) return "healthy";
-    // The VMs of a daemon that restarts run on.
+    // A changed lease, as for a daemon restart, keeps the VMs running. So wait for the full failover time.
     const failedAfterMs = lease.changed === undefined ? this.#policy.failedAfterMs : this.#failoverMs(state, lease);
     return silentMs < failedAfterMs ? "degraded" : "failed";
   }

@@ -8,7 +8,7 @@ import type { NodeId } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { PendingRenewal } from "./duty-event.ts";
 
-/** So few workers cause few rounds, and each renewal gets its own. */
+/** With at most this many workers, renewals are not batched: each gets its own round. */
 const fewWorkers = 7;
 /** A renewal waits for this share of its lease, which is a quarter of the time until the next one. */
 const waitShare = 1 / 40;

@@ -16,7 +16,7 @@ export type KeeperStep =
   | { readonly kind: "lost"; readonly epoch: number }
   /** No VM runs here: ask for a new lease that replaces the one with this epoch (`AskLease`). */
   | { readonly kind: "ask"; readonly epoch: number }
-  /** `version` is what the renewal names. */
+  /** Renew the lease. `version` is the version of the lease record that the request must name. */
   | { readonly kind: "renew"; readonly epoch: number; readonly version?: number };
 
 export class LeaseKeeper {

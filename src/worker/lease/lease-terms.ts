@@ -1,7 +1,7 @@
 /**
- * Decides how long each renewal of this worker lasts, and when the record of its lease changes (row W16,
- * `spec/LeaseTerms.tla`). No watchdog may ever have a later deadline than the record allows, also not by a record that
- * a command under way will write. A deadline is never taken back, because a guard sleeps until it: it must run out.
+ * Decides how long each renewal of this worker lasts, and when its lease record changes (row W16,
+ * `spec/LeaseTerms.tla`). No watchdog may get a later deadline than the record allows, or than a pending change of the
+ * record will allow. A deadline cannot be shortened, because a guard sleeps until it; it must expire.
  */
 
 import {
@@ -31,7 +31,7 @@ export class TermsKeeper {
   readonly #daemon: string;
   readonly #startedMs: number;
   isRestarting = false;
-  /** By the duration of renewals: the latest deadline that one of them may give. */
+  /** For each lease duration: the latest deadline that a renewal with this duration may have set. */
   readonly #deadlines = new Map<number, number>();
   /** The shortest lease that a command for this version may write. */
   #proposed = { version: 0, leaseMs: Infinity };
@@ -91,8 +91,8 @@ export class TermsKeeper {
   }
 
   /**
-   * The leader counts from a renewal that was sent at `grantedMs` or later. A long lease is halved on its way, so that
-   * a failover waits little longer than the old deadline.
+   * Returns shorter terms that still cover all deadlines, or null. The leader counts from a renewal sent at `grantedMs`
+   * or later. A long lease is halved in steps, so that a failover waits little longer than the old deadline.
    */
   #shorter(lease: LeaseRecord, wanted: LeaseTerms, grantedMs: number): LeaseTerms | null {
     const longer = [...this.#deadlines].filter(([leaseMs]) => leaseMs > wanted.leaseMs);

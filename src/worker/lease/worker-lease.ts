@@ -16,7 +16,7 @@ import { log, type RecordEffect } from "../record-effect.ts";
 export interface LeaseQuestion {
   readonly epoch: number;
   readonly sentMs: number;
-  /** For a renewal, if they differ from the epoch and the configured duration: what it names, and how long it lasts. */
+  /** The lease version and duration of a renewal. Defaults: the epoch, and the configured duration. */
   readonly version?: number;
   readonly leaseMs?: number;
 }

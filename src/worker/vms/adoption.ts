@@ -12,7 +12,7 @@ import { log, request, RequestFailed, sleep, trace, workBeside } from "./work.ts
 import type { Process, Steps, Worker } from "./worker.ts";
 
 const killAgainMs = 500;
-/** What lines call a VM whose name is in no record. */
+/** The name in trace lines for a VM whose name is not recorded anywhere. */
 const unknownName = "unknown";
 
 /**
@@ -155,8 +155,8 @@ function* isStill(worker: Worker, vm: VmRecord, { uuid }: Process): Steps<boolea
 }
 
 /**
- * Reports a VM without a record. It keeps running until its deadline, because its value is unknown. A free one has no
- * deadline, so it is adopted in order to be ended.
+ * Reports a VM without a record. It keeps running until its deadline, because it may be important. A pinned one has no
+ * deadline, so it is adopted in order to be stopped.
  */
 function* reportOrphan(worker: Worker, uuid: string): Steps {
   const found = yield* request(worker, { kind: "adopt", uuid });

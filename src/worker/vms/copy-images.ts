@@ -1,6 +1,6 @@
 /**
- * Fetches the images of the VMs that may fail over to this worker: their second copy is here, or it reaches their pool
- * in Ceph. At the failover, the only other holder of the image may be the machine that was lost.
+ * Fetches the images of the VMs that may fail over to this worker: their replica is here, or it reaches their pool in
+ * Ceph. At the failover, the only other holder of the image may be the machine that was lost.
  */
 
 import { nextBackoffMs } from "../../base/backoff.ts";

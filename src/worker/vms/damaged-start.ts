@@ -1,4 +1,4 @@
-/** The start of a VM whose volume is damaged: it moves to its second copy, or fails and says what is left. */
+/** The start of a VM whose volume is damaged: it moves to its replica, or fails and says what is left. */
 
 import { damageAdvice } from "../../machine/decisions/disks/damage-advice.ts";
 import { decideRescue, rescueOf } from "../../machine/decisions/failover/rescue.ts";
@@ -20,13 +20,13 @@ export class DiskDamaged extends RequestFailed {
   }
 }
 
-/** Returns null if the VM moves to its second copy, or has a newer request; otherwise why the start has failed. */
+/** Returns null if the VM moves to its replica, or has a newer request; otherwise why the start has failed. */
 export function* leaveDamagedDisk(worker: Worker, read: VmRecord, damage: Damage): Steps<string | null> {
   const { machine } = worker;
   if (!worker.mayRun || isSuperseded(machine, read)) return null;
   const vm = latestOf(machine, read);
   const rescue = rescueOf(machine, vm, "failed");
-  // Only a move that has failed leaves a VM like this. Another attempt would fail, too, and so on for ever.
+  // This state means that a move to the replica has already failed. Trying again would loop forever.
   const hasReturned = vm.observed === "pending" && vm.failure !== null;
   if (hasReturned || !decideRescue(machine, rescue, 0).accepted)
     return `${damage.detail}. ${damageAdvice(machine, vm, damage)}`.slice(0, failureLimit);

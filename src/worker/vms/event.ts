@@ -34,7 +34,7 @@ export type FoundVm =
       readonly launchedMs: number;
       /** Whether the process has no deadline. */
       readonly isFree?: boolean;
-      /** Whether an earlier daemon has begun to link the process with a second copy. */
+      /** Whether an earlier daemon has begun to link the process with a replica. */
       readonly hasLink?: boolean;
       /** Whether the process has a volume in Ceph, and `let-write` has not succeeded for it. */
       readonly isHeld?: boolean;
@@ -74,7 +74,7 @@ export type JobEffect =
   /** `cancel-job`: the job runs, and must end. */
   | { readonly kind: "refuse-job" | "cancel-job"; readonly id: number; readonly refusal: Refusal };
 
-/** A request within the turn that the request `begun` has begun (`shell/volume-writers.ts`). */
+/** A request within the fencing epoch that the request `begun` has started (`shell/volume-writers.ts`). */
 export type TurnAsk = { readonly begun: number } & (
   | { readonly kind: "admit"; readonly addresses: readonly string[] }
   | { readonly kind: "release"; readonly addresses: readonly string[]; readonly isOrderly: boolean }
@@ -127,13 +127,13 @@ export type VmEvent =
   | { readonly kind: "done"; readonly id: number; readonly result: Result }
   | { readonly kind: "failed"; readonly id: number; readonly reason: string; readonly code?: ErrorCode };
 
-/** Whether a process waits for the memory of its guest. `in-place`: its volume is in Ceph, or the second copy here. */
+/** Whether a process waits for the memory of its guest. `in-place`: its volume is in Ceph, or the replica here. */
 export type Waits = boolean | "in-place";
 
 /** The requests that `shell/ceph` carries out. They fail with `CONFLICT` if another cluster has the pool. */
 export type ImageRequest = { readonly volume: SharedVolumeRecord } & (
   | /** Compare the row with Ceph. An image that does not exist has no notes. */ { readonly kind: "read-notes" }
-  /** Done when all are on the blocklist for years, and their locks are broken. `others` probably are already. */
+  /** Blocklist all these clients for years, and break their locks. `others` are probably blocklisted already. */
   | { readonly kind: "fence-writers"; readonly addresses: readonly string[]; readonly others: readonly string[] }
   | { readonly kind: "note-claim"; readonly key: string; readonly value: string }
   /** Remove the addresses from the metadata. Unless `isOrderly`, they first get an hour on the blocklist. */
@@ -196,12 +196,12 @@ export type Request =
       readonly name: string;
       readonly uuid: string;
       readonly move: number;
-      /** Whether the second copy is here, and in sync. Then it only has to be made durable. */
+      /** Whether the replica is here, and in sync. Then it only has to be made durable. */
       readonly isInSync: boolean;
     }
   /** Delete the data of a VM whose volume is elsewhere. */
   | { readonly kind: "delete-copy"; readonly uuid: string }
-  /** Fill the second copy on worker `to`, link it, and make it durable. `since` is the `sinceIndex` of its row. */
+  /** Fill the replica on worker `to`, link it, and make it durable. `since` is the `sinceIndex` of its row. */
   | { readonly kind: "link-copy"; readonly uuid: string; readonly to: NodeId; readonly since: number }
   /** Make that copy equal to the volume of a VM that is stopped, and durable. */
   | { readonly kind: "fill-copy"; readonly uuid: string; readonly to: NodeId; readonly since: number }
@@ -213,8 +213,8 @@ export type Request =
    */
   | { readonly kind: "watch-link"; readonly uuid: string; readonly to: NodeId; readonly since: number }
   /**
-   * Connect a process that waits for its memory with the file on worker `to`, which is the second copy after the move
-   * that began at entry `since`. The process writes it from `resume` on.
+   * Connect a process that waits for its memory with the file on worker `to`, which is the replica after the move that
+   * began at entry `since`. The process writes it from `resume` on.
    */
   | { readonly kind: "join-copy"; readonly uuid: string; readonly to: NodeId; readonly since: number }
   /** Let the guest continue with its own volume only. */
@@ -293,7 +293,7 @@ export type Request =
   | {
       readonly kind: "send-memory";
       readonly question: MemoryQuestion;
-      /** The guest writes the second copy of this row, which must have all its writes at the end. */
+      /** The guest writes the replica of this row, which must have all its writes at the end. */
       readonly linkedSince?: number;
     };
 
@@ -323,7 +323,7 @@ interface Results {
   readonly "advance-stamp": StampReport | undefined;
   readonly "link-copy": CopyFilled | undefined;
   readonly "fill-copy": CopyFilled | undefined;
-  /** Set if the pool has failed, and the second copy can take over. */
+  /** Set if the pool has failed, and the replica can take over. */
   readonly "await-pool": Damage | undefined;
   readonly "find-volume": boolean;
   readonly "find-writers": readonly string[];

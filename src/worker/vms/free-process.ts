@@ -1,4 +1,4 @@
-/** Takes the deadline from processes of bound VMs, and ends those whose VMs have left (`machine/model/vms/bond.ts`). */
+/** Removes the lease deadline of pinned VMs, and kills those that were reassigned (`machine/model/vms/bond.ts`). */
 
 import { bondOf, isBound } from "../../machine/model/vms/bond.ts";
 import { parseWorkload } from "../../machine/model/names.ts";
@@ -21,7 +21,7 @@ export function countOutliving(worker: Worker, machine: MachineState): number {
   return [...worker.processes.values()].filter((running) => outlivesLease(worker, machine, running)).length;
 }
 
-/** Call it only when this node has caught up: old rows must neither take a deadline nor end a process. */
+/** Call only when this node has caught up: stale state must neither remove a deadline nor kill a process. */
 export function checkBonds(worker: Worker): void {
   const { machine, mayRun, options } = worker;
   for (const running of worker.processes.values()) {
@@ -40,7 +40,10 @@ export function checkBonds(worker: Worker): void {
   }
 }
 
-/** Ends a free process that does not belong here. Its volume stays. An assertion that let its VM leave was wrong. */
+/**
+ * Kills a deadline-free process whose VM is not pinned here, and keeps its volume. If a fencing confirmation let the VM
+ * leave, reports that it was wrong.
+ */
 function* endSurvivor(worker: Worker, running: Process): Steps {
   const { uuid } = running;
   const vm = presentName(worker, uuid, running.name);

@@ -27,7 +27,7 @@ export function watchDisks(worker: Worker, own: readonly VmRecord[]): void {
     current.add(vm.uuid);
     const disks = JSON.stringify([rangesOf(vm.spec), vm.spec.cdrom && machine.images.get(vm.spec.cdrom)?.manifest.iso]);
     const watch = watches.get(vm.uuid);
-    // At a higher level, a disk may grow at once.
+    // Retry a deferred change when the cluster level rises, because the new level may allow it without a restart.
     const isOutdated = watch?.pending !== undefined && watch.pending.level !== levelOf(machine);
     if (watch?.running === running && watch.disks === disks && !isOutdated) continue;
     const next = { running, disks };

@@ -36,7 +36,7 @@ export function hasJob(worker: Worker, uuid: string, kind: JobKind): boolean {
   return runningJobs(worker, uuid).some((job) => job.kind === kind);
 }
 
-/** Returns the job that refuses `wanted` now. A plan asks this, and its execution meets the same table. */
+/** Returns the running job that would refuse `wanted`, by the same table as the real admission. For dry runs. */
 export function jobInTheWay(worker: Worker, uuid: string, wanted: WantedKind): RunningJob | undefined {
   return runningJobs(worker, uuid).find((first) => verdictOn(worker, first, wanted) === "refuse" && !first.isEnding);
 }

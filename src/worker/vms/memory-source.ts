@@ -35,7 +35,7 @@ export function* sendMemory(worker: Worker, question: MemoryQuestion): Steps {
   // A link that is not needed for the move ends first, because QEMU must be stopped for that.
   if (vm.migration.copy === undefined) while (running.mayBeLinked && !isOver()) yield;
   if (isOver()) return refuse(`the move of ${titleOf(question.name)} is over`);
-  // An earlier move may leave the guest suspended, and only the end of this one lets it continue.
+  // Give up if an earlier migration leaves the guest suspended: it can resume only after this one has ended.
   const job = { uuid: vm.uuid, kind: "move", isOver: () => isOver() || running.isSuspended } as const;
   let failure: Failure | null;
   try {
@@ -148,7 +148,7 @@ function* noteSuspension(worker: Worker, running: Process): Steps {
       running.isSuspended ||= yield* request(worker, { kind: "ask-guest", uuid, whether: "memory-sent" });
   } finally {
     worker.isDue ||= running.isSuspended;
-    // Works that were advanced before this one may wait for the end of the job.
+    // Request another event: a work that has already run in this step may be waiting for the job to end.
     if (running.mayBeLinked) wakeAt(worker, worker.nowMs);
   }
 }

@@ -76,7 +76,7 @@ function* fill(worker: Worker, vm: LiveMigratingVm, running: Process): Steps<Res
   // A source whose lease has expired has ended the guest.
   const isOver = (): boolean => !isOpen(worker, vm) || hasEnded() || isExpired(worker.machine, from);
   try {
-    // This takes longer than the whole pause of the guest, so it comes first.
+    // Connect to the replica before the memory transfer, because that takes longer than the guest's whole pause.
     if (to !== undefined) yield* request(worker, { kind: "join-copy", uuid, to, since: question.move }, isOver);
     return yield* request(worker, { kind: "fetch-memory", from, question, diskMib }, isOver);
   } catch (error) {

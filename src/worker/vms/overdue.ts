@@ -67,7 +67,7 @@ export function traceLateEnd(worker: Worker, running: Process, aliveMs: number |
   if (aliveMs !== undefined) traceOverdue(worker, running, aliveMs - deadlineOf(worker, running), false);
 }
 
-/** Handles a process of an earlier daemon, which may have ended. Only newer rows may show that it was overdue. */
+/** Traces an earlier daemon's process, alive or not, if it was overdue. Otherwise `settleAdopted` checks it again. */
 export function traceAdopted(worker: Worker, guest: Guest, sighting: Sighting | undefined): void {
   if (sighting === undefined) return;
   const isTraced = traceOverdue(worker, guest, sighting.aliveMs - formerDeadline(worker, sighting), false);
@@ -102,7 +102,7 @@ function deadlineOf(worker: Worker, { isFree, adopted }: Process): number {
   return Math.max(formerDeadline(worker, adopted), worker.deadlineMs ?? -Infinity);
 }
 
-/** The rows of a restart may lack a longer lease. The terms of an expired lease are final. */
+/** Applies the lease terms only once the lease has expired: after a restart, the state may lack an extension. */
 function formerDeadline(worker: Worker, sighting: Sighting): number {
   return tracedLease(worker)?.held === false ? deadlineByTerms(worker, sighting) : sighting.untilMs;
 }
@@ -112,7 +112,7 @@ function deadlineByTerms({ machine, options }: Worker, { untilMs, renewedMs = In
   return Math.min(untilMs, renewedMs + (machine.leases.get(options.self)?.leaseMs ?? Infinity));
 }
 
-/** Returns the lease of this worker, if the level of the cluster has the line. */
+/** Returns this worker's lease, or undefined if the cluster level has no trace line for overdue processes. */
 function tracedLease({ machine, options }: Worker): LeaseRecord | undefined {
   return levelOf(machine) >= evidenceTraceLevel ? machine.leases.get(options.self) : undefined;
 }

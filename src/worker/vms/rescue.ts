@@ -1,4 +1,4 @@
-/** Asks for the move of a VM to its second copy when its own disk fails (`machine/decisions/failover/rescue.ts`). */
+/** Asks for the move of a VM to its replica when its own disk fails (`machine/decisions/failover/rescue.ts`). */
 
 import { decideRescue, rescueOf } from "../../machine/decisions/failover/rescue.ts";
 import type { Command } from "../../machine/model/commands.ts";

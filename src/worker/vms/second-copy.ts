@@ -49,18 +49,18 @@ export function usesVolume(request: Request): request is Request & { readonly uu
   return usingVolume.has(request.kind) || (request.kind === "launch" && request.waits === true);
 }
 
-/** Returns whether `owner` may fill the second copy here. Only a copy that the log has excluded may be replaced. */
+/** Returns whether `owner` may fill the replica here. Only a copy that the log has excluded may be replaced. */
 export function mayFill(machine: MachineState, self: NodeId, asked: CopyRequest): boolean {
   return (askedCopy(machine, self, asked)?.state ?? "in-sync") !== "in-sync";
 }
 
-/** Returns whether a guest of `owner` may write the second copy here as it is. */
+/** Returns whether a guest of `owner` may write the replica here as it is. */
 export function mayReopen(machine: MachineState, self: NodeId, asked: CopyRequest): boolean {
   return askedCopy(machine, self, asked)?.state === "in-sync";
 }
 
 /**
- * Returns the VM if `owner` is the target of its move that began at `since`, and the file here is the second copy after
+ * Returns the VM if `owner` is the target of its move that began at `since`, and the file here is the replica after
  * that move. Then the target may connect to the file. It writes nothing unless it becomes the owner.
  */
 export function joinedVm(machine: MachineState, self: NodeId, asked: CopyRequest): LiveMigratingVm | undefined {
@@ -165,7 +165,7 @@ function leavesAlone(worker: Worker, running: Process): boolean {
   return isMigratingLive(vm) && vm.migration.copy === undefined;
 }
 
-/** Returns a text that changes when another attempt is worth it at once, or not at all. */
+/** Returns a key that changes when the retry pause should end: the replica or its worker's lease has changed. */
 function circumstances(worker: Worker, running: Process): string {
   const copy = ownVm(worker, running) && secondCopyOf(worker.machine, running.uuid);
   return `${copy?.sinceIndex} ${copy && worker.machine.leases.get(copy.node)?.epoch}`;
@@ -219,7 +219,7 @@ export function include(
   return report(worker, { kind: "volume-in-sync", name, uuid, node: owner, since, ...(stamps && { stamps }) });
 }
 
-/** A link whose copy is not in sync is excluded all the same: an earlier daemon may have sent a report. */
+/** Excludes the replica even if it is not recorded as in sync: an earlier daemon's report may still be committed. */
 function* watchAndUnlink(worker: Worker, vm: VmRecord, running: Process, copy: CopyRecord | undefined): Steps {
   running.mayBeLinked = true;
   const reason = copy?.state === "in-sync" ? yield* watch(worker, vm, running, copy) : "its link was interrupted";
@@ -253,7 +253,7 @@ function* watch(worker: Worker, vm: VmRecord, running: Process, copy: CopyRecord
   }
 }
 
-/** The request names only the VM. After the end of this process, it would unlink the next one. */
+/** Does nothing once this process has ended: the request names only the VM, and would unlink its next process. */
 function* unlink(worker: Worker, running: Process): Steps {
   // A move cannot be completed without its copy. The log aborts it first, and the guest continues with its link.
   while (ownVm(worker, running) !== undefined && hasJob(worker, running.uuid, "move")) yield;

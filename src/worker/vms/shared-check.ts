@@ -75,7 +75,7 @@ function isDue({ machine, options, poolPauses, nowMs }: Worker, volume: SharedVo
     : reachesPool(machine, options.self, volume.pool);
 }
 
-/** Two workers may disagree for a moment. Then both delete the image, which does no harm. */
+/** Returns the worker that deletes the image. If two briefly disagree, both delete it, which is harmless. */
 function deleterOf(machine: MachineState, { node, pool }: SharedVolumeRecord): NodeId | undefined {
   return [node, ...machine.workers.keys()].find((one) => !isGone(machine, one) && reachesPool(machine, one, pool));
 }

@@ -8,7 +8,7 @@ import type { Steps, Worker } from "./worker.ts";
 
 type Occasion = Extract<Request, { kind: "advance-stamp" }>["occasion"];
 
-/** A disk that hangs must not keep a VM from its second copy. */
+/** A disk that hangs must not keep a VM from its replica. */
 const advanceWithinMs = 10_000;
 
 /** Returns undefined if the file keeps its stamp. A failure must not keep a guest waiting, or a VM from its stop. */

@@ -1,5 +1,5 @@
 /**
- * Sees to the second copy of a volume while its VM is stopped: the copy leaves a worker that is drained or gone, and is
+ * Sees to the replica of a volume while its VM is stopped: the copy leaves a worker that is drained or gone, and is
  * filled from the file. No link is needed, because every change of the file begins with an exclusion.
  */
 
@@ -20,7 +20,7 @@ interface Lack {
 
 export function watchStoppedCopies(worker: Worker): void {
   const uuids = [...worker.machine.secondCopies.keys()].filter((uuid) => lackOf(worker, uuid) !== undefined);
-  // No name of a VM has a space.
+  // This key cannot collide with a VM name, which has no spaces.
   for (const uuid of uuids.sort()) watchOnce(worker, `copy of ${uuid}`, () => keepCopy(worker, uuid));
 }
 

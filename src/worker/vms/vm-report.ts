@@ -29,7 +29,7 @@ export function* reportVm(
   const timedOut = observed === "failed" && exit?.how === "timed-out" ? { timedOut: true as const } : {};
   trace(worker, { event: "ReportVm", vm: name, uuid, generation, observed, ...timedOut, ...leaseOf(worker) });
   const hasEnded = observed === "stopped" || observed === "failed";
-  // Once the log has the end, anyone may use the disk.
+  // Stamp the volume first: once the exit is in the log, other operations may use the disk.
   if (hasEnded) yield* renewStamp(worker, uuid, "rest");
   const hasOutput = spec.timeoutMs !== undefined && hasEnded;
   const output = hasOutput ? { output: yield* request(worker, { kind: "read-output", uuid }) } : {};

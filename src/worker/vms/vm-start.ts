@@ -42,7 +42,7 @@ export function* startVm(worker: Worker, vm: VmRecord): Steps {
     const failure = error instanceof DiskDamaged ? yield* leaveDamagedDisk(worker, vm, error.damage) : error.message;
     return failure === null ? undefined : yield* reportFailedStart(worker, vm, before, failure);
   }
-  // A free process outlives the lease, which these reports need. The start goes on when the lease is back.
+  // A pinned VM outlives the lease, but these reports need one. The start continues when the lease is back.
   const mustWait = (): boolean => running.isFree && !worker.mayRun;
   if (mustWait()) return;
   // The process may have ended while it was resumed.
@@ -84,7 +84,7 @@ function* continueWithMemory(worker: Worker, vm: VmRecord, running: Process | un
   if (running === undefined) throw new RequestFailed("its memory was lost on its way here");
   if (!running.isSuspended) return running;
   yield* continueVm(worker, vm, running);
-  // The run goes on, so the guest does not wait for this.
+  // Renew the stamp in the background, because a live migration continues the same run of the guest.
   workBeside(worker, renewStamp(worker, vm.uuid, "handover"));
   const stillMs = Math.round(worker.nowMs - (running.stillSinceMs ?? worker.nowMs));
   log(worker, "info", "a VM continues here after its live migration", { vm: vm.spec.name, stillMs });

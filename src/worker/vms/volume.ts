@@ -151,7 +151,7 @@ function* receiveVolume(worker: Worker, vm: Moving): Steps {
   }
 }
 
-/** Deletes the files that a volume has left when it moved into Ceph. A running guest would keep them for its life. */
+/** Deletes the local files of a volume that has moved to Ceph. Once a guest runs, they would stay until it stops. */
 export function* deleteFormerFiles(worker: Worker, vm: VmRecord): Steps {
   const copy = worker.machine.copies.get(copyKey(vm.uuid, worker.options.self));
   if (copy?.isForgotten !== true || latestOf(worker.machine, vm).disk !== "shared") return;

@@ -121,7 +121,7 @@ function changeTest(worker: Worker, name: string): () => boolean {
   return () => changedIndex() !== before;
 }
 
-/** The jobs to one of which each request belongs that changes the disks or the directory of a VM. */
+/** For each request that changes a VM's disks or directory: the jobs of which one must be running. */
 const jobsOfRequests: Partial<Readonly<Record<Request["kind"], readonly WantedKind[]>>> = {
   "check-volume": ["start"],
   "make-volume": ["start"],

@@ -70,12 +70,12 @@ export interface Process {
   killAtMs: number | null;
   /** The last reason for its end that is in the trace. */
   killReason?: KillReason;
-  /** Whether the process may write a second copy of its volume (`second-copy.ts`). */
+  /** Whether the process may write a replica of its volume (`second-copy.ts`). */
   mayBeLinked: boolean;
   /** Why the linked guest cannot continue with its own volume, and whether its move was asked for (`rescue.ts`). */
   diskFault: DiskFault | null;
   isBeingRescued: boolean;
-  /** Set until the process may write its volume in Ceph. The turn of an earlier daemon is not known. */
+  /** Set until the process may write its volume in Ceph. `turn` is its fencing epoch; unknown after an adoption. */
   held: { readonly turn?: number } | null;
 }
 
@@ -98,8 +98,8 @@ export interface Work {
 }
 
 /**
- * A subject has at most one work. It is the name of a VM, a process whose second copy the work watches, or the key of
- * the copy of a stopped VM. Any other work is its own subject.
+ * A subject has at most one work. It is the name of a VM, a process whose replica the work watches, or the key of the
+ * copy of a stopped VM. Any other work is its own subject.
  */
 export type WorkSubject = string | Process | Work;
 
@@ -117,7 +117,7 @@ export type Outcome =
   | { readonly ok: true; readonly result: Result }
   | { readonly ok: false; readonly reason: string; readonly code?: ErrorCode | undefined };
 
-/** The requests of one turn that wait, in their order. */
+/** The queued requests of one fencing epoch, in order. */
 export type TurnQueue = { readonly id: number; readonly ask: TurnAsk }[];
 
 /** What the renewal of a lease needs to know about a process. */
@@ -147,7 +147,7 @@ export interface Worker extends StepContext {
   /** VMs that have run since this daemon started. */
   readonly seen: Set<string>;
   leaseUntilMs: number | undefined;
-  /** The same, but no later than the terms of the lease allow (`overdue.ts`). */
+  /** `leaseUntilMs`, capped by the terms of the lease (`overdue.ts`). */
   deadlineMs: number | undefined;
   /** What the adoption has found, until this node has caught up and knows the terms of its lease (`overdue.ts`). */
   readonly untracedSightings: (Pick<Process, "uuid" | "name"> & { readonly sighting: Sighting })[];
@@ -169,7 +169,7 @@ export interface Worker extends StepContext {
   readonly watches: Map<string, ProcessWatch>;
   readonly addressWatches: Map<string, ProcessWatch>;
   readonly diskWatches: Map<string, DiskWatch>;
-  /** Whether the second copy of a stopped VM is being filled (`stopped-copy.ts`). */
+  /** Whether the replica of a stopped VM is being filled (`stopped-copy.ts`). */
   isFillingCopy: boolean;
   /** Digests of the images that are being fetched ahead of a failover (`copy-images.ts`). */
   readonly copyImages: Set<string>;
@@ -182,7 +182,7 @@ export interface Worker extends StepContext {
   readonly keptData: Set<string>;
   /** The images in Ceph on which a work is in progress (`writers.ts`). */
   readonly heldImages: Set<string>;
-  /** The open turns of tools, by the id of the request that has begun them. */
+  /** The open fencing epochs of offline tools (`writer-turns.ts`), by the id of the request that began each. */
   readonly turns: Map<number, TurnQueue>;
   /** The drafts of this daemon with the time of their last use, and the number of those that it is committing. */
   readonly drafts: Map<string, number>;

@@ -1,6 +1,6 @@
 /**
- * Turns for the tools that write a volume at rest: its creation, a restore, a rollback, a move between pools. The
- * daemon asks through `shell/volume-writers.ts`, and starts the process itself.
+ * Fencing epochs for the tools that write the volume of a stopped VM: creation, restore, rollback, and moves between
+ * pools. The daemon requests an epoch through `shell/volume-writers.ts`, and starts the process itself.
  */
 
 import { unreachable } from "../../base/assert.ts";

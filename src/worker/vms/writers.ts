@@ -68,7 +68,7 @@ export function* holdingImage<T>(worker: Worker, image: string, steps: Steps<T>,
     return yield* steps;
   } finally {
     worker.heldImages.delete(image);
-    // Works that were advanced before this one may wait for the image.
+    // Request another event: a work that has already run in this step may be waiting for the image.
     wakeAt(worker, worker.nowMs);
   }
 }
@@ -102,11 +102,11 @@ export function* resolveDoubt(worker: Worker, image: string, isOver?: () => bool
   return disks !== undefined;
 }
 
-/** Fences all writers but the source of a live migration, and returns the new turn. The caller holds the image. */
+/** Fences all writers but the source of a live migration, and returns the new fencing epoch. Needs `holdingImage`. */
 export function* beginTurn(worker: Worker, image: string, isOver?: () => boolean): Steps<number> {
   const hadOtherDisks = yield* resolveDoubt(worker, image, isOver);
   const found = yield* survey(worker, image, isOver);
-  // The caller has read the former disks.
+  // The disk layout has just changed, so the one that the caller has read is stale.
   if (hadOtherDisks || found.disks !== undefined) throw refusal(worker, "CONFLICT", phrase("disks-were-older", image));
   try {
     yield* releaseEnded(worker, image, isOver);
@@ -128,7 +128,7 @@ function* fenceAll(worker: Worker, image: string, strangers: readonly string[], 
   for (;;) {
     const volume = accessibleRow(worker, image);
     const addresses = writersInTheWay(worker.machine, volume).map(({ address }) => address);
-    // An admin may have removed an entry since, and 0.4.0 has not read them back.
+    // Check fenced writers again: an admin may have removed a blocklist entry, and 0.4.0 did not verify them.
     const fenced = volume.writers.filter(({ isFenced }) => isFenced === true).map(({ address }) => address);
     const turn = yield* fence(worker, volume, addresses, [...fenced, ...strangers], isOver);
     // An admission that an earlier daemon has submitted may have been committed meanwhile.

@@ -22,14 +22,14 @@ export function requireLostQuorum(
     throw new UserError("NOT_FOUND", `--assume-lost names ${stranger}, which is no other member`, {
       next: `Nothing was changed. The other members are ${others.map((other) => other.name).join(", ")}.`,
     });
-  // No daemon starts on the directory of an interrupted recovery.
+  // Always allow an interrupted recovery to be repeated, because no daemon can start on its directory.
   if (isUnfinished) return;
   const voters = members.filter(({ role }) => role === "voter").length;
   const namesIn = (wanted: OtherMember["state"]): readonly string[] =>
     others.filter(({ role, state }) => role === "voter" && state === wanted).map((other) => other.name);
   const up = namesIn("answers");
   const unasked = namesIn("unasked").filter((other) => !assumedLost.includes(other));
-  // A learner is no part of a quorum, and a retired node starts no more.
+  // This node does not count towards the quorum if it is a learner, or has retired and cannot start.
   const own = evidence.isVoting ? 1 : 0;
   if (up.length + unasked.length + own <= voters / 2) return;
   if (up.length + own <= voters / 2) throw mayHaveQuorum(unasked);

@@ -28,7 +28,7 @@ const columns: readonly Column<PlannedMove>[] = [
   { heading: "MEMORY", cell: ({ memoryMib }) => formatMebibytes(memoryMib), right: true },
 ];
 
-/** The reasons follow the table, which would shorten them. */
+/** Renders the planned moves. The reasons are printed below the table, because a cell would truncate them. */
 export function renderMoves({ moves, omitted }: MovePlanResponse, paint: Paint): string {
   const reasons = moves.flatMap(({ action, reason, waits }) => {
     const text = waits || reason;

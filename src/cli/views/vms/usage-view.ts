@@ -15,7 +15,7 @@ interface Row {
 }
 
 const bars = "▁▂▃▄▅▆▇█";
-/** The widths divide an hour, a day and a week. The other columns need `figuresWidth`. */
+/** Possible widths of a graph. Each divides an hour, a day and a week evenly. Other columns need `figuresWidth`. */
 const widths = [60, 48, 24, 12] as const;
 const figuresWidth = 56;
 const shownMarks = 8;

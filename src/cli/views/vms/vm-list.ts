@@ -91,7 +91,7 @@ function firstAddressCell(vm: VmView): Cell {
   return others.length === 0 ? first : `${first} +${others.length}`;
 }
 
-/** Returns the table with as many of the usual columns as fit. The owner is worth more than further addresses. */
+/** Returns the table with as many default columns as fit. Further addresses are dropped before the owner column is. */
 function usualTable(vms: readonly VmView[], paint: Paint): string {
   const all = vmListing.usual(vms);
   const without = (count: number) => all.filter((column) => !dispensable.slice(0, count).includes(column));

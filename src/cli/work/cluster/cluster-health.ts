@@ -100,7 +100,7 @@ function withContacts(shard: ShardHealth, nodes: readonly ReachedNode[]): ShardH
   return { ...shard, peers, health: health === "healthy" && !peers.every(isFormed) ? "degraded" : health };
 }
 
-/** A member that answers has failed all the same if it does not follow the leader. */
+/** Marks a member as failed if it answers but does not follow the leader. */
 function withContact(peer: PeerState, group: GroupStatus, nodes: readonly ReachedNode[]): PeerState {
   const node = nodes.find(({ address }) => address === peer.address);
   const lastError = node === undefined ? null : contactProblem(node, group, nodes);

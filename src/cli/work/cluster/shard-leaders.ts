@@ -42,7 +42,7 @@ export async function preferInShard(daemon: DaemonSession, group: string, node: 
   };
 }
 
-/** A daemon that knows no shards would take the request for one about `meta`. */
+/** Returns the cluster status. Throws if `group` is unknown: a daemon without shards would use `meta` instead. */
 async function statusWith(daemon: DaemonSession, group: string): Promise<ClusterStatusResponse> {
   const cluster = await daemon.read((asked, options) => asked.cluster.clusterStatus({}, options));
   const groups = ["meta", ...(cluster.sharding?.shards ?? []).map((shard) => shard.group)];

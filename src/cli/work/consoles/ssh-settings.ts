@@ -12,7 +12,7 @@ export type SshOption = readonly [name: string, value: string];
 /** Time for the SSH server of a guest that is booting. */
 export const serverWaitMs = 120_000;
 
-/** Returns the file with the host keys of guests, whose directory exists then. */
+/** Returns the path of the file with the host keys of guests, and creates its directory. */
 export function knownHostsFile(): string {
   const directory = dirname(contextsDirectory());
   makeOwnDirectory(directory);
@@ -32,7 +32,7 @@ export function identityOptions({ uuid }: Pick<VmView, "uuid">, knownHosts: stri
   ];
 }
 
-/** `ssh` replaces what begins with `%`, and gives the rest to a shell. */
+/** Quotes words for `ProxyCommand`: `ssh` expands `%` tokens, and then passes the command to a shell. */
 export function proxyCommand(words: readonly string[]): string {
   return shellWords(words).replaceAll("%", "%%");
 }
@@ -53,7 +53,7 @@ export function tunnelOptions(
   ];
 }
 
-/** The path of the running program changes with each version of the package. */
+/** Prefers `blixard` in PATH, because the path of the running program changes with each version of the package. */
 function lastingProgram(): readonly string[] {
   const directories = (process.env["PATH"] ?? "").split(":").filter((directory) => directory.startsWith("/"));
   const installed = directories.map((directory) => join(directory, "blixard")).find((path) => existsSync(path));

@@ -49,7 +49,7 @@ export interface SshResult {
   readonly stderr: string;
 }
 
-/** `ssh` takes no open connection, so this program joins it with a socket. */
+/** A script that relays stdio to a Unix socket. It is the proxy for `ssh`, which cannot take an open connection. */
 const joinSocket = `const s=require("net").connect(process.argv[1]);process.stdin.pipe(s).pipe(process.stdout);s.on("error",()=>{}).on("close",()=>process.stdin.destroy())`;
 
 /** The exit status with which `ssh` reports an error of its own. */

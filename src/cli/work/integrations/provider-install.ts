@@ -66,7 +66,10 @@ function usualMirror(): string {
   return join(own, "terraform", "plugins");
 }
 
-/** A client may run the former file at this moment. The new one is made in `scratch`, where no checksum covers it. */
+/**
+ * Replaces a file atomically, because OpenTofu may be running it. The new file is made in `scratch`, so that it does
+ * not affect the checksum of the provider.
+ */
 function replace(path: string, scratch: string, make: (path: string) => void): void {
   mkdirSync(dirname(path), { recursive: true });
   const next = join(scratch, `.blixard-${randomUUID()}`);
@@ -78,7 +81,7 @@ function replace(path: string, scratch: string, make: (path: string) => void): v
   }
 }
 
-/** An upgrade of the Debian package deletes the directory of this version, but keeps the command in the path. */
+/** Prefers the command in PATH, because an upgrade of the Debian package deletes the directory of this version. */
 function lastingPath(program: string): string {
   const commands = (process.env["PATH"] ?? "")
     .split(":")

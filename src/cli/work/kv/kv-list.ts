@@ -17,7 +17,7 @@ export interface KvListing {
    * The freshness of the first page. A watch that begins at its index misses no change, also of keys on later pages.
    */
   readonly freshness: Freshness | null;
-  /** With shards, this takes the place of that index. Null: there are none. */
+  /** With shards, the position at which a watch misses no change. Null without shards. */
   readonly position: string | null;
   /** Whether there are more keys. */
   readonly truncated: boolean;

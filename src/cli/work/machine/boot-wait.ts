@@ -1,4 +1,4 @@
-/** At boot, the disk and the address of a node can come after its daemon. */
+/** Waits at boot for the disk and the IP address of a node, which may appear after its daemon has started. */
 
 import { once } from "node:events";
 import { createServer } from "node:net";
@@ -76,7 +76,10 @@ const lateReasons: Readonly<Record<string, string>> = {
   EAI_AGAIN: "no name server answers",
 };
 
-/** Only a service waits: elsewhere, the user reads the error. A new node opens no port, and so needs no address. */
+/**
+ * Checks whether the listen address exists yet. Only a systemd service waits for it; elsewhere the user sees the error
+ * at once. A new node opens no port, so it needs no address.
+ */
 async function missingAddress({ dataDir, listen }: NodePlace): Promise<Missing | null> {
   if (!isService() || !holdsNode(dataDir)) return null;
   const { host } = parseAddress(listen, 0);

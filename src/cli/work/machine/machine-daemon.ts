@@ -72,7 +72,7 @@ export async function ensureDaemon(wanted: WantedDaemon): Promise<MachineDaemon>
 
 function isOfService(dataDir: string): boolean {
   if (process.geteuid?.() !== 0 || !hasService()) return false;
-  // A mistake in the settings does not concern a daemon that runs.
+  // Ignore an invalid configuration file, because it does not affect a daemon that is already running.
   return tryOr(() => placeIn(usualNodeFile).dataDir === dataDir, fallBack(false, "UserError"));
 }
 
@@ -95,7 +95,7 @@ function noteNode(dataDir: string, isService: boolean): readonly string[] {
   }
 }
 
-/** A directory that is empty although its disk is there was cleared on purpose, and may get a new node. */
+/** Throws if the node's disk is not mounted. If it is mounted, an empty directory was cleared on purpose. */
 function requireMounted(dataDir: string): void {
   const note = notesOfMissingNode(dataDir).find((one) => isUnmounted(dataDir, one));
   if (note === undefined) return;
@@ -130,7 +130,10 @@ function requireSame({ name, listen }: WantedDaemon, status: NodeStatusResponse,
   throw new UserError("CONFLICT", `${runs}, not at ${listen}`, { next: `Run \`blixard node stop\`, and ${move}.` });
 }
 
-/** The service takes any data directory until it has data. A further directory gets a daemon without systemd. */
+/**
+ * Chooses the data directory and the configuration file. The systemd service accepts any directory as long as it has no
+ * node. After that, another directory gets a daemon without systemd.
+ */
 async function placeOf({ dataDir: given, check }: WantedDaemon): Promise<Place> {
   const isRoot = process.geteuid?.() === 0;
   if (hasService() && !isRoot && given === undefined)
@@ -158,12 +161,12 @@ async function start(wanted: WantedDaemon, place: Place): Promise<MachineDaemon>
   const settings = await settingsFor(wanted, place);
   const { listen } = settings;
   const warnings = await checkMachine({ ...wanted, listen, needsQemu: wanted.needsQemu && settings.isNew });
-  // A daemon that waits for its disk or its address has read the former settings.
+  // Stop a service that is still waiting for its disk or its address, because it has read the old settings.
   if (isService && systemctl("is-active").status !== 0) systemctl("stop");
   for (const { path } of notesOfMissingNode(dataDir)) rmSync(path);
   makeOwnDirectory(dirname(file));
   const { name: id, advertise } = settings;
-  // In its own directory, the file stays right when the directory moves.
+  // Without systemd, the file is in the data directory, so `.` stays valid when the directory moves.
   storeSettings(file, { id, listen, advertise, dataDir }, isService ? dataDir : ".");
   if (isService) startService();
   else {
@@ -178,7 +181,7 @@ async function start(wanted: WantedDaemon, place: Place): Promise<MachineDaemon>
   };
 }
 
-/** The user decides before the file, and the file before the machine. A member keeps its name and its address. */
+/** Flags override the configuration file, which overrides the defaults. A member keeps its name and its address. */
 async function settingsFor(wanted: WantedDaemon, { dataDir, file }: Place) {
   const filed = existsSync(file) ? placeIn(file) : {};
   const stored = await wanted.check.storedNode(dataDir);

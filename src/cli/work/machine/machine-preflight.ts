@@ -10,7 +10,7 @@ import type { MachineCheck } from "../../../node/host/machine-check.ts";
 import { succeeds } from "../../../system/expected-errors.ts";
 import { parseAddress } from "../../../transport/address.ts";
 
-/** No release that has this check is older. */
+/** A clock before this date is certainly wrong, because no release with this check is older. */
 const earliestMs = Date.UTC(2026, 11, 1);
 
 export interface Preflight {
@@ -82,7 +82,7 @@ function isSynchronized(): boolean | null {
   return answer === "yes" || answer === "no" ? answer === "yes" : null;
 }
 
-/** Certificates that a wrong clock has dated are invalid on all other machines. */
+/** Warns of a wrong clock, because certificates issued with a wrong date are invalid on all other machines. */
 export function clockWarnings(nowMs: number, synchronized: boolean | null): readonly string[] {
   const next = "Set the clock, for example with `apt-get install -y systemd-timesyncd`.";
   if (nowMs < earliestMs)

@@ -32,7 +32,7 @@ export async function initMachine(options: SetupOptions, wantsWeb: boolean): Pro
       (await daemon
         .once((asked, call) => asked.cluster.initialize({}, call), defaultWaitMs)
         .then(() => true, unlessDone));
-    // A member of a larger cluster that is no worker is a witness.
+    // Register a worker only in a cluster of one. In a larger one, a member that is not a worker is a witness.
     const worker = await ensureWorker(daemon, before, members.length <= 1);
     // Only with the first worker, so that a later run does not undo `cluster web --off`.
     if (wantsWeb && (isFounded || worker.isRegistered))
@@ -72,7 +72,10 @@ export async function joinMachine(token: string, choices: JoinChoices, options: 
   });
 }
 
-/** A former member must not start: several of them would form a second cluster. Returns whether it was set aside. */
+/**
+ * Sets the data of a former member aside, and returns whether it has done so. A former member must not start, because
+ * several of them would form a second cluster.
+ */
 async function prepareDirectory(
   node: StoredNode,
   request: JoinRequest,
@@ -148,7 +151,7 @@ async function withDaemon(
   const status = () => daemon.read((asked, call) => asked.cluster.nodeStatus({ evenIfRetired: true }, call));
   try {
     const steps = await work(daemon, await status());
-    // The machine is set up, whatever happens to its console.
+    // The setup has succeeded, so an error of the web console must not fail the command.
     const { servers } = await settledWeb(daemon).catch(fallBack({ servers: [] }, "UserError"));
     const after = await status();
     const own = servers.filter(({ name }) => name === after.name);

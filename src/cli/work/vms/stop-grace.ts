@@ -17,8 +17,8 @@ const reserve = { share: 0.25, leastMs: 5_000, mostMs: 30_000 };
 const mostNamed = 10;
 
 /**
- * Returns the grace period with which a stop ends within `limitMs`; 0 if the stop timeout does so. It never gives a
- * guest less than it would have without the setting.
+ * Returns the grace period with which a stop ends within `limitMs`, or 0 if the VM's stop timeout is short enough. A
+ * grace period is never shorter than the default stop timeout.
  */
 function graceWithin(limitMs: number, stopTimeoutMs = defaultStopTimeoutMs): number {
   const reserveMs = Math.min(reserve.mostMs, Math.max(reserve.leastMs, limitMs * reserve.share));
@@ -41,7 +41,7 @@ export async function graceFor(daemon: DaemonSession, name: string, flags: StopF
   return vm === null ? 0 : graceWithin(timeout * share, detailsOf(vm).stopTimeoutMs);
 }
 
-/** Does the same for a stop. Below level 7, only the end of the process tells of a kill. */
+/** Returns warnings if a stop has killed the guest. Below level 7, only the exit of the process shows a kill. */
 export function stopWarnings(change: VmResponse, { vm }: VmResponse): readonly string[] {
   const recorded = killWarnings([vm], change.index);
   const isKilled = change.vm?.observed === "stopping" && exitText(vm?.exit ?? "")?.startsWith("host-kill") === true;
@@ -51,7 +51,7 @@ export function stopWarnings(change: VmResponse, { vm }: VmResponse): readonly s
   ];
 }
 
-/** Explains a kill that the flags of the command have brought forward. */
+/** Adds a note to the warnings about a kill if `--grace` or `--timeout` has overridden the stop timeout. */
 export function graceNotes(warnings: readonly string[], graceMs: number, { grace }: StopFlags): readonly string[] {
   if (warnings.length === 0 || graceMs === 0) return warnings;
   return [

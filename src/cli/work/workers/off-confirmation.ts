@@ -5,12 +5,12 @@ import type { DaemonSession } from "../../../client/session/daemon-session.ts";
 import { confirmByTyping, type ConfirmFlags, inCluster } from "../../terminal/confirm.ts";
 import { listWorkloads } from "../../../client/vms/workload-list.ts";
 
-/** A question or a note names so many bound VMs, and counts the others. */
+/** Maximum number of pinned VMs that a question or a note names. The others are counted. */
 const mostNamed = 20;
 
 /**
- * Asks for the name of the worker, unless a flag stands for it. Only the name releases bound VMs: no lease ends them,
- * so a script that always says yes must not.
+ * Asks the operator to type the worker's name, unless `--confirm` or `--yes` is given. `--yes` alone does not release
+ * pinned VMs: no lease ends them, and a script may pass `--yes` every time.
  */
 export async function confirmOff(
   daemon: DaemonSession,
@@ -33,7 +33,7 @@ export async function confirmOff(
   return { releasesBound: true, notes: bound === "" ? [] : [released] };
 }
 
-/** Returns the bound VMs of the worker as text, each with its state. */
+/** Returns the pinned VMs of the worker as text, each with its state. */
 async function boundVms(daemon: DaemonSession, node: string): Promise<string> {
   const { vms } = await listWorkloads(daemon, "vm", true);
   const bound = vms

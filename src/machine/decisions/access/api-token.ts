@@ -12,7 +12,7 @@ import { projectsField } from "../../model/access/project-rights.ts";
 import type { MachineState } from "../../state/state.ts";
 import { grantRefusal } from "./project-rights.ts";
 
-/** Of one user. */
+/** Maximum number of tokens per user. */
 const mostTokens = 32;
 
 export function decideApiToken(state: MachineState, known: User, command: ApiTokenCommand, moment: Moment): Decision {

@@ -10,7 +10,7 @@ import { withRows } from "../../state/forecast.ts";
 import type { MachineState } from "../../state/state.ts";
 import { firstHolders } from "../backups/scheduled-vms.ts";
 
-/** `place` tells the projects of one entry apart. */
+/** Returns a project id. `place` distinguishes the projects that get their ids in the same entry. */
 const idAt = ({ index, dateMs }: Moment, place: number): string => `${index}-${place}-${dateMs.toString(36)}`;
 
 export function newIdentity(moment: Moment): ProjectIdentity {

@@ -33,8 +33,8 @@ export function rightsRefusal(state: MachineState, { client, command, projects }
 }
 
 /**
- * While a request is under way, its user may lose a project, and another project may get the name. A project is not
- * deleted while a user has it, so the names that the user still has stand for the right ids.
+ * Returns those of `projects` that the user still has. While a request is in flight, its user may lose a project, and a
+ * new project may reuse the name. A project cannot be deleted while a user has it, so the remaining names are safe.
  */
 function heldProjects(state: MachineState, client: string, projects: Projects): Projects {
   const requester = requesterOf(client);
@@ -112,7 +112,7 @@ export function settingsRefusal(
   return interfaceRefusal(state, spec, given) ?? portRefusal(state, spec, given);
 }
 
-/** An offline VM has interfaces, too: it gets them with the next change. */
+/** Includes the interfaces of an offline VM, because a later change can bring the VM online. */
 const interfacesOf = (spec: VmSpec): readonly Nic[] => nicsOf({ ...spec, offline: false });
 
 function interfaceRefusal(state: MachineState, spec: VmSpec, given: readonly VmSpec[]): Refused | null {

@@ -99,7 +99,7 @@ export function withinLimits(state: MachineState, command: Command, decision: De
   return decision;
 }
 
-/** Returns why the project has no room for a workload that needs `wants` in all, or null. */
+/** Returns why the project's quota does not allow a workload whose total need is `wants`, or null. */
 export function quotaRefusal(
   state: MachineState,
   { name, project }: VmSpec,

@@ -14,7 +14,7 @@ import { grantRefusal } from "./project-rights.ts";
 
 type Of<Kind extends WebCommand["kind"]> = Extract<WebCommand, { kind: Kind }>;
 
-/** Of one user. A further one ends the oldest. */
+/** Maximum number of logins per user. A further login ends the oldest. */
 const mostLogins = 16;
 
 export function decideWeb(state: MachineState, command: WebCommand, moment: Moment): Decision {
@@ -39,7 +39,7 @@ export function decideWeb(state: MachineState, command: WebCommand, moment: Mome
   }
 }
 
-/** Logins end with the console. Those of a provider also end when its settings change, because their roles may. */
+/** Disabling the console ends all logins. New OIDC settings end the OIDC logins, whose roles may change. */
 function decideSettings(state: MachineState, { settings }: Of<"web-set">, { index }: Moment): Decision {
   const before = webSettingsOf(state);
   if (JSON.stringify(before) === JSON.stringify(settings)) return accept({ changed: false });
@@ -72,7 +72,7 @@ function decidePassword(state: MachineState, command: Of<"web-password">, moment
   return tokenRefusal(before, sha256, moment) ?? opened(state, known, login, moment, 0, ...writes);
 }
 
-/** Issuer and subject are the identity. A name from the provider never leads to another user. */
+/** Issuer and subject identify the user. A name from the provider never selects an existing user. */
 function decideOidc(state: MachineState, command: Of<"web-oidc-login">, moment: Moment): Decision {
   const { issuer, subject, names, role, projects, login } = command;
   if (webSettingsOf(state).oidc?.issuer !== issuer) return refuse("CONFLICT", "provider-changed");

@@ -21,7 +21,7 @@ import type { MachineState } from "../../state/state.ts";
 import type { Text } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
 
-/** For all schedules together: on each worker, and below `largeBackupLevel` in the whole cluster. */
+/** Maximum number of concurrent backups of all schedules: per worker, or below `largeBackupLevel` per cluster. */
 const mostTurns = 2;
 
 type Row = readonly [key: string, record: BackupRecord];
@@ -62,7 +62,7 @@ function turnsFor(state: MachineState, ready: Row[], running: readonly BackupRec
   const given: Row[] = [];
   const isFree = levelOf(state) < largeBackupLevel ? isFreeInCluster : isFreeOnWorker;
   const active = [...running];
-  // A worker holds a disk for one reader.
+  // Only one backup at a time can read the disk of a VM.
   const busy = new Set(running.map(({ uuid }) => uuid));
   ready.sort(([, one], [, other]) => (one.good?.takenMs ?? 0) - (other.good?.takenMs ?? 0));
   for (const [key, { retryMs: _, ...record }] of ready) {
@@ -81,7 +81,7 @@ function isFreeInCluster(active: readonly BackupRecord[]): boolean {
   return active.length < mostTurns;
 }
 
-/** A worker writes one backup of a schedule at a time, so the bandwidth of the schedule is that of the worker. */
+/** A worker writes one backup per schedule at a time, so the schedule's bandwidth limit applies per worker. */
 function isFreeOnWorker(active: readonly BackupRecord[], node: NodeId, name: string, state: MachineState): boolean {
   const { parallel = scheduleLimits.defaultParallel } = state.schedules.peek(name)?.settings ?? {};
   if (active.filter(({ schedule }) => schedule === name).length >= parallel) return false;

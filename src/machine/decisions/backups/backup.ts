@@ -90,7 +90,7 @@ function encryptionOf(
   return had.key === undefined && had.keyId === keyId ? { ...had, key } : had;
 }
 
-/** Backups that are being written in clear begin again. */
+/** Revokes the slots of running backups, so that those that began unencrypted start again. */
 function takeTurns(state: MachineState, subjects: ReadonlyMap<string, Subject>): readonly Write[] {
   return [...subjects.keys()].flatMap((key): readonly Write[] => {
     const was = state.backups.get(key);
@@ -120,7 +120,7 @@ function decideRun(state: MachineState, { name, due }: Of<"backup-run">, before:
     const { problem = was?.problem } = text === null ? {} : { problem: { kind: "missing", text } as const };
     const next = subject.vm !== "" && subject.uuid === "" ? "failed" : "waiting";
     const record: BackupRecord = {
-      // A backup that is being written goes on. Its report begins the next one.
+      // A running backup continues. The next backup of this VM begins after its report.
       ...(was?.state === "running"
         ? withoutAlone(was)
         : { schedule: name, ...subject, runMs, state: next, failures: 0 }),
@@ -129,7 +129,7 @@ function decideRun(state: MachineState, { name, due }: Of<"backup-run">, before:
       ...(was?.effort !== undefined && { effort: was.effort }),
     };
     writes.push({ table: "backup", key, record });
-    // An event with the name as its subject would be in the history of the VM that is left out.
+    // If a VM of another project has taken the name, keep the event out of that VM's event log.
     if (text !== null)
       writes.push(isTaken ? scheduleEvent(name, "missing", text) : backupEvent(state, record, "missing", text));
   }
@@ -166,7 +166,7 @@ function decideAlone(state: MachineState, name: string, vm: string, schedule: Sc
 
 function missingText({ vm, uuid }: Subject, was: BackupRecord | undefined, isDue: boolean): Text | null {
   if (vm !== "" && uuid === "") return phrase("backup-without-vm");
-  // No run was due for it.
+  // The previous backup was requested for this VM alone, so no scheduled run was missed.
   if (was?.isAlone === true) return null;
   if (!isDue || was?.state !== "waiting") return was?.state === "running" && isDue ? phrase("backup-overtaken") : null;
   return was.problem?.text ?? phrase("backup-overtaken");

@@ -42,7 +42,7 @@ function isNamedIn(schedule: Selection, vm: VmRecord): boolean {
   return vm.desired !== "deleted" && vms.includes(vm.spec.name) && !isLeftOut(schedule, vm);
 }
 
-/** Returns whether the schedule has the name of this VM, but means one of another project by it. */
+/** Returns whether the schedule lists this VM's name, but that name refers to a VM of another project. */
 export function isLeftOut({ holders = [] }: Selection, { spec, uuid }: VmRecord): boolean {
   return holders.some((holder) => holder.vm === spec.name && holder.uuid !== uuid);
 }
@@ -51,7 +51,7 @@ function holderOf(state: MachineState, vm: string, { uuid, spec }: VmRecord): Na
   return { vm, uuid, projectId: projectIdOf(state, spec.project) };
 }
 
-/** Returns the field for a schedule with these names. A name that stays in the schedule keeps its holder. */
+/** Returns `holders`, which maps each of `names` to a VM. A name in `known` keeps its VM. */
 export function holdersField(
   state: MachineState,
   names: readonly string[] = [],
@@ -65,7 +65,7 @@ export function holdersField(
   return holders.length === 0 ? {} : { holders };
 }
 
-/** Returns the schedules with their holders, when the cluster reaches level 8. The last run shows who had a name. */
+/** Adds `holders` to all schedules when the cluster reaches level 8. The last run shows which VM had each name. */
 export function firstHolders(state: MachineState): readonly Write[] {
   const rows = state.backups.keys().flatMap((key) => state.backups.peek(key) ?? []);
   return state.schedules.keys().map((key) => {
@@ -83,7 +83,7 @@ export function firstHolders(state: MachineState): readonly Write[] {
 /** Only these commands give a VM a name or a project. */
 const naming: ReadonlySet<Command["kind"]> = new Set(["vm-create", "vm-rename", "vm-set"]);
 
-/** Adds to a decision what follows for the schedules, and names them in its reply. */
+/** Updates the schedules when a VM gets a name or a project, and lists the affected schedules in the reply. */
 export function withScheduledVms(state: MachineState, command: Command, decision: Decision): Decision {
   if (!naming.has(command.kind) || !decision.accepted || levelOf(state) < projectIdLevel) return decision;
   const { uuid } = decision.value as VmAnswered;

@@ -38,7 +38,7 @@ export function restoredWrites(state: MachineState, vm: VmRecord): readonly Writ
   return [{ table: "vm", key: vm.spec.name, record }, sharedWrite({ ...draft, state: "used" })];
 }
 
-/** Returns what follows in Ceph when a VM is deleted (null) or changes. */
+/** Returns the writes for a VM's Ceph images when the VM is deleted (`after` is null) or changes its owner. */
 export function sharedWritesFor(
   state: MachineState,
   command: Command,

@@ -49,7 +49,7 @@ function decideDraft(state: MachineState, command: Of<"shared-draft">, { index, 
   const vm = getVmByUuid(state, uuid);
   if (vm !== undefined && vm.owner !== node)
     return refuse("CONFLICT", "report-owner-differs", vm.spec.name, vm.owner, node);
-  // A VM has its room already.
+  // The capacity for an existing VM is reserved already.
   const freeMib = vm === undefined ? Math.max(0, unassignedSharedMib(state, pool)) : Infinity;
   if (freeMib < diskMib) return refuse("NO_CAPACITY", "ceph-pool-full", pool, freeMib, diskMib);
   const { clusterId } = present(state.cluster.get(clusterKey), "an initialized cluster has an id");

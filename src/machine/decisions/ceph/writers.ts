@@ -15,7 +15,7 @@ import type { MachineState } from "../../state/state.ts";
 
 type Of<K extends WriterCommand["kind"]> = Extract<WriterCommand, { kind: K }>;
 
-/** A fenced address that leaves the row early stays on the blocklist for the whole time. */
+/** Maximum number of fenced writers in a row. A dropped address stays on Ceph's blocklist until it expires. */
 const mostFencedWriters = 64;
 
 export function decideWriter(state: MachineState, command: WriterCommand, index: number): Decision {
@@ -46,7 +46,7 @@ export function accessRefusal(state: MachineState, volume: SharedVolumeRecord, n
   return node === entitled ? null : refuse("CONFLICT", "image-of-other", volume.image, workerName(state, node));
 }
 
-/** Returns why a command of this turn comes too late, or null. A live migration ends the turn of its owner. */
+/** Returns why the fencing epoch `turn` is stale, or null. A live migration ends the owner's epoch. */
 export function turnRefusal(state: MachineState, volume: SharedVolumeRecord, turn: number): Refused | null {
   if (volume.isInDoubt === true) return refuse("WRONG_STATE", "image-in-doubt", volume.image);
   const migration = userOf(state, volume)?.migration;
@@ -65,7 +65,10 @@ function userOf(state: MachineState, volume: SharedVolumeRecord): VmRecord | und
   return volume.state === "used" ? getVmByUuid(state, volume.uuid) : undefined;
 }
 
-/** The metadata counts once. If it counted later, a former owner could fence the process of the present one. */
+/**
+ * Imports the writers from the image's metadata, only once. Later, a former owner could use this to fence the process
+ * of the present owner.
+ */
 function decideFound(volume: SharedVolumeRecord, { addresses, replacing }: Of<"writer-found">): Decision {
   const { isInDoubt, replacing: _, ...kept } = volume;
   if (isInDoubt !== true) return unchanged;

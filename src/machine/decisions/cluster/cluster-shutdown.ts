@@ -32,7 +32,10 @@ export function decideClusterShutdown(state: MachineState, command: ClusterShutd
   }
 }
 
-/** If the power fails again, or each machine asks for the shutdown, those that are off already stay awaited. */
+/**
+ * A shutdown may be requested repeatedly: by each machine, or after another power failure. Machines that are off
+ * already stay in `awaited`.
+ */
 function decideBegin(state: MachineState, machines: readonly ShutdownMachine[], index: number): Decision {
   const shutdown = shutdownOf(state);
   const answering = machines.map(({ node, name, boot }) => ({ node, name, boot }));
@@ -87,7 +90,7 @@ export function shutdownRefusal(state: MachineState, command: Command): Refused 
     case "vm-reassign":
     case "maintenance-begin":
       return whileShutDown(state);
-    // A VM that has waited for room must not take that of the VMs that ran.
+    // A VM that waits for capacity must not take the capacity of the VMs that ran before the shutdown.
     case "vm-admit":
     case "vm-preempt":
       return shutdownOf(state) === undefined ? null : refuse("WRONG_STATE", "cluster-shut-down");

@@ -65,9 +65,9 @@ function decideLevel(state: MachineState, { level }: Command<"cluster-level">, n
   return accept(
     { level, changed: true } satisfies LevelAnswered,
     { table: "mark", key: "level", record: level },
-    // An upgrade starts no check: the nodes would then remove old traces, which they have kept so far.
+    // An upgrade leaves continuous verification off; otherwise nodes would start to delete old traces.
     ...(level === checkLevel ? [{ table: "mark", key: "checkOff", record: 1 } as const] : []),
-    // Nor does it set a limit, which might refuse writes of programs that have worked so far.
+    // An upgrade sets no KV size limit, which might refuse writes of programs that have worked so far.
     ...(level === treeLimitLevel ? [{ table: "mark", key: "treeLimitMib", record: 0 } as const] : []),
     event,
   );

@@ -86,7 +86,7 @@ function opened(state: MachineState, problems: readonly Problem[], moment: Momen
   });
 }
 
-/** Opens the incident that an entry causes. The leader, which looks from time to time, could miss a short one. */
+/** Opens the incident that an entry causes. The leader's periodic check could miss a short incident. */
 export function withIncident(state: MachineState, command: Command, decision: Decision, moment: Moment): Decision {
   if (state.targets.size === 0 || !decision.accepted || decision.writes.length === 0) return decision;
   const problem = problemOf(state, command, decision.writes);

@@ -47,7 +47,7 @@ function withoutRound(state: MachineState, decision: Decision): Decision {
   return decision.accepted && ended?.accepted === true ? written(...ended.writes, ...decision.writes) : decision;
 }
 
-/** A drain that is in force stays as it is, also after the boot. */
+/** Drains a worker whose machine shuts down, and undrains it after the boot. An existing drain is not changed. */
 function decideShutdown(state: MachineState, { node, isOver }: Of<"worker-shutdown">, index: number): Decision {
   const worker = state.workers.get(node);
   if (worker === undefined) return refuse("NOT_FOUND", "worker-missing", node);

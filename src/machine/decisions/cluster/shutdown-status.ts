@@ -64,7 +64,7 @@ function startupWaits(state: MachineState, booting: readonly VmRecord[]): string
   return `${booting.every((vm) => runsAsDesired(vm)) ? "the health check" : "the start"} of ${named(state, booting)}`;
 }
 
-/** The VMs of one start order take their time together, and the groups one after the other. */
+/** Returns the total time. VMs with the same start order run in parallel, and these groups run in sequence. */
 function sumOfGroups(vms: readonly VmRecord[], timeOf: (vm: VmRecord) => number): number {
   const longest = new Map<number, number>();
   for (const vm of vms) longest.set(orderOf(vm), Math.max(timeOf(vm), longest.get(orderOf(vm)) ?? 0));
@@ -78,7 +78,7 @@ function named(state: MachineState, vms: readonly VmRecord[]): string {
   return `${names.join(", ")}${vms.length > mostNamed ? ` and ${vms.length - mostNamed} more` : ""}`;
 }
 
-/** Names the guests that have not shut down in order. */
+/** Returns warnings about the guests that have not shut down cleanly. */
 function endWarnings(state: MachineState, sinceIndex: number): readonly string[] {
   return listVms(state).flatMap((vm) => {
     const { spec, owner, killed } = vm;

@@ -1,4 +1,4 @@
-/** Whose turn it is in the shutdown and the startup of the cluster. Tasks take no part: a stop would cancel them. */
+/** The order of VMs in a cluster shutdown and startup. Tasks are excluded, because a stop would cancel them. */
 
 import { healthOf, runsAsDesired } from "../../model/vms/health.ts";
 import type { VmRecord } from "../../model/records.ts";
@@ -21,7 +21,7 @@ function activeVms(state: MachineState): readonly VmRecord[] {
   return names.flatMap((name) => state.vms.get(name) ?? []).filter((vm) => !isTask(vm));
 }
 
-/** Returns whether the VM runs, or will without a user: by its restart policy, or after a move. */
+/** Returns whether the VM runs, or will start automatically: by its restart policy, or after a migration. */
 export function isToRun(vm: VmRecord): boolean {
   if (vm.desired !== "running") return vm.migration?.restart === true;
   return vm.waiting === undefined && (!hasNoProcess(vm) || restartDelayMs(vm) !== null);

@@ -16,7 +16,7 @@ import type { MachineState } from "../../state/state.ts";
 import { boundTo, mayRunUnseen } from "../failover/bond.ts";
 
 export type BroughtSource =
-  /** `node` is the successor that has the file. `isCopy`: the file was the second copy. */
+  /** `node` is the successor that has the file. `isCopy`: the file was the replica. */
   | { readonly kind: "found"; readonly node: NodeId; readonly isCopy: boolean }
   /** The recovered node itself has the newest disk. */
   | { readonly kind: "own" }
@@ -27,7 +27,7 @@ export type BroughtSource =
   /** No successor has an intact file that is known to be the newest. */
   | { readonly kind: "missing" };
 
-/** Returns null if the VM does not wait for a former worker, or nothing is recorded about that. */
+/** Returns where the newest disk is; null if no record says that the VM waits for a former worker. */
 export function broughtSource(state: MachineState, vm: VmRecord): BroughtSource | null {
   const record = formerDiskOf(state, vm);
   if (record === undefined) return null;
@@ -51,7 +51,7 @@ function broughtFile(state: MachineState, vm: VmRecord, record: FormerDiskRecord
   return file !== undefined && holdsData(file) ? file.node : undefined;
 }
 
-/** Returns the node whose brought disk the logs prove to be newer than the one with which the VM has gone on. */
+/** Returns the node that has rejoined with a disk which the logs prove newer than the one the VM started from. */
 export function newerBroughtDisk(state: MachineState, vm: VmRecord): NodeId | undefined {
   const record = state.formerDisks.get(vm.uuid);
   const owner = record?.startedFrom === undefined ? undefined : lastOwner(record.views);
@@ -61,7 +61,7 @@ export function newerBroughtDisk(state: MachineState, vm: VmRecord): NodeId | un
   return newest.map((former) => broughtFile(state, vm, record, former)).find((node) => node !== undefined);
 }
 
-/** Returns the row of a VM that goes on with the file on `node`. The logs of later nodes are compared with that. */
+/** Records that the VM starts from the file on `node`, for comparison with the logs of nodes that rejoin later. */
 export function startedFromWrites(state: MachineState, vm: VmRecord, node: NodeId | undefined): readonly Write[] {
   const record = vm.disk === "given-up" ? state.formerDisks.get(vm.uuid) : formerDiskOf(state, vm);
   if (record?.isRecovered !== true || levelOf(state) < ownDiskLevel) return [];
@@ -75,13 +75,16 @@ export function awaitedWorkers(state: MachineState, isForBoundVm: boolean): read
   return listFormerWorkers(state).filter((one) => one.isLost === true && one.successor === undefined && !isDead(one));
 }
 
-/** A worker writes only by entries of its log. So a log that ends before a committed change of owner is outdated. */
+/**
+ * Returns the last owner of the VM, or undefined if the logs conflict. A worker writes a disk only if its own log makes
+ * it the owner. So a log that ends before a committed change of owner is outdated.
+ */
 function lastOwner(views: readonly DiskView[]): NodeId | undefined {
   const outdates = (view: DiskView, other: DiskView): boolean => other.lastIndex < view.sureIndex;
   return views.find((view) => views.every((other) => other.owner === view.owner || outdates(view, other)))?.owner;
 }
 
-/** Returns the worker of the second copy, if every log that knows of this copy has it in sync. */
+/** Returns the worker of the replica, if every log that knows of this copy has it in sync. */
 function lastCopy(views: readonly DiskView[], owner: NodeId): NodeId | undefined {
   const agrees = ({ copy, lastIndex }: DiskView, { node, sinceIndex }: NonNullable<DiskView["copy"]>): boolean =>
     lastIndex < sinceIndex || (copy?.node === node && copy.sinceIndex === sinceIndex);
@@ -103,7 +106,10 @@ export function pendingReturns(state: MachineState): readonly ReturnCommand[] {
   return [...joined.flatMap((worker) => releaseOf(state, worker)), ...starts, ...pendingSettlements(state)];
 }
 
-/** The successor has ended the bound VMs of its machine. But lost entries may have moved them to another one. */
+/**
+ * Returns the fencing confirmation for a former worker, whose successor has ended the pinned VMs on that machine. After
+ * a recovery it waits for the other former workers, because lost entries may have moved these VMs there.
+ */
 function releaseOf(state: MachineState, { node, isLost }: FormerWorkerRecord): readonly ReturnCommand[] {
   const lease = state.leases.get(node);
   if (lease?.held !== false || lease.off !== undefined || (state.usage.get(node)?.vms ?? 0) === 0) return [];
@@ -122,7 +128,10 @@ function pendingStarts(state: MachineState): readonly ReturnCommand[] {
   });
 }
 
-/** The worker of such a VM starts nothing from its disk, so that disk can be given up although the worker answers. */
+/**
+ * Returns whether the VM is held back on the recovered node and has no process. That node does not start the VM, so its
+ * disk can be given up although the node is alive.
+ */
 export function isIdleOnFounder(state: MachineState, vm: VmRecord): boolean {
   const mayRun = ["starting", "running", "paused"].includes(vm.observed);
   const mayMove = vm.migration === undefined && (vm.desired === "running" || vm.desired === "stopped");

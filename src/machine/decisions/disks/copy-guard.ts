@@ -14,7 +14,7 @@ import type { Phrase } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
 import { placeSecondCopy } from "../placement/placement.ts";
 
-/** What a command does to the copies on a worker. `others` are removed with it. `forget` concerns one VM. */
+/** An operation that gives up copies on `node`. `others` are workers removed with it. `forget` concerns one VM. */
 export type Sacrifice =
   | { readonly kind: "drain"; readonly node: NodeId }
   | { readonly kind: "remove"; readonly node: NodeId; readonly others?: readonly NodeId[] }
@@ -22,7 +22,7 @@ export type Sacrifice =
 
 export interface CopyObjection {
   readonly problem: Phrase;
-  /** The way to go on, for the first of the VMs. */
+  /** What the operator can do, for the first affected VM. */
   readonly advice: Phrase;
 }
 
@@ -127,8 +127,9 @@ function toRemoval(state: MachineState, node: NodeId): CopyObjection | null {
 }
 
 /**
- * A copy in sync is excluded before its successor is filled, and a VM that leaves a worker leaves its copy there. Each
- * placement changes the next, so any worker that takes VMs may become a successor.
+ * Objects if a replica could move to a worker that does not answer. A replica is excluded before its replacement is
+ * filled, and a VM that leaves a worker leaves its copy there. Each placement affects the next, so any worker that
+ * accepts VMs may be chosen.
  */
 function toSilentSuccessor(state: MachineState, node: NodeId, answers: Answers): CopyObjection | null {
   const silent = state.workers.keys().filter((other) => {

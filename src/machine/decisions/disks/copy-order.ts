@@ -16,7 +16,7 @@ interface Volume {
   readonly copies: readonly CopyRecord[];
 }
 
-/** Adds `syncedIndex` to the copies that a decision concerns, and protects those that a start passes over. */
+/** Sets `syncedIndex` of the affected copies, and protects those that may be newer than the copy a VM starts from. */
 export function withCopyOrder(state: MachineState, decision: Decision, index: number): Decision {
   if (!decision.accepted || !decision.writes.some(isAboutVolume) || levelOf(state) < copyOrderLevel) return decision;
   const uuids = new Set(decision.writes.filter(isAboutVolume).flatMap(({ record }) => record?.uuid ?? []));
@@ -30,7 +30,7 @@ function isAboutVolume(write: Write): write is Extract<Write, { table: "vm" | "c
   return write.table === "vm" || write.table === "copy";
 }
 
-/** Returns the rows that differ from what the decision leaves. */
+/** Returns the copy rows that still need an update after `writes`. */
 function orderedRows(state: MachineState, writes: readonly Write[], uuid: string, index: number): readonly Write[] {
   const before: Volume = { vm: getVmByUuid(state, uuid), copies: listCopies(state, uuid) };
   const after = afterWrites(before, writes, uuid);
@@ -74,7 +74,7 @@ function hasAllData(volume: Volume, node: NodeId): boolean {
   );
 }
 
-/** Returns whether the VM gets another volume than this copy, which may be newer. */
+/** Returns whether the VM starts from another volume although `copy` may be newer. */
 function isPassedOver(before: Volume, { vm }: Volume, copy: CopyRecord): boolean {
   if (before.vm?.disk !== "given-up" || vm === undefined || vm.owner === before.vm.owner) return false;
   const former = copyOn(before, copy.node);

@@ -50,7 +50,7 @@ function decideAcknowledgement(state: MachineState, vm: VmRecord): Decision {
   return accept(answerFor(record, true), write, event, ...markedCopy(state, vm.uuid, givesUp));
 }
 
-/** After any other damage, the copy that is behind may have the best data. */
+/** Sets or clears `isGivenUp` of a replica that is behind. After further damage, it may have the best data. */
 function markedCopy(state: MachineState, uuid: string, givesUp: boolean): readonly Write[] {
   const copy = secondCopyOf(state, uuid);
   if (copy?.state !== "behind") return [];

@@ -21,7 +21,7 @@ export interface Source {
 export function chooseSource(state: MachineState, vm: VmRecord, from?: NodeId): Source | Refused {
   const { name } = vm.spec;
   const reached = listCopies(state, vm.uuid).filter((copy) => holdsData(copy) && isAlive(state, copy.node));
-  // A worker that was removed reports its file again. Its removal has given that up for the other copies.
+  // A removed worker may report its file again. The removal gave that file up, so prefer the other copies.
   const onWorkers = reached.filter(({ node }) => state.workers.has(node));
   const copies = from === undefined && onWorkers.length > 0 ? onWorkers : reached;
   const copy = copies.find((one) =>

@@ -50,7 +50,7 @@ function withAddedDisk(state: MachineState, vm: VmRecord, disk: NewDisk): VmReco
   return "accepted" in spec ? spec : withLargerVolume(state, vm, spec);
 }
 
-/** Returns the VM with the disks of `spec`, if its worker has room for what it needs more than in the state. */
+/** Returns the VM with the disks of `spec`, or a refusal if its worker lacks the additional space. */
 export function withLargerVolume(state: MachineState, vm: VmRecord, spec: VmSpec): VmRecord | Refused {
   const { name } = spec;
   const worker = state.workers.get(vm.owner);
@@ -58,11 +58,11 @@ export function withLargerVolume(state: MachineState, vm: VmRecord, spec: VmSpec
   const moreMib = spec.diskMib - (state.vms.get(name) ?? vm).spec.diskMib;
   if (freeMib < moreMib)
     return refuse("NO_CAPACITY", "disk-without-room", name, worker?.name ?? vm.owner, freeMib, moreMib);
-  // A VM without a volume gets one before its next start. Nothing may look for an older one, although the VM ran.
+  // A VM without a volume gets one before its next start. `absent` says that none is lost, although the VM ran.
   return { ...vm, spec, ...(hasVolume(vm.spec) ? {} : { disk: "absent" as const }) };
 }
 
-/** Returns the VM whose guest has these disks with these sizes, besides its other ones. */
+/** Returns the VM with the `wanted` disks at these sizes. Its other disks stay. */
 export function withDisks(state: MachineState, vm: VmRecord, wanted: readonly NewDisk[]): VmRecord | Refused {
   let record = vm;
   for (const disk of wanted) {
@@ -74,10 +74,10 @@ export function withDisks(state: MachineState, vm: VmRecord, wanted: readonly Ne
   return record;
 }
 
-/** A forgotten revival loses no data: the next rollback takes the disk for a newer one. */
+/** Limits the records of recreated disks. Dropping one loses no data: the next rollback treats the disk as new. */
 const keptRevivals = 64;
 
-/** Records which of the disks that were added to `before` continue deleted ones. */
+/** Records which of the disks that were added since `before` recreate deleted disks. */
 export function withRevivals(before: VmRecord, vm: VmRecord, revived: readonly RevivedDisk[]): VmRecord | Refused {
   if (revived.length === 0) return vm;
   const added = disksOnlyIn(vm.spec, before.spec);

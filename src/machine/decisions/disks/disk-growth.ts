@@ -21,7 +21,7 @@ export function withLargerDisk(state: MachineState, vm: VmRecord, diskMib: numbe
   if (diskMib < chosen.diskMib) return refuse("INVALID_ARGUMENT", "disk-not-smaller", name, chosen.diskMib);
   if (vm.migration !== undefined) return refuse("CONFLICT", "vm-moving", name);
   const larger = withLargerRange(spec, chosen, diskMib);
-  // A disk that gets another range needs room for both until its content is there.
+  // A relocated disk needs space for its old and its new range until the content is copied.
   const moreMib = larger.diskMib - spec.diskMib;
   const worker = state.workers.get(vm.owner);
   const freeMib = worker === undefined ? 0 : Math.max(0, freeOn(state, worker, name).diskMib);

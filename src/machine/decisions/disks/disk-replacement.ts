@@ -1,7 +1,7 @@
 /**
  * Decides that the owner of a VM replaces its volume, as a rollback or a restore does (`Replace` in `spec/Disks.tla`).
- * A move that has begun, or a second copy in sync, could bring the former content back. So the entry is refused during
- * a move, and excludes the copy.
+ * A move that has begun, or a replica in sync, could bring the former content back. So the entry is refused during a
+ * move, and excludes the copy.
  */
 
 import type { ReplaceCommand } from "../../model/disks/damage-record.ts";
@@ -29,7 +29,7 @@ export function decideReplacement(state: MachineState, command: ReplaceCommand, 
   if (!isVolumeMade(vm)) return refuse("CONFLICT", "disk-not-replaced", command.name);
   const copy = secondCopyOf(state, vm.uuid);
   const excluded = copy === undefined ? [] : exclude(state, vm, copy, command.reason, index);
-  // The turns of a volume in Ceph protect its drafts, and one of them may have the new content.
+  // A volume in Ceph keeps its staging images: fencing epochs protect them, and one may have the new content.
   const dropped = vm.disk === "made" ? dropDrafts(state, vm) : [];
   const event = recordVmEvent(state, vm, "disk-replacing", command.reason);
   return accept(answerFor(vm, true), event, ...excluded, ...dropped);

@@ -45,7 +45,7 @@ function diskRows(state: MachineState, command: Of<"former-disks">, report: Disk
   const record =
     formerDiskOf(state, vm) ?? (epoch === undefined ? afterRemoval(state, vm, index) : afterStart(state, vm));
   if (record === undefined) return [];
-  // The present log has all that a node of the present epoch knows.
+  // Ignore the view of a node from the present epoch: the cluster's log has everything that it knows.
   const view = epoch === undefined || record.isRecovered !== true ? undefined : report.view;
   const isComparable = epoch === state.marks.peek("lostEpoch");
   const views = view === undefined ? record.views : withView(record.views, isComparable ? view : ofOtherEpoch(view));
@@ -63,7 +63,7 @@ function afterRemoval(state: MachineState, vm: VmRecord, index: number): FormerD
   return { owner: vm.owner, views: [viewOf(state, vm, { lastIndex: index, appliedIndex: index })], brought: [] };
 }
 
-/** Of the views that say the same, only the highest indexes matter. */
+/** Adds a view. Views with the same owner and replica are merged, and keep the highest indexes. */
 function withView(views: readonly DiskView[], { owner, lastIndex, sureIndex, copy }: DiskView): readonly DiskView[] {
   const same = views.find(
     (view) => view.owner === owner && view.copy?.node === copy?.node && view.copy?.sinceIndex === copy?.sinceIndex,

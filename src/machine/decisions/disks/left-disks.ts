@@ -31,8 +31,8 @@ export function lastUserOf(state: MachineState, node: NodeId, self: NodeId): Nod
 }
 
 /**
- * Returns whether the file can become a copy of its VM on `self`. It replaces no other one. A larger file has disks
- * that the VM lacks after a recovery.
+ * Returns whether `self` can adopt the file as a copy of its VM. An existing copy is never replaced. A file that is too
+ * large is refused, because it has disks that the VM's record lacks after a recovery.
  */
 export function fitsVm(state: MachineState, { uuid, bytes }: LeftFile, self: NodeId): boolean {
   const vm = getVmByUuid(state, uuid);
@@ -61,8 +61,8 @@ export function viewsWithoutLog(state: MachineState, uuids: readonly string[], f
 }
 
 /**
- * Returns whether an operator must still declare the former worker dead. Unlike a join, a pool does not show that its
- * bound VMs have ended, nor that it has no further pool with newer disks.
+ * Returns whether an operator must still declare the former worker dead. Unlike a rejoin, finding its pool proves
+ * neither that the worker's pinned VMs have ended, nor that it has no other pool with newer disks.
  */
 export function awaitsDeath(state: MachineState, former: NodeId): boolean {
   const record = state.formerWorkers.get(former);

@@ -30,8 +30,8 @@ export function staysAtWorker(vm: VmRecord): boolean {
 }
 
 /**
- * Returns whether the worker of the second copy should take over a VM whose owner has no lease. A stopped VM waits for
- * its owner, because then its copies stay in sync.
+ * Returns whether the worker of the replica should take over a VM whose owner has no lease. A stopped VM waits for its
+ * owner, because then its copies stay in sync.
  */
 export function failsOverToCopy(state: MachineState, vm: VmRecord): boolean {
   const isNeeded = vm.desired !== "stopped" || vm.migration !== undefined;

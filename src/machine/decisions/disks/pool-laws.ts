@@ -29,7 +29,7 @@ export function decideWithStorage(
   const { name } = command;
   const vm = state.vms.get(name);
   if (vm === undefined) return decideMove(state);
-  // No transfer ends in Ceph. So a move of the VM, as in a drain, cancels a move of its disks that has not happened.
+  // A migration cannot write into Ceph. So migrating the VM, as in a drain, cancels a pending disk move to Ceph.
   const awaitsCeph = vm.disk === "made" && wantsSharedPool(state, vm.spec);
   const storage = command.storage ?? (awaitsCeph ? presentPoolOf(vm) : storageOf(vm.spec));
   const staysPut = vm.disk === "shared" && storage === storageOf(vm.spec);
@@ -68,7 +68,7 @@ export function withPools(state: MachineState, command: Command, decision: Decis
   return { ...decision, writes };
 }
 
-/** The worker that the VM stays on or moves to needs the new pool, and so does that of its second copy. */
+/** The worker that the VM stays on or moves to needs the new pool, and so does that of its replica. */
 function storageRefusal(state: MachineState, command: Command, before: VmRecord, vm: VmRecord): Refused | null {
   const { name } = vm.spec;
   const storage = storageOf(vm.spec);
@@ -140,7 +140,7 @@ export function storedWrites(state: MachineState, node: NodeId, stored: readonly
     const key = copyKey(uuid, node);
     const copy = state.copies.get(key);
     const vm = getVmByUuid(state, uuid);
-    // Only an entry of its own moves a volume into or out of Ceph.
+    // A report cannot move a volume into or out of Ceph; that takes a separate command.
     if (state.sharedPools.has(pool)) return [];
     if (vm?.owner !== node || vm.disk === "shared")
       return copy === undefined || storageOf(copy) === pool ? [] : [{ table: "copy", key, record: inPool(copy, pool) }];

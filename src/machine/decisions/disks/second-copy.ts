@@ -1,7 +1,7 @@
 /**
- * Decisions about the second copy of a volume (row D5, `spec/Replicas.tla`). The owner's QEMU writes it together with
- * the volume. While its row says `in-sync`, it has all that the guest has flushed, and its worker may take over the VM.
- * So the owner lets the guest write without it only after `volume-exclude`.
+ * Decisions about the replica of a volume (row D5, `spec/Replicas.tla`). The owner's QEMU writes it together with the
+ * volume. While its row says `in-sync`, it has all that the guest has flushed, and its worker may take over the VM. So
+ * the owner lets the guest write without it only after `volume-exclude`.
  */
 
 import { usedMib } from "../../model/disks/volume-layout.ts";
@@ -45,7 +45,7 @@ export function decideSecondCopy(state: MachineState, command: SecondCopyCommand
   return "accepted" in placed ? placed : written(...release(copy), ...placed);
 }
 
-/** The index changes also if the copy is not in sync, because a report that it is may be under way. */
+/** Marks the replica as out of sync. `sinceIndex` always changes, to invalidate any in-sync report in flight. */
 export function exclude(
   state: MachineState,
   vm: VmRecord,
@@ -65,7 +65,7 @@ function include(state: MachineState, vm: VmRecord, copy: CopyRecord): readonly 
   return [rowOf({ ...filled, state: "in-sync" }), recordVmEvent(state, vm, "copy-in-sync", text)];
 }
 
-/** Returns the writes for a second copy on a worker that has none yet, and reserves its room. */
+/** Returns the writes for a replica on a worker that has none yet, and reserves its room. */
 function withNewCopy(state: MachineState, vm: VmRecord, index: number): readonly Write[] | Refused {
   const node = placeSecondCopy(state, vm);
   if (typeof node !== "string") return node;
@@ -87,7 +87,7 @@ function release(copy: CopyRecord | undefined): readonly Write[] {
   return [rowOf(state === "empty" ? { ...kept, isForgotten: true } : kept)];
 }
 
-/** Returns what follows when a VM is created, or its settings change: it gets or loses its second copy. */
+/** Returns what follows when a VM is created, or its settings change: it gets or loses its replica. */
 export function copyWritesFor(
   state: MachineState,
   before: VmRecord | undefined,
@@ -104,8 +104,8 @@ export function copyWritesFor(
 }
 
 /**
- * Adds to a decision that enlarges the disks of a VM the room for them on the worker of the second copy. Returns a
- * refusal if that worker has none.
+ * If the decision enlarges the disks of a VM, reserves the additional space on the replica's worker. Returns a refusal
+ * if that worker lacks the space.
  */
 export function withCopyRoom(state: MachineState, decision: Decision): Decision {
   if (!decision.accepted || levelOf(state) < takeoverLevel) return decision;

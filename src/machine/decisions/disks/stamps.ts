@@ -13,7 +13,7 @@ import { copyKey, hasVolume } from "../../model/disks/volume-record.ts";
 import { getVmByUuid } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 
-/** Each worker speaks for its own file. Only the owner also speaks for the others. */
+/** Records a stamp report. A worker may report only on its own file, but the owner also on the other copies. */
 export function stampWrites(
   state: MachineState,
   vm: VmRecord,

@@ -100,7 +100,7 @@ function changeOwner(
     },
   ];
   if (there !== undefined) writes.push({ table: "copy", key: copyKey(uuid, record.owner), record: null });
-  // The volume and its second copy change places.
+  // The volume and its replica change places.
   const second = cause === "vm-hand-over" ? afterHandOver(before, index) : { state: "behind" as const };
   if (disk === "made") writes.push(copyOf(before, before.owner, index, there?.state === undefined ? {} : second));
   if (disk === "given-up") writes.push(copyOf(before, before.owner, index, { isOnly: true }));
@@ -111,8 +111,8 @@ function changeOwner(
 }
 
 /**
- * Returns the second copy after a live migration, in which no start excludes it. If it stays in sync, it has the index
- * of the move, under which the target has connected to it.
+ * Returns the state of the replica after a live migration, which has no start that would exclude it. A replica that
+ * stays in sync gets the migration's index, because the target has connected to the replica with that index.
  */
 function afterHandOver({ migration }: VmRecord, index: number): Pick<CopyRecord, "state" | "sinceIndex"> {
   return migration?.copy === undefined

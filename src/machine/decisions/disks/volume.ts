@@ -146,7 +146,7 @@ function decideGiveUp(state: MachineState, command: Of<"volume-give-up">, index:
   return accept(decision.value, ...decision.writes, event, ...excluded, ...startedFromWrites(state, vm, source));
 }
 
-/** The leader lets a VM go on with the disk that a successor of its worker has brought. No operator has chosen it. */
+/** Lets a VM start from the disk of a former worker that has rejoined. The leader proposes this, not an operator. */
 function decideBrought(state: MachineState, vm: VmRecord, from: NodeId | undefined, index: number): Decision {
   const brought = broughtSource(state, vm);
   const worker = workerName(state, from ?? vm.owner);

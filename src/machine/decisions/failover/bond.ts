@@ -1,4 +1,4 @@
-/** Decisions about workers that have lost their lease and may still run bound VMs (`model/vms/bond.ts`). */
+/** Decisions about workers that have lost their lease and may still run pinned VMs (`model/vms/bond.ts`). */
 
 import { isBound } from "../../model/vms/bond.ts";
 import type { LeaseCommand, LeaseGranted, SurvivorReport } from "../../model/commands.ts";
@@ -9,7 +9,7 @@ import { listVms, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 
-/** Returns whether the VM may run on a worker without a lease: it is bound, and no assertion has been made. */
+/** Returns whether the VM may still run on a worker without a lease: it is pinned, and fencing is not confirmed. */
 export function mayRunUnseen(state: MachineState, vm: VmRecord): boolean {
   const lease = state.leases.get(vm.owner);
   return isBound(vm) && lease?.held === false && lease.off === undefined;
@@ -29,7 +29,7 @@ export function boundTo(state: MachineState, node: NodeId): readonly string[] {
     .map(({ spec }) => spec.name);
 }
 
-/** Returns the event for a worker that gets a lease again and has kept bound VMs meanwhile. */
+/** Returns the event for a worker that gets a lease again and has kept pinned VMs meanwhile. */
 export function returnEvents(state: MachineState, node: NodeId): readonly Write[] {
   const bound = boundTo(state, node);
   if (bound.length === 0) return [];
@@ -37,7 +37,7 @@ export function returnEvents(state: MachineState, node: NodeId): readonly Write[
   return [recordEvent({ kind: "worker", what: "returned", subject: workerName(state, node), node, text })];
 }
 
-/** Decides the assertion that the machine of a worker is off. It holds until the worker gets another lease. */
+/** Decides a fencing confirmation: the worker's machine is off. It holds until the worker gets another lease. */
 export function decideOff(state: MachineState, command: Extract<LeaseCommand, { kind: "lease-off" }>): Decision {
   const { node, epoch, asserted } = command;
   const lease = state.leases.get(node);
@@ -56,7 +56,7 @@ export function decideOff(state: MachineState, command: Extract<LeaseCommand, { 
   return accept(value, { table: "lease", key: node, record: { ...lease, off: asserted } }, event);
 }
 
-/** Records that an assertion was wrong. The VM may have been deleted since. */
+/** Records that a fencing confirmation was wrong. The VM may have been deleted since. */
 export function decideSurvivor(state: MachineState, { name, node, asserted }: SurvivorReport): Decision {
   const text = phrase("vm-survived", workerName(state, node), name, asserted);
   return accept({}, recordEvent({ kind: "vm", what: "ended-twice", subject: name, node, text }));

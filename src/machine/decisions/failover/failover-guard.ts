@@ -1,5 +1,5 @@
 /**
- * Guards new settings of a VM whose worker does not answer. They must neither give up the second copy, which may be the
+ * Guards new settings of a VM whose worker does not answer. They must neither give up the replica, which may be the
  * only one that is left, nor cancel the failover. A daemon asks before the proposal, because a worker that has just
  * died still has its lease. From level 8 on, the state machine asks again.
  */
@@ -41,7 +41,7 @@ function lostFailover(state: MachineState, before: VmRecord, after: VmRecord): P
   if (isBound(before) || !hasDataElsewhere) return null;
   const { name } = before.spec;
   const owner = workerName(state, before.owner);
-  // A bond outlasts any lack of room, because only a new process ends it.
+  // Refuse pinning even if no worker has capacity: that may change, but only a new process unpins a VM.
   if (isBound(after)) return phrase("failover-cancelled", name, owner, phrase("would-be-bound", owner));
   const lack = placeRefusal(state, after);
   if (lack === null || placeRefusal(state, before) !== null) return null;

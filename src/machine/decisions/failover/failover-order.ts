@@ -16,9 +16,9 @@ export function mustLeave(state: MachineState, vm: VmRecord): boolean {
 }
 
 /**
- * A VM with a disk can start only at its second copy, so it comes before those that have a choice. Of these, the large
- * ones come first, because small ones would fill the gaps that they need. Names decide between equal ones.
- * Test guests get only the capacity that is left.
+ * A VM with a disk can start only at its replica, so it comes before those that have a choice. Of these, the large ones
+ * come first, because small ones would fill the gaps that they need. Names decide between equal ones. Test guests get
+ * only the capacity that is left.
  */
 export function inFailoverOrder(vms: readonly VmRecord[]): readonly VmRecord[] {
   const ranked = vms.map((vm) => {

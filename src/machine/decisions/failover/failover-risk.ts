@@ -11,7 +11,7 @@ import type { MachineState } from "../../state/state.ts";
 import { acceptsVms } from "../placement/affinity.ts";
 import { wantsSharedPool } from "../../state/shared-volumes.ts";
 
-/** VMs without a disk that need a place, and how many places the other workers have for them. */
+/** A group of diskless VMs that must fail over, and how many such VMs fit on the other workers. */
 interface Wanted {
   readonly load: Load;
   readonly places: number;
@@ -20,7 +20,7 @@ interface Wanted {
 /** The loss of one worker, before the VM is placed. */
 interface Loss {
   readonly load: FailoverLoad;
-  /** Without the groups that have enough places wherever the VM goes. */
+  /** The groups of diskless VMs, except those that fit wherever the VM is placed. */
   readonly scarce: readonly Wanted[];
 }
 
@@ -29,7 +29,7 @@ const nothing: VmSize = { cpus: 0, memoryMib: 0 };
 export class FailoverRisk {
   readonly #state: MachineState;
   readonly #spec: VmSpec;
-  /** Of the workers that accept VMs. Both maps leave out the VM itself. */
+  /** Free capacity of the workers that accept VMs. This map and `#loads` leave out the VM that is being placed. */
   readonly #free = new Map<NodeId, VmSize>();
   readonly #loads: Map<NodeId, FailoverLoad>;
   #losses: ReadonlyMap<NodeId, Loss> | undefined;
@@ -57,7 +57,7 @@ export class FailoverRisk {
     return risk;
   }
 
-  /** Returns how many more VMs of `owner` could not fail over with the VM's second copy on `node`; null: no disk. */
+  /** Returns how many more VMs of `owner` could not fail over with the VM's replica on `node`; null: no disk. */
   ofCopy(owner: NodeId, node: NodeId | null): number {
     const load = this.#loads.get(owner) ?? noLoad;
     const grown = withVm(load, this.#spec, node, 1);
@@ -73,7 +73,7 @@ export class FailoverRisk {
     const kind = failoverKind({ spec: this.#spec, ...(isShared && { disk: "shared" }) });
     if (kind !== "replicated") return kind === null ? 0 : this.ofCopy(node, null);
     const copy = this.#state.secondCopies.get(vm?.uuid ?? "");
-    // A VM that moves to its second copy changes places with it.
+    // A VM that moves to its replica changes places with it.
     if (vm !== undefined && copy !== undefined) return this.ofCopy(node, copy === node ? vm.owner : copy);
     const load = this.#loads.get(node) ?? noLoad;
     const { cpus, memoryMib } = this.#spec;
@@ -109,7 +109,7 @@ export class FailoverRisk {
     return Math.max(0, ...disklessGroups(load).map((group) => group.vms - this.#places(lost, load, group, group.vms)));
   }
 
-  /** Counts the places for VMs of `group` that are left when the second copies have taken over, up to `enough`. */
+  /** Counts how many VMs of `group` fit, up to `enough`, after the replicated VMs of `lost` have failed over. */
   #places(lost: NodeId, { replicated }: FailoverLoad, group: Load, enough: number): number {
     let places = 0;
     for (const [node, free] of this.#free) {
@@ -120,7 +120,7 @@ export class FailoverRisk {
   }
 }
 
-/** Returns the VMs of a loss that depend on `node` and find no place, if `node` has `left` in place of `free`. */
+/** Counts the VMs of a lost worker that depend on `node` and do not fit if its capacity drops from `free` to `left`. */
 function strandedWith({ load, scarce }: Loss, node: NodeId, free: VmSize, left = free): number {
   const copies = load.replicated.get(node);
   let diskless = 0;

@@ -54,8 +54,8 @@ function needsPlace(state: MachineState, vm: VmRecord): boolean {
 }
 
 /**
- * Tasks are meant to wait for a place. Other warnings cover a VM that has a place but no image, a second copy whose
- * worker lacks more than capacity, and a pool in Ceph that not even the owner can use.
+ * Tasks are meant to wait for a place. Other warnings cover a VM that has a place but no image, a replica whose worker
+ * lacks more than capacity, and a pool in Ceph that not even the owner can use.
  */
 function isReported(state: MachineState, { vm, action, to }: FailoverOutcome): boolean {
   if (action !== "blocked" || to !== undefined) return false;

@@ -30,7 +30,7 @@ export function isExpired(state: MachineState, node: NodeId): boolean {
 
 /**
  * Returns whether the owner got a new lease after it reported the VM as running. Then the VM has ended, because a
- * worker requests a lease only when nothing runs on it, except for bound VMs.
+ * worker requests a lease only when nothing runs on it, except for pinned VMs.
  */
 export function ranUnderFormerLease(state: MachineState, vm: VmRecord): boolean {
   return vm.observed === "running" && !isBound(vm) && (state.leases.get(vm.owner)?.epoch ?? 0) > vm.changedIndex;

@@ -1,7 +1,7 @@
 /**
- * Moves a VM whose own disk fails, or stays full, to its second copy (row D5, `MoveToCopy` in `spec/Replicas.tla`).
- * It is a cold migration with a forced stop, because the guest stands still and cannot shut down. QEMU has answered no
- * flush that the copy lacks, so the guest loses as much as in a power cut.
+ * Moves a VM whose own disk fails, or stays full, to its replica (row D5, `MoveToCopy` in `spec/Replicas.tla`). It is a
+ * cold migration with a forced stop, because the guest stands still and cannot shut down. QEMU has answered no flush
+ * that the copy lacks, so the guest loses as much as in a power cut.
  */
 
 import type { VmCommand } from "../../model/commands.ts";

@@ -1,6 +1,6 @@
 /**
- * What the worker of a second copy needs besides the data to take over the VM (row D5). A copy protects its VM only if
- * it is in sync and its worker lacks nothing. Free processors and memory do not count, because they are not reserved.
+ * What the worker of a replica needs besides the data to take over the VM (row D5). A copy protects its VM only if it
+ * is in sync and its worker lacks nothing. Free processors and memory do not count, because they are not reserved.
  */
 
 import type { ImageRecord } from "../../model/vms/image-record.ts";
@@ -42,7 +42,7 @@ function lackOn(state: MachineState, vm: VmRecord, worker: WorkerRecord): Phrase
   return equipmentMissing(state, worker, spec) ?? firmwareMissing(state, worker, spec) ?? tooSmall(worker, spec);
 }
 
-/** Returns why the worker of the second copy could not start the VM, or null. The text follows its name. */
+/** Returns why the worker of the replica could not start the VM, or null. The text follows its name. */
 export function takeoverProblem(state: MachineState, vm: VmRecord): Phrase | null {
   const node = state.secondCopies.get(vm.uuid);
   if (node === undefined) return null;
@@ -55,7 +55,7 @@ export function takeoverProblem(state: MachineState, vm: VmRecord): Phrase | nul
   );
 }
 
-/** Returns whether the VM would start from its second copy if its machine were lost. */
+/** Returns whether the VM would start from its replica if its machine were lost. */
 export function isProtected(state: MachineState, vm: VmRecord): boolean {
   return copyInSync(state, vm) !== undefined && takeoverProblem(state, vm) === null;
 }

@@ -50,7 +50,7 @@ export function heldBack(state: MachineState, command: Command): Refused | null 
 }
 
 function beginHeldBack(meta: MachineState, operations: readonly KvOperation[]): Refused | null {
-  // Keys cannot leave while they are locked, so new batches wait until they have left.
+  // Locked keys cannot move to a new shard, so new batches on such keys wait until the split is done.
   const { count, depth } = layoutOf(meta);
   const next = { count: count + 1, depth };
   const leaving = meta.shards.size > count && operations.find(({ key }) => shardOf(key, next) === next.count);
@@ -110,7 +110,7 @@ function decideLock(state: MachineState, share: ShareRecord, command: Step<"batc
 function decideOutcome(meta: MachineState, { id, votes, isLate }: Step<"batch-decide">, index: number): Decision {
   const batch = meta.batches.get(batchKey(id));
   if (batch === undefined || batch.outcome !== undefined) return changed(id);
-  // The vote of a group that was given up, or that had more keys, does not count.
+  // Ignore the vote of a group that has been replaced, or that voted on keys which have moved since.
   const voted = partsOf(meta, batch.operations).map((part) => {
     const fits = ({ group, items = part.places }: BatchVote | { group: string; items?: number[] }): boolean =>
       group === part.group && items.length === part.places.length;
@@ -147,7 +147,7 @@ function outcomeOf(
   return { index, is: "committed", items, locks };
 }
 
-/** It needs no lock, so that a recovered shard can get the batches again that it has lost. */
+/** Applies the outcome of a batch. It requires no locks, so that a recovered shard can replay lost batches. */
 function decideFinish(state: MachineState, share: ShareRecord, command: Step<"batch-finish">, index: number): Decision {
   const { id, operations } = command;
   if (isOver(share, id)) return accept({});
@@ -180,7 +180,7 @@ function decideEnd(meta: MachineState, { id, groups }: Step<"batch-end">): Decis
   const writes: Write[] = [];
   let size = outcomes.size + 1;
   let bytes = outcomes.bytes + record.bytes;
-  // Nearly always one row makes room, and sorting all keys would cost more than the rest of the batch.
+  // Evicting one row is nearly always enough, and sorting all keys would cost more than the rest of the batch.
   const first = size > mostBatches ? [present(outcomes.firstKey(), "the table is full")] : [];
   for (const oldest of bytes > mostKeptBytes ? outcomes.keys() : first) {
     if (size <= mostBatches && bytes <= mostKeptBytes) break;

@@ -62,8 +62,8 @@ export function keyHeldBack(state: MachineState, key: string, holder?: number): 
 }
 
 /**
- * Returns why the key cannot be read here now, or null. `holder` had locked it when the read could begin. A later lock
- * is of a batch that is decided after the read began, so it does not matter.
+ * Returns why the key cannot be read here now, or null. `holder` is the batch that had the lock when the read could
+ * begin. A later lock does not matter, because its batch is decided after the read began.
  */
 export function readHeldBack(state: MachineState, key: string, holder?: number): Refused | null {
   if (!ownsKey(state, key)) return refuse("CHANGE_PENDING", "key-moved", key);

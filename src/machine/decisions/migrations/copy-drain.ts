@@ -1,4 +1,4 @@
-/** The second copies for which a drain waits. The owners of their VMs move them (`worker/vms/second-copy.ts`). */
+/** The replicas for which a drain waits. The owners of their VMs move them (`worker/vms/second-copy.ts`). */
 
 import { isDrainedBriefly, isEmptied } from "../../model/placement/drain-record.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
@@ -9,14 +9,14 @@ import { type HeldCopy, lastCopiesOn } from "../disks/copy-guard.ts";
 import { isExpired } from "../failover/lease.ts";
 import { placeSecondCopy } from "../placement/placement.ts";
 
-/** Returns whether a second copy should leave its worker. */
+/** Returns whether a replica should leave its worker. */
 export function isLeaving(state: MachineState, { node }: CopyRecord): boolean {
   return isEmptied(state.workers.get(node)) || state.former.has(node);
 }
 
 /**
- * Returns the VMs with a copy on `node` whose second copy can leave it, or is being filled on another worker. A copy
- * that has no other place stays, so that a cluster of two workers can be drained.
+ * Returns the VMs with a copy on `node` whose replica can leave it, or is being filled on another worker. A copy that
+ * has no other place stays, so that a cluster of two workers can be drained.
  */
 export function* copiesInDrain(state: MachineState, node: NodeId): Generator<{ vm: VmRecord; copy: CopyRecord }> {
   if (isDrainedBriefly(state.workers.get(node))) return;
@@ -32,7 +32,7 @@ export function* copiesInDrain(state: MachineState, node: NodeId): Generator<{ v
   }
 }
 
-/** Returns whether `node` keeps a newer copy than this one, which may then be the successor that has failed. */
+/** Returns whether `node` keeps a newer copy than `copy`, which may be its failed replacement. */
 function isBetterOn(state: MachineState, node: NodeId, copy: CopyRecord): boolean {
   const kept = state.copies.get(copyKey(copy.uuid, node));
   if (kept === undefined || !holdsData(kept) || kept.isOnly === true || !isAlive(state, node)) return false;
@@ -44,7 +44,7 @@ export function strandedCopies(state: MachineState, node: NodeId): readonly Held
   return isAlive(state, node) && !isDrainedBriefly(state.workers.get(node)) ? lastCopiesOn(state, node) : [];
 }
 
-/** Returns whether the owner sees to the copy, now or when a start or a stop is over. */
+/** Returns whether the owner maintains the replica, now or after the present start or stop. */
 function isCopyKept(state: MachineState, vm: VmRecord): boolean {
   return vm.disk === "made" && vm.desired !== "deleted" && vm.waiting === undefined && !isExpired(state, vm.owner);
 }

@@ -10,7 +10,7 @@ import { listVms } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import { type Guest, type MoveOptions, type PlannedMove, planDeparture } from "./planned-move.ts";
 
-/** Work that yields each VM before it plans its move, and is continued with what the owner says about the guest. */
+/** A generator that yields each VM before planning its migration, and receives the owner's report on the guest. */
 export type Planning<Result> = Generator<VmRecord, Result, Guest>;
 
 export interface WorkloadPlan extends PlannedMove {

@@ -1,4 +1,4 @@
-/** Explains why a drain does not go on. It asks the same decisions that the commands of the leader meet. */
+/** Explains why a drain is stuck, by running the decisions that the leader's commands would get. */
 
 import { titleOf } from "../../../base/workload-name.ts";
 import { type Drain, drainOf } from "../../model/placement/drain-record.ts";
@@ -23,8 +23,8 @@ export interface DrainObstacle {
 }
 
 /**
- * Returns the first `limit` workloads that cannot leave a worker now, by name. Of very many it examines only the first:
- * those that can leave soon make room for the next.
+ * Returns the first `limit` workloads that cannot leave a worker now, by name. Only the first `drainPartLength`
+ * workloads are examined; later ones move up as these leave.
  */
 export function drainObstacles(state: MachineState, node: NodeId, limit: number): readonly DrainObstacle[] {
   const obstacles: DrainObstacle[] = [];

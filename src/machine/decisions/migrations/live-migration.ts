@@ -3,8 +3,8 @@
  * both workers, and the entry that makes the target the owner decides which of them continues it. Before this entry the
  * VM belongs to the source, whatever happens to the target. After it, the source never continues the guest.
  *
- * A second copy that is in sync stays so (`spec/ReplicaMoves.tla`). If the target has it, only the memory is sent, and
- * the two files change roles.
+ * A replica that is in sync stays so (`spec/ReplicaMoves.tla`). If the target has it, only the memory is sent, and the
+ * two files change roles.
  */
 
 import { unreachable } from "../../../base/assert.ts";
@@ -38,12 +38,12 @@ export function isMigratingLive(vm: VmRecord | undefined): vm is LiveMigratingVm
   return vm?.migration?.live === true;
 }
 
-/** Returns whether the target has the second copy, so that the volume need not be sent. */
+/** Returns whether the target has the replica, so that the volume need not be sent. */
 export function movesToCopy({ migration }: LiveMigratingVm): boolean {
   return migration.copy?.node === migration.to;
 }
 
-/** Returns the worker that has the second copy after the move, if the move keeps it in sync. */
+/** Returns the worker that has the replica after the move, if the move keeps it in sync. */
 export function nextCopyNode(vm: LiveMigratingVm): NodeId | undefined {
   return movesToCopy(vm) ? vm.owner : vm.migration.copy?.node;
 }

@@ -21,7 +21,7 @@ export interface MigrationTarget extends Refusals {
   readonly hasCopy: boolean;
 }
 
-/** Its own refusals hold for all workers. */
+/** The top-level refusals apply to all targets. */
 export interface MigrationPlan extends Refusals {
   readonly targets: readonly MigrationTarget[];
 }

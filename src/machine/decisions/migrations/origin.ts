@@ -13,13 +13,13 @@ import type { MachineState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { answerFor, noSuchVm } from "../vms/vm-answer.ts";
 
-/** Returns the worker in a drain. It continues a drain that is in force, or whose VMs have not all returned. */
+/** Returns the worker as draining. A drain that is active, or whose VMs have not all returned, is continued. */
 export function withDrain(worker: WorkerRecord, how: Pick<Drain, "by" | "fallback">, index: number): WorkerRecord {
   const former = worker.drain?.returnIndex === undefined ? drainOf(worker) : worker.drain;
   return { ...worker, admin: "draining", drain: { sinceIndex: former?.sinceIndex ?? index, ...how } };
 }
 
-/** Returns the worker when it takes VMs again, and asks for those of its last drain. */
+/** Returns the worker as active, with a request that the VMs of its last drain return. */
 export function withReturn(worker: WorkerRecord, index: number): WorkerRecord {
   const { drain } = worker;
   return { ...worker, admin: "active", ...(drain === undefined ? {} : { drain: { ...drain, returnIndex: index } }) };
@@ -32,7 +32,7 @@ export function originOf(state: MachineState, { origin, desired }: VmRecord): Wo
   return worker?.drain?.sinceIndex === origin.drain ? worker : undefined;
 }
 
-/** Returns whether the origin of the VM asks for it, and its owner has not given up. */
+/** Returns whether the VM's original worker has requested its return, and the present owner has not given up. */
 export function isReturning(state: MachineState, vm: VmRecord): boolean {
   const asked = originOf(state, vm)?.drain?.returnIndex;
   return asked !== undefined && asked !== vm.origin?.stays?.returnIndex;

@@ -28,7 +28,7 @@ type SeenGuest = Extract<VmCommand, { kind: "vm-carry" }>["guest"];
 
 /** Why a live migration would fail on the owner. The text follows the name of the VM. */
 export interface MoveObstacle {
-  /** Whether it ends by itself. */
+  /** Whether the obstacle is temporary. */
   readonly passes: boolean;
   readonly text: string;
   /** The job that is in the way, such as "snapshot by alice". */
@@ -74,8 +74,8 @@ export interface PlannedMove {
 export interface MoveOptions {
   readonly guest?: Guest;
   /**
-   * The move does not wait until the second copy is in sync, although the whole disk must then be sent. Nor does it
-   * wait for a scheduled backup, which the worker ends (`shell/backup-loop.ts`).
+   * The move does not wait until the replica is in sync, although the whole disk must then be sent. Nor does it wait
+   * for a scheduled backup, which the worker ends (`shell/backup-loop.ts`).
    */
   readonly isUrgent?: boolean;
   /** Live migrations go to these workers only if no other one can take the VM. */
@@ -124,7 +124,7 @@ export function planReturn(state: MachineState, vm: VmRecord, node: NodeId, opti
   if (isUp(vm)) return planLive(state, vm, node, options);
   if (vm.observedGeneration !== vm.generation && vm.waiting === undefined)
     return { action: "stay", reason: "", waits: `${title} has not ended yet` };
-  // A move would start it.
+  // A migration would start the VM.
   if (vm.desired === "running") return { action: "blocked", reason: `${title} should run, but does not` };
   return planCold(state, vm, "", {}, node);
 }
@@ -153,7 +153,7 @@ export function planLive(real: MachineState, vm: VmRecord, to: NodeId | undefine
   return to === undefined ? bestOf(state, vm, attempt, options.avoids) : attempt(to);
 }
 
-/** Returns the state in which everything is over that delays a live migration of the VM, and what that is. */
+/** Returns a forecast of the state in which nothing delays the live migration, and the reason for the delay. */
 function whenReady(state: MachineState, vm: VmRecord, { guest, isUrgent = false }: MoveOptions) {
   const { uuid, generation, spec } = vm;
   const copy = secondCopyOf(state, uuid);

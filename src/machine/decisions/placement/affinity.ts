@@ -73,7 +73,7 @@ export class Affinity {
     return (this.#state.usage.get(node) ?? noUsage).vms - (this.#self?.owner === node ? 1 : 0);
   }
 
-  /** Returns how many other VMs on `node` have the mark, and count for this VM. */
+  /** Counts the other VMs on `node` that have `mark`, in the projects whose labels can match this VM. */
   count(node: NodeId, mark: string): number {
     const all = this.#countOthers(node, mark);
     if (all === 0) return 0;

@@ -60,7 +60,7 @@ function memoryUse(state: MachineState): readonly MemoryUse[] {
     .map((worker) => ({ worker, usedMib: state.usage.get(worker.node)?.memoryMib ?? 0 }));
 }
 
-/** A move to its own worker meets every obstacle that does not depend on the target. */
+/** Plans a migration to the VM's own worker, which runs all checks that do not depend on the target. */
 function canMoveNow(state: MachineState, vm: VmRecord): boolean {
   return planLive(state, vm, vm.owner, {}).command !== undefined;
 }
@@ -107,7 +107,7 @@ function diskToSend(state: MachineState, { vm, to }: { readonly vm: VmRecord; re
   return vm.disk === "shared" || state.secondCopies.get(vm.uuid) === to.node ? 0 : vm.spec.diskMib;
 }
 
-/** Returns whether the preferences and the strategy of the VM rank the target no worse than its worker, room apart. */
+/** Returns whether the VM's preferences and strategy rank `to` no worse than `from`, ignoring free capacity. */
 function keepsWishes(state: MachineState, { spec }: VmRecord, from: WorkerRecord, to: WorkerRecord): boolean {
   const ranking = new Ranking(state, spec, new Affinity(state, spec));
   const rankOf = (worker: WorkerRecord) => ranking.rank(worker, { score: 0, vms: 0 }).rank.slice(0, 2);

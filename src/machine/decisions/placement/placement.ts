@@ -146,7 +146,7 @@ export function placeNew(state: MachineState, spec: VmSpec, node?: NodeId): Plac
 
 /** Places a VM on another worker: the named one, or that of its copy in sync, or the best one. */
 export function placeElsewhere(state: MachineState, vm: VmRecord, to?: NodeId): Placed {
-  // A VM that leaves the recovered node for a brought disk needs no room for another one.
+  // A VM that leaves the recovered node for the disk of a rejoined worker needs no further disk space there.
   const brought = isHeldBack(state, vm) ? state.copies.get(copyKey(vm.uuid, vm.source ?? "")) : undefined;
   const copy = brought ?? copyInSync(state, vm);
   if (copy !== undefined && (to ?? copy.node) === copy.node) {
@@ -172,7 +172,7 @@ export function placeAgain(state: MachineState, vm: VmRecord): Placed {
  */
 export function placeAtCopy(state: MachineState, vm: VmRecord): Placed | null {
   const copies = listCopies(state, vm.uuid).filter((copy) => copy.isForgotten !== true && copy.state !== "empty");
-  // The second copy is the latest, whenever it was excluded.
+  // The replica is the latest, whenever it was excluded.
   const age = (copy: CopyRecord): number => (copy.state === undefined ? copy.sinceIndex : Infinity);
   for (const copy of [...copies].sort((one, other) => age(other) - age(one))) {
     const placed = placeBeside(state, vm, copy);
@@ -197,9 +197,9 @@ export function lackBeside(state: MachineState, vm: VmRecord, { node, diskMib }:
 }
 
 /**
- * Chooses a worker for a new second copy: one on which the VM could start now, or else one that is large enough, or
- * else one with room for the copy. Among these it prefers one that could also start the other VMs of the owner whose
- * copies it has, and then another zone. It overwrites no copy that may have data of its own.
+ * Chooses a worker for a new replica: one on which the VM could start now, or else one that is large enough, or else
+ * one with room for the copy. Among these it prefers one that could also start the other VMs of the owner whose copies
+ * it has, and then another zone. It overwrites no copy that may have data of its own.
  */
 export function placeSecondCopy(state: MachineState, vm: VmRecord): NodeId | Refused {
   const objection: Objection = ({ node }) => {
@@ -223,7 +223,7 @@ export function placeSecondCopy(state: MachineState, vm: VmRecord): NodeId | Ref
   return best?.node ?? refuse("NO_CAPACITY", "no-room-for-copy", vm.spec.name, ...reasonsOf(state, unfit));
 }
 
-/** Returns whether `evaluateWorkers` would find this worker able, without a look at the others. */
+/** Returns whether `evaluateWorkers` would accept this worker, without evaluating the others. */
 export function isAble(state: MachineState, worker: WorkerRecord, spec: VmSpec): boolean {
   const problem = unfitReason(state, worker, spec) ?? labelMissing(spec.place, worker);
   return (problem ?? new Affinity(state, spec).problem(worker.node)) === null;
@@ -232,7 +232,7 @@ export function isAble(state: MachineState, worker: WorkerRecord, spec: VmSpec):
 /** Returns what a VM needs on a worker. A VM that is not to run needs only its volume. */
 export function needOf(vm: VmRecord): VmSpec {
   const runs = vm.desired === "running" || vm.desired === "paused" || vm.migration?.restart === true;
-  // On another worker, it has another process.
+  // The VM gets a new process on another worker, so its pending settings apply.
   return {
     ...withNextSettings(vm).spec,
     diskMib: usedMib(vm.spec),
@@ -282,7 +282,7 @@ export function freeOn(
     memoryMib -= vm.spec.memoryMib;
   }
   const diskMib = unassignedMib(state, worker, pool);
-  // Less than nothing would also refuse the start and the takeover of a VM whose disk is there already.
+  // A negative value would also block the start and the failover of a VM whose disk is there already.
   return { cpus, memoryMib, diskMib: levelOf(state) < takeoverLevel ? diskMib : Math.max(0, diskMib) };
 }
 

@@ -12,26 +12,26 @@ export function poolMissing(worker: WorkerRecord, name: Name): Phrase | null {
   return name === defaultPool || poolOn(worker, name) !== undefined ? null : phrase("without-pool", name);
 }
 
-/** Also if the worker has a pool of this name, but of the other kind. Its report may be older than the change. */
+/** Returns why the worker lacks the pool, or null. A stale report of the wrong kind (local or Ceph) does not count. */
 export function poolLack(state: MachineState, worker: WorkerRecord, name: Name): Phrase | null {
   const isOtherKind = (poolOn(worker, name)?.kind === "ceph") !== state.sharedPools.has(name);
   return isOtherKind ? phrase("without-pool", name) : poolMissing(worker, name);
 }
 
-/** Unlike a pool that is missing, this one may return with its data. */
+/** Returns why the worker cannot use its pool now, or null. Unlike a missing pool, it may return with its data. */
 export function poolUnavailable(worker: WorkerRecord | undefined, name: Name): Phrase | null {
   const problem = poolOn(worker, name)?.problem;
   return problem === undefined ? null : phrase("pool-unavailable", name, problem);
 }
 
-/** Returns the room of the snapshots in a pool. */
+/** Returns the space that snapshots use in a pool. */
 export function snapshotMibIn(worker: WorkerRecord, name: Name): number {
   if (name !== defaultPool) return poolOn(worker, name)?.snapshotMib ?? 0;
   const elsewhereMib = addedPools(worker).reduce((sum, { snapshotMib }) => sum + snapshotMib, 0);
   return Math.max(0, (worker.snapshots?.usedMib ?? 0) - elsewhereMib);
 }
 
-/** Returns the room that no volume, copy or snapshot has. It is negative if the pool has become smaller. */
+/** Returns the space that no volume, copy or snapshot uses. It can be negative if the pool has shrunk. */
 export function unassignedMib(state: MachineState, worker: WorkerRecord, name: Name): number {
   if (state.sharedPools.has(name)) return unassignedSharedMib(state, name);
   const sizeMib = name === defaultPool ? worker.diskMib : (poolOn(worker, name)?.sizeMib ?? 0);

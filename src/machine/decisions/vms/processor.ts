@@ -60,8 +60,8 @@ function lacksMachine({ machines, version }: WorkerQemu, machine: string): Phras
 }
 
 /**
- * Returns why `target` cannot continue a guest that runs on `source`, or null. The text follows the name of the target.
- * What has no record is no obstacle: then the QEMU of the target decides.
+ * Returns why `target` cannot resume a guest that runs on `source`, or null. The text follows the name of the target. A
+ * missing record does not block the migration; the target's QEMU then decides.
  */
 export function continuationProblem(
   level: number,
@@ -97,7 +97,7 @@ function releaseOf(version: string): number {
   return major * 10_000 + minor;
 }
 
-/** The firmware moves as a part of the memory, but only into a space of its size. */
+/** The firmware migrates with the guest's memory, so the target's firmware must have the same size. */
 function firmwareProblem({ uefiBytes }: GuestMachine, target: WorkerQemu): Phrase | null {
   return uefiBytes === 0 || uefiBytes === target.uefiBytes ? null : phrase("other-uefi", target.uefiBytes, uefiBytes);
 }

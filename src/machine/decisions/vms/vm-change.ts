@@ -63,7 +63,7 @@ function withPatch(state: MachineState, vm: VmRecord, { cpus, memoryMib, setting
   const wanted = settings === undefined ? resized : checkedSpec(state, vm, resized, settings);
   const record = "accepted" in wanted ? wanted : withWanted(vm, wanted);
   if ("accepted" in record || isSame(record.spec.health, vm.spec.health)) return record;
-  // The result of another check says nothing.
+  // The health check has changed, so drop the result of the old one.
   const { health: _, ...unchecked } = record;
   return unchecked;
 }
@@ -109,7 +109,7 @@ function withoutIso(state: MachineState, vm: VmRecord): VmRecord | Refused {
 
 function imageProblem(state: MachineState, vm: VmRecord): Refused | null {
   const { spec } = withNextSettings(vm);
-  // A VM keeps its version of the image. Below this level, the newest version counts.
+  // A VM keeps its version of the image. Below `patchLevel`, the newest version is checked instead.
   const image =
     levelOf(state) < patchLevel ? state.images.get(spec.image) : findImage(state, spec.image, spec.imageDigest);
   const leastMib = image?.manifest.memoryMib ?? 0;
@@ -117,7 +117,7 @@ function imageProblem(state: MachineState, vm: VmRecord): Refused | null {
   return isTooSmall ? refuse("INVALID_ARGUMENT", "image-memory", spec.image, leastMib) : null;
 }
 
-/** Returns why the worker cannot give the VM more than it has, or null. A stopped VM has no room yet. */
+/** Returns why the worker lacks capacity for the VM's larger size, or null. A stopped VM has no reservation. */
 function roomProblem(state: MachineState, before: VmRecord, after: VmRecord): Refused | null {
   const worker = state.workers.get(before.owner);
   if (worker === undefined) return null;

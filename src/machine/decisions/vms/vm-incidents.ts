@@ -39,7 +39,7 @@ export function sicknessOf(vm: VmRecord): Problem | null {
   return shouldBeUp(vm) && healthOf(vm) === "unhealthy" ? problemOf("vm-unhealthy", vm, vm.health?.detail ?? "") : null;
 }
 
-/** A restart is no cure until the check has succeeded. */
+/** A restarted VM counts as unhealthy until its health check succeeds. */
 export function mayBeUnhealthy(vm: VmRecord): boolean {
   const hasEnded = vm.observed === "stopped" && vm.observedGeneration === vm.generation;
   return vm.desired === "running" && !hasEnded && (healthOf(vm) ?? "healthy") !== "healthy";

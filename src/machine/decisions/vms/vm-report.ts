@@ -85,8 +85,8 @@ export function decideReport(state: MachineState, report: VmReport, index: numbe
     failure: report.failure,
     changedIndex: index,
   };
-  // The process that had the former settings is gone.
-  // A pause that overtakes a restart concerns the former process. Below this level it counts, too.
+  // Pending settings apply once the old process is gone. A `paused` report that overtakes a restart is about the old
+  // process; only below `bondLevel` does it count as a new one.
   const isUp = report.observed === "running" || (report.observed === "paused" && levelOf(state) < bondLevel);
   const isNewProcess = isOver || (isUp && (vm.freshFrom ?? 0) > (vm.next?.generation ?? Infinity));
   const settledRecord = isNewProcess ? withNextSettings(record) : record;

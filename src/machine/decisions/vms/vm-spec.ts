@@ -147,7 +147,7 @@ export const specShape: Shape = shape(requiredChecks, optionalChecks);
 /** For the levels at which no interface can name a network. */
 export const plainSpecShape: Shape = shape(requiredChecks, { ...optionalChecks, nics: arePlainNics });
 
-/** Fields that no patch has: they stay, or follow from other decisions. */
+/** Fields that a patch cannot set: they are immutable, or other decisions set them. */
 const unpatched = new Set(["name", "driver", "diskMib", "disks", "nvram", "boot", "timeoutMs", "validation"]);
 
 /** The shape of a `SpecPatch` in a command. */
@@ -206,7 +206,7 @@ const rowOrder = [
   "devices",
 ];
 
-/** How the fields are copied that have parts. */
+/** Copy functions for the fields with nested values. */
 const copies: { readonly [Field in keyof VmSpec]?: (value: NonNullable<VmSpec[Field]>) => VmSpec[Field] } = {
   run: programCopy,
   publish: (ports) => ports.map(({ protocol, address, port, guestPort }) => ({ protocol, address, port, guestPort })),

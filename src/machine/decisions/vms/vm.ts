@@ -48,7 +48,7 @@ export function decideCreate(state: MachineState, command: Command<"vm-create">,
   if ("accepted" in spec) return spec;
   const taken = connectionTaken(state, spec, uuid) ?? clusterPortTaken(state, spec);
   if (taken !== null) return taken;
-  // A draft in Ceph has its room already.
+  // The staging image in Ceph has reserved the disk space already.
   const need = command.hasDisk === true && wantsSharedPool(state, spec) ? { ...spec, diskMib: 0 } : spec;
   const placed =
     spec.timeoutMs === undefined ? placeOrPreempt(state, need, start, node, index) : placeTask(state, spec, node);
@@ -118,7 +118,7 @@ export function decideStop(state: MachineState, command: Command<"vm-stop">, ind
   if (vm.desired !== "stopped") return changeDesired(vm, "stopped", index, { ...command, isMarked });
   const underWay = vm.observedGeneration < vm.generation;
   const { migration, startsWithCluster, ...kept } = vm;
-  // A user who hastens the shutdown of a guest does not mean to keep it stopped.
+  // If a user speeds up a stop that the cluster shutdown began, the VM still starts with the cluster.
   const mark = isMarked || (underWay && startsWithCluster === true) ? { startsWithCluster: true as const } : null;
   const forceStop = vm.forceStop || (underWay && command.force);
   const grace = underWay && shortens(vm, command) ? { graceMs: command.graceMs } : null;
@@ -133,7 +133,10 @@ export function decideStop(state: MachineState, command: Command<"vm-stop">, ind
   return unchanged(vm);
 }
 
-/** Only a VM with a stop timeout is concerned, because the frozen levels ignore the time of a repeated stop. */
+/**
+ * Returns whether a repeated stop shortens the grace period. This applies only to VMs with a stop timeout, because the
+ * frozen levels ignore the grace period of a repeated stop.
+ */
 function shortens(vm: VmRecord, { graceMs = Infinity }: Command<"vm-stop">): boolean {
   return vm.spec.stopTimeoutMs !== undefined && graceMs < (vm.graceMs ?? vm.spec.stopTimeoutMs);
 }

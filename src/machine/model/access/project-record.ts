@@ -16,7 +16,7 @@ export type Resource = (typeof resources)[number];
 export type ProjectRecord = { readonly [R in Resource]?: number } & {
   /** The ports that users of the project may publish (`machine/model/networks/port-ranges.ts`). Absent: none. */
   readonly ports?: string;
-  /** The limit of its snapshots. It is no resource, because only the workers know their size (`spare-space.ts`). */
+  /** Quota for snapshots. It is not in `resources`, because only workers know their size (`spare-space.ts`). */
   readonly snapshotMib?: number;
   /** The pools that its disks may be in, sorted. Absent: all. */
   readonly pools?: readonly string[];
@@ -26,7 +26,7 @@ export type ProjectRecord = { readonly [R in Resource]?: number } & {
 
 /** Tells a project from the earlier and later ones with its name. */
 export interface ProjectIdentity {
-  /** It has a time besides the index, because a restored cluster uses indexes again. */
+  /** Contains a time besides the log index, because a restored cluster reuses indexes. */
   readonly id: string;
   /** The entry that has created the project. Both are 0 if that was before level 8, and its event was gone by then. */
   readonly createdIndex: number;

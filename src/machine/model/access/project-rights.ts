@@ -6,7 +6,7 @@ import { type Check, isListOf, isName } from "../check-value.ts";
 /** Sorted names of projects. Where the list is absent, the role holds for the whole cluster. */
 export type Projects = readonly string[];
 
-/** Of one user, token or group. Each request carries them in the log. */
+/** Maximum number of projects per user, token or group. The log entry of each request contains the list. */
 export const mostProjects = 32;
 
 export const areProjects: Check = isListOf(isName, mostProjects);
@@ -23,7 +23,7 @@ export function commonProjects(one: Projects | undefined, other: Projects | unde
   return one === undefined || other === undefined ? (one ?? other) : one.filter((name) => other.includes(name));
 }
 
-/** Services and tasks run on the workers themselves, so they are closed, also inside a project. */
+/** Only VMs qualify. Services and tasks run directly on workers, so project users have no access to them. */
 export function isInProjects(
   { name, project }: { readonly name: string; readonly project?: string | undefined },
   projects: Projects,

@@ -38,6 +38,6 @@ export function localClientOf(client: string): string | null {
   return requesterOf(client).kind === "user" ? clientOfLocal(withoutRequester(client)) : null;
 }
 
-/** Returns a client id with another choice of the same requester. */
+/** Replaces the client-chosen part of a client id, and keeps the requester's prefix. */
 export const withOtherId = (client: string, id: string): string =>
   client.slice(0, client.length - withoutRequester(client).length) + id;

@@ -28,7 +28,7 @@ export interface WebSettings {
   readonly loginMs: number;
   /** Further origins at which browsers reach the console, such as that of a reverse proxy. */
   readonly urls?: readonly string[];
-  /** IP addresses of reverse proxies, which may say for whom they ask. */
+  /** IP addresses of reverse proxies that are trusted to forward the client's address. */
   readonly proxies?: readonly string[];
   /** Paths on each voter. Without them, the authority of the console certifies the nodes. */
   readonly files?: { readonly certificate: string; readonly key: string };
@@ -55,10 +55,10 @@ export interface WebRecord {
 export const webKey = "web";
 export const defaultWebSettings: WebSettings = { isOn: false, port: 8443, loginMs: 12 * 3_600_000 };
 
-/** By the SHA-256 of the secret. */
+/** A login, keyed by the SHA-256 of its secret. */
 export interface LoginRecord {
   readonly name: string;
-  /** That of the user (`UserRecord`). */
+  /** The user's `UserRecord.number`. */
   readonly number: number;
   readonly expiresAtMs: number;
 }

@@ -78,18 +78,18 @@ export interface IncidentRecord extends Problem {
   readonly over?: Stamp;
 }
 
-/** Returns the key of the open incident. One that is over has the index of its end after this. */
+/** Returns the key of an open incident. The key of a closed one has the index of its end as a suffix. */
 export function incidentKey({ kind, about }: Pick<Problem, "kind" | "about">): string {
   return `${kind}/${about}`;
 }
 
-/** A second daemon of a node gives up at once, so its incident and its warning end after this time. */
+/** How long the incident and the warning about a duplicate daemon last. The duplicate itself exits at once. */
 export const duplicateShownMs = 3_600_000;
 
 export const mostTargets = 16;
-/** Of one target. */
+/** Maximum number of certificate authorities per target. */
 export const mostAuthorities = 8;
-/** Of one report. */
+/** Maximum number of new problems, and of ended ones, per report. */
 const mostReported = 200;
 
 export type NotifyCommand =

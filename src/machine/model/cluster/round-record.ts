@@ -57,7 +57,7 @@ export const roundKey = "round";
 
 export type RoundCommand =
   | { readonly kind: "maintenance-begin"; readonly settings: RoundSettings; readonly machines: readonly RoundMachine[] }
-  /** Ends the step `from` of the turn of `node`. Without `from`, its turn begins. */
+  /** Ends the maintenance step `from` of `node`. Without `from`, begins the maintenance of `node`. */
   | {
       readonly kind: "maintenance-step";
       readonly round: number;

@@ -46,7 +46,7 @@ export function commitIndices(nodes: readonly SurveyedNode[]): ReadonlyMap<strin
 
 /**
  * Returns null if the other voters have a quorum in every group, those that answer have applied `targets`, and no VM
- * with a second copy depends on this node alone.
+ * with a replica depends on this node alone.
  */
 export function stopRefusal(
   nodes: readonly SurveyedNode[],

@@ -1,6 +1,6 @@
 /**
  * Violations that a check has found in the traces. A report becomes an event. From level 6 on, an administrator can
- * acknowledge a violation, and the permanent check then gets past its line.
+ * acknowledge a violation, and continuous verification then gets past its line.
  */
 
 import type { NodeId } from "../records.ts";

@@ -44,7 +44,7 @@ export const keptDamages = 8;
 export interface DamageEffects {
   /** The VM goes on with the damaged file, so each other copy becomes a snapshot before it is overwritten. */
   readonly keepsCopies?: true;
-  /** The second copy is not in sync any more. Only the owner and the worker of that copy can say so. */
+  /** The replica is not in sync any more. Only the owner and the worker of that copy can say so. */
   readonly excludes?: true;
 }
 

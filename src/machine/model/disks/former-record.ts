@@ -25,7 +25,7 @@ export interface FormerWorkerRecord extends FormerWorker {
   /** Set if a recovery has given it up, and not a removal. */
   readonly isLost?: true;
   readonly successor?: NodeId;
-  /** An operator has stated that the machine is off. Only `confirmed` counts for bound VMs. */
+  /** An operator has stated that the machine is off. Only `confirmed` counts for pinned VMs. */
   readonly dead?: "asserted" | "confirmed";
   readonly unknown?: readonly UnknownDisk[];
 }
@@ -37,11 +37,14 @@ export interface DiskView {
   readonly lastIndex: number;
   /** A committed index at which the VM had this owner, or 0. */
   readonly sureIndex: number;
-  /** The second copy, if it is in sync. Each exclusion changes `sinceIndex`. */
+  /** The replica, if it is in sync. Each exclusion changes `sinceIndex`. */
   readonly copy?: { readonly node: NodeId; readonly sinceIndex: number };
 }
 
-/** By the uuid of a VM that waits for a former worker. From level 8 on, a record of a recovery outlasts the wait. */
+/**
+ * Keyed by the uuid of a VM that waits for a former worker. From level 8 on, a record that a recovery has created is
+ * kept after the wait.
+ */
 export interface FormerDiskRecord {
   /** The record is obsolete when the VM has another owner. */
   readonly owner: NodeId;
@@ -54,7 +57,7 @@ export interface FormerDiskRecord {
   readonly isOwn?: true;
   /** The wait is over: the VM goes on with the file of this former worker or of the recovered node; "" for none. */
   readonly startedFrom?: NodeId;
-  /** The VM has the damage that a brought disk is newer than that one, or had it. */
+  /** Set once a damage record has reported that a rejoined worker has a newer disk than `startedFrom`. */
   readonly isReported?: true;
 }
 
@@ -64,7 +67,7 @@ export interface DiskReport {
   readonly isBrought?: true;
 }
 
-/** Of one command. */
+/** Maximum number of disk reports per command. */
 export const mostDiskReports = 500;
 export const mostFormerWorkers = 1_000;
 

@@ -21,8 +21,8 @@ export function lacksDisk(earlier: Volume, later: Volume): boolean {
 }
 
 /**
- * Returns whether a volume of this size can have these disks. The size says which relocations are complete, so the
- * next one must not find more than its own interrupted copy in its target.
+ * Returns whether a volume of this size can have these disks. The size shows which relocations are complete, so the
+ * volume must not extend past the target range of the next one, which may hold an interrupted copy.
  */
 export function fitsSize(volume: Volume, sizeMib: number): boolean {
   const [next] = relocationsOf(volume, sizeMib);
@@ -37,7 +37,7 @@ function footprintsOf(volume: Volume, endMib: number): readonly string[] {
   });
 }
 
-/** The size at which a relocation is complete counts if its target is included. */
+/** Formats the ranges of a disk below `endMib`. A relocation's `untilMib` is included only if its target range is. */
 function rangesBefore({ former = [], ...last }: VmDisk, endMib: number): readonly string[] {
   const ranges = [...former, last].filter(({ offsetMib }) => offsetMib < endMib);
   return ranges.map(({ offsetMib, diskMib }, index) => {

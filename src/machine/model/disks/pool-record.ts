@@ -11,9 +11,9 @@ import type { Name } from "../names.ts";
 import { mostSharedPools } from "./shared-pool-record.ts";
 
 export const defaultPool = "default" as Name;
-/** Of one worker. */
+/** Maximum number of pools per worker. */
 export const mostPools = 32;
-/** Of one report. */
+/** Maximum number of volumes per report. */
 export const mostStoredVolumes = 200;
 
 export interface WorkerPool {

@@ -53,16 +53,16 @@ export interface ScheduleSettings {
   readonly test?: "weekly";
 }
 
-/** It is no setting, so no change of the settings can drop it. */
+/** Kept apart from the schedule's settings, so that a change of the settings cannot drop the encryption. */
 export interface ScheduleEncryption {
   readonly keyId: string;
-  /** The recovery key. Absent in a backup in clear, and so in a cluster that was restored from one. */
+  /** The recovery key. Unencrypted backups omit it, so a cluster that was restored from one lacks it. */
   readonly key?: string;
-  /** The schedule has written in clear until this time; 0 if it never has. */
+  /** The schedule wrote unencrypted backups until this time; 0 if it never did. */
   readonly sinceMs: number;
 }
 
-/** A key for a schedule. Unless a user has chosen it, it counts only if the schedule is not encrypted yet. */
+/** A backup key for a schedule. If the schedule is encrypted already, only a key that a user has chosen applies. */
 export interface OfferedKey {
   readonly keyId: string;
   readonly key: string;
@@ -78,7 +78,7 @@ export interface NameHolder {
 }
 
 export interface ScheduleRecord {
-  /** Stands in each file that the schedule writes. It deletes no others. */
+  /** Written into each backup file of the schedule. The schedule deletes only files with this id. */
   readonly id: string;
   readonly settings: ScheduleSettings;
   /** Runs that were due up to this time have begun. */
@@ -88,7 +88,7 @@ export interface ScheduleRecord {
   /** Set when a backup has been written to this target. From then on its folder must exist. */
   readonly isUsed?: true;
   readonly encryption?: ScheduleEncryption;
-  /** From level 8 on: for those of `settings.vms` that a VM has had. Absent if there is none. */
+  /** From level 8 on: the VM behind each name in `settings.vms` that has ever been in use. Absent if empty. */
   readonly holders?: readonly NameHolder[];
 }
 
@@ -102,7 +102,7 @@ export interface BackupFile {
   readonly testedMs?: number;
 }
 
-/** What a turn has cost. */
+/** The cost of one backup attempt. */
 export interface BackupEffort {
   readonly durationMs: number;
   readonly diskReadBytes: number;
@@ -156,7 +156,7 @@ export type BackupCommand =
       readonly vm?: Name;
       readonly due?: { readonly sinceMs: number; readonly dueMs: number; readonly hasMissed: boolean };
     }
-  /** Takes and gives turns; see `backup-turns.ts`. */
+  /** Revokes and assigns backup slots; see `backup-turns.ts`. */
   | { readonly kind: "backup-advance" }
   | {
       readonly kind: "backup-report";

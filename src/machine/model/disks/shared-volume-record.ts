@@ -28,20 +28,20 @@ export interface Writer {
 export interface SharedVolumeRecord {
   /** The name of the image, and the key of the row. */
   readonly image: string;
-  /** It has only this image. No name is used twice, not even by a cluster that was recovered from this one. */
+  /** The Ceph namespace, which holds only this image. No name is reused, not even by a recovered cluster. */
   readonly namespace: string;
   readonly pool: Name;
   /** UUID of the VM. The VM of a draft may not exist yet. */
   readonly uuid: string;
   /** `draft`: `node` fills it. `used`: it is the volume of its VM. `dropped`: any worker may delete it. */
   readonly state: "draft" | "used" | "dropped";
-  /** The worker that has made the draft, or that had the VM last. Of a volume in use, ask the VM for its owner. */
+  /** The worker that created the draft, or that last owned the VM. For a volume in use, read the VM's `owner`. */
   readonly node: NodeId;
   /** The size of the draft, or of the deleted VM. A volume in use has the size of its VM. */
   readonly diskMib: number;
   /** The name that the VM had, if its deletion has dropped the image. */
   readonly deletedVm?: Name;
-  /** Index of the entry that began the present turn; 0 before the first. The admission of a guest ends a turn. */
+  /** The fencing epoch: the index of the entry that began it, or 0. The admission of a guest ends an epoch. */
   readonly turn: number;
   /** Index of the last admission. While it stays the same, only the process of that admission changes the image. */
   readonly admittedIndex?: number;
@@ -58,21 +58,21 @@ export interface ImageNotes {
   readonly replacing?: string;
 }
 
-/** What Ceph says about an image before a turn. */
+/** What Ceph reports about an image before a new fencing epoch. */
 export interface ImageSurvey extends ImageNotes {
-  /** The VM of this `changedIndex` does not have the disks of its image. */
+  /** The image's disk layout, if it differs from that of the VM record at `changedIndex`. */
   readonly disks?: { readonly layout: Volume; readonly changedIndex: number };
   /** The writers that the row lacks. They must be fenced, too. */
   readonly strangers?: readonly string[];
   /** Another cluster has used the image, so the metadata knows better whether a replacement is open. */
   readonly isRowOutdated?: boolean;
-  /** To be noted when the image is taken over: the first turn after a `pool confirm`. */
+  /** The claim to write into the image's metadata in the first fencing epoch after `pool confirm`. */
   readonly claimNote?: { readonly key: string; readonly value: string };
 }
 
-/** A decision that the holder of a turn commits. */
+/** A step that the worker with the present fencing epoch commits. */
 export type TurnStep =
-  /** The draft becomes the volume of its VM. `formerTurn` is the turn in which the VM's present image was copied. */
+  /** The draft becomes the VM's volume. `formerTurn` is the fencing epoch in which the present image was copied. */
   | { readonly kind: "shared-use"; readonly formerTurn?: number }
   /** The VM has its volume in this local pool of its owner, and the image is dropped. */
   | { readonly kind: "shared-leave"; readonly pool: Name }
@@ -87,7 +87,7 @@ interface AboutImage {
 }
 
 export type WriterCommand = AboutImage &
-  /** These addresses are on the blocklist. Begins a turn. */
+  /** Reports that these addresses are on the blocklist. Begins a fencing epoch. */
   (
     | { readonly kind: "writer-fence"; readonly addresses: readonly string[] }
     /** Admits all connections of one process. */
@@ -121,7 +121,7 @@ export interface DraftCreated {
   readonly image: string;
 }
 
-/** Of one command. */
+/** Maximum number of addresses per command. */
 export const mostAddresses = 1_000;
 
 const isAddress: Check = (value) =>

@@ -16,8 +16,8 @@ export function layoutOf({ diskMib, disks, nvram }: Volume): Volume {
 }
 
 /**
- * Returns the present disks that a snapshot of this size has. It serves if nothing else is known about the snapshot:
- * a new disk always begins at the end of the volume.
+ * Infers from the size of a snapshot which present disks it contains, for snapshots whose layout is unknown. This works
+ * because a new disk always begins at the end of the volume.
  */
 export function disksWithin(present: Volume, sizeMib: number): Volume {
   const disks = disksOf(present).filter((disk) => disk.port === 0 || firstOffsetOf(disk) < sizeMib);
@@ -70,7 +70,7 @@ export function lackingDisks(present: Volume, saved: Volume): readonly NewDisk[]
     .map(({ name, diskMib }) => ({ name, diskMib }));
 }
 
-/** Content that a copy of the snapshot lacks at the place where the VM has this disk. */
+/** A disk that must be copied to offset `toMib`, because a plain copy of the snapshot does not have it there. */
 export interface DiskTransfer {
   readonly source: "snapshot" | "volume";
   /** The disk as its source has it. */

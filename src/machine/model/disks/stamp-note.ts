@@ -1,7 +1,7 @@
 /**
- * The note beside the file of a volume, and what it proves. A pool or a directory that goes back in time takes the note
- * along, so its stamp is older than the record. A file that is replaced alone leaves the note behind, so the note also
- * describes the file. Neither needs a byte inside the file.
+ * The stamp note: metadata beside a volume file that detects a rollback or replacement of the file. If a pool or
+ * directory is rolled back, so is the note, and its stamp is older than the recorded one. If only the file is replaced,
+ * it differs from its description in the note. Nothing is stored inside the volume file.
  */
 
 import { isBefore, type PlacedStamp, type Stamp, type StampRecord } from "./stamp-record.ts";
@@ -18,7 +18,7 @@ export interface FileFacts {
 }
 
 export interface StampNote {
-  /** Of the VM. */
+  /** UUID of the VM. */
   readonly uuid: string;
   readonly stamp: Stamp;
   /** The file when the note was written. Absent while its worker replaces it. */
@@ -27,11 +27,11 @@ export interface StampNote {
   readonly isSealed?: true;
   /** The stamp came from the owner. */
   readonly isCopy?: true;
-  /** The latest stamp that the second copy has confirmed. */
+  /** The latest stamp that the replica has confirmed. */
   readonly shared?: PlacedStamp;
-  /** A run that the log had recorded for this file. No record goes back, unless the log does. */
+  /** A run that the log has recorded for this file. A lower run in the record proves that the log was rolled back. */
   readonly recordedRun?: number;
-  /** An index that the log of this worker had for good (`shell/log-rollback.ts`). */
+  /** An index that was committed and durable in this worker's log (`shell/log-rollback.ts`). */
   readonly logIndex?: number;
 }
 
@@ -53,17 +53,17 @@ export interface StampedFile {
 export type Mismatch = "older" | "newer" | "unstamped" | "foreign" | "replaced" | "shorter";
 
 /**
- * The stamp is right, but the file is not as its note says. Only a comparison shows whether its content has changed.
- * `backdated`: its time is earlier. `written`: its time is later. `copied`: so is the file itself.
- * `relocated`: only the file is a later one, as after `cp -a` of a disk whose guest has crashed.
+ * The stamp matches, but the file differs from its note. Only a comparison shows whether the content has changed.
+ * `backdated`: the mtime is earlier. `written`: the mtime is later. `copied`: the file was recreated, and has a later
+ * mtime. `relocated`: it was recreated with about the same mtime, as after `cp -a` of a disk whose guest has crashed.
  */
 export type Doubt = "backdated" | "written" | "copied" | "relocated";
 
 export type StampVerdict = "matches" | Mismatch | Doubt;
 
-/** A power cut may take the latest changes of the time of a file, because a flush does not wait for them. */
+/** A power cut may lose the latest updates of a file's mtime, because a flush does not wait for them. */
 const lostTimeMs = 60_000;
-/** Some programs and file systems keep only whole seconds, or pairs of them. */
+/** Some programs and file systems round the mtime to one or two seconds. */
 const coarseTimeMs = 2_000;
 
 export function isDoubt(verdict: StampVerdict): verdict is Doubt {
@@ -134,12 +134,12 @@ export function stampIn(uuid: string, { note }: Pick<StampedFile, "note">): Stam
   return note?.uuid === uuid ? note.stamp : undefined;
 }
 
-/** A worker may have given its file one run that the log has not got. More of them prove that the log went back. */
+/** A file may be one run ahead of the log, because it is stamped first. More proves that the log was rolled back. */
 export function isAheadOfLog(stamp: Stamp | undefined, record: StampRecord | undefined, latestRun: number): boolean {
   return stamp !== undefined && isComplete(record) && stamp.run > latestRun + 1;
 }
 
-/** Like `isAheadOfLog`, but the note also shows the loss of a single run, and after the log has got other ones. */
+/** Like `isAheadOfLog`, but `recordedRun` also detects a single lost run, even if the log has got other runs since. */
 export function provesLostEntries(
   uuid: string,
   file: StampedFile,
@@ -153,13 +153,13 @@ export function hasLostRecord(uuid: string, { note }: StampedFile, record: Stamp
   return note?.uuid === uuid && isComplete(record) && (note.recordedRun ?? 0) > (record?.run ?? 0);
 }
 
-/** A run that the log has not got is used again, because no guest has written in it. */
+/** Returns the next stamp. A run that the log has not recorded is reused, because no guest has written during it. */
 export function nextStamp(present: Stamp | undefined, record: StampRecord | undefined, latestRun: number): Stamp {
   if (present !== undefined && isComplete(record) && present.run === latestRun + 1) return present;
   return { run: Math.max(latestRun, present?.run ?? 0) + 1, tick: 0 };
 }
 
-/** Whether the log has all stamps that it was given for this file. */
+/** Returns whether the file has a record that cannot have lost stamps in a recovery. */
 export function isComplete(record: StampRecord | undefined): boolean {
   return record !== undefined && record.isRecovered !== true;
 }

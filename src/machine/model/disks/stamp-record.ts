@@ -1,7 +1,7 @@
 /**
- * Stamps say which moment of a volume a file has, like the generation identifiers of DRBD. A stamp lies beside its
- * file, so it goes back in time with it (`stamp-note.ts`). From level 8 on, the row of the VM records the stamp that
- * each worker's file has reached. A file always gets its stamp durably before the log does.
+ * A stamp identifies which version of a volume a file holds, like the generation identifiers of DRBD. It is stored
+ * beside the file, so a rollback of the storage reverts both (`stamp-note.ts`). From level 8 on, the row of the VM
+ * records the stamp of each worker's file. A stamp is always durable beside the file before the log records it.
  */
 
 import { isCount, isIdentifier, isShape, shape } from "../check-value.ts";
@@ -10,7 +10,7 @@ import type { NodeId } from "../names.ts";
 export interface Stamp {
   /** Grows before a guest starts, after it has ended, when a copy is excluded, and when a file is filled. */
   readonly run: number;
-  /** Grows while a guest writes two copies. The owner is never more than one tick ahead of the second copy. */
+  /** Grows while a guest writes two copies. The owner is never more than one tick ahead of the replica. */
   readonly tick: number;
 }
 
@@ -19,7 +19,7 @@ export interface PlacedStamp extends Stamp {
 }
 
 export interface StampRecord extends PlacedStamp {
-  /** The volume has left this run at this tick. So the file of `node` differs from it by at most one tick. */
+  /** The primary copy ended this run at this tick, so the stamp of `node` differs from it by at most one tick. */
   readonly isLast?: true;
   /** The record is from before a recovery, which may have lost later ones. */
   readonly isRecovered?: true;
@@ -30,7 +30,7 @@ export interface StampReport {
   readonly stamp: Stamp;
   /** The stamp that the file had before. */
   readonly found?: Stamp;
-  /** The latest stamp that the second copy has confirmed. */
+  /** The latest stamp that the replica has confirmed. */
   readonly copy?: PlacedStamp;
 }
 

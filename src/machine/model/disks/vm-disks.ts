@@ -11,7 +11,7 @@ import type { FormerRange, VmDisk, VmSpec } from "../records.ts";
 
 export type NewDisk = Pick<VmDisk, "name" | "diskMib">;
 
-/** A new disk that continues a deleted one, which was created at `originMib`. */
+/** A new disk that recreates a deleted one. `originMib` is the offset at which the deleted disk was created. */
 export interface RevivedDisk {
   readonly name: string;
   readonly originMib: number;
@@ -77,8 +77,8 @@ export function withNewDisk(spec: VmSpec, { name, diskMib }: NewDisk): VmSpec {
 }
 
 /**
- * Returns the disks after this one has become larger. Unless it is the last one, it gets another range: `diskMib` is
- * the size of the volume.
+ * Returns the layout after `disk` has grown to `diskMib`. Only the last disk grows in place; any other gets a new range
+ * at the end. In the result, `diskMib` is the size of the whole volume.
  */
 export function withLargerRange(
   spec: VmSpec,

@@ -53,7 +53,7 @@ export interface Relocation {
   readonly fromMib: number;
   readonly toMib: number;
   readonly diskMib: number;
-  /** When the volume has this size, the copy is complete. It becomes as large only after the copy is durable. */
+  /** The volume grows to this size only after the copy is durable, so this size proves that the copy is complete. */
   readonly untilMib: number;
 }
 

@@ -21,7 +21,7 @@ export interface CopyRecord {
   readonly isOnly?: true;
   /** Set when an entry has allowed the worker to delete the copy. */
   readonly isForgotten?: true;
-  /** Set for the second copy, which the VM writes, too. Each exclusion gives it another `sinceIndex`. */
+  /** Set for the replica, which the VM writes, too. Each exclusion gives it another `sinceIndex`. */
   readonly state?: CopyState;
   /**
    * Index of the entry until which this copy had all data of its VM. Absent if it still has, if it has no data, or if
@@ -30,7 +30,7 @@ export interface CopyRecord {
   readonly syncedIndex?: number;
   /** Set if the VM has gone on with a damaged file at this entry. The copy becomes a snapshot before it is replaced. */
   readonly keptIndex?: number;
-  /** An operator has acknowledged that a scrub found this copy different. Without room, its resync may delete it. */
+  /** An operator has acknowledged a scrub mismatch of this copy. A resync may delete the copy if space is short. */
   readonly isGivenUp?: true;
 }
 
@@ -40,7 +40,7 @@ export type CopyState = "empty" | "behind" | "in-sync";
 /** Why a guest cannot continue with its own volume: writes or flushes fail again, or it stays full. */
 export type DiskFault = "failed" | "full";
 
-/** The owner `node` asks for the move to the second copy, because this generation of the VM cannot use its volume. */
+/** The owner `node` asks for the move to the replica, because this generation of the VM cannot use its volume. */
 export interface Rescue {
   readonly uuid: string;
   readonly node: NodeId;

@@ -25,9 +25,9 @@ export interface ShardRecord extends ShardMembers {
   readonly shard: number;
   /** The id of its Raft group. Null until the founder has begun. */
   readonly group: string | null;
-  /** The node that founds it. Null when it is open: only then it gets requests. */
+  /** The node that founds the shard. Null once the shard is open; only then does it get requests. */
   readonly founder: NodeId | null;
-  /** While a lost shard is founded anew: the group from whose remains, or "" if it begins without keys. */
+  /** During the recovery of a lost shard: the group whose surviving data is used, or "" to start empty. */
   readonly source?: string;
   /** Nodes that are no longer wanted, but may still be members. They keep the group running. */
   readonly leaving: readonly NodeId[];
@@ -39,7 +39,7 @@ export interface ShardRecord extends ShardMembers {
   readonly indexes?: ShardIndexes;
 }
 
-/** Where the history of a shard's keys continues. No key has changed after `quiet` and up to `opened`. */
+/** Links a shard's indexes to those of its parent. No key has changed after `quiet` and up to `opened`. */
 export interface ShardIndexes {
   /** The entry of the parent that gave the keys away. */
   readonly parted: number;
@@ -58,7 +58,7 @@ export interface ShareRecord extends Layout {
   readonly gave: readonly { readonly shard: number; readonly index: number }[];
   /** The keys of the shards up to this number are deleted here. */
   readonly dropped: number;
-  /** Where the deletion for `count` shards continues. */
+  /** Cursor of the running deletion of the keys that belong to the first `count` shards. */
   readonly dropping?: { readonly count: number; readonly after: string };
   /** Batches up to this id are over in this group, except those that are `pending`. */
   readonly batchesUpTo: number;
@@ -73,7 +73,7 @@ export type ShardCommand =
   | { readonly kind: "shards-set"; readonly count: number; readonly depth?: number; readonly voters?: number }
   | { readonly kind: "shard-prefer"; readonly shard: number; readonly node: NodeId | null }
   | { readonly kind: "shard-retire"; readonly node: NodeId; readonly isRetiring: boolean }
-  /** Gives up `group`, which has lost its quorum. The founder begins with what it has of it, or with nothing. */
+  /** Gives up `group`, which has lost its quorum. The founder starts from its own data of that group, or empty. */
   | {
       readonly kind: "shard-recover";
       readonly shard: number;

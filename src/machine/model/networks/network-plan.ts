@@ -19,7 +19,7 @@ export interface NetworkPlan {
   readonly peers: readonly NetworkMember[];
   /** The guests that may run on this worker. */
   readonly guests: readonly LocalGuest[];
-  /** The machine of each VM, by its MAC address. It serves only to forget other places. */
+  /** The host of each VM, by its MAC address. It is used only to delete stale forwarding entries. */
   readonly places: Readonly<Record<string, string>>;
   /** Addresses by the names of network and VM: of this network, and of the others that the guests here are in. */
   readonly names: Readonly<Record<string, Readonly<Record<string, string>>>>;
@@ -44,7 +44,7 @@ export interface LocalGuest {
   readonly address: string;
   /** All networks of the guest, whose names it may resolve. */
   readonly networks: readonly string[];
-  /** Whether it may resolve other names, too. */
+  /** Whether the guest may also resolve external names. */
   readonly hasWayOut: boolean;
 }
 
@@ -53,7 +53,7 @@ export interface NetworkPort extends PublishedPort {
   readonly guestAddress: string;
 }
 
-/** What a worker has found out about the way to another one. */
+/** What a worker has measured about the network path to another worker. */
 export interface PeerProbe {
   readonly node: NodeId;
   /** An ARP packet of the other worker has arrived. It has no checksum. */

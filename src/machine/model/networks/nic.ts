@@ -38,7 +38,7 @@ export function isOnUserNetwork({ network, bridge }: Nic): boolean {
   return network === undefined && bridge === undefined;
 }
 
-/** Returns the interface to which the published ports of every worker lead. Without one, only the owner has them. */
+/** Returns the interface to which all workers forward the published ports. Without it, only the owner listens. */
 export function portNic({ nics }: Pick<VmSpec, "nics">): Nic | undefined {
   return nics?.find(isOverlay);
 }

@@ -1,4 +1,4 @@
-/** What a VM in networks has for itself in the whole cluster, in the form of traces: addresses and published ports. */
+/** The addresses and published ports that a VM in networks holds exclusively in the cluster, in trace format. */
 
 import { hostOf } from "../../../base/ip-address.ts";
 import { portNic } from "./nic.ts";

@@ -72,7 +72,7 @@ const nicChecks = {
 };
 const isPlainNic = isShape(shape({}, nicChecks));
 
-/** The network knows the prefix length. */
+/** Accepts an IPv4 address with or without a prefix length, because the network defines the length. */
 const isNetworkAddress: Check = (value) => (isCidr(value) === null ? null : isIpv4(value));
 const isNetworkNic = isShape(shape({ network: isName }, { ...nicChecks, addresses: isListOf(isNetworkAddress, 1) }));
 
@@ -147,7 +147,7 @@ export function bridgeMissing(worker: WorkerRecord, spec: VmSpec): Phrase | null
 
 /** An address that only one VM on a bridge or in a private network may have. */
 export interface Connection {
-  /** The link and the address, in one spelling. */
+  /** The link and the address, in canonical form. */
   readonly key: string;
   readonly nic: Nic;
   /** For people. */
@@ -182,8 +182,8 @@ export function addressKey(link: Link, { family, value }: IpAddress): string {
 }
 
 /**
- * Returns the addresses to show. Those in networks come first and are always known. Beside them, that of the user
- * network would only mislead.
+ * Returns the addresses to show. Those that networks have assigned come first, and are always known. If there are any,
+ * the address on QEMU's user network is omitted, because it would mislead.
  */
 export function shownAddresses(vm: VmRecord): readonly string[] {
   const assigned = nicsOf(vm.spec).flatMap(({ network, addresses = [] }) => (network === undefined ? [] : addresses));

@@ -11,7 +11,7 @@ export interface Drain {
   readonly sinceIndex: number;
   /**
    * Only the drain of an operator empties the worker. The others prepare a short absence of the machine, so stopped
-   * VMs, second copies and snapshots stay.
+   * VMs, replicas and snapshots stay.
    */
   readonly by: "operator" | "maintenance" | "shutdown";
   /** Absent: no VM moves live. */

@@ -66,7 +66,7 @@ export interface Migration {
   readonly extras?: readonly MachineExtra[];
   /** The copying of the VM's volume, which takes place before the VM changes its owner. */
   readonly disk?: VolumeTransfer;
-  /** For a live migration: the second copy, if it was in sync at the beginning. It stays so, or the move fails. */
+  /** For a live migration: the replica, if it was in sync at the beginning. It stays so, or the move fails. */
   readonly copy?: { readonly node: NodeId; readonly since: number };
   /** The move has given the VM another pool. If the move fails, the VM keeps its present one. */
   readonly setsStorage?: true;

@@ -1,15 +1,15 @@
 /**
- * VMs that are bound to their worker (row D9). The process of such a VM is free: it has no deadline, and runs on
- * without lease, daemon and quorum. A free process runs only where the latest record binds its VM. So the VM leaves
- * only after this worker has reported that the process is gone, or an operator has asserted that its machine is off.
+ * VMs that are pinned to their worker (row D9). The process of such a VM is *free*: it has no deadline, and keeps
+ * running without lease, daemon and quorum. It runs only on the worker to which the latest record pins the VM. So the
+ * VM leaves only after this worker has reported the end of the process, or after a fencing confirmation.
  *
- * `failover` goes to `never` at once. A deadline never comes back to a process, so `lease` waits in `next` like other
- * settings of the next start.
+ * Setting `failover` to `never` takes effect at once. A free process cannot get a deadline again, so a change to
+ * `lease` waits in `next` until the next start.
  */
 
 import type { VmRecord } from "../records.ts";
 
-/** `ending`: the VM is bound until its present process has ended. */
+/** `ending`: the VM stays pinned until its present process has ended. */
 export type Bond = "never" | "ending";
 
 export function bondOf({ spec, next }: VmRecord): Bond | undefined {

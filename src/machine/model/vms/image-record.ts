@@ -170,7 +170,7 @@ export function manifestProblem({ kernel, initrd, disk, iso, cmdline, boot }: Im
   return isKernel ? "a disk that boots by itself takes no kernel, initrd or cmdline" : null;
 }
 
-/** Viewers read it, so it has neither a user nor a query. */
+/** Viewers can read the URL, so it must contain neither credentials nor a query. */
 const isPublicUrl: Check = (value) =>
   typeof value === "string" &&
   value.length <= originUrlLimit &&

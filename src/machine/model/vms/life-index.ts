@@ -46,7 +46,7 @@ export class LifeIndex<Event extends LifeEvent, Life extends Lifetime<Event> = L
   readonly #byName = new Map<string, Life>();
   readonly #names = new Map<Life, string>();
 
-  /** A uuid that is null or empty is not known. Without a name, only the uuid counts. */
+  /** Finds a workload by uuid, or by name if its uuid or the given one is unknown (null or empty). */
   find(uuid: string | null, name?: string): Life | undefined {
     const holder = name === undefined ? undefined : this.#byName.get(name);
     return this.#byUuid.get(uuid) ?? (uuid && holder?.uuid ? undefined : holder);
@@ -79,7 +79,7 @@ export class LifeIndex<Event extends LifeEvent, Life extends Lifetime<Event> = L
     return name !== undefined && this.#byName.get(name) === life ? name : null;
   }
 
-  /** The name of a deleted workload is null. A gap may hide that another life has lost the name. */
+  /** Null means deleted. Takes the name from any other workload, whose renaming may be in a gap of the event log. */
   setName(life: Life, name: string | null): void {
     const former = this.nameOf(life);
     if (former !== null) this.#byName.delete(former);

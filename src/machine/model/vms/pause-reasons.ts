@@ -18,20 +18,21 @@ const endedBy = {
   user: ["resume"],
   /** Its memory is being sent, or was sent. QEMU stops it for the last part, after which it may run elsewhere. */
   leaving: ["resume", "cancel-move"],
-  /** It arrives by live migration with a second copy, and its worker has not resumed it yet. */
+  /** It arrives by live migration with a replica, and its worker has not resumed it yet. */
   arriving: ["arrive", "unlink"],
-  /** The log says that its second copy is in sync, but its writes would not reach that copy yet. */
+  /** The log says that its replica is in sync, but its writes would not reach that copy yet. */
   "awaits-link": ["link", "unlink"],
-  /** Its block nodes are being changed, or its disk is being compared with the second copy. */
+  /** Its block nodes are being changed, or its disk is being compared with the replica. */
   "link-work": ["finish-link-work"],
   /**
-   * A write to its second copy has failed, and the log has not excluded the copy yet. After an aborted live migration,
-   * QEMU cannot unlink a guest until it has run. Its next write fails again, as the server takes no second connection.
+   * A write to the replica has failed, and the log has not excluded the replica yet. After an aborted live migration,
+   * QEMU cannot detach the replica until the guest has run. The next write then fails again, because the replica's
+   * server accepts no second connection.
    */
   "copy-failed": ["unlink", "abort-move"],
   /** Its disk has returned an error. Each of these steps repeats the request, and QEMU stops again if that fails. */
   "disk-error": ["retry", "resume", "finish-link-work"],
-  /** A flush of its linked disk has failed, so writes may be lost. QEMU would forget that error at an unlink. */
+  /** A flush of its replicated disk has failed, so writes may be lost. An unlink would clear QEMU's error. */
   "lost-writes": [],
   /** Its disk is in Ceph, and the cluster cannot fence it yet. */
   "awaits-admission": ["admit"],
@@ -51,7 +52,7 @@ export class PauseReasons {
     return this.#reasons.size === 0;
   }
 
-  /** Whether the link to the second copy holds the guest. Nothing else may write or move its disk then. */
+  /** Whether the guest is paused because of its replica. Nothing else may write or move its disk then. */
   get isHeldByLink(): boolean {
     return ofLink.some((reason) => this.has(reason));
   }

@@ -14,7 +14,7 @@ import { nicsOf } from "../networks/nic.ts";
 import { clocks, diskBuses, firmwares, nicModels } from "./pc-settings.ts";
 import { disksOf } from "../disks/volume-layout.ts";
 
-/** What a change needs before the guest has it. With `first-boot`, only a guest that has never booted is sure to. */
+/** What must happen before a change takes effect. `first-boot` reliably affects only a guest that never booted. */
 export type Need = "nothing" | "next-start" | "first-boot" | "new-vm";
 
 /** The type of a plain setting. Zero, false and the empty text mean that the VM does not have the setting. */
@@ -55,7 +55,7 @@ export interface VmSetting extends Partial<PlainColumns> {
   /** Its part of the field `cloudInit`. */
   readonly part?: keyof CloudInit;
   readonly needs: Need;
-  /** For a setting of the next start: whether the process of this specification can get a new value nevertheless. */
+  /** For a `next-start` setting: whether a running process with this specification can still take a new value. */
   readonly isAtOnce?: (spec: VmSpec) => boolean;
   /** The value that is compared and shown. Default: that of its first field. */
   readonly value?: (spec: VmSpec) => unknown;

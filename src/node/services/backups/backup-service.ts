@@ -64,7 +64,7 @@ function headOf(parts: BackupParts, { layout, groups: [meta, ...others] }: Snaps
   };
 }
 
-/** The schedule stays encrypted, so a restored cluster writes nothing in clear. */
+/** Removes the backup key but keeps encryption on, so that a restored cluster writes no plaintext backups. */
 function withoutKey(value: string): string {
   const record = JSON.parse(value) as ScheduleRecord;
   if (record.encryption === undefined) return value;

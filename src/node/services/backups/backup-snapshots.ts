@@ -55,7 +55,7 @@ const pageRows = 1_000;
 const answerMs = 3_000;
 const retryMs = 100;
 
-/** Repeats until the snapshots fit. The caller must close them. */
+/** Retries until the snapshots of all groups are consistent with each other. The caller must close them. */
 export async function openSnapshots(parts: SnapshotParts, reading: Reading): Promise<Snapshots> {
   for (;;) {
     const opened: GroupSnapshot[] = [];
@@ -91,7 +91,7 @@ async function openOnce(parts: SnapshotParts, reading: Reading, opened: GroupSna
 const answerTime = ({ deadline }: Reading): number =>
   Math.max(retryMs, Math.min(answerMs, deadline - monotonicClock()));
 
-/** Takes the snapshot from the first member that gives one: from this node if its state will do, or from the latest. */
+/** Tries the members in order: this node first for a consistent read, then the highest applied index first. */
 async function openShard(parts: SnapshotParts, shard: number, group: GroupId | null, reading: Reading) {
   const { replica, shards } = parts;
   const { self } = replica.raft;

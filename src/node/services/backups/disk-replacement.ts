@@ -88,7 +88,7 @@ export async function replaceDisk(
   return { ...answer, ...(await outcomeOf(handover, request.polls ? pollMs : Infinity)) };
 }
 
-/** A pool that cannot rename a volume copies it, which may take longer than any call. */
+/** Returns the progress after `waitMs`: a pool that cannot rename a volume copies it, which may outlast any call. */
 async function outcomeOf({ done, former, copied }: Handover, waitMs: number): Promise<Init<ReplaceDiskResponse>> {
   if (!(await settlesWithin(waitMs, done))) return { isRunning: true, copied: copied() };
   await done;

@@ -46,7 +46,7 @@ export function restoreHandlers(parts: Parts): RestoreHandlers {
       const target = await targetOf(parts, asked.schedule, context);
       const listing = (asked.onlyHere ? ownFiles : allFiles)(parts, target, asked, context);
       if (!isHidden(ProjectScope.of(parts.replica, context.caller), target.schedule)) return listing;
-      // A schedule that had a VM of the user may still have its files. All else about it stays hidden.
+      // A hidden schedule may still have backups of one of the user's VMs. Return only those files.
       const { files = [], truncated = false } = (await listing.catch(recover(undefined, UserError))) ?? {};
       if (files.length === 0 && !asked.onlyHere) throw missingSchedule(target.schedule);
       return { files, truncated };

@@ -177,12 +177,12 @@ function settingsOf(asked: SetScheduleRequest, stored: S3Access | undefined): Sc
     keep: Object.fromEntries(Object.entries(keep ?? {}).filter(([, count]) => count !== 0)),
     ...(parallel !== 0 && { parallel }),
     ...(bandwidthMib !== 0 && { bandwidthMib }),
-    // The state machine refuses other words.
+    // The cast is safe, because the state machine validates the value.
     ...(test !== "" && { test: test as "weekly" }),
   };
 }
 
-/** It has no field for a key. */
+/** The view never contains a key. */
 function scheduleView(
   name: string,
   { settings, encryption }: Pick<ScheduleRecord, "settings" | "encryption">,

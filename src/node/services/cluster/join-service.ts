@@ -25,7 +25,7 @@ export async function joinCluster(
 ): Promise<Init<JoinClusterResponse>> {
   const { id: nodeId, name } = parts.self;
   if (parts.clusterId() !== "") {
-    // This comes before the token is used, with which the cluster would add a node that can never follow it.
+    // Check before using the token, or the cluster could add a node that can never replicate its log.
     const node = { nodeId, name, dataDir: parts.dataDir, clusterId: parts.clusterId(), epoch: parts.epoch() };
     const standing = await standingOf({ ...node, retired: null }, { seeds: [seedAddress], token, keepDisks });
     if (standing === "unknown" && keepDisks) throw seedIsSilent([seedAddress]);

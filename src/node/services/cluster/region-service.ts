@@ -22,7 +22,7 @@ export async function preferLeader(
     requests.execute(oneTimeEnvelope({ kind: "region-prefer", ...wanted }), timeoutMs);
   if (region === "") {
     const prefer = () => changes.prefer(node === "" ? null : node, timeoutMs);
-    // The first call refuses a wrong node. The leader may undo it while a region is preferred.
+    // The first call validates the node. The leader may undo it while a region is preferred, so it is then repeated.
     let changed = await prefer();
     if (preferredRegionOf(replica.machine) !== "") changed = await setRegion({}).then(prefer);
     return { nodeId: changed.id ?? "", configurationIndex: changed.index, region };

@@ -27,7 +27,7 @@ export function shutdownHandlers(
       await prepare(context);
       const survey = await surveyMembers(parts, memberTimeOf(context));
       const machines = survey.flatMap(({ id, name, status }) => {
-        // If no machine were awaited, the cluster would start again at once.
+        // Always include this machine: with no machine to wait for, the cluster would start again at once.
         const boot = id === parts.self.id ? presentBoot() : status?.boot;
         return boot === undefined ? [] : [{ node: id, name: name as Name, boot }];
       });

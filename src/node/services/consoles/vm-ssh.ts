@@ -52,7 +52,7 @@ export async function* sshOf(
   yield* relayedStream(inputs, session, guest, context.signal);
 }
 
-/** The guest may still be booting. */
+/** Retries for up to `waitMs`, because the guest may still be booting. */
 async function connectInTime(parts: VmServiceParts, vm: VmRecord, waitMs: number, signal: AbortSignal) {
   const { name } = vm.spec;
   const endMs = performance.now() + waitMs;
@@ -74,7 +74,7 @@ async function connectInTime(parts: VmServiceParts, vm: VmRecord, waitMs: number
   }
 }
 
-/** None of these can lead anywhere but to this guest. */
+/** Returns the ways to connect to the SSH port. None of them can reach another host than this guest. */
 async function waysTo(parts: VmServiceParts, vm: VmRecord, signal: AbortSignal): Promise<(() => Promise<Socket>)[]> {
   const { spec, uuid } = vm;
   const connectUserPort = (await parts.consoleOf(uuid))?.connectUserPort;

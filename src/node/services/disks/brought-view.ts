@@ -34,7 +34,7 @@ export function formerWorkerAdvice(machine: MachineState, vm: VmRecord): string 
   }
 }
 
-/** A new worker may have taken the name. */
+/** Returns the former worker's name, or its id if a new worker has taken the name. */
 function unambiguousName(machine: MachineState, { node, name }: FormerWorkerRecord): string {
   return listWorkers(machine).some(({ worker }) => worker.name === name && worker.node !== node) ? node : name;
 }

@@ -101,7 +101,10 @@ export async function changeCephPool(
   return { index: machine.lastIndex, pool: sharedPoolView(machine, command.name) ?? before };
 }
 
-/** Only Ceph can tell which of two clusters has confirmed last. The claim precedes the entry that lets workers act. */
+/**
+ * Claims the pool in Ceph, which alone can tell which of two clusters confirmed it last. Must precede the log entry
+ * that lets workers use the pool.
+ */
 async function claimAnywhere(parts: CephParts, name: Name, endMs: number): Promise<void> {
   const { machine } = parts.replica;
   const others = [...machine.workers.keys()].filter((node) => node !== parts.self.id && !isExpired(machine, node));
@@ -148,7 +151,7 @@ export function tryCeph(parts: CephParts, asked: TryCephRequest): Promise<Init<T
   if (asked.claims) return claimHere(parts, asked.name);
   return parts.poolDuty.cephPools.withTrial(checkedAccess(asked.name, asked.ceph), async (ceph) => {
     if (!asked.examines) return { problem: (await accessProblem(ceph)) ?? "" };
-    // A cluster that may be a trial beside the living one changes nothing in Ceph, nor does one that has lost the pool.
+    // Write nothing if the pool is unconfirmed (this may be a trial recovery), or if another cluster has claimed it.
     const mayWrite = async (): Promise<boolean> =>
       parts.replica.machine.sharedPools.get(asked.name)?.isUnconfirmed !== true &&
       !(await promiseOf(hasLostPool(new PoolObject(ceph, parts.clusterId()), parts.epoch())));

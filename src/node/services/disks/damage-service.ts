@@ -39,7 +39,7 @@ function mayBeSalvaged(vm: VmRecord): boolean {
   return vm.disk === "made" && vm.migration === undefined && hasNoProcess(vm);
 }
 
-/** Lets a VM whose worker has a lease go on with a damaged file. Returns a sentence about that, or "". */
+/** Asks the VM's worker to accept a damaged file. Returns a note on the VM's data for the user, or "". */
 export async function salvageAtOwner(parts: VmServiceParts, vm: VmRecord, context: CallContext): Promise<string> {
   if (!mayBeSalvaged(vm)) return "";
   if (vm.owner === parts.self) return parts.salvage(vm);

@@ -117,7 +117,7 @@ function requireOwnChoice(machine: MachineState, vm: VmRecord, wanted: NodeId | 
   );
 }
 
-/** A worker that has just died still has its lease. */
+/** Throws unless the worker answers now. Its lease proves nothing, because it may have just died. */
 async function requireAnswer(parts: VmServiceParts, vm: VmRecord, node: NodeId, context: CallContext): Promise<void> {
   const silent = await callRoll(parts, memberTimeOf(context), (hasAnswered) => (hasAnswered(node) ? null : node));
   if (silent === null) return;

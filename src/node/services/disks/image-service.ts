@@ -201,7 +201,7 @@ function viewOf({ replica }: ImageServiceParts, image: ImageRecord, vms: readonl
   };
 }
 
-/** An image keeps its digest. That of an ISO image from release 0.2.0 does not depend on its content. */
+/** An unchanged image keeps its stored digest, which for ISO images of release 0.2.0 does not depend on content. */
 function digestFor(present: ImageRecord | undefined, manifest: ImageManifest): string {
   const digest = manifestDigest(manifest);
   return present !== undefined && manifestDigest(present.manifest) === digest ? present.digest : digest;

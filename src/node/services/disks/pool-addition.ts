@@ -17,13 +17,13 @@ export interface AdditionParts extends ServiceParts {
 }
 
 const mebibyte = 2 ** 20;
-/** So many fit into a message. */
+/** Maximum number of listed disks, so that the response fits into one message. */
 const mostListed = 2_000;
 
 export function membersOf({ replica, clusterId }: ServiceParts): Members {
   const { configuration } = configurationInForce(replica.raft);
   const { leases, former } = replica.machine;
-  // The state machine asks the second question, and the removal is complete only when it has its answer.
+  // The state machine goes by `leases` and `former`, so a removal is complete only when these show it, too.
   const isPresent = (node: NodeId): boolean => isMember(configuration, node) || (leases.has(node) && !former.has(node));
   return { clusterId: clusterId(), isMember: isPresent };
 }

@@ -1,4 +1,4 @@
-/** What users see of the second copies of volumes. */
+/** What users see of the replicas of volumes. */
 
 import { isProtected, lastingLack, takeoverProblem } from "../../../machine/decisions/failover/takeover.ts";
 import { copiesOn, type HeldCopy, lastCopiesOn } from "../../../machine/decisions/disks/copy-guard.ts";
@@ -30,7 +30,7 @@ export interface SecondCopyView {
 
 const namedLimit = 10;
 
-/** Returns undefined for a VM that needs no second copy. */
+/** Returns undefined for a VM that needs no replica. */
 export function secondCopyView(machine: MachineState, vm: VmRecord): SecondCopyView | undefined {
   if (!wantsSecondCopy(vm.spec)) return undefined;
   const copy = secondCopyOf(machine, vm.uuid);
@@ -63,7 +63,7 @@ export function copySizeMib(machine: MachineState, { uuid, state, diskMib }: Cop
   return vm === undefined ? diskMib : usedMib(vm.spec);
 }
 
-/** Finds the VMs that could not fail over although they should have a second copy. */
+/** Finds the VMs that could not fail over although they should have a replica. */
 export async function missingCopies(machine: MachineState): Promise<Init<MissingCopies>> {
   const isMissing = (vm: VmRecord): boolean =>
     wantsSecondCopy(vm.spec) && vm.desired !== "deleted" && mayHaveData(vm) && !isProtected(machine, vm);

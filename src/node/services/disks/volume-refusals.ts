@@ -73,7 +73,7 @@ export async function refuseLastCopy(parts: RefusalParts, copy: CopyRecord): Pro
   if (objection !== null) throw errorOf(machine, sacrifice, objection);
 }
 
-/** Throws if the settings give up the second copy or the failover, and the owner gives no answer within `mostMs`. */
+/** Throws if the settings give up the replica or the failover, and the owner gives no answer within `mostMs`. */
 export async function refuseLostFailover(
   parts: RefusalParts,
   command: Extract<VmCommand, { kind: "vm-set" }>,
@@ -81,7 +81,7 @@ export async function refuseLostFailover(
 ): Promise<void> {
   const { machine } = parts.replica;
   const vm = getVm(machine, command.name);
-  // The log gives all other refusals.
+  // Leave an unknown VM or an invalid command for the state machine to refuse.
   if (vm === undefined || commandProblem(command, levelOf(machine)) !== null) return;
   const decision = decideSet(machine, command, 0);
   const changed = decision.accepted ? decision.writes.find((write) => write.table === "vm")?.record : undefined;

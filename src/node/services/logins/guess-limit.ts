@@ -11,7 +11,7 @@ export interface Guesser {
   /** IP address. */
   readonly source: string;
   readonly name: string;
-  /** A mark that was verified. */
+  /** The verified `deviceMark` of a browser that has logged in before, or null. */
   readonly device: string | null;
 }
 
@@ -20,14 +20,14 @@ interface Count {
   readonly atMs: number;
 }
 
-/** Failures without a pause: for one name, and for all names of one address. */
+/** Failures allowed before throttling: for one name, and for all names from one address. */
 const free = { name: 5, source: 20 };
 const pause = { firstMs: 1_000, lastMs: 60_000 };
 const forgetMs = 15 * 60_000;
 const mostCounts = 10_000;
 
 export class GuessLimit {
-  /** The latest last. */
+  /** Ordered by the last attempt, oldest first. */
   readonly #counts = new Map<string, Count>();
 
   /**
@@ -55,7 +55,7 @@ export class GuessLimit {
     return 0;
   }
 
-  /** The address gets back only this attempt. Otherwise its own account would give a guesser new ones. */
+  /** Refunds only this attempt to the address. Otherwise attackers could reset its count with their own account. */
   succeed(guesser: Guesser): void {
     for (const [key, allowed] of keysOf(guesser)) {
       const count = this.#counts.get(key);

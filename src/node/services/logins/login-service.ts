@@ -126,7 +126,7 @@ class Logins {
     this.#begin(guesser);
     const isRight = await this.#queue.run(guesser.device !== null, () => isPassword(password, hash));
     if (!isRight || user === undefined || hash === undefined) {
-      // A wrong name may be a password in the wrong field.
+      // Do not log an unknown name: it may be a password typed into the wrong field.
       this.#parts.log.warn("a login was refused", { user: user === undefined ? "(unknown)" : name, source });
       throw new UserError("UNAUTHENTICATED", "the name or the password is wrong", {
         next: "If you have forgotten the password, ask an admin for a new link.",
@@ -178,7 +178,7 @@ class Logins {
     await requests.linearize(timeoutOf(context));
     const settings = this.#oidc();
     const { issuer } = settings;
-    // Each attempt makes this daemon call the provider.
+    // Throttle these attempts too, because each makes this daemon call the provider.
     const guesser = { source, name: `/${hashOfSecret(seed)}`, device: null };
     this.#begin(guesser);
     const { subject, names, groups, role, projects } = await this.#provider.finish(settings, seed, url);

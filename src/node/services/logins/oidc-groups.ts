@@ -18,7 +18,7 @@ function fieldOf(object: unknown, name: string): unknown {
   return hasField ? (object as Claims)[name] : undefined;
 }
 
-/** Throws if the claims do not tell which groups the user has. That is no reason to take anything from the user. */
+/** Throws if the claims leave the user's groups unknown. Unlike an empty list, that must not revoke any rights. */
 export function requireKnownGroups(claims: Claims, name: string): void {
   // Google has no groups, so addresses take their place. At other providers, users can enter any address.
   if (name === "email" && String(claims["email_verified"]) === "false")

@@ -37,7 +37,7 @@ function hashLike(model: string, password: string): Promise<string> {
   );
 }
 
-/** Returns the mark of a browser that has known the password with this hash. */
+/** Returns a token which proves that a browser has logged in with the password that has this hash. */
 export function deviceMark(hash: string, id = randomBytes(16).toString("base64url")): string {
   return `${id}.${createHmac("sha256", hash).update(id).digest("base64url")}`;
 }
@@ -46,7 +46,7 @@ export function isDeviceMark(mark: string, hash: string | undefined): boolean {
   return isSame(deviceMark(hash ?? nobodys, mark.split(".")[0]), mark) && hash !== undefined;
 }
 
-/** Takes the same time wherever the texts differ. */
+/** Compares in constant time. */
 export function isSame(one: string, other: string): boolean {
   const a = Buffer.from(one);
   const b = Buffer.from(other);

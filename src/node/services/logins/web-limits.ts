@@ -37,7 +37,7 @@ export function limitWeb(handlers: ServiceHandlers): ServiceHandlers {
       createApiToken: refusingTokens(cluster.createApiToken, "create a token"),
       createToken: refusingTokens(cluster.createToken, "create a token"),
       startMaintenance: refusing(cluster.startMaintenance, "run a command on the workers", ({ run }) => run !== ""),
-      // The process would get the key in any file that it names.
+      // Otherwise the web process could obtain any private key, by naming its file as the console's key.
       setWeb: refusingTokens(
         refusing(cluster.setWeb, "choose the files of its certificate", ({ files }) => files !== null),
         "change the console",

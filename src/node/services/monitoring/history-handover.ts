@@ -23,8 +23,9 @@ export function withHandover(parts: HistoryParts, handlers: Removals): Removals 
 }
 
 /**
- * Returns the context with the time that is left. It throws only while a copy is under way: a dead member, an older
- * release or a full disk must not block a removal. The change itself refuses wrong names.
+ * Lets a remaining voter copy the event log, and returns the context with the time that is left. Throws only while a
+ * copy is in progress: a dead member, an older release or a full disk must not block a removal. The membership change
+ * itself refuses unknown names.
  */
 async function handOver(
   parts: HistoryParts,

@@ -58,7 +58,7 @@ async function readProcesses(): Promise<ReadonlyMap<number, Counted>> {
     );
     if (counted !== null) processes.set(pid, counted);
   };
-  // The writes of the log wait for the same threads as these reads.
+  // Read only a few files at a time, because log writes use the same thread pool.
   for await (const slice of slicesOf(pids, filesAtOnce)) await Promise.all(slice.map(read));
   return processes;
 }

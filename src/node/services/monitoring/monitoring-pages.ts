@@ -22,10 +22,10 @@ export interface MonitoringParts {
   readonly linearize: (timeoutMs: number) => Promise<void>;
 }
 
-/** A leader with such a disk has long given up its leadership. */
+/** A log write that takes this long counts as stalled. A leader would have stepped down much earlier. */
 const stalledMs = 30_000;
 const readyWithinMs = 2_000;
-/** Everybody may request `/readyz`, and a consistent read costs messages to other nodes. */
+/** How long a result of `/readyz` is cached: anyone may request it, and a consistent read involves other nodes. */
 const readyForMs = 1_000;
 
 /** Returns why the check fails, or null. */

@@ -106,7 +106,7 @@ function settingsView(name: string, settings: TargetSettings): Omit<NotifyTarget
   };
 }
 
-/** They have no field for a secret. */
+/** The views never contain a secret. */
 export function targetViews(machine: MachineState): readonly NotifyTargetView[] {
   const changes = changesAfter(machine, 0);
   return machine.targets.keys().map((name) => {

@@ -35,7 +35,7 @@ interface Part extends Pick<NetworkWorker, "pid" | "probes"> {
   readonly findings: readonly Init<NetworkStatusResponse["findings"][number]>[];
 }
 
-/** Without a quorum, the state that a node has must do. A network that it does not know yet gets more time. */
+/** Wait for a consistent read before falling back to local state. It is longer if the network is unknown here. */
 const catchUpMs = 1_000;
 
 export async function networkStatus(

@@ -6,20 +6,20 @@ import type { RestoreOrder, SavedVmHead, TargetFile } from "../../../schedule/ta
 import { requireQuota, requireSettings } from "./new-vm-rights.ts";
 import type { ProjectScope } from "./project-scope.ts";
 
-/** It says neither whose the file is, nor why it is refused. */
+/** The error reveals neither the owner of the file nor the exact reason. */
 function foreignBackup(): UserError {
   return new UserError("FORBIDDEN", "the file is no backup that this cluster has taken of a VM of your projects", {
     next: "Choose another file, or ask an operator of the whole cluster.",
   });
 }
 
-/** The VM must have been in a project of the user then, and must not have left the projects since. */
+/** The VM must have been in one of the user's projects at backup time, and still be in one if it exists. */
 function namesOwnVm(scope: ProjectScope, { uuid, spec }: Pick<SavedVmHead, "uuid" | "spec">): boolean {
   const present = getVmByUuid(scope.machine, uuid);
   return scope.hasProject(spec.project) && (present === undefined || scope.hasVm(present));
 }
 
-/** For a file that the user sends, and so can read. */
+/** Checks a backup that the user uploads. The check is weaker, because the user can read that file anyway. */
 export function requireOwnBackup(scope: ProjectScope, saved: Pick<SavedVmHead, "uuid" | "spec">): void {
   if (!namesOwnVm(scope, saved)) throw foreignBackup();
 }

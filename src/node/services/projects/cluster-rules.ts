@@ -30,7 +30,7 @@ const ofNode = [
   "caller",
   "opened",
 ] as const;
-/** A plan shows the same to those who create a VM. */
+/** The visible fields of a worker. Anyone who creates a VM sees the same in its placement plan. */
 const ofWorker = [
   "nodeId",
   "name",
@@ -163,7 +163,7 @@ export const imageRules: Rules<"image"> = {
 /** `blocked` is the result for the whole cluster, whose survey is too dear to repeat for each user. */
 export async function ownRisks(scope: ProjectScope, blocked: Risks["blockedFailovers"]): Promise<Risks> {
   const { machine } = scope;
-  // The lists name only their first VMs, so they are made of the user's VMs alone.
+  // The lists are truncated, so compute them from the user's VMs instead of filtering them afterwards.
   const keys = () => machine.vms.keys().filter((name) => scope.hasName(name));
   const own = { ...machine, vms: { ...withRows(machine.vms, new Map()), keys } };
   const first = (blocked?.first ?? []).flatMap(({ worker, vms: all = [] }) => {

@@ -60,7 +60,7 @@ export class ForeignNames {
     return [name, ...shown];
   }
 
-  /** Takes a text and the field with its phrase. In case of doubt, the user gets no phrase. */
+  /** Redacts a text together with its structured phrase. In case of doubt, it drops the phrase. */
   #fromPair(
     text: string,
     field: unknown,
@@ -100,7 +100,7 @@ export class ForeignNames {
       const beside = key === "phrase" ? ("text" in shown ? "text" : "message") : key.replace(/Phrases?$/, "");
       // Former commands parse events and refusals.
       const word = key === "phrase" ? textOf : standardText;
-      // A rule that has removed a text has not allowed its phrase.
+      // If a rule has removed the text, drop its phrase too.
       const pair = shown[beside] ? this.#fromPair(String(shown[beside]), field, word) : undefined;
       if (pair !== undefined) shown[beside] = pair.text;
       shown[key] = typeof field === "string" ? phraseField(pair?.phrase) : pair?.phrase;

@@ -74,7 +74,7 @@ export class ProjectScope {
     return this.projects.map((name) => projectIdOf(this.machine, name)).filter((id) => id !== "");
   }
 
-  /** Returns whether a backup that names `project` is of one of the user, and not of an earlier one of that name. */
+  /** Returns whether a backup belongs to one of the user's projects, and not to an earlier project of that name. */
   hasBackup(project: string | undefined, origin: BackupOrigin): boolean {
     const { identity } = this.machine.projects.peek(project ?? "") ?? {};
     return this.hasProject(project) && (identity === undefined || isOfProject(origin, identity));

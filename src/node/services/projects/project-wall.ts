@@ -36,7 +36,7 @@ const rules: { readonly [Service in keyof ServiceHandlers]: Rules<Service> } = {
   image: imageRules,
 };
 
-/** If such a request is repeated, no VM has its name any more, and the log has its answer. */
+/** Calls that free a VM's name. A retry finds no such VM, but must get the reply that the log has stored. */
 const freesName = /\.Vm\/(?:Delete|Rename)$/;
 
 interface Call {
@@ -110,12 +110,12 @@ class ProjectWall {
     if (freesName.test(method.path) && !scope.hasName(vm)) return this.#aboutFreedName(call, vm);
     await this.#requireVm(call, vm);
     const answer = await call.run(context);
-    // The VM may have left while its worker was asked. A change that the log has accepted keeps its answer.
+    // The VM may have left the user's projects during the call. Then hide the result of a read, but not of a change.
     if (method.may.includes("viewer") && scope.isForeign(vm)) throw scope.missingVm(vm);
     return answer;
   }
 
-  /** Only a repeated request goes on to the log, whose own refusals differ for a missing and a foreign VM. */
+  /** Passes on only retries, because the log's own refusal would reveal whether the VM exists in another project. */
   async #aboutFreedName({ scope, context, requestId, run }: Call, vm: string): Promise<unknown> {
     await this.#parts.requests.linearize(timeoutOf(context));
     if (scope.hasName(vm)) return run(context);

@@ -27,11 +27,11 @@ export type Rules<Service extends keyof ServiceHandlers> = {
   readonly [Name in Declared<Service, "checked">]: Rule<ServiceHandlers[Service][Name]>;
 } & { readonly [Name in Declared<Service, `vm ${string}`>]?: Rule<ServiceHandlers[Service][Name]> };
 
-/** The rule of a handler that asks `ProjectScope` itself, because it must choose before it counts or pages. */
+/** The rule for a handler that applies `ProjectScope` itself, because it must filter before it counts or pages. */
 export const byHandler = <Request, Answer>(request: Request, { pass }: RuleParts<Request, Answer>): Answer =>
   pass(request);
 
-/** Returns only these fields, so that a field that is added later is closed. `hidden` names the others. */
+/** Keeps only these fields, so that fields added later are hidden by default. `hidden` names the removed ones. */
 export function only<Message extends { readonly hidden?: readonly string[] | undefined }>(
   message: Message,
   fields: readonly (keyof Message)[],

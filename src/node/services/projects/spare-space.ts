@@ -86,7 +86,7 @@ export class SpareSpace {
   }
 
   async #claim(claim: Claim, context: CallContext): Promise<Release> {
-    // They count also if they end during the measurement, which may have missed their result.
+    // Count these claims even if they are released during the measurement, which may miss the data that they wrote.
     const earlier = [...this.#claims];
     this.#claims.add(claim);
     const release = (): void => void this.#claims.delete(claim);

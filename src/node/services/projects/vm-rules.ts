@@ -103,5 +103,5 @@ export const vmRules: Rules<"vm"> = {
   },
 };
 
-/** Services and tasks are closed. Their lists are empty, so that `export`, `apply` and the page work. */
+/** Users of projects have no services or tasks. They get empty lists, so that `export`, `apply` and the page work. */
 export const programRules: Rules<"service"> & Rules<"task"> = { list: byHandler };

@@ -94,7 +94,7 @@ function takeDueOf(account: Account, nowMs: number): readonly Refusal[] {
     series.pauseMs = Math.min(pause.mostMs, series.pauseMs * pause.factor);
   }
   const entries = due.flatMap(take);
-  // The last entry of the budget counts all the rest.
+  // Merge all entries that exceed the budget into the last allowed one.
   if (entries.length > account.entriesLeft) entries.push(entries.splice(account.entriesLeft - 1).reduce(merged));
   account.entriesLeft -= entries.length;
   return entries;

@@ -98,7 +98,7 @@ async function addDisks(parts: VmServiceParts, vm: VmRecord, saved: Volume, cont
   for (const command of commands) await parts.requests.execute(oneTimeEnvelope(command), timeoutOf(context));
 }
 
-/** The search can take seconds. */
+/** Throws if the VM was started, moved or deleted during the search for the snapshot, which can take seconds. */
 function unchangedVm({ replica }: VmServiceParts, { uuid, generation, spec }: VmRecord): VmRecord {
   const now = getVmByUuid(replica.machine, uuid);
   if (now?.generation === generation && now.migration === undefined) return now;

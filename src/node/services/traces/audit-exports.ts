@@ -21,7 +21,7 @@ export class AuditExports {
   constructor(command: () => readonly string[], dataDir: string) {
     this.#command = command;
     this.#directory = join(dataDir, "export-in-progress");
-    // A power cut may have left them.
+    // A power cut may have left temporary files.
     this.#cleaned = this.#clean();
   }
 

@@ -16,7 +16,7 @@ export function heldFileHandlers(
   const { self, traceReading, checkDuty } = parts;
   return {
     async *listHeldFiles({ holder, closedOnly }, { signal }) {
-      // A reader that has seen a removal asks for the lines of the former member only once.
+      // Wait for the last trace lines of removed members, because a reader asks for them only once.
       await checkDuty.archive.lastLinesSettled();
       yield* traceReading.held.list({ holder: holder || self.id, closedOnly: [...closedOnly] }, signal);
     },

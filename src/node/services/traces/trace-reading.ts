@@ -71,7 +71,7 @@ export class TraceReading {
     try {
       yield* call(kept.connection);
     } catch (error) {
-      // The member may have another address now, and a new connection does not wait between its attempts.
+      // Drop the connection: the member may have a new address, and a new connection starts without a backoff.
       hasFailed = true;
       throw error;
     } finally {

@@ -33,7 +33,7 @@ export function withBoundVolume(state: MachineState, command: Create): Create {
   return hasDisk ? { ...command, spec: { ...spec, failover: "never" } } : command;
 }
 
-/** Lets the bound VMs of a worker leave it, because an operator asserts that its machine is off. */
+/** Lets the pinned VMs of a worker leave it, because an operator asserts that its machine is off. */
 export async function releaseBoundVms(
   parts: ServiceParts,
   node: NodeId,
@@ -51,7 +51,7 @@ export async function releaseBoundVms(
   await executeAsked(parts, { request }, command, context);
 }
 
-/** A machine that refuses a connection is on. If it is this machine, only a daemon at the address says something. */
+/** Throws if the machine answers TCP, even with a reset. At a local address, only an accepted connection counts. */
 async function refuseAnswering({ replica }: ServiceParts, node: NodeId): Promise<void> {
   const member = members(configurationInForce(replica.raft).configuration).find(({ id }) => id === node);
   if (member === undefined) return;

@@ -41,7 +41,7 @@ export async function guestField(
   }
 }
 
-/** Returns the guest's field of a live migration. Refuses what the dry run refuses, and the state cannot know. */
+/** Returns the `guest` field for a live migration. Throws for blockers that the dry run sees but the state cannot. */
 export async function movableGuest(
   parts: Pick<VmServiceParts, "replica" | "askOwner">,
   name: string,

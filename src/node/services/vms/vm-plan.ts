@@ -26,7 +26,7 @@ import type { Phrase, Text } from "../../../machine/texts/phrase.ts";
 type Parts = ServiceParts & RefusalParts;
 
 export interface PlannedCreate extends Plan {
-  /** Null: there is no such VM. It has only the settings that `apply` of level 4 compares. */
+  /** Differences in the settings that `apply` compares at level 4. Null if the VM does not exist. */
   readonly differences: readonly Difference[] | null;
   /** Only for a VM that exists. */
   readonly change?: PlannedChange;

@@ -220,7 +220,7 @@ async function planCreate(parts: VmServiceParts, request: VmCreateRequest, conte
   const fresh = await readAs(parts, { consistent: true }, context);
   const command = createCommand(parts, request);
   const plan = await planOf(parts, command, context);
-  // A VM that exists keeps what it has.
+  // Check only new VMs; an existing one may keep its ports and addresses.
   if (plan.differences === null) refuseNodeClaims(knownNodes(parts), command.spec.name, command.spec);
   return { freshness: fresh, plan: JSON.stringify(plan) };
 }

@@ -104,7 +104,7 @@ export async function setVm(
   };
 }
 
-/** Former releases accept such a request, so it is not refused. */
+/** Warns about `values` without `settings`. It is not an error, because older releases accept such a request. */
 function ignoredValues({ settings, values }: VmSetRequest): readonly string[] {
   return values !== null && settings.length === 0 ? ["`values` was ignored, because `settings` names no setting"] : [];
 }

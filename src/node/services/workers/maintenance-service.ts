@@ -112,7 +112,7 @@ async function planOf(parts: Parts, asked: MaintenanceRequest, context: CallCont
 function memberProblems(survey: readonly SurveyedMember[], node: NodeId, settings: RoundSettings): readonly Text[] {
   const { name = node, status = null, failure = null } = survey.find(({ id }) => id === node) ?? {};
   if (status === null) return [phrase("round-member-silent", name, String(failure))];
-  // The round waits for what may pass.
+  // Report only permanent blockers. The maintenance round waits for temporary ones to clear.
   const refusal = stopRefusal(survey, node, new Map());
   return [settingProblem(name, settings, status) ?? [], refusal?.passing === false ? refusal.message : []].flat();
 }

@@ -44,7 +44,7 @@ export async function planned<Result>(parts: PlanParts, planning: Planning<Resul
   return step.value;
 }
 
-/** A list that is cut keeps what an operator must know. */
+/** Sorts the most disruptive actions first, so that a truncated list still shows them. */
 export function movePlanView(machine: MachineState, plans: readonly ShownPlan[]): MovePlanResponse {
   const order = ["blocked", "down", "shutdown", "restart", "live", "offline", "stay"];
   const sorted = [...plans].sort((one, other) => order.indexOf(one.action) - order.indexOf(other.action));

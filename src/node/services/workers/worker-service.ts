@@ -167,7 +167,7 @@ async function register(
   if (node !== "" && node !== self.id && node !== self.name) return registerAt(parts, asked, context);
   // The level and the former registration must be the latest ones.
   await requests.linearize(timeoutOf(context));
-  // A second copy or a move would overwrite a file that the cluster does not know.
+  // A replica or a move would overwrite a file that the cluster does not know.
   await parts.brought.report();
   const isLabelled = asked.labels.length > 0 || clearLabels || replica.machine.workers.has(self.id);
   const labels = isLabelled ? asked.labels : (parts.brought.formerWorker?.labels ?? []);

@@ -1,4 +1,4 @@
-/** Connects the loop of scheduled backups with the daemon, which runs a process for each turn. */
+/** Connects the loop of scheduled backups with the daemon, which runs a process for each backup slot. */
 
 import { randomUUID } from "node:crypto";
 import { minuteMs } from "../../../schedule/time-zone.ts";

@@ -32,7 +32,7 @@ import { withNextSettings } from "../../../machine/model/vms/vm-size.ts";
 
 const leavingText = ", because the machine of its worker shuts down";
 const mebibyte = 2 ** 20;
-/** The changes of 8 TiB. More would not fit into a message. */
+/** Largest dirty bitmap, which covers 8 TiB. A larger one would not fit into a message. */
 const mostChangedBytes = 1024 * 1024;
 
 type Series = Pick<HoldDiskRequest, "series" | "since">;
@@ -115,7 +115,7 @@ export class HeldVolumes {
     const { self: nodeId } = this.#options;
     const { spec } = withNextSettings(vm);
     const { disks: _, ...withoutDisks } = spec;
-    // Firmware that came later needs the place that it has in the present layout.
+    // If the VM got NVRAM after the snapshot, use the current layout, which has a range for it.
     const isUsable = layout !== undefined && (layout.nvram !== undefined || spec.nvram === undefined);
     const id = randomUUID();
     const described = {
@@ -205,7 +205,7 @@ export class HeldVolumes {
 
   async #openUnchecked({ uuid, spec }: VmRecord, { handle }: VmGrant<"backup">, tracking?: WriteTracking) {
     const { self, runs } = this.#options;
-    // Only the driver `qemu` takes the marks of a volume at rest before it starts a guest.
+    // Track changes only for `qemu`: no other driver takes over the saved dirty bitmaps before it starts a guest.
     if (handle === undefined)
       return this.#holdAtRest(uuid, volumeOf(runs.of(uuid)), spec.driver === "qemu" ? tracking : undefined);
     if (handle.holdVolume === undefined)

@@ -176,7 +176,7 @@ export class IncomingVolumes {
     return handover;
   }
 
-  /** It is known until the client ends the stream of this volume. */
+  /** The handover stays available until the client ends the stream of this volume. */
   handoverOf(uuid: string): Handover | undefined {
     return this.#handovers.get(uuid);
   }

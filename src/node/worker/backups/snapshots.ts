@@ -51,13 +51,13 @@ export interface Rollback {
 
 interface Restore extends Pick<Rollback, "former" | "onBytes"> {
   readonly user: string;
-  /** Runs first, when the VM cannot start. */
+  /** Runs first, as soon as the job keeps the VM from starting. */
   readonly prepare: () => Promise<VmRecord>;
 }
 
 type Options = ReplacementOptions & Pick<ExecutorOptions, "runs" | "cephPools" | "log">;
 
-/** A full pool still lists its snapshots. One that is down must be named before the caller gives up. */
+/** Wait for a pool that has a problem. A full one still answers; an outage must be reported before the call ends. */
 const troubledPoolMs = 2_000;
 
 export class Snapshots {
@@ -125,7 +125,7 @@ export class Snapshots {
   create(vm: VmRecord, name: string, onBytes: OnBytes, client: JobClient): Promise<Partial<Freeze>> {
     return this.#change(vm.uuid, "snapshot", client, async (grant, signal) => {
       const volume = volumeOf(this.#runs.of(vm.uuid));
-      // A snapshot of a shared volume is no copy, so it would keep what the hold hides.
+      // A snapshot in Ceph is not copied through the view that hides deleted disks, so free their data first.
       if (volume.isShared && grant.handle === undefined) await freeDeletedDisks(this.#options, this.#vms, vm);
       const held = await this.#held.open(vm, grant);
       try {
@@ -217,7 +217,7 @@ export class Snapshots {
     }
   }
 
-  /** Makes the copy here a snapshot, once for each start that has passed it over. Returns the name, or null. */
+  /** Keeps the local copy as a snapshot, once for each start that skipped this copy. Returns the name, or null. */
   async setAside({ uuid, spec }: VmRecord, index: number): Promise<string | null> {
     const name = await setVolumeAside(this.#runs.of(uuid), index, layoutOf(spec));
     if (name !== null) await this.#onChange(uuid);
@@ -228,7 +228,7 @@ export class Snapshots {
   async remove(uuid: string, name: string, createdMs?: number): Promise<void> {
     const store = await this.storeOf(uuid, name);
     await store.removeSnapshot(name, createdMs).catch(async (error: unknown) => {
-      // A pool that is read-only explains the error.
+      // If the cause is a read-only pool, throw that more helpful error.
       if (!store.isShared && !(error instanceof UserError)) await confirmHome(this.#runs.of(uuid));
       throw error;
     });

@@ -32,7 +32,7 @@ export interface Restore extends RestoreOrder {
   result: RestoreResult;
 }
 
-/** Together they bound the processes, also if a share hangs. */
+/** These two limits bound the number of processes, even if a network share hangs. */
 const mostListings = 4;
 const mostRestores = 2;
 const listingMs = 20_000;

@@ -36,13 +36,13 @@ export async function beginReplacement(options: ReplacementOptions, vm: VmRecord
   const since = hasEntry ? (await execute(command)).index : 0;
   if (!hasEntry) {
     requireNoMove();
-    // A move that the log has before this entry is applied with it. A later one waits for the new content.
+    // Once this entry is applied, any earlier migration is visible here. A later one waits for the new content.
     if (secondCopyOf(machine(), uuid) !== undefined) await execute({ ...command, kind: "volume-exclude" });
     requireNoMove();
   }
   return () => {
     const now = requireOwnVolume(options, vm);
-    // The trace follows a shared volume by its writers.
+    // A volume in Ceph needs no `ReplaceDisk` line, because the trace records its writers.
     if (!hasEntry || now.disk === "shared") return;
     trace.append(group, { event: "ReplaceDisk", vm: now.spec.name, uuid, since });
     trace.flush();

@@ -50,7 +50,7 @@ export class SharedMove {
     return sharedVolumes.inTurn(present, copy, copying.signal);
   }
 
-  /** `former` is the row of the source in the turn of this move, if the source is an image. */
+  /** If the source is a Ceph image, `former` is its row in the fencing epoch of this move. */
   async #toImage(vm: VmRecord, source: VolumeStore, pool: Name, copying: CopyOptions, former?: SharedVolumeRecord) {
     const { sharedVolumes } = this.#options;
     const draft = await sharedVolumes.draft(vm.uuid, pool, vm.spec.diskMib);
@@ -93,7 +93,7 @@ export class SharedMove {
 
   async #copy({ uuid, spec }: VmRecord, source: VolumeStore, target: VolumeStore, copying: CopyOptions): Promise<void> {
     await target.copyFrom(source, layoutOf(spec), copying);
-    // The deletion of a snapshot waits for no job.
+    // A snapshot may have been deleted during the copy, because a deletion does not wait for jobs.
     const [kept, copied] = await Promise.all([source, target].map(snapshotStamps));
     if (kept !== copied) throw new UserError("CONFLICT", "the snapshots changed while they were copied");
     copying.signal?.throwIfAborted();
@@ -112,10 +112,10 @@ export class SharedMove {
     await requests.linearize(briefMs);
     const vm = getVmByUuid(machine(), uuid);
     const volume = sharedVolumeOf(machine(), vm);
-    // Files that a former owner has kept are a copy, which only an entry gives up.
+    // Files kept by a former owner are a recorded copy, which may be deleted only after a log entry.
     if (vm?.owner !== self || volume === undefined || ownCopyRefusal(machine(), vm) !== null)
       return removeDraftMark(runs.of(uuid));
-    // From this turn on, the entry of the interrupted move is refused.
+    // The new fencing epoch makes the log refuse a late entry of the interrupted move.
     await sharedVolumes.inTurn(volume, async (image) => {
       if (getVmByUuid(machine(), uuid)?.sharedImage === volume.image && (await image.exists()))
         await this.#deleteDraft(uuid);

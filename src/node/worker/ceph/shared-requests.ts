@@ -30,7 +30,7 @@ export class SharedRequests {
       case "find-writers":
         return this.#find(request.uuid);
       case "let-write": {
-        // Another process may take its place while Ceph is slow.
+        // Look up the process first: another one may replace it while Ceph is slow.
         const admission = this.#admissionOf(request.uuid);
         await promiseOf(noteGuest(sharedVolumes.site(request.volume), request));
         return void (await admission.admit(request.addresses));
@@ -52,7 +52,7 @@ export class SharedRequests {
     return findAddresses(runs.of(uuid), sharedVolumes.image(volume), connections);
   }
 
-  /** The tools for volumes at rest end with their daemon, so only a QEMU can be left. */
+  /** Checks only QEMU: the tools that write a stopped VM's volume end with their daemon. */
   async #confirmEnd({ uuid }: SharedVolumeRecord, addresses: readonly string[]): Promise<readonly string[]> {
     const closed = await closedAddresses(this.#options.runs.of(uuid));
     return addresses.filter((address) => closed.includes(address));

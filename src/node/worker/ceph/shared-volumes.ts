@@ -74,12 +74,12 @@ export class SharedVolumes {
     return row === undefined ? null : this.store(row);
   }
 
-  /** Each operation that needs a turn begins and ends its own. */
+  /** Returns a store in which each operation that needs a fencing epoch begins and ends its own. */
   store(row: SharedVolumeRecord): VolumeStore {
     return this.#open(row, async (signal) => this.#options.writers().begin(row.image, signal));
   }
 
-  /** Runs `work` in one turn, which all operations of its store use. */
+  /** Runs `work` with a store whose operations all share one fencing epoch. */
   async inTurn<T>(
     row: SharedVolumeRecord,
     work: (store: VolumeStore, turn: Turn) => Promise<T>,

@@ -210,7 +210,7 @@ function blobsOf({ manifest }: ImageRecord): readonly ImageBlob[] {
   return imageParts.flatMap((part) => manifest[part] ?? []);
 }
 
-/** VMs find their image by its digest also under the name of a former version. */
+/** If the name is taken, returns a versioned name. VMs still find the image by its digest. */
 function freeImageName({ images }: MachineState, { name, digest }: ImageRecord): ImageRecord["name"] {
   return images.has(name) ? versionName(name, digest) : name;
 }

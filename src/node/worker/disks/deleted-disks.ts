@@ -1,7 +1,7 @@
 /**
  * Removes the content of deleted disks from the files of this worker: from the volumes of its VMs that do not run, and
- * from its second copies in sync. Each worker follows the state by itself, so one that was down catches up. For a VM
- * that runs here, its driver does this.
+ * from its replicas in sync. Each worker follows the state by itself, so one that was down catches up. For a VM that
+ * runs here, its driver does this.
  */
 
 import { GrowingPauses } from "../../../base/backoff.ts";
@@ -27,7 +27,7 @@ const busyJobs = ["adopt", "run", "start", "delete", "restore", "relocate", "res
 export class DeletedDisks {
   readonly #options: Options;
   readonly #vms: LocalVms;
-  /** The `#taskOf` that is complete, by uuid. */
+  /** By uuid: the value of `#taskOf` for which the cleanup is complete. */
   readonly #done = new Map<string, string>();
   readonly #pauses = new GrowingPauses(retry.firstMs, retry.lastMs);
   #reviewAtMs = 0;
@@ -71,7 +71,7 @@ export class DeletedDisks {
     }
   }
 
-  /** Returns a text that changes when the file here may have got the content of a deleted disk. Null: there is none. */
+  /** Returns a key that changes whenever the local file may contain more deleted data. Null: nothing to free. */
   #taskOf(uuid: string): string | null {
     const { machine, self } = this.#options;
     const vm = getVmByUuid(machine(), uuid);

@@ -160,7 +160,7 @@ export class DiskChecks {
     return promiseOf(this.stamps.own.advance(uuid, occasion, () => over?.aborted === true));
   }
 
-  /** Like `find`, for a stopped VM that is about to start or move, after which its second copy may be overwritten. */
+  /** Like `find`, for a stopped VM that is about to start or move, after which its replica may be overwritten. */
   async findBeforeUse(uuid: string, volume = this.#volumeOf(uuid), withCopy = false): Promise<Damage | null> {
     if (volume.isShared) return this.find(uuid, volume);
     const damage = (await this.#inspect(uuid, volume)) ?? (await this.#compareWithCopy(uuid));
@@ -186,7 +186,7 @@ export class DiskChecks {
     return since !== undefined && node !== self && isWrittenSinceMark(runs.of(uuid), since);
   }
 
-  /** A short file without a record of its size may wait for growth. But then its copy in sync is short, too. */
+  /** Without a size record, a short file may just not be enlarged yet. It is truncated if its replica is larger. */
   async #compareWithCopy(uuid: string): Promise<Damage | null> {
     const { runs, machine } = this.#options;
     const path = volumePath(runs.of(uuid));
@@ -200,7 +200,7 @@ export class DiskChecks {
     return damage;
   }
 
-  /** Returns the size of the second copy if it is in sync, and its worker finds it intact; otherwise null. */
+  /** Returns the size of the replica if it is in sync, and its worker finds it intact; otherwise null. */
   async sizeOfCopy(uuid: string): Promise<number | null> {
     const { machine, dialNode } = this.#options;
     const copy = copyInSync(machine(), { uuid });
@@ -258,7 +258,7 @@ export class DiskChecks {
     await requests.execute({ client: clientOfNode(randomUUID()), sequence: 1, acknowledged: 1, command }, briefMs);
   }
 
-  /** The VM will go on with its copy in sync, whose resync replaces the file here. So what is left of it is kept. */
+  /** Reports the damage. If the replica will take over, first keeps the file as a snapshot: a resync replaces it. */
   async #handle(uuid: string, damage: Damage): Promise<void> {
     const { machine, self, log } = this.#options;
     const vm = getVmByUuid(machine(), uuid);

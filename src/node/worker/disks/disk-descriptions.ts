@@ -14,7 +14,7 @@ import type { ExecutorOptions } from "../executor-options.ts";
 
 type Options = Pick<ExecutorOptions, "self" | "runs" | "pools" | "machine" | "log">;
 
-/** After so many, the daemon answers heartbeats and calls. */
+/** Number of disks after which the review yields, so that the daemon answers heartbeats and calls. */
 const disksInTurn = 100;
 
 export class DiskDescriptions {
@@ -58,7 +58,7 @@ export class DiskDescriptions {
     if (machine().copies.get(copyKey(uuid, self))?.isForgotten === true) return;
     const dir = runs.of(uuid);
     const directory = linkTarget(dir);
-    // A pool that comes back may be another disk.
+    // Write the description again when an unavailable pool returns, because its disk may have been replaced.
     if (directory === null || pools.at(poolOf(dir) ?? "")?.watch.problem !== null)
       return void this.#written.delete(uuid);
     const version = `${directory} ${vm.changedIndex}`;

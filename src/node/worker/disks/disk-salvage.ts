@@ -29,7 +29,7 @@ export function salvageVolume(
     // The exclusion follows the report, so no worker accepts a resync before it knows that it must keep its copy.
     await vms.disks.report(uuid, damage, { keepsCopies: true });
     const announce = await beginReplacement(options, vm, "the VM starts with a damaged disk");
-    // An earlier moment of the disk is whole, and the guest only goes on from it.
+    // An outdated file needs no snapshot: it is an intact earlier state, from which the guest just continues.
     const kept = damage.kind === "outdated" ? null : await vms.disks.keep(vm, "damaged");
     announce();
     await acceptVolume(options.runs.of(uuid));

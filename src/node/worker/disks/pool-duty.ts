@@ -44,7 +44,7 @@ export type SubmitReport = (command: Command) => Promise<unknown>;
 
 const checkEveryMs = 5_000;
 const reviewEveryMs = 1_000;
-/** After so many, the daemon answers heartbeats and calls. */
+/** Number of directories after which the review yields, so that the daemon answers heartbeats and calls. */
 const directoriesInTurn = 100;
 /** A daemon that starts waits so long for its pools, because the VMs that it adopts need them. */
 const firstCheckMs = 2_000;
@@ -117,7 +117,7 @@ export class PoolDuty {
   async findLeft({ pool, path }: NewPool, members: Members): Promise<readonly LeftDisk[]> {
     const { watch } = this.#options.pools.named(pool) ?? {};
     await watch?.check();
-    // A disk that hangs would keep a thread.
+    // Do not search a stalled pool, which would block a thread.
     return watch?.isStalled === true ? [] : this.left.findIn(path, members);
   }
 

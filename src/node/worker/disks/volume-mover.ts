@@ -24,7 +24,7 @@ type Options = SharedMoveOptions & Pick<ExecutorOptions, "pools">;
 
 const pollMs = 500;
 const retry = { firstMs: 10_000, lastMs: 600_000 };
-/** Starts are not limited, because a guest waits. */
+/** Maximum number of concurrent background moves. Moves that a start waits for are not limited. */
 const mostInBackground = 2;
 
 export class VolumeMover {
@@ -95,7 +95,7 @@ export class VolumeMover {
     for (const uuid of this.#leavingShared) this.maintain(uuid);
   }
 
-  /** Precedes a fill of the second copy, whose link would keep the files in the wrong pool. */
+  /** Throws while a move to another pool is due. Call it before a resync, whose link would prevent that move. */
   requireSettled(uuid: string): void {
     const pool = this.#targetOf(uuid);
     if (pool !== undefined && this.#options.pools.all.length > 0 && this.failureOf(uuid) === undefined)
@@ -104,7 +104,7 @@ export class VolumeMover {
 
   /**
    * Resolves when a VM can start as far as pools are concerned. If its files cannot move, it starts with them. Returns
-   * a damage if the VM should start from its second copy instead.
+   * a damage if the VM should start from its replica instead.
    */
   async prepareStart({ uuid, spec }: VmRecord, signal: AbortSignal): Promise<Damage | undefined> {
     if (!hasVolume(spec)) return undefined;
@@ -122,7 +122,7 @@ export class VolumeMover {
     return undefined;
   }
 
-  /** Returns whether the pool of a VM has failed, and its second copy can take over. */
+  /** Returns whether the pool of a VM has failed, and its replica can take over. */
   #leavesPool(uuid: string): boolean {
     const { machine, pools } = this.#options;
     const vm = getVmByUuid(machine(), uuid);
@@ -149,7 +149,7 @@ export class VolumeMover {
     return disk === "shared" || wantsSharedPool(this.#options.machine(), spec);
   }
 
-  /** After a failure, another pool or a start of the VM is tried at once. */
+  /** Returns the key of a move for the retry pause. A new target pool or a start of the VM is thus tried at once. */
   #requestOf(uuid: string): string {
     return `${uuid} ${this.#targetOf(uuid)} ${getVmByUuid(this.#options.machine(), uuid)?.generation}`;
   }
@@ -213,7 +213,7 @@ export class VolumeMover {
       if (this.#targetOf(uuid) !== pool) return;
       this.#failures.delete(uuid);
       await new CopyServer(dir).end();
-      // A copy would hide the damage of a file.
+      // Check the file first, because copying it would hide its damage.
       const vm = getVmByUuid(machine(), uuid);
       if (vm?.owner === self && vm.disk === "made") await this.#vms.disks.requireIntact(uuid);
       else if (vm?.disk !== "shared" && (await this.#vms.disks.findInCopy(uuid)) !== null)

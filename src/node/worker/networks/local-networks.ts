@@ -125,7 +125,7 @@ export class LocalNetworks {
     if (!isWatching) this.#watchTaps();
   }
 
-  /** A tap may never show, because a round that runs for another reason has taken it. */
+  /** Polls for new taps, with a timeout: an unrelated round may move a tap into its namespace before this sees it. */
   #watchTaps(): void {
     const devices = devicesOfMachine();
     const nowMs = this.#options.clock();

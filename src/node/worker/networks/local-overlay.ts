@@ -56,7 +56,7 @@ export class LocalOverlay {
     const found = (await lookup(host, { all: true }).catch(fallBack([], "ENOTFOUND", "EAI_AGAIN"))).map(
       ({ address }) => address,
     );
-    // Debian gives the name of a machine an address on loopback. A name server that fails must not cut off guests.
+    // Skip loopback, to which Debian maps the host name. If DNS fails, keep the old address, so guests stay connected.
     const former = machine().workers.get(self)?.overlay?.address;
     const usable = found.filter((address) => address === host || !/^127\.|^::1$/.test(address));
     const address = usable.length === 0 || usable.some((one) => one === former) ? former : usable[0];
@@ -81,7 +81,7 @@ export class LocalOverlay {
     this.#notBeforeMs = clock() + pauseMs;
   }
 
-  /** The kernel has each VXLAN only once. The worker that has it keeps it. */
+  /** Returns whether an earlier worker on this machine already uses networks. A kernel has each VXLAN id only once. */
   #isSecond(): boolean {
     const { machine, self, addressOf } = this.#options;
     const { workers } = machine();

@@ -1,4 +1,4 @@
-/** Answers the owner of a VM whose second copy is here, and the target of its live migration (`copy-links.ts`). */
+/** Answers the owner of a VM whose replica is here, and the target of its live migration (`copy-links.ts`). */
 
 import { randomUUID } from "node:crypto";
 import { stat } from "node:fs/promises";
@@ -170,7 +170,7 @@ export class CopyKeeper {
     return { link, ...target, isPatch };
   }
 
-  /** The version that a scrub has kept gives way to a new file only after an acknowledgement. */
+  /** Runs `fill`. On a full disk, deletes the version that a scrub has kept, but only after `volume acknowledge`. */
   async #withRoom<T>({ uuid, usedBytes }: LinkCopyRequest, fill: () => Promise<T>): Promise<T> {
     const { machine, self, runs } = this.#options;
     try {
@@ -205,7 +205,7 @@ export class CopyKeeper {
     if (damage !== null) throw new UserError("DISK_FAILED", damage.detail);
   }
 
-  /** Lets the target of a move connect to the file here: the second copy, or the volume of the guest that leaves. */
+  /** Lets the target of a move connect to the file here: the replica, or the volume of the guest that leaves. */
   async #join(request: LinkCopyRequest, link: string, signal: AbortSignal): Answer {
     const { runs, copyPlace, machine, self } = this.#options;
     const dir = runs.of(request.uuid);

@@ -1,6 +1,6 @@
 /**
- * The owner's end of the links between running VMs and the second copies of their volumes
- * (`worker/vms/second-copy.ts`). `copy-keeper.ts` is the other end.
+ * The owner's end of the links between running VMs and the replicas of their volumes (`worker/vms/second-copy.ts`).
+ * `copy-keeper.ts` is the other end.
  */
 
 import { stat } from "node:fs/promises";
@@ -60,7 +60,7 @@ export class CopyLinks {
     this.#vms = vms;
   }
 
-  /** Returns for people how far the second copy is filled, or why it is not. Empty if there is nothing to say. */
+  /** Returns for people how far the replica is filled, or why it is not. Empty if there is nothing to say. */
   doingFor(uuid: string): string {
     const link = this.#vms.handleOf(uuid)?.link;
     return (link && this.#doing.get(link)) ?? "";
@@ -227,10 +227,10 @@ export class CopyLinks {
     await this.#attach(link, peer, uuid, server, signal, (target) => link.attach(target, () => undefined));
   }
 
-  /** Connects a process that waits for its memory with the file that is the second copy after the move. */
+  /** Connects a process that waits for its memory with the file that is the replica after the move. */
   async #join(link: VmLink, peer: Connection | null, { uuid, since }: LinkRequest, signal: AbortSignal): Promise<void> {
     if (peer === null) throw new UserError("UNREACHABLE", "the worker of its second copy is no member of the cluster");
-    // After a move to the second copy, the guest goes on with the file here.
+    // After a move to the replica, the guest goes on with the file here.
     const isHere = copyInSync(this.#options.machine(), { uuid })?.node === this.#options.self;
     const damage = isHere ? await this.#vms.disks.findInUsedCopy(uuid) : null;
     if (damage !== null) throw new UserError("DISK_FAILED", damage.detail);
@@ -313,7 +313,7 @@ export class CopyLinks {
       const { link: next, port, key, base } = await peer.vm.linkCopy(step);
       const server = { link: next, port, key, bytes: growth.bytes, base, since };
       if (watching.aborted) throw new UserError("CONFLICT", "the replica of the disk has just failed");
-      // The upkeep ends first, because it changes the marks of writes.
+      // Wait for `keepUp` to end first, because it changes the dirty bitmaps.
       relinked = damage.then(() => this.#relink(copy, server, growth, signal));
       over.abort();
       return relinked.then(() => true);

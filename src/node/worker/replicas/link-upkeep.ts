@@ -1,4 +1,4 @@
-/** Regular work on a link to a second copy: old changes are forgotten, and the two files are compared. */
+/** Regular work on a link to a replica: old changes are forgotten, and the two files are compared. */
 
 import { UserError, withAdvice } from "../../../base/errors.ts";
 import { sleep } from "../../../system/expected-errors.ts";
@@ -41,7 +41,7 @@ export async function keepUp(
   const { scrubEveryMs, log, runs } = options;
   let failedMs = 0;
   while (await sleep(Math.min(syncEveryMs, scrubEveryMs), { signal, ref: false })) {
-    // After another error, the changes only stay known for longer.
+    // Only a failure of the replica matters. After other errors, the dirty bitmaps just keep old writes for longer.
     const failure = await link
       .forgetDurable(() => peer.vm.linkCopy({ step: "sync", uuid, link: name }))
       .then(() => null, failureOfCopy);
@@ -63,7 +63,7 @@ function failureOfCopy(error: unknown): string | null {
   return error instanceof UserError && error.code === "DISK_FAILED" ? error.message : null;
 }
 
-/** Returns why the copy must be excluded, or null. An own file that cannot be read is no reason to give it up. */
+/** Returns why the replica must be excluded, or null. A read error in the primary copy does not exclude it. */
 async function scrub(options: Options, disks: DiskChecks, copy: LinkedCopy, signal: AbortSignal) {
   const { runs, log } = options;
   const { uuid, name, link, peer } = copy;
@@ -111,7 +111,7 @@ async function scrub(options: Options, disks: DiskChecks, copy: LinkedCopy, sign
   return null;
 }
 
-/** The exclusion starts a resync from this worker, so the other version must be safe first. */
+/** Keeps the replica's version as a snapshot, because the exclusion starts a resync that overwrites it. */
 async function keepBothVersions({ runs }: Options, disks: DiskChecks, copy: LinkedCopy, place: number) {
   const { uuid, name, peer } = copy;
   const { snapshot } = await peer.vm.linkCopy({ step: "keep", uuid, link: name });

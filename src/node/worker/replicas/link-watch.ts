@@ -1,4 +1,4 @@
-/** Finds out that the link to a second copy has failed or hangs, and cuts it, so that QEMU does not wait for it. */
+/** Finds out that the link to a replica has failed or hangs, and cuts it, so that QEMU does not wait for it. */
 
 import { UserError, withAdvice } from "../../../base/errors.ts";
 import { hangMs } from "../../../base/time-limits.ts";
@@ -8,7 +8,7 @@ import type { VmLink } from "../../../vm/driver.ts";
 const tickMs = 1_000;
 /** Ticks are counted instead of time, so that a daemon that was paused does not blame the copy. */
 const mostSilentTicks = 5;
-/** With these errors the other worker says that the copy is gone. After others it may only be its daemon that is. */
+/** Errors by which the other worker reports the replica as lost. Other errors may only mean that its daemon is down. */
 const finalCodes: ReadonlySet<string> = new Set(["NOT_FOUND", "DISK_FULL", "DISK_FAILED"]);
 
 /**

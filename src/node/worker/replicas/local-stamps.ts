@@ -55,7 +55,7 @@ export function parseQuestion(text: string): StampQuestion {
     if (shapeProblem(question, questionShape) === null && (question.kind !== "take" || "stamp" in question))
       return question;
   } catch {
-    // The error follows.
+    // Thrown below.
   }
   throw new UserError("INVALID_ARGUMENT", "the request about the stamp of a disk is malformed");
 }

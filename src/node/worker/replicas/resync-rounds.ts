@@ -1,9 +1,9 @@
 /** Decides when the guest is stopped for the last round of a resync, and for how long. */
 
 const mebibyte = 2 ** 20;
-/** So little is always sent in the last round. */
+/** With at most this much left, the next round is always the last. */
 const smallBytes = mebibyte;
-/** So much is sent in the last round if a further round would not halve it. */
+/** With at most this much left, the next round is the last if the previous one did not halve the amount. */
 const steadyBytes = 16 * mebibyte;
 const mostRounds = 8;
 /** A slow disk takes seconds for the few syncs of a patch. */

@@ -5,7 +5,7 @@
 
 import { targetDelayMs } from "./send-window.ts";
 
-/** QEMU copies no less at once. */
+/** The smallest unit that QEMU copies. */
 const leastBytes = 64 * 1024;
 /** The first attempts may wait for a new connection, for the slow start of TCP, or for a busy machine. */
 const attempts = 3;

@@ -18,8 +18,8 @@ export class Convergence {
   #passOfGain = 0;
 
   /**
-   * Returns true for a gain: a pass begins with less than each one before, or the guest is slower than ever before. It
-   * also does while the remaining memory shrinks, until `passesWithoutGain` passes have followed the last gain.
+   * Returns true if the transfer converges: a pass begins with less dirty memory than all earlier ones, or the throttle
+   * is at a new high. For `passesWithoutGain` passes after such a gain, progress within a pass counts too.
    */
   advances({ leftBytes, pass, throttlePercent }: MemoryProgress): boolean {
     const leftMib = Math.ceil(leftBytes / mebibyte);

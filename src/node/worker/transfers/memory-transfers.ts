@@ -115,7 +115,7 @@ export class MemoryTransfers {
       return { stillMs: monotonicClock() - stillSinceMs, bytes };
     } catch (error) {
       const failure = await arrival?.abandon();
-      // If the process has ended, its last words are the reason. The worker reads them when it learns of the end.
+      // If the process has ended, its last output has the cause. The worker reads it when it learns of the exit.
       if (failure == null && handle !== undefined) await untilEndIsKnown(handle);
       throw failure ?? error;
     } finally {

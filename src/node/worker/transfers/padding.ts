@@ -11,7 +11,7 @@ import type { DialNode } from "../../host/connections.ts";
 const partBytes = 512 * 1024;
 const mostConnections = 8;
 const callMs = 60_000;
-/** Workers of all releases refuse the check of a copy without a VM at once, with one of these codes. */
+/** Padding is sent as a replica check without a VM. All releases refuse that at once, with one of these codes. */
 const answers: ReadonlySet<string> = new Set(["CONFLICT", "NOT_FOUND"]);
 
 export async function withPadding<T>(

@@ -1,4 +1,4 @@
-/** The way to one other node, which all transfers to it share. It carries out what `SendWindow` decides. */
+/** The network path to one other node, shared by all transfers to it. It executes the decisions of `SendWindow`. */
 
 import { SerialQueue } from "../../../base/serial-queue.ts";
 import { timers } from "../../host/timers.ts";

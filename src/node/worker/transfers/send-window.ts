@@ -20,7 +20,7 @@ const windowBytes = { least: 8 * 1024, first: 16 * 1024, most: 64 * 1024 * 1024 
 const portionMs = targetDelayMs / 4;
 /** The largest part by which the window changes in one round trip. */
 const mostChange = 0.5;
-/** So often the sender lets the queue run empty, and measures the round trip without it. A route may have changed. */
+/** At this interval the sender drains the queue and measures the base round trip, because a route may change. */
 const periodMs = 30_000;
 
 export interface Probe {

@@ -109,7 +109,7 @@ export class TransferPacer {
     return this.#parts.bytesPerSecond() / Math.max(1, jobs + streams);
   }
 
-  /** Runs `work`, which lets QEMU resync a second copy on the node `to`. */
+  /** Runs `work`, which lets QEMU resync a replica on the node `to`. */
   async resync<T>(to: NodeId, work: (pace: FillPace) => Promise<T>): Promise<T> {
     let queue: JobQueue | undefined;
     try {

@@ -100,7 +100,7 @@ export class VolumeTransfers {
     }
   }
 
-  /** Makes the second copy durable. Returns false if it is damaged, or its disk fails. */
+  /** Makes the replica durable. Returns false if it is damaged, or its disk fails. */
   async #isHere(uuid: string): Promise<boolean> {
     const { runs } = this.#options;
     await this.#vms.endCopyServer(uuid);
@@ -110,7 +110,7 @@ export class VolumeTransfers {
 
   /**
    * Sends a section of the volume from this worker. Refuses if the guest might run, because it would change the volume;
-   * only a second copy gets such changes afterwards.
+   * only a replica gets such changes afterwards.
    */
   async *serve(request: VmDiskRequest): AsyncGenerator<Init<VmDiskPiece>> {
     const grant = await this.#vms.beginJob(request.uuid, "send");

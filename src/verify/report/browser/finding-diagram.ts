@@ -14,7 +14,7 @@ const minTextWidth = 280;
 const namesHeight = 26;
 const minRowHeight = 4;
 const maxRowHeight = 64;
-/** Lower rows have no text. */
+/** Rows of less than these heights omit the clock and the event. */
 const minHeightForClock = 12;
 const minHeightForEvent = 10;
 

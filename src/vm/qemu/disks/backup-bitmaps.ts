@@ -48,15 +48,15 @@ import { volumeNode } from "../qemu-arguments.ts";
 import { isQmpError, type Qmp, QmpError } from "../qmp-commands.ts";
 import { bypassNodes } from "./growing-volume.ts";
 
-/** That of a hold is named `backup:SERIES:ID`. The names for a second copy have a slash (`changed-blocks.ts`). */
+/** A backup's bitmap is named `backup:SERIES:ID`. The bitmaps of a replica have a slash (`changed-blocks.ts`). */
 const prefix = "backup:";
-/** No series has a dot in its name. */
+/** These names cannot collide with a backup's bitmap, because no series has a dot in its name. */
 const startPrefix = `${prefix}.start-`;
 const movePrefix = `${prefix}.move-`;
-/** It exists, possibly without marks, if the marks are to outlive this QEMU. */
+/** This file exists, possibly without any bitmap, if the dirty bitmaps must outlive this QEMU. */
 const inheritedFile = "inherited-marks.json";
 const noMarks: AnchoredMarks = { anchor: "", bytes: 0, holds: new Map() };
-/** Longest waits of a live migration for the marks: before the memory is sent, and while the guest is suspended. */
+/** How long a live migration waits for the bitmaps: before the memory is sent, and while the guest is suspended. */
 const moveMs = { running: 30_000, suspended: 2_000 } as const;
 /** More would not fit into a message. */
 const mostMovedBytes = 3 * 1024 * 1024;
@@ -73,17 +73,17 @@ export class BackupBitmaps implements BackupMarks {
     this.#export = new BitmapExport(dir, qmp);
   }
 
-  /** Whether the marks are to outlive this QEMU. */
+  /** Whether the dirty bitmaps must outlive this QEMU. */
   get areLasting(): boolean {
     return existsSync(join(this.#dir.path, inheritedFile));
   }
 
-  /** Resolves when the server of NBD is free for a hold. */
+  /** Resolves when QEMU's NBD server is free to export a point-in-time view. */
   settled(): Promise<void> {
     return this.#queue.settled();
   }
 
-  /** Holds the volume by `hold`. If QEMU refuses anything, the changes are not known, and the backup reads all. */
+  /** Calls `hold`, and adds the changed chunks to its view. If QEMU refuses a step, the backup reads everything. */
   async track(tracking: WriteTracking, hold: () => Promise<HeldVolume>): Promise<HeldVolume> {
     const { series, since } = tracking;
     await this.#queue
@@ -106,8 +106,8 @@ export class BackupBitmaps implements BackupMarks {
   }
 
   /**
-   * Takes over the marks that the volume had at rest. The guest need not wait for that: if the stamp is unchanged after
-   * the bitmap was added, then nothing was written before. Never rejects.
+   * Inherits the dirty bitmaps that were saved while the VM was stopped. The guest need not wait: if the stamp is
+   * unchanged after the new bitmap was added, nothing was written before. Never rejects.
    */
   inherit(marks: AnchoredMarks): Promise<void> {
     const work = async (): Promise<void> => {
@@ -118,7 +118,7 @@ export class BackupBitmaps implements BackupMarks {
     return this.#queue.run(work).catch(ignore(QmpError, "disk-full"));
   }
 
-  /** Saves the marks for the volume at rest. The guest must have shut down. Never rejects. */
+  /** Saves the dirty bitmaps for the stopped VM. The guest must have shut down. Never rejects. */
   save(hasEnded: () => boolean): Promise<void> {
     const work = async (): Promise<void> => {
       // The stamp is first, so that each write is in a bitmap or changes the stamp.
@@ -128,7 +128,7 @@ export class BackupBitmaps implements BackupMarks {
     return this.#queue.run(work).catch(ignore(QmpError, "disk-full"));
   }
 
-  /** All bitmaps are read while the guest runs. So its pause lasts only for one more, which has the later writes. */
+  /** Reads all bitmaps while the guest runs. During its pause, only one bitmap with the later writes is read. */
   async depart(): Promise<() => Promise<Uint8Array>> {
     const none = new Uint8Array();
     const name = movePrefix + randomUUID();
@@ -173,7 +173,7 @@ export class BackupBitmaps implements BackupMarks {
     await this.#add(prefix + holdName(tracking.series, tracking.id));
   }
 
-  /** Outdated marks are still true, so the file need not be written. */
+  /** Drops outdated inherited bitmaps. They are still correct, so a failure to rewrite the file is harmless. */
   async #prune(tracking: WriteTracking): Promise<void> {
     const inherited = await this.#inherited();
     const holds = new Map([...inherited.holds].filter(([name]) => !isOutdatedBy(tracking, name)));
@@ -186,7 +186,7 @@ export class BackupBitmaps implements BackupMarks {
     return (await this.#inheritedUntilNow(bytes)).get(hold);
   }
 
-  /** Returns the marks of all holds. */
+  /** Returns the dirty bitmaps of all backups, including the inherited ones. */
   async #collect(): Promise<Marks> {
     const bytes = (await blockNodes(this.#qmp)).get(volumeNode) ?? 0;
     const holds = new Map(await this.#inheritedUntilNow(bytes));

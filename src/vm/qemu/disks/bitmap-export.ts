@@ -74,7 +74,7 @@ export class BitmapExport {
     } finally {
       socket.destroy();
     }
-    // QEMU counts the marks, too. So no mistake in the transfer can lose one unnoticed.
+    // Compare with QEMU's own count of dirty bytes, so that the transfer cannot lose a bit unnoticed.
     const [bitmap] = await bitmapsOf(this.#qmp, shown);
     if (bitmap?.count !== markedBytes) throw new Error("QEMU has sent other marks than it has counted");
     return bits;

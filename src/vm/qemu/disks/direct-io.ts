@@ -25,8 +25,8 @@ const fileSystems = { ext4: 0xef53, xfs: 0x58465342 };
 const probeFile = "direct-io.probe";
 
 /**
- * Returns whether the VM gets direct I/O, when QEMU can open its volume. `link-nodes.ts` explains second copies.
- * `blockDevices` lists the block devices by their numbers.
+ * Returns whether the VM gets direct I/O, after waiting for the writes of a former QEMU. `link-nodes.ts` explains why a
+ * VM with a replica gets none. `blockDevices` lists the block devices by their numbers.
  */
 export async function prepareDirectIo(
   qemu: string,

@@ -16,16 +16,16 @@ import { type Qmp, QmpError } from "../qmp-commands.ts";
 import { volumeDirectory } from "../../volumes/volume-directory.ts";
 
 const retryMs = { full: 1_000, failed: 10_000 } as const;
-/** Free space from which on the guest continues. */
+/** The guest is resumed once this much space is free. */
 const leastRoomBytes = 16 * 1024 * 1024;
-/** A disk that has no room for this time stays full. */
+/** A disk that is full for this long counts as permanently full. */
 const staysFullMs = 30_000;
-/** Errors with less than this time between them belong together. */
+/** Errors that are less than this far apart form one series. */
 const calmMs = 60_000;
-/** If QEMU finds no room so often although there is some, it repeats the error of a flush. */
+/** After this many ENOSPC errors despite free space, assume that QEMU is repeating the error of a failed flush. */
 const mostFutileRetries = 3;
 
-/** Errors that belong together. The retries are those since the disk was last found without room. */
+/** A series of errors. `retries` counts those since the disk was last found full. */
 interface Trouble {
   readonly sinceMs: number;
   lastMs: number;
@@ -77,7 +77,7 @@ export class DiskErrors {
     this.#isChecking = true;
     while (this.#mustCheck && !this.#closed) {
       this.#mustCheck = false;
-      // Only a query can be refused here, which the next error repeats.
+      // QEMU can refuse only a query here. The next disk error repeats the check.
       await this.#qmp.cleanUp(() => this.#continueGuest()).catch(ignore(QmpError));
       this.#pause.end("retry");
       this.#reason = null;
@@ -103,7 +103,7 @@ export class DiskErrors {
     if (nowMs - this.#trouble.lastMs > calmMs) this.#trouble = { sinceMs: nowMs, lastMs: nowMs, retries: 0 };
     const trouble = this.#trouble;
     trouble.lastMs = nowMs;
-    // The room of this worker says nothing about a shared volume, and no second copy could take over.
+    // Local free space is irrelevant for a volume in Ceph, and it has no replica that could take over.
     if (usesSharedVolume(this.#dir)) {
       this.#reason = "Ceph has refused to read or write its disk, and its worker tries again";
       return false;

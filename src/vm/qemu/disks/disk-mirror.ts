@@ -161,7 +161,7 @@ export class DiskMirror {
     return new JoinedConnections(() => connectIn(this.#dir, mirrorSocket));
   }
 
-  /** As the target: nothing can be written from outside any more. */
+  /** As the target: stops the NBD server, so that the source cannot write any more. */
   async seal(): Promise<void> {
     for (const id of this.#exported) await this.#qmp.must("block-export-del", { id, mode: "hard" });
     await this.#qmp.must("nbd-server-stop", {});

@@ -47,7 +47,7 @@ export class FileGrowth implements GrowingVolume {
     return volumeBlockdev(node, volumeName(this.#dir), await usesDirectIo(this.#qmp));
   }
 
-  /** The nodes stay until their ranges are free, so that a later daemon goes on. */
+  /** Frees the ranges before it removes their nodes, so that a later daemon can finish after a crash. */
   async removeRanges(nodes: readonly string[], volume: Volume, beforeBypass: () => Promise<void>): Promise<void> {
     if (nodes.length > 0) await this.#file.freeUnused(volume, beforeBypass);
     for (const node of nodes) await this.#qmp.must("blockdev-del", { "node-name": node });

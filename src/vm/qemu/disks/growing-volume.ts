@@ -21,6 +21,6 @@ export interface GrowingVolume {
    * any step.
    */
   renewFront(leastBytes?: number): Promise<void>;
-  /** Removes these nodes of deleted disks, and frees their room. `beforeBypass` precedes a change beside `top`. */
+  /** Removes these nodes of deleted disks, and frees their space. Calls `beforeBypass` before bypassing `top`. */
   removeRanges(nodes: readonly string[], volume: Volume, beforeBypass: () => Promise<void>): Promise<void>;
 }

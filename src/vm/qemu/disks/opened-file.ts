@@ -1,6 +1,6 @@
 /**
- * QEMU opens the file of its volume again by name, for a resize or a second copy. That succeeds also if an admin has
- * put another file there, and the guest would go on with that content. So the file is compared with the open one.
+ * QEMU opens the file of its volume again by name, for a resize or a replica. That succeeds also if an admin has put
+ * another file there, and the guest would go on with that content. So the file is compared with the open one.
  */
 
 import type { BigIntStats } from "node:fs";
@@ -31,7 +31,7 @@ export class OpenedFile {
       });
   }
 
-  /** Returns `ask` without the commands that would open such a file. */
+  /** Wraps `ask` so that it refuses to reopen the volume if its file was replaced. */
   guard(ask: AskQemu): AskQemu {
     return async (command, args, ...rest) => {
       const opens = command === "blockdev-add" && JSON.stringify(args).includes(`"${volumeName(this.#dir)}"`);

@@ -75,13 +75,13 @@ export class QemuAdmission implements VmAdmission {
   }
 
   async admit(addresses: readonly string[]): Promise<void> {
-    // The directory may have the next process by now.
+    // If this QEMU has ended, the run directory may already belong to the next one.
     if (!isRunning(this.#process)) throw new UserError("WRONG_STATE", "its process has ended");
     await writeJson(this.#dir, files.admitted, { addresses });
     this.#pause.end("admit");
   }
 
-  /** Returns `ask` without the commands that must not run now. */
+  /** Wraps `ask` so that it refuses writing commands while QEMU is not admitted or may be fenced. */
   guard(ask: AskQemu): AskQemu {
     return async (command, ...rest) => {
       const refusal = writingCommands.has(command) ? this.#refusal() : null;
@@ -105,7 +105,7 @@ export class QemuAdmission implements VmAdmission {
     this.#hasReadEvents = true;
   }
 
-  /** The guest of a fenced QEMU may run elsewhere. */
+  /** Kills a fenced QEMU, because its guest may already run elsewhere. */
   async #end(): Promise<void> {
     if (this.#pause.has("fenced")) return;
     this.#pause.add("fenced");

@@ -97,7 +97,7 @@ export class QemuDisks {
     };
   }
 
-  /** Later releases of QEMU take numbers only as numbers. */
+  /** `scsi-id` is passed as a number, because newer releases of QEMU reject numeric strings. */
   async #plug(bus: Bus, disk: VmDisk): Promise<void> {
     const address = bus === "scsi" ? { "scsi-id": disk.port } : {};
     await this.#qmp.must("device_add", { ...diskDevice(bus, disk), ...address, "share-rw": true });
@@ -147,7 +147,7 @@ export class QemuDisks {
   }
 
   /**
-   * Gives the volume and its disks their sizes, unless content must be copied before. Returns false if the second copy
+   * Gives the volume and its disks their sizes, unless content must be copied before. Returns false if the replica
    * cannot grow with it.
    */
   async #enlarge(volume: Volume): Promise<boolean> {
@@ -175,7 +175,7 @@ export class QemuDisks {
     for (const disk of disksOf(volume)) {
       const size = nodes.get(rangeNode(disk));
       if (size === undefined || size >= disk.diskMib * mebibyte) continue;
-      // The volume is never cut off behind this disk.
+      // `#grow` resizes the volume to the end of this disk, which must never truncate it.
       if ((disk.offsetMib + disk.diskMib) * mebibyte >= (await this.#volume.size())) await this.#grow(disk);
     }
     const bytes = volume.diskMib * mebibyte;

@@ -90,7 +90,7 @@ class QemuHold {
       const filename = volumeName(this.#dir, files.copies);
       await this.#qmp.must("blockdev-add", { driver: "file", "node-name": nodes.copies, filename });
     } finally {
-      // QEMU has it open. So the kernel frees its room when the hold ends, or QEMU and this daemon do.
+      // Unlink the open file, so that its space is freed when the view is released, or QEMU and this daemon exit.
       await rm(path, { force: true });
     }
     await this.#qmp.must("blockdev-add", {
@@ -102,7 +102,7 @@ class QemuHold {
     });
   }
 
-  /** From here on, the content is held. */
+  /** Fixes the point in time: later writes of the guest do not change the view. */
   async start(): Promise<void> {
     await attach(this.#qmp, nodes.filter);
   }

@@ -54,7 +54,7 @@ export class SharedGrowth implements GrowingVolume {
     await this.#qmp.must("blockdev-add", rawOver(node, spare));
   }
 
-  /** A node stays until its range is free, so that a later daemon goes on. The changes pass `top`. */
+  /** Frees each range before it removes the node, so that a later daemon can finish. The discards go through `top`. */
   async removeRanges(nodes: readonly string[], volume: Volume): Promise<void> {
     for (const node of nodes) {
       const offsetMib = Number(node.slice(rangePrefix.length));

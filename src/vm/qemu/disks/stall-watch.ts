@@ -29,7 +29,7 @@ export class StallWatch {
   async #sample(): Promise<void> {
     if (this.#isAsking) return this.#stall.note("silent");
     this.#isAsking = true;
-    // A QEMU before 7.2 refuses the questions, which shows only that it answers.
+    // QEMU before 7.2 refuses these queries. That counts as responsive, with no known queues.
     const sample = await this.#read().catch((error): QueueSample =>
       isQmpError(error, "late") ? "silent" : fallBack(new Map(), QmpError)(error),
     );

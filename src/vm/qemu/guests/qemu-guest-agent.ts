@@ -28,7 +28,7 @@ const presenceMs = 10_000;
 const freezeMs = 10_000;
 /** A guest without an agent never answers, and other requests wait for this one. */
 const interfacesMs = 2_000;
-/** After such a request, the traffic is not asked for again for this time. */
+/** After an unanswered traffic request, no further one is sent for this long. */
 const silentMs = 60_000;
 const inputLimit = 1024 * 1024;
 const thawing = "guest-fsfreeze-thaw";
@@ -179,7 +179,7 @@ export class QemuGuestAgent implements Agent {
     if (hasAnswered) this.#mayBeFrozen = false;
   }
 
-  /** A silent QEMU may not have passed the request to thaw on. */
+  /** Repeats the thaw request until the agent answers, because an unresponsive QEMU may not have delivered it. */
   async #keepThawing(): Promise<void> {
     this.#isThawing = true;
     while (this.#mayBeFrozen && !this.#isClosed) {

@@ -37,7 +37,7 @@ export type Access = { readonly group: number; readonly cephObstacle: string | n
 const checkMs = 5_000;
 const table = "inet blixard_guests";
 
-/** Marks the connection of a QEMU to the second copy of its volume, which may be on this machine. */
+/** Marks the connection of a QEMU to the replica of its volume, which may be on this machine. */
 const linkMark = "0x626c7863";
 
 /** Bits of `CapEff` in `/proc/self/status`. Without the last one, the process of another group cannot be examined. */

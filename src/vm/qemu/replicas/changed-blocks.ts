@@ -1,5 +1,5 @@
 /**
- * Knows which blocks the second copy of a volume may lack, so that a repair sends only those (`spec/Replicas.tla`).
+ * Knows which blocks the replica of a volume may lack, so that a repair sends only those (`spec/Replicas.tla`).
  *
  * QEMU marks each write in bitmaps on `top`, when both files have answered it. The oldest bitmap names all that was not
  * durable in the copy, which a power cut may have taken from it. Their names are `BASE/NUMBER`: a new base begins
@@ -11,7 +11,7 @@ import { volumeNode } from "../qemu-arguments.ts";
 import { type Qmp, QmpError } from "../qmp-commands.ts";
 
 export const bitmapBytes = 65_536;
-/** One more than needed: if the copy could not make a write durable, QEMU may be the only one to hear of it. */
+/** One more than needed, because a failed write-back on the replica may be reported only to QEMU. */
 const mostBitmaps = 3;
 
 interface Bitmap {
@@ -38,14 +38,14 @@ export class ChangedBlocks {
     return (await this.#all())[0]?.base ?? "";
   }
 
-  /** Marks all later writes. The copy of this base must get all earlier ones in another way. */
+  /** Starts tracking writes under a new base. The replica must get all earlier writes in another way. */
   async begin(base: string): Promise<void> {
     await this.forget();
     await this.#add(base, 0);
   }
 
   async forget(): Promise<void> {
-    // The oldest one goes last, because a later one alone would name too little.
+    // Remove the oldest bitmap last: if only a newer one remained, it would omit writes that the replica lacks.
     for (const { name } of (await this.#all()).toReversed()) await this.#remove(name);
   }
 

@@ -1,7 +1,7 @@
 /**
- * Receives the second copy of a volume: a `qemu-nbd` that the QEMU of the VM's owner writes to (`qemu-link.ts`). It has
- * a new key, and ends with its first connection. So a QEMU whose link has broken cannot connect again, which it would
- * do by itself although the copy may have lost writes in a power cut.
+ * Receives the replica of a volume: a `qemu-nbd` that the QEMU of the VM's owner writes to (`qemu-link.ts`). It has a
+ * new key, and ends with its first connection. So a QEMU whose link has broken cannot connect again, which it would do
+ * by itself although the copy may have lost writes in a power cut.
  *
  * The former copy stays whole until the new one is complete. So a resync sends rounds of changes, each to a patch that
  * is applied atomically (`volume-patch.ts`). The owner knows what the copy lacks (`changed-blocks.ts`); after a kill it
@@ -43,11 +43,11 @@ import { NbdProcess, program, type ServerOrder, textOf } from "./nbd-process.ts"
 import { poolOf, volumeDirectory } from "../../volumes/volume-directory.ts";
 
 const other = "drain this worker, so that another one gets the copy";
-/** Each move that fails leaves a base that no QEMU knows. If a real one is dropped, a repair sends everything. */
+/** Each failed migration adds an unused base. If the base in use is dropped, the next resync sends everything. */
 const mostBases = 32;
 
 export interface CopyOrder extends ServerOrder {
-  /** Identifies the copy of which the owner knows the changes. */
+  /** Identifies the replica content against which the owner tracks changes. */
   readonly base: string;
   /** Asks the owner for chunks. Present if the base is new: the owner knows only the changes from now on. */
   readonly compare?: ReceiveOptions["ask"] | undefined;
@@ -70,10 +70,10 @@ type Served = Pick<CopyTarget, "port" | "key" | "base">;
 
 export class CopyServer {
   readonly #dir: RunDir;
-  /** Has the files of the servers. */
+  /** The directory with the files of the servers. */
   readonly #own: string;
   readonly #servers: readonly [NbdProcess, NbdProcess];
-  /** Has a base of the copy in each line. It is deleted with the directory, before anything else uses the copy. */
+  /** The file with the replica's bases, one per line. It is deleted with `#own` before any other use of the replica. */
   readonly #base: string;
 
   constructor(dir: RunDir) {
@@ -83,7 +83,7 @@ export class CopyServer {
     this.#servers = [new NbdProcess(this.#own), new NbdProcess(join(this.#own, "second"))];
   }
 
-  /** The copy until it is complete. */
+  /** Path of the new replica while it is incomplete. */
   get #part(): string {
     return join(poolOf(this.#dir) === null ? this.#own : volumeDirectory(this.#dir), "filling.raw");
   }
@@ -200,7 +200,7 @@ export class CopyServer {
     return this.#serveCopy(order, kept === first ? second : first, present === null ? [] : await this.#bases());
   }
 
-  /** Lets a guest write the copy in its place. */
+  /** Starts a server through which a guest writes the replica in place. */
   async #serveCopy(order: ServerOrder, server: NbdProcess, formerBases: readonly string[]): Promise<Served> {
     await this.#requireSize(order.bytes);
     await this.#requireOwnFile();
@@ -224,7 +224,7 @@ export class CopyServer {
     return (await textOf(this.#base)).split("\n").filter(Boolean);
   }
 
-  /** The next resync compares the copy. */
+  /** Forgets the bases, so that the next resync compares hashes. */
   async forgetBase(): Promise<void> {
     await rm(this.#base, { force: true });
   }
@@ -301,7 +301,7 @@ export class CopyServer {
 
   /** Throws unless the server of this link runs, and its file system can still make writes durable. */
   async check(link: string): Promise<void> {
-    // Otherwise the first flush of the guest would wait for the whole copy.
+    // Sync during the fill, or the guest's first flush would have to wait for the whole file.
     await this.#syncFile(link, this.#part);
     const received = drafts.get(this.#dir.path);
     if (received?.link === link) await received.draft.check();
@@ -333,7 +333,7 @@ export class CopyServer {
    * `base` is the result of `start`.
    */
   async complete(link: string, base: string): Promise<void> {
-    // The first call may take long. The second one also notices what another call has found meanwhile.
+    // Check twice: the first sync may take long, and a concurrent one may get the kernel's only error report.
     await this.check(link);
     await this.check(link);
     await placeVolume(this.#dir, this.#part);

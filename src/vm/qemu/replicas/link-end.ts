@@ -1,4 +1,4 @@
-/** Finds out whether a QEMU that has ended left its volume and the second copy equal. */
+/** Finds out whether a QEMU that has ended left its volume and the replica equal. */
 
 import { rm } from "node:fs/promises";
 
@@ -13,8 +13,9 @@ import { endTpm } from "../tpm.ts";
 import { type LogTail, readTail } from "../../log-tail.ts";
 
 /**
- * A QEMU whose guest ends it completes all requests and flushes both files. It records an event if any of this fails,
- * also while no daemon runs. Only the first call after the end can mark the volume, which may change later.
+ * Marks the volume as equal to its replica after a clean guest shutdown. QEMU then completes all requests, flushes both
+ * files, and records an event for any failure, even while no daemon runs. Only the first call after the exit can mark
+ * the volume, which may change later.
  */
 export async function endLink(dir: RunDir): Promise<void> {
   const own = linkDirectory(dir);

@@ -1,4 +1,4 @@
-/** Reads the events that QEMU has recorded about the link to a second copy, also while no daemon ran. */
+/** Reads the events that QEMU has recorded about the link to a replica, also while no daemon ran. */
 
 import { stat } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** The TLS key of one link between a QEMU and the second copy of its volume. Both ends keep it in a directory. */
+/** The TLS key of one link between a QEMU and the replica of its volume. Both ends keep it in a directory. */
 
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** The block nodes of a link to a second copy (`qemu-link.ts` shows how they are connected). */
+/** The block nodes of a link to a replica (`qemu-link.ts` shows how they are connected). */
 
 import { lookup } from "node:dns/promises";
 import { stat } from "node:fs/promises";
@@ -80,7 +80,7 @@ export class LinkNodes {
     await this.attempt("object-del", { id: keyObject });
   }
 
-  /** While a copy hangs, most commands wait for it. This one does not. */
+  /** Cuts the connection with a command that, unlike most, does not wait for a hung replica. */
   async cut(): Promise<void> {
     const instances = [{ type: "block-node", "node-name": nodes.copy }];
     await this.#qemu.qmp.ask("yank", { instances }, true); // refused if there is no connection

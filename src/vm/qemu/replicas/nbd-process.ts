@@ -1,4 +1,4 @@
-/** One `qemu-nbd` for one link to a second copy (`copy-server.ts`). It outlives the daemon. */
+/** One `qemu-nbd` for one link to a replica (`copy-server.ts`). It outlives the daemon. */
 
 import { spawn } from "node:child_process";
 import { randomBytes, randomInt } from "node:crypto";
@@ -27,7 +27,7 @@ import { writeKey } from "./link-key.ts";
 import { option } from "../qemu-arguments.ts";
 
 export const program = "qemu-nbd";
-/** A guest that has arrived waits for the end of the server. */
+/** `endPoll` starts fast, because a live-migrated guest stays paused until the server has ended. */
 const startPollMs = 20;
 const endPoll = { firstMs: 2, lastMs: 200, factor: 1.1 };
 /**
@@ -50,7 +50,7 @@ export interface ServerOrder {
 }
 
 export class NbdProcess {
-  /** Has the key, the pid and the messages of the server. */
+  /** Contains the server's key, pid file and log. */
   readonly #directory: string;
 
   constructor(directory: string) {
@@ -66,7 +66,7 @@ export class NbdProcess {
     await (isConfined ? this.#confine(path) : releaseDirectory({ path: this.#directory }));
     const { first, last } = order.ports;
     const count = last - first + 1;
-    // Each link begins elsewhere, so that the first attempt mostly succeeds.
+    // Start at a random port, so that the first attempt usually succeeds.
     for (let tried = 0, offset = randomInt(count); tried < count; tried++) {
       const port = first + ((offset + tried) % count);
       if (await this.#listen(order, port, path)) return { port, key };

@@ -1,6 +1,6 @@
 /**
- * Paces the block jobs with which QEMU fills a second copy (`qemu-link.ts`). Only the jobs are slowed down. The writes
- * of the guest use the same connection, and never wait for the limit.
+ * Paces the block jobs with which QEMU fills a replica (`qemu-link.ts`). Only the jobs are slowed down. The writes of
+ * the guest use the same connection, and never wait for the limit.
  */
 
 import { setTimeout as delay } from "node:timers/promises";
@@ -71,7 +71,9 @@ export class PacedJobs {
     }
   }
 
-  /** QEMU refuses a command if the job has not begun or has ended. While the job is awaited, it is tried again. */
+  /**
+   * Keeps the job at its allowed speed. Retries commands, which QEMU refuses before the job starts or after it ends.
+   */
   async #adjust(turn: JobTurn, first: number, over: AbortSignal): Promise<void> {
     let bytesPerSecond = first;
     let isPaused = false;

@@ -38,12 +38,12 @@ import { isExiting } from "../recorded-state.ts";
 import { blockNodes, rangesIn, usesDirectIo } from "../disks/block-nodes.ts";
 import { chunkBytes } from "../../volumes/chunk-reader.ts";
 
-/** Its time is that of the last comparison. It outlives links and daemons. */
+/** The mtime of this file is the time of the last comparison. The file outlives links and daemons. */
 const comparedFile = "copy-compared";
 const job = "fill";
 const jobPoll = { firstMs: 2, lastMs: 200, factor: 1.3 };
 const bitmap = "unsent";
-/** The guest is stopped for the last round of the fill when so little is left, or after the other rounds. */
+/** The last round, which pauses the guest, begins when only `bytes` are left, or after `after` rounds. */
 const lastRound = { bytes: 1024 * 1024, after: 8 };
 
 /** A QEMU that is killed breaks its link a moment before its process is gone. */
@@ -66,7 +66,7 @@ export function linkDirectory(dir: RunDir): RunDir {
   return { path: join(dir.path, linkDirectoryName) };
 }
 
-/** Returns the command for a guest that does not run before it is linked with the copy of this row, or unlinked. */
+/** Returns a command whose guest stays paused until it is linked with the replica `since`, or `detach` is called. */
 export async function awaitingLink(
   command: VmCommand,
   dir: RunDir,
@@ -119,7 +119,7 @@ export class QemuLink implements VmLink {
   }
 
   async name(): Promise<string | null> {
-    // A former daemon has ended while it held the guest, which only `detach` continues.
+    // A former daemon died while it had the guest paused. Only `detach` resumes the guest.
     if (hasMarker(this.#dir, "link-work") || this.#pause.has("awaits-link")) return null;
     const link = await this.storedName();
     if (link === null) return null;
@@ -157,13 +157,13 @@ export class QemuLink implements VmLink {
   }
 
   /**
-   * Runs `work`, which opens the file again or gives it this size. A second copy that is in sync grows with it, and
-   * stays in sync. Returns false, and does nothing, if the cluster cannot do that yet.
+   * Runs `work`, which opens the file again or gives it this size. A replica that is in sync grows with it, and stays
+   * in sync. Returns false, and does nothing, if the cluster cannot do that yet.
    */
   async enlarge(bytes: number, work: () => Promise<void>): Promise<boolean> {
     const isDone = await this.#queue.run(async () => {
       if (this.exists) return false;
-      // The marks do not outlive the node, and the copy has another size.
+      // The dirty bitmaps do not survive reopening the node, and the replica has the old size anyway.
       await this.#changes.forget();
       await work();
       return true;
@@ -198,7 +198,7 @@ export class QemuLink implements VmLink {
     return this.#stopFor(() => this.#requireEqual().then(work)).finally(() => removeMarker(this.#dir, "link-work"));
   }
 
-  /** Only one of the files may have a write that has failed. */
+  /** Throws after a failed write, which may have reached only one of the two files. */
   async #requireEqual(): Promise<void> {
     const status = await this.#status();
     if (status !== "paused" || this.hasFailed || this.#pause.has("lost-writes") || this.#keepsFailedWrite)
@@ -272,7 +272,7 @@ export class QemuLink implements VmLink {
     this.#beganMs = Date.now();
     await this.#queue.run(() => writeKey(this.#own.path, target.key));
     await this.#queue.run(async () => {
-      // Until the directory was there, the volume could grow.
+      // The volume may have grown before the link directory existed, so check its size again.
       if ((await stat(volumePath(this.#dir))).size !== target.bytes) throw failure("the disk has just grown");
       if ((await this.#status()) === "io-error") throw failure("the guest waits for its own disk");
     });
@@ -376,7 +376,8 @@ export class QemuLink implements VmLink {
     await this.#nodes.requireQuorum();
     await this.#nodes.connect(target);
     await writeJson(this.#own, "link.json", { link: target.link });
-    // Only a guest that has run can end in order, and it runs only with this link, or after `detach`.
+    // Safe to write early: only a guest that has run can shut down cleanly, and it runs only with this link or after
+    // `detach`.
     await writeJson(this.#own, "linked.json", { since: target.since });
   }
 
@@ -391,7 +392,7 @@ export class QemuLink implements VmLink {
     });
   }
 
-  /** Calls `begin` at a moment in which this class does not hold the guest. It stops the guest no more after that. */
+  /** Calls `begin` while this class does not have the guest paused. It does not pause the guest afterwards. */
   beginMove(linkedSince: number | undefined, begin: () => void): Promise<void> {
     return this.#queue.run(async () => {
       if (this.#pause.isHeldByLink || this.hasFailed) throw failure("the guest waits for its disk");
@@ -540,7 +541,7 @@ export class QemuLink implements VmLink {
     this.#pause.end("unlink"); // a resize may have begun to link it again
   }
 
-  /** The guest continues afterwards, also if an error or a former daemon has stopped it, unless a reason is left. */
+  /** Pauses the guest for `work`. Then resumes it, whoever paused it first, unless a reason to pause remains. */
   #whileStopped<T>(work: () => Promise<T>): Promise<T> {
     return this.#queue.run(() => this.#stopFor(work));
   }
@@ -553,7 +554,7 @@ export class QemuLink implements VmLink {
       if ((await this.#status()) === "running") throw failure("the guest was resumed meanwhile");
       return await work();
     } finally {
-      // A late `stop` still stops the guest, so this waits for as long as QEMU lives.
+      // A `stop` that timed out still takes effect, so wait for the run state without a timeout.
       const qmp = this.#qemu.qmp.withLimit(Infinity);
       const status = await qmp.runState().finally(() => this.#pause.end("finish-link-work"));
       this.stops += 1;
