@@ -16,7 +16,7 @@ const isolated = [
   "test/unit/transport/socket-owner-errors.test.ts",
   "test/unit/importers/disk-image-full.test.ts",
   "test/unit/vm/qemu/disks/disk-errors.test.ts",
-  "test/unit/vm/qemu/disks/qemu-hold.test.ts",
+  "test/unit/vm/qemu/disks/qemu-view.test.ts",
   "test/unit/node/host/v8-flags.test.ts",
   "test/unit/node/notifier.test.ts",
   "test/unit/vm/snapshots/unexamined-volume.test.ts",

@@ -82,7 +82,7 @@ export class Http2Connection {
   private nextStream = 1;
   private sendWindow = 65_535;
   /** Requests that wait until the flow control window is large enough. */
-  private readonly held: (readonly [Buffer, Answered])[] = [];
+  private readonly deferred: (readonly [Buffer, Answered])[] = [];
   private out: Buffer[] = [];
   private rest: Buffer | undefined;
   private received = 0;
@@ -102,7 +102,7 @@ export class Http2Connection {
 
   call(message: Buffer, done: Answered): void {
     if (message.length + prefixBytes > this.sendWindow) {
-      this.held.push([message, done]);
+      this.deferred.push([message, done]);
       return;
     }
     const stream = this.nextStream;
@@ -193,7 +193,7 @@ export class Http2Connection {
 
   private widen(bytes: number): void {
     this.sendWindow += bytes;
-    for (const [message, done] of this.held.splice(0)) this.call(message, done);
+    for (const [message, done] of this.deferred.splice(0)) this.call(message, done);
   }
 
   private finish(stream: number): void {

@@ -10,14 +10,14 @@ export interface Section {
   readonly isRead: boolean;
 }
 
-type Held = Pick<HeldDisk, "uuid" | "spec" | "bytes" | "since" | "changed">;
+type View = Pick<HeldDisk, "uuid" | "spec" | "bytes" | "since" | "changed">;
 type Base = Pick<ArchiveHead, "id" | "uuid" | "spec" | "files">;
 
 /** Returns sections that cover the disk, in order. */
-export function* sectionsOf(held: Held, base: Base | null): Generator<Section> {
-  const pieces = Math.ceil(held.bytes / pieceBytes);
-  const isKnown = base !== null && knowsChanges(held, base);
-  const isRead = (place: number): boolean => ((held.changed[place >> 3] ?? 0) & (1 << (place & 7))) !== 0;
+export function* sectionsOf(view: View, base: Base | null): Generator<Section> {
+  const pieces = Math.ceil(view.bytes / pieceBytes);
+  const isKnown = base !== null && knowsChanges(view, base);
+  const isRead = (place: number): boolean => ((view.changed[place >> 3] ?? 0) & (1 << (place & 7))) !== 0;
   if (!isKnown) return yield { first: 0, count: pieces, isRead: true };
   for (let first = 0, count = 1; first < pieces; first += count) {
     count = 1;
@@ -27,7 +27,7 @@ export function* sectionsOf(held: Held, base: Base | null): Generator<Section> {
 }
 
 /** The worker must know the writes since exactly this base, and the volume must still have the same disks. */
-function knowsChanges({ uuid, spec, bytes, since, changed }: Held, base: Base): boolean {
+function knowsChanges({ uuid, spec, bytes, since, changed }: View, base: Base): boolean {
   const layoutOf = ({ diskMib, disks }: VmSpec): string => JSON.stringify([diskMib, disks]);
   return (
     since === base.id &&

@@ -226,8 +226,8 @@ class Turn {
     const base = latest === undefined ? null : await this.#openBase(latest, uuid);
     const readsBases = readsWholeChain(uuid, base?.chain ?? null, job.lastGood, Date.now());
     const source = { vm, base, series: job.schedule, meter };
-    const backup = await writeArchive(daemon, source, progress, (held, takenMs) => {
-      if (held.uuid !== uuid) throw new UserError("CONFLICT", `another VM has got the name ${vm}`);
+    const backup = await writeArchive(daemon, source, progress, (view, takenMs) => {
+      if (view.uuid !== uuid) throw new UserError("CONFLICT", `another VM has got the name ${vm}`);
       return {
         store,
         withImage: true,

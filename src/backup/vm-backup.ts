@@ -111,17 +111,17 @@ export async function writeArchive(
   daemon: DaemonSession,
   source: Source,
   progress: ProgressReport,
-  destinationOf: (held: HeldDisk, takenMs: number) => Destination,
+  destinationOf: (view: HeldDisk, takenMs: number) => Destination,
 ): Promise<VmBackup> {
   const { vm, base, series } = source;
   const request = { name: vm, series, since: base?.head.id ?? "" };
   try {
-    for await (const held of daemon.stream((asked, options) => asked.vm.holdDisk(request, options))) {
+    for await (const view of daemon.stream((asked, options) => asked.vm.holdDisk(request, options))) {
       const takenMs = Date.now();
-      const destination = destinationOf(held, takenMs);
+      const destination = destinationOf(view, takenMs);
       // Another VM may have got the name since the base was chosen, or the clock may have gone back.
-      const fits = base?.head.uuid === held.uuid && base.path !== resolve(destination.path);
-      const reader = new VmReader(daemon, held, { ...source, base: fits ? base : null }, progress);
+      const fits = base?.head.uuid === view.uuid && base.path !== resolve(destination.path);
+      const reader = new VmReader(daemon, view, { ...source, base: fits ? base : null }, progress);
       return await reader.write(vm, destination, takenMs);
     }
   } finally {
@@ -135,14 +135,14 @@ export async function writeArchive(
 
 class VmReader {
   readonly #daemon: DaemonSession;
-  readonly #held: HeldDisk;
+  readonly #view: HeldDisk;
   readonly #base: VmArchive | null;
   readonly #meter: Meter | undefined;
   readonly #progress: ProgressReport;
 
-  constructor(daemon: DaemonSession, held: HeldDisk, { base, meter }: Source, progress: ProgressReport) {
+  constructor(daemon: DaemonSession, view: HeldDisk, { base, meter }: Source, progress: ProgressReport) {
     this.#daemon = daemon;
-    this.#held = held;
+    this.#view = view;
     this.#base = base;
     this.#meter = meter;
     this.#progress = progress;
@@ -150,9 +150,9 @@ class VmReader {
 
   async write(vm: string, destination: Destination, takenMs: number): Promise<VmBackup> {
     const { store, path, withImage, schedule, readsBases, replace = false } = destination;
-    const { uuid, bytes: diskBytes, frozen } = this.#held;
-    let { warning } = this.#held;
-    const spec = JSON.parse(this.#held.spec) as VmSpec;
+    const { uuid, bytes: diskBytes, frozen } = this.#view;
+    let { warning } = this.#view;
+    const spec = JSON.parse(this.#view.spec) as VmSpec;
     const withoutImage = (error: unknown): null => {
       // For a schedule, a disk without its image is better than no backup.
       if (schedule === undefined || !isMissing(error)) throw error;
@@ -163,8 +163,8 @@ class VmReader {
     const base = this.#base;
     const head: ArchiveHead = {
       blixard: "vm",
-      format: this.#held.isSparse ? 2 : 1,
-      id: this.#held.id,
+      format: this.#view.isSparse ? 2 : 1,
+      id: this.#view.id,
       takenMs,
       uuid,
       spec,
@@ -173,7 +173,7 @@ class VmReader {
       ...(image === null ? {} : { image }),
       ...(base === null ? {} : { base: { file: basename(base.path), id: base.head.id } }),
       ...(schedule === undefined ? {} : { schedule }),
-      ...(this.#held.projectId && { owner: { clusterId: this.#held.clusterId, projectId: this.#held.projectId } }),
+      ...(this.#view.projectId && { owner: { clusterId: this.#view.clusterId, projectId: this.#view.projectId } }),
     };
     const writer = await ArchiveWriter.create(store, path, head, replace);
     try {
@@ -191,7 +191,7 @@ class VmReader {
     const base = this.#base;
     const failure = (): UserError => brokenOff(this.#nameOf());
     const client = new SectionClient((section) => this.#ask(section), { damaged: failure, brokenOff: failure });
-    for (const { first, count, isRead } of sectionsOf(this.#held, base?.head ?? null)) {
+    for (const { first, count, isRead } of sectionsOf(this.#view, base?.head ?? null)) {
       this.#showDisk(first);
       if (base !== null) writer.keepAll("disk", first, count, base);
       if (!isRead) continue;
@@ -201,13 +201,13 @@ class VmReader {
   }
 
   async *#ask(section: SectionRequest): AsyncGenerator<VolumePiece> {
-    const { id, nodeId } = this.#held;
+    const { id, nodeId } = this.#view;
     const pieces = this.#daemon.stream((asked, options) => asked.vm.readHeldDisk({ id, nodeId, ...section }, options));
     for await (const piece of pieces) yield pieceOf(piece);
   }
 
   #showDisk(place: number): void {
-    this.#progress.show(`reading the disk of ${this.#nameOf()}`, shareDone(place * pieceBytes, this.#held.bytes));
+    this.#progress.show(`reading the disk of ${this.#nameOf()}`, shareDone(place * pieceBytes, this.#view.bytes));
   }
 
   /** Returns the piece before which the worker has ended the section. */
@@ -270,7 +270,7 @@ class VmReader {
   }
 
   #nameOf(): string {
-    return (JSON.parse(this.#held.spec) as VmSpec).name;
+    return (JSON.parse(this.#view.spec) as VmSpec).name;
   }
 }
 

@@ -45,13 +45,13 @@ export async function cloneVm(
 ): Promise<Clone> {
   const { vm, name, from, snapshot = "", node, storage, publish, runsUserData, start } = options;
   const source = { name: vm, node: from, snapshot };
-  for await (const held of daemon.stream((asked, options) => asked.vm.holdDisk(source, options))) {
+  for await (const view of daemon.stream((asked, options) => asked.vm.holdDisk(source, options))) {
     // An older daemon ignores the field, and holds the present disk.
-    if (snapshot !== "" && held.snapshot === "")
+    if (snapshot !== "" && view.snapshot === "")
       throw new UserError("NOT_IMPLEMENTED", "a daemon is too old to clone a snapshot", {
         next: "Upgrade this daemon, and that of the worker with the snapshot.",
       });
-    const { cloudInit, ...others } = JSON.parse(held.spec) as VmSpec;
+    const { cloudInit, ...others } = JSON.parse(view.spec) as VmSpec;
     const same = {
       ...others,
       ...(cloudInit && { cloudInit: withoutOrigin(cloudInit) }),
@@ -65,15 +65,15 @@ export async function cloneVm(
       address: false,
       isClone: true,
       isPoolShared,
-      skipsUserData: held.bytes > 0 && !runsUserData,
+      skipsUserData: view.bytes > 0 && !runsUserData,
       isBeside: () => Promise.resolve(true),
       refusalOf: (wanted) => placeRefusal(daemon, wanted, node),
     });
-    const onCopied = (bytes: number): void => progress.show(copyingStep, shareDone(bytes, held.bytes));
-    const wanted = { spec, bytes: held.bytes, dataBytes: 0, node, start, isCopy: true, like: held, onCopied };
+    const onCopied = (bytes: number): void => progress.show(copyingStep, shareDone(bytes, view.bytes));
+    const wanted = { spec, bytes: view.bytes, dataBytes: 0, node, start, isCopy: true, like: view, onCopied };
     try {
-      const created = await createVmWithVolume(daemon, wanted, (send) => copyDisk(daemon, held, send, progress));
-      return { spec, leftOut: [...closed, ...leftOut], created, warning: held.warning };
+      const created = await createVmWithVolume(daemon, wanted, (send) => copyDisk(daemon, view, send, progress));
+      return { spec, leftOut: [...closed, ...leftOut], created, warning: view.warning };
     } finally {
       progress.end();
     }

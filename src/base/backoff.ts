@@ -49,7 +49,7 @@ export class GrowingPauses {
   }
 
   /** Begins a pause of a given length, after a refusal that is known to last. */
-  hold(key: string, nowMs: number, ms: number): void {
+  pauseFor(key: string, nowMs: number, ms: number): void {
     this.#clean(nowMs);
     this.#pauses.set(key, { ms, untilMs: nowMs + ms });
   }

@@ -9,14 +9,14 @@ import type { DaemonSession } from "../client/session/daemon-session.ts";
 import { userErrorOf } from "../client/session/user-error.ts";
 import { UserError } from "../base/errors.ts";
 import { withSilenceLimit } from "../system/silence-limit.ts";
-import { traceCopies } from "../trace/archive/held-file.ts";
+import { traceCopies } from "../trace/archive/stored-file.ts";
 import { storedBytes } from "../trace/writing/removal.ts";
 import { TraceCopy } from "../trace/transfer/trace-copy.ts";
 import { copiesMark } from "../trace/reading/trace-files.ts";
 import type { MemberCopy, TraceSource } from "../verify/follow/trace-source.ts";
 import { MemberFailures } from "./cluster-failures.ts";
 import { continueCopy } from "./former-copies.ts";
-import { surveyThrough } from "./held-calls.ts";
+import { surveyThrough } from "./stored-file-calls.ts";
 
 export interface CopyOptions {
   /** Connects to a daemon of the cluster. It is called again after a failure, and may then choose another one. */

@@ -2,8 +2,8 @@
 
 import { join } from "node:path";
 import { extentOf } from "../trace/archive/file-extent.ts";
-import type { Copies, HeldTrace } from "../trace/archive/held-file.ts";
-import type { HeldSurvey } from "../trace/archive/held-survey.ts";
+import type { Copies, StoredTrace } from "../trace/archive/stored-file.ts";
+import type { StoredFileSurvey } from "../trace/archive/stored-file-survey.ts";
 import type { TraceCopy } from "../trace/transfer/trace-copy.ts";
 
 /**
@@ -12,8 +12,8 @@ import type { TraceCopy } from "../trace/transfer/trace-copy.ts";
  */
 export async function continueCopy(
   copy: TraceCopy,
-  files: readonly Copies<HeldTrace>[],
-  survey: HeldSurvey,
+  files: readonly Copies<StoredTrace>[],
+  survey: StoredFileSurvey,
 ): Promise<void> {
   const begin = copy.resume();
   let lastSeq = begin.file === "" ? begin.afterSeq : extentOf(join(copy.directory, begin.file)).lastSeq;
@@ -21,10 +21,10 @@ export async function continueCopy(
     const [best] = copies;
     if (best.lastSeq <= lastSeq) continue;
     if (best.firstSeq > lastSeq + 1) return;
-    const fetched = await survey.fetch(copies, async (held) => {
+    const fetched = await survey.fetch(copies, async (stored) => {
       const { file, offset } = copy.resume();
-      for await (const piece of survey.read(held, file === held.file ? offset : 0)) copy.add(piece);
-      return held;
+      for await (const piece of survey.read(stored, file === stored.file ? offset : 0)) copy.add(piece);
+      return stored;
     });
     if (fetched?.lastSeq !== best.lastSeq) return;
     lastSeq = best.lastSeq;

@@ -1,7 +1,7 @@
 /** Copies the traces of the present members once, so that the copies fit together. */
 
 import { join } from "node:path";
-import { headerOf } from "../trace/archive/held-listing.ts";
+import { headerOf } from "../trace/archive/stored-file-listing.ts";
 import { extentOf } from "../trace/archive/file-extent.ts";
 import { TraceFault } from "../trace/fault.ts";
 import { traceFilesIn } from "../trace/transfer/trace-pieces.ts";

@@ -9,8 +9,8 @@ import { uninterrupted } from "../system/start-thread.ts";
 import { writeWholeSync } from "../system/whole-file.ts";
 import { completeLines } from "../trace/archive/complete-lines.ts";
 import { extentOf, type FileExtent } from "../trace/archive/file-extent.ts";
-import { compareFiles, type Copies, type HeldTrace } from "../trace/archive/held-file.ts";
-import type { HeldSurvey } from "../trace/archive/held-survey.ts";
+import { compareFiles, type Copies, type StoredTrace } from "../trace/archive/stored-file.ts";
+import type { StoredFileSurvey } from "../trace/archive/stored-file-survey.ts";
 import type { NodeExtent } from "../trace/archive/period-bounds.ts";
 import { TraceFault } from "../trace/fault.ts";
 import { configuredIn, namedIn } from "../trace/reading/named-nodes.ts";
@@ -60,7 +60,7 @@ export class PeriodFiles {
   }
 
   /** Fetches a file if the period needs it. Tries the next copy if one is damaged or shorter than advertised. */
-  async fetch(copies: Copies<HeldTrace>, survey: HeldSurvey, isOriginal: boolean): Promise<void> {
+  async fetch(copies: Copies<StoredTrace>, survey: StoredFileSurvey, isOriginal: boolean): Promise<void> {
     const [{ node, file, firstSeq, firstClock }] = copies;
     if (firstClock > this.#endClock) return this.#noteLater(node, firstSeq);
     if (isOriginal && this.#files.get(node)?.has(file) === true) return;

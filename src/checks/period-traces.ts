@@ -9,14 +9,14 @@ import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { UserError } from "../base/errors.ts";
 import type { DaemonSession } from "../client/session/daemon-session.ts";
-import { type Copies, type HeldCheckpoint, traceCopies } from "../trace/archive/held-file.ts";
-import type { HeldSurvey } from "../trace/archive/held-survey.ts";
+import { type Copies, type StoredCheckpoint, traceCopies } from "../trace/archive/stored-file.ts";
+import type { StoredFileSurvey } from "../trace/archive/stored-file-survey.ts";
 import { checkpointsBefore, clockAfter, gapsOf } from "../trace/archive/period-bounds.ts";
 import { checkpointOf, type CheckpointPlaces } from "../trace/checkpoint-files.ts";
 import { type TraceGap, writeTracePeriod } from "../trace/transfer/trace-period.ts";
 import type { MemberCopy } from "../verify/follow/trace-source.ts";
 import { ClusterCopies } from "./cluster-copies.ts";
-import { surveyThrough } from "./held-calls.ts";
+import { surveyThrough } from "./stored-file-calls.ts";
 import { copyMembers } from "./member-traces.ts";
 import { PeriodFiles } from "./period-files.ts";
 
@@ -117,7 +117,7 @@ async function gather(options: PeriodOptions, directory: string, signal: AbortSi
     const files = new PeriodFiles(run, afterSeq, bounds.endClock);
     for (const [node, copy] of copies.copies)
       if (!isLost(node, places)) await files.takeCopy(node, copy.directory, signal);
-    const warnings = await fetchHeld(files, members, survey, places);
+    const warnings = await fetchStored(files, members, survey, places);
     const { nodes, gaps } = finish(files, members, bounds, options);
     const found = options.withoutCheckpoint === true ? undefined : bounds.checkpoint;
     const checkpoint = found && { text: found.text, hash: found.hash, timeMs: found.timeMs };
@@ -130,7 +130,11 @@ async function gather(options: PeriodOptions, directory: string, signal: AbortSi
   }
 }
 
-async function boundsOf({ fromMs, toMs }: PeriodOptions, session: DaemonSession, survey: HeldSurvey): Promise<Bounds> {
+async function boundsOf(
+  { fromMs, toMs }: PeriodOptions,
+  session: DaemonSession,
+  survey: StoredFileSurvey,
+): Promise<Bounds> {
   if (!fromMs && !toMs) return { endClock: Infinity };
   const status = await session.read((daemon, call) => daemon.cluster.nodeStatus({}, call));
   const members = [...new Set([status.nodeId, ...(status.groups[0]?.members ?? []).map(({ id }) => id)])];
@@ -145,7 +149,7 @@ async function boundsOf({ fromMs, toMs }: PeriodOptions, session: DaemonSession,
 }
 
 /** Returns undefined if no member has an undamaged copy. */
-function fetchCheckpoint(copies: Copies<HeldCheckpoint>, survey: HeldSurvey): Promise<Bounds["checkpoint"]> {
+function fetchCheckpoint(copies: Copies<StoredCheckpoint>, survey: StoredFileSurvey): Promise<Bounds["checkpoint"]> {
   const [{ hash, timeMs }] = copies;
   return survey.fetch(copies, async (copy) => {
     const pieces: Buffer[] = [];
@@ -157,10 +161,10 @@ function fetchCheckpoint(copies: Copies<HeldCheckpoint>, survey: HeldSurvey): Pr
 }
 
 /** Adds the files that the nodes themselves have not sent. Returns the warnings. */
-async function fetchHeld(
+async function fetchStored(
   files: PeriodFiles,
   members: readonly MemberCopy[],
-  survey: HeldSurvey,
+  survey: StoredFileSurvey,
   places: CheckpointPlaces | undefined,
 ): Promise<readonly string[]> {
   const answering = members.filter(({ state }) => state === "complete").map(({ node }) => node);

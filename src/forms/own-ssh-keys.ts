@@ -27,8 +27,8 @@ export function ownSshKeys(notify: (line: string) => void): readonly string[] {
   const files = identityFiles();
   const stored = files.flatMap((path) => (existsSync(`${path}.pub`) ? publicKeysIn(`${path}.pub`) : derivedKey(path)));
   if (stored.length > 0) return stored;
-  const held = process.env["SSH_AUTH_SOCK"] ? outputOf("ssh-add", ["-L"]) : [];
-  if (held.length > 0) return held.slice(0, mostAgentKeys);
+  const agentKeys = process.env["SSH_AUTH_SOCK"] ? outputOf("ssh-add", ["-L"]) : [];
+  if (agentKeys.length > 0) return agentKeys.slice(0, mostAgentKeys);
   const [unreadable] = files;
   if (unreadable !== undefined)
     throw new UserError("INVALID_CONFIG", `the public SSH key ${unreadable}.pub is missing`, {

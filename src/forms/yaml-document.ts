@@ -86,27 +86,27 @@ function* withShortGaps(lexemes: Iterable<string>): Generator<string, void> {
   let gap = 0;
   let skippedLength = 0;
   /** The beginning of a line that may yet have a value. Null unless lines are being skipped. */
-  let held: string[] | null = null;
+  let buffered: string[] | null = null;
   let former = "";
   function* release(): Generator<string, void> {
     if (skippedLength > 1) yield " ".repeat(skippedLength - 1);
     if (skippedLength > 0) yield "\n";
-    yield* held ?? [];
+    yield* buffered ?? [];
     skippedLength = 0;
-    held = null;
+    buffered = null;
   }
   for (const lexeme of lexemes) {
     const isGap = former !== valueMark && (isLineEnd(lexeme) || /^(?:#| +$)/.test(lexeme));
     former = lexeme;
     gap = isGap ? gap + 1 : 0;
-    if (held !== null && isGap) {
-      held.push(lexeme);
-      if (isLineEnd(lexeme)) skippedLength += held.splice(0).join("").length;
+    if (buffered !== null && isGap) {
+      buffered.push(lexeme);
+      if (isLineEnd(lexeme)) skippedLength += buffered.splice(0).join("").length;
       continue;
     }
-    if (held !== null) yield* release();
+    if (buffered !== null) yield* release();
     yield lexeme;
-    if (gap >= longestGap && isLineEnd(lexeme)) held = [];
+    if (gap >= longestGap && isLineEnd(lexeme)) buffered = [];
   }
   yield* release();
 }

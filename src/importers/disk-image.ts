@@ -100,7 +100,7 @@ export async function withUnpackedVm<T>(
   use: (description: string | null) => Promise<T>,
   signal?: AbortSignal,
 ): Promise<T> {
-  if (kindOfFile((await headOf(path)).head.subarray(0, kindBytes))?.holdsDisk !== true) return use(null);
+  if (kindOfFile((await headOf(path)).head.subarray(0, kindBytes))?.containsDisk !== true) return use(null);
   return withScratch(async (scratch) => {
     const names = (await namesIn({ original: path, signal }, path, join(scratch, "list"))).filter(
       (name) => /\.ovf$/i.test(name) || isDisk(name),
@@ -183,8 +183,8 @@ type Convert = (job: Job, from: string, to: string) => Promise<void>;
 
 /** Returns how to unpack or convert a file of this kind; undefined if that is not necessary. */
 function converterOf(kind: FileKind | undefined): Convert | undefined {
-  const { unpack, format, holdsDisk } = kind ?? {};
-  if (holdsDisk === true) return extractDisk;
+  const { unpack, format, containsDisk } = kind ?? {};
+  if (containsDisk === true) return extractDisk;
   if (unpack !== undefined) return (job, from, to) => run(job, unpack, [...unpackArguments], { from, to });
   if (format === undefined) return undefined;
   return (job, from, to) => {

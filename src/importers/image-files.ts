@@ -13,7 +13,7 @@ export interface FileKind {
   /** Program that unpacks it with the options `-d -c`. */
   readonly unpack?: string;
   /** Whether it is an archive with a disk in it. */
-  readonly holdsDisk?: true;
+  readonly containsDisk?: true;
   /** Name of its format in QEMU. */
   readonly format?: string;
   /** Bytes that identify the file, at an offset, or anywhere in the head if the offset is null. */
@@ -46,7 +46,7 @@ const kinds: readonly FileKind[] = [
       [4, "1AY&SY"],
     ],
   },
-  { name: "an OVA or tar archive", is: "packed", holdsDisk: true, marks: [[257, "ustar"]] },
+  { name: "an OVA or tar archive", is: "packed", containsDisk: true, marks: [[257, "ustar"]] },
   { name: "a qcow2 disk", is: "virtual disk", format: "qcow2", marks: [[0, "QFI\xfb"]] },
   { name: "a VMDK disk", is: "virtual disk", format: "vmdk", marks: [[0, "KDMV"]] },
   { name: "a VMDK disk", is: "virtual disk", format: "vmdk", marks: [[0, "# Disk DescriptorFile"]] },
@@ -78,7 +78,7 @@ export async function checkImageFiles(files: readonly string[]): Promise<readonl
 
 /** Returns what a file is, by its first bytes; undefined if it may be anything. */
 export function kindOfFile(head: Buffer): FileKind | undefined {
-  return kinds.find(({ marks }) => marks.every(([offset, bytes]) => holds(head, offset, bytes)));
+  return kinds.find(({ marks }) => marks.every(([offset, bytes]) => contains(head, offset, bytes)));
 }
 
 function refuseWrong(part: Part, path: string, kind: FileKind | undefined): void {
@@ -102,7 +102,7 @@ function refuseWrong(part: Part, path: string, kind: FileKind | undefined): void
 
 const order = "The order of the files is: KERNEL INITRD [DISK].";
 
-function holds(head: Buffer, offset: number | null, bytes: string): boolean {
+function contains(head: Buffer, offset: number | null, bytes: string): boolean {
   const mark = Buffer.from(bytes, "latin1");
   return offset === null ? head.includes(mark) : head.subarray(offset, offset + mark.length).equals(mark);
 }

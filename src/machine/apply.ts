@@ -75,7 +75,7 @@ import { decideRefusedAccess } from "./decisions/access/refused-access.ts";
 import { decideRegion } from "./decisions/cluster/region.ts";
 import { decideTreeLimit } from "./decisions/kv/tree-limit.ts";
 import type { SettingCommand } from "./model/cluster/cluster-settings.ts";
-import { decideSpanning, heldBack, isSpanningCommand } from "./decisions/kv/batch.ts";
+import { decideSpanning, reasonToWait, isSpanningCommand } from "./decisions/kv/batch.ts";
 import { decideShard, isShardCommand } from "./decisions/kv/shard.ts";
 import { decideStopReport } from "./decisions/vms/stop-report.ts";
 import type { StopReport } from "./model/vms/stop-timeout.ts";
@@ -128,12 +128,12 @@ export function apply(state: MachineState, entry: AppliedEntry, newest: number =
   const envelope = openEnvelope(entry.payload, state);
   if ("refused" in envelope) return unwritten({ ok: false, index, code: envelope.refused, message: envelope.message });
   const { command } = envelope;
-  const held = store.share.size === 0 ? null : heldBack(store, command);
+  const blocker = store.share.size === 0 ? null : reasonToWait(store, command);
   // Under the id of a batch, `meta` may have the reply to its `batch-begin`, which does not tell the outcome.
-  const mayHaveBegun = held !== null && command.kind === "kv-batch" && shareOf(store)?.shard === 0;
+  const mayHaveBegun = blocker !== null && command.kind === "kv-batch" && shareOf(store)?.shard === 0;
   const known = mayHaveBegun ? undefined : findReply(store, envelope, index);
   if (known !== undefined) return unwritten(known);
-  if (held !== null) return unwritten(refusalOf(held, index, levelOf(store)));
+  if (blocker !== null) return unwritten(refusalOf(blocker, index, levelOf(store)));
   const moment = momentOf(store, index, entry.timeMs);
   const forbidden = rightsRefusal(store, envelope);
   const decision = forbidden ?? decide(store, command, moment, newest);

@@ -245,7 +245,7 @@ function servicePartsOf(parts: NetworkParts, network: () => Network): DaemonPart
     sendVolume: (request) => executor.transfers.serve(request),
     targetReadings: new TargetReadings(() => [...config.targetCommand, network().bound]),
     auditExports: new AuditExports(() => [...config.auditCommand, network().bound], config.dataDir),
-    heldVolumes: executor.heldVolumes,
+    pointInTimeViews: executor.pointInTimeViews,
     incomingVolumes: executor.incomingVolumes,
     snapshots: executor.snapshots,
     copyKeeper: { serve: (request, signal) => executor.serveCopy(request, signal) },

@@ -5,7 +5,7 @@
  */
 
 import { assert } from "../base/assert.ts";
-import type { Hold, RowChange, RowHolder, RowText } from "../machine/tables/row-change.ts";
+import type { Claim, RowChange, RowHolder, RowText } from "../machine/tables/row-change.ts";
 import type { RowsToWrite } from "../storage/storage.ts";
 
 /**
@@ -15,8 +15,8 @@ import type { RowsToWrite } from "../storage/storage.ts";
 const firstRun = 2048;
 
 export class ChangedRows implements RowsToWrite, RowHolder {
-  readonly fresh: Hold = { holder: this, isStored: false };
-  readonly stored: Hold = { holder: this, isStored: true };
+  readonly fresh: Claim = { holder: this, isStored: false };
+  readonly stored: Claim = { holder: this, isStored: true };
   isClosed = false;
   /** Ordered by their first change, each row once, until `arrange` sorts them. */
   #rows: RowChange[] = [];
@@ -30,7 +30,7 @@ export class ChangedRows implements RowsToWrite, RowHolder {
 
   /** Adds a changed row. It may be in the set already. */
   add(row: RowChange): void {
-    if (row.hold(this)) this.#rows.push(row);
+    if (row.claim(this)) this.#rows.push(row);
   }
 
   /** Fixes the values: from here on, later changes do not affect what is written. */

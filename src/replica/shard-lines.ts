@@ -105,12 +105,12 @@ export function tracedShard(machine: MachineState): { readonly shard?: number } 
 export function tracedFounding(machine: MachineState): { readonly shard?: number; readonly share?: TracedShare } {
   const share = shareOf(machine);
   if (share === undefined || share.shard === 0) return {};
-  const held = new Map<number, { readonly key: string }[]>();
+  const lockedKeys = new Map<number, { readonly key: string }[]>();
   for (const key of machine.locks.keys()) {
     const batch = machine.locks.get(key) ?? 0;
-    if (held.get(batch)?.push({ key }) === undefined) held.set(batch, [{ key }]);
+    if (lockedKeys.get(batch)?.push({ key }) === undefined) lockedKeys.set(batch, [{ key }]);
   }
-  const locks = [...held].map(([batch, keys]) => ({ batch, slots: slotsOf(machine, keys) }));
+  const locks = [...lockedKeys].map(([batch, keys]) => ({ batch, slots: slotsOf(machine, keys) }));
   const { shard, count, parted, batchesUpTo, pending } = share;
   return { shard, share: { count, parted, sessions: sessionsOf(machine), batchesUpTo, pending, locks } };
 }

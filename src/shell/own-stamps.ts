@@ -21,7 +21,7 @@ import { type Doubt, type Mismatch, type StampedFile, type StampNote } from "../
 import { mayBeOnlyCopied, provesLostEntries, type StampVerdict, unsealed } from "../machine/model/disks/stamp-note.ts";
 import { isBefore, isSameStamp, latestRun, recordedStamp } from "../machine/model/disks/stamp-record.ts";
 import type { PlacedStamp, Stamp, StampReport } from "../machine/model/disks/stamp-record.ts";
-import { type CopyRecord, hasVolume, holdsData } from "../machine/model/disks/volume-record.ts";
+import { type CopyRecord, hasVolume, containsData } from "../machine/model/disks/volume-record.ts";
 import { copyInSync, getVmByUuid, isAlive, listCopies, secondCopyOf } from "../machine/state/query.ts";
 import {
   aheadDamage,
@@ -104,7 +104,7 @@ export class OwnStamps {
     const examined = yield* this.#turns.run(uuid, this.#examine(uuid));
     if (examined === null) return null;
     const { file, verdict } = examined;
-    const isOnlyFile = !file.isOpen && !listCopies(machine(), uuid).some(holdsData);
+    const isOnlyFile = !file.isOpen && !listCopies(machine(), uuid).some(containsData);
     if (verdict === "unstamped" && isOnlyFile) return yield* this.#goOn(uuid, this.#damageOf(uuid, verdict));
     if (isMismatch(verdict)) return yield* this.#refuse(uuid, verdict);
     if (file.isOpen) return null;
@@ -166,7 +166,7 @@ export class OwnStamps {
    */
   *#acceptChange(uuid: string, verdict: Doubt, isProven: boolean): Task<void> {
     const copy = secondCopyOf(this.#ports.machine(), uuid);
-    const hasCopy = copy !== undefined && holdsData(copy);
+    const hasCopy = copy !== undefined && containsData(copy);
     const path = this.#ports.pathOf(uuid);
     if (hasCopy && mayBeOnlyCopied(verdict) && !isProven) yield* this.#goOn(uuid, unverifiedDamage(path, "used"));
     else if (hasCopy || verdict === "backdated") yield* this.#goOn(uuid, changedDamage(verdict, path, hasCopy));
@@ -229,7 +229,7 @@ export class OwnStamps {
     const reached = shares && this.#reachableCopy(uuid, shares);
     if (reached !== undefined) yield* this.#give(reached, note, { seals, isCompared });
     const second = secondCopyOf(ports.machine(), uuid);
-    const hasData = second !== undefined && (holdsData(second) || shares === "any");
+    const hasData = second !== undefined && (containsData(second) || shares === "any");
     const copy = hasData ? this.#sharedWith(second, note) : undefined;
     return { stamp: note.stamp, ...(found && { found }), ...(copy && { copy }) };
   }

@@ -28,7 +28,7 @@ function checksum(bytes: Buffer, littleEndian: boolean, from: readonly [number, 
   return [s0 >>> 0, s1 >>> 0];
 }
 
-const holds = (sums: readonly [number, number], bytes: Buffer, at: number): boolean =>
+const matches = (sums: readonly [number, number], bytes: Buffer, at: number): boolean =>
   sums[0] === bytes.readUInt32BE(at) && sums[1] === bytes.readUInt32BE(at + 4);
 
 /**
@@ -72,7 +72,7 @@ async function inspect(size: number, read: ReadAt): Promise<Inspected> {
   const littleEndian = header.readUInt32BE(0) === 0x377f0682;
   const pageSize = header.readUInt32BE(8);
   let sums = checksum(header.subarray(0, 24), littleEndian, [0, 0]);
-  if (!holds(sums, header, 24)) return { ...last, damage: "the head of the write-ahead log" };
+  if (!matches(sums, header, 24)) return { ...last, damage: "the head of the write-ahead log" };
   const frameBytes = frameHeaderBytes + pageSize;
   const frames = Math.floor((size - headerBytes) / frameBytes);
   const perRead = Math.max(1, Math.floor(readAtOnce / frameBytes));
@@ -88,7 +88,7 @@ async function inspect(size: number, read: ReadAt): Promise<Inspected> {
       if (broken === undefined) {
         sums = checksum(frame.subarray(0, 8), littleEndian, sums);
         sums = checksum(frame.subarray(frameHeaderBytes), littleEndian, sums);
-        if (ofThisLog && holds(sums, frame, 16)) {
+        if (ofThisLog && matches(sums, frame, 16)) {
           const to = headerBytes + first * frameBytes + at + frameBytes;
           if (isCommit) {
             last = { from: begins, to };

@@ -48,7 +48,7 @@ export function writeNote(notes: string, dataDir: string): void {
 export function notesOfMissingNode(dataDir: string): readonly NodeNote[] {
   const paths = [serviceNotes, userNotes() ?? []].flat().map((notes) => join(notes, nameOf(dataDir)));
   const present = paths.filter((path) => existsSync(path));
-  if (present.length === 0 || holdsNode(dataDir)) return [];
+  if (present.length === 0 || containsNode(dataDir)) return [];
   return present.map((path) => ({
     path,
     mountPoint: /^mount-point: (.+)$/m.exec(readFileSync(path, "utf8"))?.[1] ?? "/",
@@ -56,7 +56,7 @@ export function notesOfMissingNode(dataDir: string): readonly NodeNote[] {
 }
 
 /** After `join --keep-disks`, a directory has only `former` for a moment. */
-export function holdsNode(dataDir: string): boolean {
+export function containsNode(dataDir: string): boolean {
   try {
     return ["blixard.db", "log", "former"].some((name) => statSync(join(dataDir, name), { throwIfNoEntry: false }));
   } catch {

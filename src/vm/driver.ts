@@ -12,7 +12,7 @@ import type { Volume } from "../machine/model/disks/volume-layout.ts";
 import type { DeviceCount, Reading } from "../usage/meter.ts";
 import type { FillPace } from "./replicas/fill-pace.ts";
 import type { Freeze } from "./guests/freeze-result.ts";
-import type { HeldVolume, BackupMarks, WriteTracking } from "./snapshots/held-volume.ts";
+import type { PointInTimeView, BackupMarks, WriteTracking } from "./snapshots/point-in-time-view.ts";
 import type { DiskFault } from "../machine/model/disks/volume-record.ts";
 
 /** The run directory of one VM, inside the node's data directory, with mode 0700. Its name is the uuid of the VM. */
@@ -313,7 +313,7 @@ export interface VmHandle {
    * Holds the volume of the running VM as it is now. Undefined if the driver does not support it. The file systems in
    * the guest are frozen at this point in time, if its agent can do that.
    */
-  readonly holdVolume?: ((tracking?: WriteTracking) => Promise<HeldVolume & Freeze>) | undefined;
+  readonly openView?: ((tracking?: WriteTracking) => Promise<PointInTimeView & Freeze>) | undefined;
   /**
    * Gives the running VM the disks of this volume, in their sizes, and takes away the others. Returns what must wait
    * for the next start, or null. Rejects if it can be tried again. Undefined if the driver does not support it.

@@ -156,9 +156,9 @@ class LocalDriver implements VmDriver {
   }
 
   #assertEnded(uuid: string): void {
-    const held = this.#vms.get(uuid);
+    const known = this.#vms.get(uuid);
     assert(
-      held === undefined || held.closed || !isRunning(held.identity),
+      known === undefined || known.closed || !isRunning(known.identity),
       "a VM starts only after its process has ended",
     );
   }
@@ -217,8 +217,8 @@ class LocalDriver implements VmDriver {
    */
   async #running(dir: RunDir): Promise<SupervisedVm | null> {
     const uuid = uuidOf(dir);
-    const held = this.#vms.get(uuid);
-    if (held !== undefined && !held.closed && isRunning(held.identity)) return held;
+    const known = this.#vms.get(uuid);
+    if (known !== undefined && !known.closed && isRunning(known.identity)) return known;
 
     const stored = await readIdentity(dir);
     const identity = stored === null ? null : processIdentity(stored);

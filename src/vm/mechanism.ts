@@ -18,7 +18,7 @@ import type {
   Waits,
 } from "./driver.ts";
 import type { Agent } from "./guests/guest-agent.ts";
-import type { HeldVolume, BackupMarks, WriteTracking } from "./snapshots/held-volume.ts";
+import type { PointInTimeView, BackupMarks, WriteTracking } from "./snapshots/point-in-time-view.ts";
 import type { Evidence, ExitRecord } from "./vm-exit.ts";
 import type { DiskFault } from "../machine/model/disks/volume-record.ts";
 
@@ -72,9 +72,9 @@ export interface VmControl {
    * Holds the volume as it is when `atPoint` calls its argument. Undefined if the driver does not support it. Rejects
    * if the volume cannot be held.
    */
-  holdVolume?(atPoint: (hold: () => Promise<void>) => Promise<void>): Promise<HeldVolume>;
+  openView?(atPoint: (capture: () => Promise<void>) => Promise<void>): Promise<PointInTimeView>;
   /** Calls `hold`, and adds what the guest has written since an earlier hold, if that is known. */
-  trackWrites?(tracking: WriteTracking, hold: () => Promise<HeldVolume>): Promise<HeldVolume>;
+  trackWrites?(tracking: WriteTracking, openView: () => Promise<PointInTimeView>): Promise<PointInTimeView>;
   /** Returns the traffic of each disk of the guest. Default: that of the process counts. */
   diskCounts?(): Promise<readonly DeviceCount[]>;
   /** See `VmHandle.fitDisks`. */

@@ -66,7 +66,7 @@ export class MountOrder {
     const service = await ownService();
     if (service !== null) {
       const points = mountPointsOf([directory, await resolve()], await readFile("/proc/self/mounts", "utf8"));
-      for (const point of points) await holdMount(service, point);
+      for (const point of points) await keepMounted(service, point);
     }
     this.#ordered.add(directory);
   }
@@ -83,7 +83,7 @@ export function mountPointsOf(paths: readonly string[], mounts: string): readonl
   );
 }
 
-async function holdMount(service: string, point: string): Promise<void> {
+async function keepMounted(service: string, point: string): Promise<void> {
   const name = createHash("sha256").update(`${service} ${point}`).digest("hex").slice(0, 12);
   const unit = `blixard-mount-${name}.service`;
   // A former daemon may have started it.

@@ -233,18 +233,18 @@ export class SupervisedVm implements VmHandle {
     };
   }
 
-  get holdVolume(): VmHandle["holdVolume"] {
-    const hold = this.#control.holdVolume?.bind(this.#control);
-    if (hold === undefined) return undefined;
+  get openView(): VmHandle["openView"] {
+    const openView = this.#control.openView?.bind(this.#control);
+    if (openView === undefined) return undefined;
     return async (tracking) => {
       let freeze: Freeze = { frozen: false, warning: "" };
-      const atPoint = async (hold: () => Promise<void>): Promise<void> => {
+      const atPoint = async (capture: () => Promise<void>): Promise<void> => {
         const agent = this.#agent;
-        freeze = await (agent.whileFrozen?.(hold) ?? whileFrozen((...command) => agent.run(...command), hold));
+        freeze = await (agent.whileFrozen?.(capture) ?? whileFrozen((...command) => agent.run(...command), capture));
       };
-      const holdNow = () => hold(atPoint);
-      const held = await ((tracking && this.#control.trackWrites?.(tracking, holdNow)) ?? holdNow());
-      return { ...held, ...freeze };
+      const openNow = () => openView(atPoint);
+      const view = await ((tracking && this.#control.trackWrites?.(tracking, openNow)) ?? openNow());
+      return { ...view, ...freeze };
     };
   }
 

@@ -2,9 +2,9 @@
 
 import { expect, onTestFinished, test } from "vitest";
 import { ClusterCopies } from "../../src/checks/cluster-copies.ts";
-import { surveyThrough } from "../../src/checks/held-calls.ts";
+import { surveyThrough } from "../../src/checks/stored-file-calls.ts";
 import { DaemonSession } from "../../src/client/session/daemon-session.ts";
-import type { Survey } from "../../src/trace/archive/held-survey.ts";
+import type { Survey } from "../../src/trace/archive/stored-file-survey.ts";
 import { DaemonLink } from "../../src/web/server/daemon-link.ts";
 import { NodeLines } from "../../src/web/server/node-lines.ts";
 import { useRun } from "./run.ts";

@@ -41,17 +41,17 @@ function lineWithOrigin(event: ClusterEvent): string {
 
 /** Holds back the last entry of each message, because its events may go on in the next one. */
 async function* wholeEntries(messages: AsyncIterable<HistoryResponse>): AsyncIterable<HistoryResponse> {
-  let held: HistoryResponse | null = null;
+  let buffered: HistoryResponse | null = null;
   for await (const message of messages) {
-    const before: readonly ClusterEvent[] = held?.events ?? [];
+    const before: readonly ClusterEvent[] = buffered?.events ?? [];
     const goesOn = before.length > 0 && before[0]?.index === message.events[0]?.index;
-    if (held !== null && !goesOn) yield held;
+    if (buffered !== null && !goesOn) yield buffered;
     const events = goesOn ? [...before, ...message.events] : message.events;
     const last = events.at(-1)?.index;
     yield { ...message, events: events.filter(({ index }) => index !== last) };
-    held = last === undefined ? null : { ...message, events: events.filter(({ index }) => index === last) };
+    buffered = last === undefined ? null : { ...message, events: events.filter(({ index }) => index === last) };
   }
-  if (held !== null) yield held;
+  if (buffered !== null) yield buffered;
 }
 
 /** `messages` are the whole answer to a question about the VM `asked`. */

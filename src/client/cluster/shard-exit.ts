@@ -21,14 +21,16 @@ export async function prepareExit(daemon: DaemonSession, leaving: readonly strin
     const { sharding, group } = await daemon.read((asked, options) => asked.cluster.clusterStatus({}, options));
     const members = (group?.members ?? []).filter(({ id, name }) => leaving.includes(id) || leaving.includes(name));
     const ids = members.map(({ id }) => id);
-    const held = sharding?.shards.filter((shard) => holdersOf(shard).some((id) => ids.includes(id))) ?? [];
-    if (held.length === 0) return defaultWaitMs;
+    const hosted = sharding?.shards.filter((shard) => holdersOf(shard).some((id) => ids.includes(id))) ?? [];
+    if (hosted.length === 0) return defaultWaitMs;
     const nodes = await daemon.read(surveyNodes);
-    const [refusal] = held.flatMap((shard) => exitRefusal(shardHealth(shard, nodes), nodes, ids) ?? []);
+    const [refusal] = hosted.flatMap((shard) => exitRefusal(shardHealth(shard, nodes), nodes, ids) ?? []);
     if (refusal !== undefined && realClock.now() >= endMs) throw refusal;
     if (refusal !== undefined) continue;
     const names = members.map(({ name }) => name).join(", ");
-    daemon.notify(`first, other members take the place of ${names} in ${held.map((shard) => shard.group).join(", ")}`);
+    daemon.notify(
+      `first, other members take the place of ${names} in ${hosted.map((shard) => shard.group).join(", ")}`,
+    );
     return replacedWithinMs;
   }
 }

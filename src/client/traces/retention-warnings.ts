@@ -28,19 +28,19 @@ export function retentionWarnings(nodes: readonly ReachedNode[]): readonly strin
   ];
 }
 
-const daysHeld = ({ bytes, bytesPerDay }: Budget): number => bytes / bytesPerDay;
+const daysRetained = ({ bytes, bytesPerDay }: Budget): number => bytes / bytesPerDay;
 
 /** Returns one warning for all nodes, which names the one whose budget is used up first. */
 function shortfall(budgets: readonly Budget[], what: string, setting: string): readonly string[] {
   const [worst, ...others] = budgets
-    .filter((budget) => daysHeld(budget) < budget.retentionMs / dayMs)
-    .sort((one, other) => daysHeld(one) - daysHeld(other));
+    .filter((budget) => daysRetained(budget) < budget.retentionMs / dayMs)
+    .sort((one, other) => daysRetained(one) - daysRetained(other));
   if (worst === undefined) return [];
   const retentionDays = worst.retentionMs / dayMs;
-  const held = `${Math.floor(daysHeld(worst))} of the ${Math.ceil(retentionDays)} days of its audit-retention`;
+  const retention = `${Math.floor(daysRetained(worst))} of the ${Math.ceil(retentionDays)} days of its audit-retention`;
   const more = others.length === 0 ? "" : `, and the budget is also too small on ${others.length} more`;
   const missing = formatBytes(Math.ceil(worst.bytesPerDay * retentionDays - worst.bytes));
   return [
-    `at ${formatBytes(worst.bytesPerDay)} a day, node ${worst.name} can keep ${what} for only ${held}${more}; raise the setting ${setting} by ${missing}, or export the traces in time`,
+    `at ${formatBytes(worst.bytesPerDay)} a day, node ${worst.name} can keep ${what} for only ${retention}${more}; raise the setting ${setting} by ${missing}, or export the traces in time`,
   ];
 }

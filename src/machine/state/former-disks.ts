@@ -42,7 +42,7 @@ export function formerDiskOf(state: MachineState, vm: VmRecord): FormerDiskRecor
 }
 
 /** Returns whether a VM of the recovered node must not start on its owner, because another disk may be newer. */
-export function isHeldBack({ formerDisks }: MachineState, { uuid, disk }: VmRecord): boolean {
+export function isStartBlocked({ formerDisks }: MachineState, { uuid, disk }: VmRecord): boolean {
   const record = formerDisks.get(uuid);
   return record?.isOwn === true && (record.startedFrom === undefined || disk === "given-up");
 }

@@ -12,7 +12,7 @@ import { requiredAction } from "./required-actions.ts";
 import { everyNode, portKey } from "./ports.ts";
 import type { ReservationRecord } from "../model/placement/reservation.ts";
 import { type CopyRecord, hasVolume } from "../model/disks/volume-record.ts";
-import { holdsPlace, isOver } from "../model/vms/task-state.ts";
+import { usesCapacity, isOver } from "../model/vms/task-state.ts";
 import { reservedSpecs } from "../model/vms/vm-size.ts";
 import { shareOf } from "../model/access/project-record.ts";
 import { portNic } from "../model/networks/nic.ts";
@@ -115,7 +115,7 @@ export function viewVm(views: VmViews, before: VmRecord | undefined, after: VmRe
     viewProject(views, before, -1);
     viewPoolUsage(views, before, -1);
     viewFailover(views, before, -1);
-    if (holdsPlace(before)) for (const node of holders(before)) countVm(views, before, node, -1);
+    if (usesCapacity(before)) for (const node of holders(before)) countVm(views, before, node, -1);
     views.waiting.delete(before.spec.name);
     views.finished.delete(before.spec.name);
     views.vmUuids.delete(before.uuid);
@@ -131,7 +131,7 @@ export function viewVm(views: VmViews, before: VmRecord | undefined, after: VmRe
     viewProject(views, after, 1);
     viewPoolUsage(views, after, 1);
     viewFailover(views, after, 1);
-    if (holdsPlace(after)) for (const node of holders(after)) countVm(views, after, node, 1);
+    if (usesCapacity(after)) for (const node of holders(after)) countVm(views, after, node, 1);
     if (isOver(after)) views.finished.add(after.spec.name);
     if (after.owner === "" && after.desired === "running" && after.observed === "pending")
       views.waiting.add(after.spec.name);

@@ -9,7 +9,7 @@ export interface RowText {
 
 /**
  * A changed row of the replicated state, which is written to disk later: a row that changes with every entry is written
- * only from time to time. `value` is created when it is read and shows the row at that time. Call `hold` to be able to
+ * only from time to time. `value` is created when it is read and shows the row at that time. Call `claim` to be able to
  * get the value of the present moment later.
  */
 export interface RowChange extends RowText {
@@ -18,7 +18,7 @@ export interface RowChange extends RowText {
   /** False if the row is not in the database and will not be after the write in progress; true if it may be there. */
   readonly isStored: boolean;
   /** Registers `holder` as the one that writes the row. Returns false if it is registered already. */
-  hold(holder: RowHolder): boolean;
+  claim(holder: RowHolder): boolean;
   /** Must be called when the row has been written. */
   release(): void;
 }
@@ -29,15 +29,15 @@ export interface RowChange extends RowText {
  */
 export interface RowHolder {
   /** The shared field value for rows that were not in the database before. */
-  readonly fresh: Hold;
-  readonly stored: Hold;
+  readonly fresh: Claim;
+  readonly stored: Claim;
   /** True after the moment of the write. Rows that change from then on are first passed to `keep`. */
   readonly isClosed: boolean;
   /** Called before a held row changes, which releases it. This is the last opportunity to read its value. */
   keep(row: RowChange): void;
 }
 
-export interface Hold {
+export interface Claim {
   readonly holder: RowHolder;
   readonly isStored: boolean;
 }
@@ -48,7 +48,7 @@ export interface Hold {
  */
 export abstract class StoredRow implements RowChange {
   /** The value of `isStored`, or the hold if the row has a holder. */
-  #disk: boolean | Hold = false;
+  #disk: boolean | Claim = false;
 
   abstract readonly table: string;
   abstract readonly key: string;
@@ -60,7 +60,7 @@ export abstract class StoredRow implements RowChange {
     return typeof disk === "boolean" ? disk : disk.isStored;
   }
 
-  hold(holder: RowHolder): boolean {
+  claim(holder: RowHolder): boolean {
     const { fresh, stored } = holder;
     if (this.#disk === stored || this.#disk === fresh) return false;
     this.willChange();

@@ -32,9 +32,9 @@ export const refusalWordings = {
   "worker-name-taken": (node: string, name: string) => `worker ${node} has the name ${name}`,
   "worker-missing": (node: string) => `node ${node} is not registered as a worker`,
   "worker-not-draining": (worker: string) => `worker ${worker} is not being drained`,
-  "worker-not-drained": (worker: string, held: string) => `worker ${worker} still holds ${held}`,
-  "worker-in-use": (worker: string, node: string, held: string) =>
-    `worker ${worker} (${node}) holds ${held}; drain it first`,
+  "worker-not-drained": (worker: string, workloads: string) => `worker ${worker} still holds ${workloads}`,
+  "worker-in-use": (worker: string, node: string, workloads: string) =>
+    `worker ${worker} (${node}) holds ${workloads}; drain it first`,
   "workload-count": (kind: string, count: number) => `${count} ${kind === "vm" ? "VM" : kind}${count === 1 ? "" : "s"}`,
   "workload-counts": (...counts: string[]) => counts.join(", "),
 

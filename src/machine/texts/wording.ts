@@ -65,8 +65,8 @@ const firstWordings: Readonly<Record<string, Wording | undefined>> = {
   "token-exists": (tokenId: string) => `token ${tokenId} is there already`,
   "token-missing": (tokenId: string) => `there is no join token ${tokenId}`,
   "token-expired": (tokenId: string) => `join token ${tokenId} has expired`,
-  "worker-in-use": (worker: string, node: string, held: string) =>
-    `worker ${worker} (${node}) holds ${held}; delete them first`,
+  "worker-in-use": (worker: string, node: string, workloads: string) =>
+    `worker ${worker} (${node}) holds ${workloads}; delete them first`,
   "image-exists": (image: string, digest: string) => `the image ${image} is there with other content, sha256:${digest}`,
   "image-without-content": (image: string) => `the image ${image} has no content in the catalogue to be named by`,
   "vm-exists-in-deletion": (vm: string) =>

@@ -6,7 +6,7 @@ import { evidenceTraceLevel } from "../../machine/model/level.ts";
 import type { StoredIdentity } from "../../storage/storage.ts";
 import { buildText } from "../../system/build-info.ts";
 import type { ArchiveLimits } from "../../trace/archive/archive-plan.ts";
-import { HeldStore } from "../../trace/archive/held-store.ts";
+import { TraceStore } from "../../trace/archive/trace-store.ts";
 import { defaultShare, type TraceSizes, traceSizes } from "../../trace/writing/budget.ts";
 import { CheckpointStore } from "../../trace/checkpoint-files.ts";
 import { EpochTrace } from "../../trace/writing/epoch-trace.ts";
@@ -64,9 +64,9 @@ function tracesOf(dataDir: string): string {
 /** Returns the readers that serve the trace of this node, and the other files that it holds, to other machines. */
 export function openPieceReader({ dataDir }: DaemonConfig): {
   readonly pieces: PieceReader;
-  readonly store: HeldStore;
+  readonly store: TraceStore;
 } {
-  return { pieces: new PieceReader(tracesOf(dataDir)), store: new HeldStore(dataDir) };
+  return { pieces: new PieceReader(tracesOf(dataDir)), store: new TraceStore(dataDir) };
 }
 
 export function openCheckpointStore({ dataDir }: DaemonConfig): CheckpointStore {

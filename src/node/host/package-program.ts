@@ -8,7 +8,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { withAdvice } from "../../base/errors.ts";
-import { holdsNode, serviceNotes, writeNote } from "../../system/node-note.ts";
+import { containsNode, serviceNotes, writeNote } from "../../system/node-note.ts";
 import { readRecoveryState, withStorage } from "./offline.ts";
 
 /** `share/debian/postrm` runs without this program. It deletes a node only if this is its newest file. */
@@ -38,7 +38,7 @@ function membershipOf(dataDir: string): Promise<{ readonly name: string; readonl
 
 const [verb, dataDir = ""] = process.argv.slice(2);
 try {
-  if (holdsNode(dataDir)) await (verb === "note" ? writeNote(serviceNotes, dataDir) : release(dataDir));
+  if (containsNode(dataDir)) await (verb === "note" ? writeNote(serviceNotes, dataDir) : release(dataDir));
 } catch (error) {
   process.stderr.write(`blixard: the node in ${dataDir} cannot be examined: ${withAdvice(error)}\n`);
   process.exitCode = 1;

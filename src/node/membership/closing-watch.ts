@@ -6,7 +6,7 @@
 
 import { briefMs, hungDaemonMs, settlesWithin } from "../../base/time-limits.ts";
 import type { NodeId } from "../../raft/message.ts";
-import type { HeldCalls } from "../../trace/archive/held-survey.ts";
+import type { StoredFileCalls } from "../../trace/archive/stored-file-survey.ts";
 import type { Connection } from "../../transport/client.ts";
 import type { DialNode } from "../host/connections.ts";
 import type { Log } from "../host/log.ts";
@@ -17,7 +17,7 @@ export interface ClosingWatchOptions {
   readonly log: Log;
   readonly isMember: (node: NodeId) => boolean;
   /** Copies the trace of the node with these calls. */
-  readonly fetch: (node: NodeId, calls: HeldCalls, signal: AbortSignal) => Promise<void>;
+  readonly fetch: (node: NodeId, calls: StoredFileCalls, signal: AbortSignal) => Promise<void>;
 }
 
 interface Watch {
@@ -83,7 +83,7 @@ export class ClosingWatch {
   }
 
   async #watch(node: NodeId, { cluster }: Connection, signal: AbortSignal, onAnswer: () => void): Promise<void> {
-    const calls: HeldCalls = {
+    const calls: StoredFileCalls = {
       list: (request, end) => cluster.listHeldFiles(request, { signal: end }),
       read: (request, end) => cluster.readHeldFile(request, { signal: end }),
     };

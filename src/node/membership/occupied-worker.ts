@@ -7,7 +7,7 @@ import { UserError } from "../../base/errors.ts";
 import { levelOf } from "../../machine/model/level.ts";
 import type { NodeId } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
-import { held } from "../../machine/decisions/cluster/worker.ts";
+import { remainingWorkloads } from "../../machine/decisions/cluster/worker.ts";
 import { textOf } from "../../machine/texts/wording.ts";
 import { isExpired } from "../../machine/decisions/failover/lease.ts";
 import { snapshotObstacle, storedSnapshots } from "../../machine/decisions/migrations/snapshot-drain.ts";
@@ -17,7 +17,7 @@ export function refuseOccupied(
   machine: MachineState,
   { id, name }: { readonly id: NodeId; readonly name: string },
 ): void {
-  const has = textOf(held(machine, id), levelOf(machine));
+  const has = textOf(remainingWorkloads(machine, id), levelOf(machine));
   if (has === "") return refuseSnapshotLoss(machine, { id, name });
   const drain = `blixard worker drain ${name}`;
   throw new UserError("WRONG_STATE", `${name} holds ${has}`, {

@@ -20,10 +20,10 @@ export async function leaveShards(
     await requests.execute(oneTimeEnvelope({ kind: "shard-retire", node, isRetiring: true }), deadline - clock());
   for (const { id, name } of leaving) {
     for (; ; await requests.nextChange(deadline - clock())) {
-      const [held] = listShards(replica.machine).filter((shard) => holdersOf(shard).includes(id));
-      if (held === undefined) break;
+      const [hosted] = listShards(replica.machine).filter((shard) => holdersOf(shard).includes(id));
+      if (hosted === undefined) break;
       if (clock() < deadline) continue;
-      const group = shardName(held.shard);
+      const group = shardName(hosted.shard);
       throw new UserError("TIMEOUT", `${name} is still a member of ${group}; the cluster goes on replacing it there`, {
         node: id,
         group,

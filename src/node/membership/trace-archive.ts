@@ -12,9 +12,9 @@ import type { NodeId } from "../../raft/message.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
 import { firstCopy } from "../../system/first-copy.ts";
 import { type ArchiveRules, missingFiles, surplusFiles, type WantedFile } from "../../trace/archive/archive-plan.ts";
-import type { Offers } from "../../trace/archive/held-file.ts";
-import { type HeldStore, StoreError } from "../../trace/archive/held-store.ts";
-import { type HeldCalls, HeldSurvey } from "../../trace/archive/held-survey.ts";
+import type { Offers } from "../../trace/archive/stored-file.ts";
+import { type TraceStore, StoreError } from "../../trace/archive/trace-store.ts";
+import { type StoredFileCalls, StoredFileSurvey } from "../../trace/archive/stored-file-survey.ts";
 import type { DaemonConfig } from "../host/config.ts";
 import type { Ports } from "../host/daemon-ports.ts";
 import type { TraceNotices } from "../host/trace-notices.ts";
@@ -26,7 +26,7 @@ export interface TraceArchiveOptions
   extends TraceClosingOptions, Ports<"self" | "replica" | "dialNode" | "clock" | "wallClock" | "log"> {
   readonly config: Pick<DaemonConfig, "checkAfterMs">;
   readonly notices: Pick<TraceNotices, "keeping">;
-  readonly traceReading: { readonly store: HeldStore; readonly held: HeldCalls };
+  readonly traceReading: { readonly store: TraceStore; readonly storedFiles: StoredFileCalls };
 }
 
 /** The time between rounds, as a multiple of `checkAfterMs`: by default an hour. */
@@ -145,11 +145,11 @@ export class TraceArchive {
   }
 
   /** Cancels all other archive work first, because the removed node waits only briefly. */
-  #keepLastLines(node: NodeId, calls: HeldCalls, end: AbortSignal): Promise<void> {
+  #keepLastLines(node: NodeId, calls: StoredFileCalls, end: AbortSignal): Promise<void> {
     this.#postponeRound();
     this.#keeping.abort();
     this.#keeping = new AbortController();
-    const work = async (survey: HeldSurvey): Promise<void> => {
+    const work = async (survey: StoredFileSurvey): Promise<void> => {
       const offered = (await survey.list([node], [])).traces.filter((file) => file.node === node);
       const own = await this.#archived(this.#options.traceReading.store);
       await this.#fetch(survey, { ...own, traces: [...own.traces, ...offered] });
@@ -172,20 +172,20 @@ export class TraceArchive {
 
   #run(
     end: AbortSignal,
-    work: (survey: HeldSurvey) => Promise<void>,
-    calls = this.#options.traceReading.held,
+    work: (survey: StoredFileSurvey) => Promise<void>,
+    calls = this.#options.traceReading.storedFiles,
   ): Promise<void> {
     const { log } = this.#options;
     const signal = AbortSignal.any([end, this.#stopped.signal]);
     return this.#queue
-      .run(() => work(new HeldSurvey(calls, hungDaemonMs, signal)))
+      .run(() => work(new StoredFileSurvey(calls, hungDaemonMs, signal)))
       .catch((error: unknown) => {
         if (!signal.aborted) log.warn("the traces of other members were not copied", { error: String(error) });
       });
   }
 
   /** A node that does not vote any more fetches nothing, but its copies expire like those of a voter. */
-  async #keepAll(survey: HeldSurvey, isKeeper: boolean): Promise<void> {
+  async #keepAll(survey: StoredFileSurvey, isKeeper: boolean): Promise<void> {
     const { self, traceReading } = this.#options;
     if (traceReading.store.hasArchive) await this.#prune();
     if (!isKeeper) return;
@@ -198,7 +198,7 @@ export class TraceArchive {
     if (answering.includes(self) && !offers.silent.has(self)) await this.#fetch(survey, offers);
   }
 
-  async #fetch(survey: HeldSurvey, offers: Offers): Promise<void> {
+  async #fetch(survey: StoredFileSurvey, offers: Offers): Promise<void> {
     const rules = this.#rules;
     const failed = new Set<NodeId>();
     let bytes = 0;
@@ -213,7 +213,7 @@ export class TraceArchive {
   }
 
   /** Tries one copy after the other. `failed` has the members that have fallen silent, and are not asked again. */
-  async #fetchFile(survey: HeldSurvey, copies: WantedFile, failed: Set<NodeId>): Promise<void> {
+  async #fetchFile(survey: StoredFileSurvey, copies: WantedFile, failed: Set<NodeId>): Promise<void> {
     const { traceReading, log } = this.#options;
     const add = async (copy: WantedFile[number]): Promise<"done" | undefined> => {
       if (await traceReading.store.add(copy, survey.read(copy))) return "done";
@@ -241,7 +241,7 @@ export class TraceArchive {
     await traceReading.store.remove(paths, this.#members);
   }
 
-  async #archived(store: HeldStore): Promise<Offers> {
+  async #archived(store: TraceStore): Promise<Offers> {
     this.#stopped.signal.throwIfAborted();
     const holder = this.#options.self;
     const parts = [];

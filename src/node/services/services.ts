@@ -30,7 +30,7 @@ import type { DuplicateCheck } from "../membership/duplicate-check.ts";
 import type { BroughtDisks } from "../worker/disks/brought-disks.ts";
 import type { JoinParts } from "./cluster/join-service.ts";
 import type { Levels } from "../membership/levels.ts";
-import type { HeldVolumes } from "../worker/backups/held-volumes.ts";
+import type { PointInTimeViews } from "../worker/backups/point-in-time-views.ts";
 import type { IncomingVolumes } from "../worker/backups/incoming-volumes.ts";
 import type { Snapshots } from "../worker/backups/snapshots.ts";
 import type { Encryption } from "../worker/networks/encryption.ts";
@@ -108,7 +108,7 @@ export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimPar
   readonly targetReadings: TargetReadings;
   readonly auditExports: AuditParts["auditExports"];
   readonly usage: UsageParts["usage"];
-  readonly heldVolumes: HeldVolumes;
+  readonly pointInTimeViews: PointInTimeViews;
   readonly incomingVolumes: IncomingVolumes;
   readonly snapshots: Snapshots;
   readonly salvage: (vm: VmRecord) => Promise<string>;

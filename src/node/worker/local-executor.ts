@@ -25,7 +25,7 @@ import type { JobsHere } from "./jobs-here.ts";
 import type { TransferPacer } from "./transfers/transfer-pacer.ts";
 import { VolumeTransfers } from "./transfers/volume-transfers.ts";
 import { DeletedDisks } from "./disks/deleted-disks.ts";
-import { HeldVolumes } from "./backups/held-volumes.ts";
+import { PointInTimeViews } from "./backups/point-in-time-views.ts";
 import { IncomingVolumes } from "./backups/incoming-volumes.ts";
 import { type GuestConsole, type JobClient, LocalVms, type WatchedVm } from "./local-vms.ts";
 import { MemoryTransfers } from "./transfers/memory-transfers.ts";
@@ -70,7 +70,7 @@ export class LocalExecutor {
   readonly pacer: TransferPacer;
   readonly memory: MemoryTransfers;
   readonly transfers: VolumeTransfers;
-  readonly heldVolumes: HeldVolumes;
+  readonly pointInTimeViews: PointInTimeViews;
   readonly incomingVolumes: IncomingVolumes;
   readonly snapshots: Snapshots;
   readonly snapshotDuty: SnapshotDuty;
@@ -92,7 +92,7 @@ export class LocalExecutor {
     this.#outages = new CephOutages(options, this.#vms);
     this.#images = new VmImages(options.images);
     this.transfers = new VolumeTransfers(options, this.#vms);
-    this.heldVolumes = new HeldVolumes(options, this.#vms);
+    this.pointInTimeViews = new PointInTimeViews(options, this.#vms);
     this.links = new CopyLinks(options, this.#vms, (event) => this.#executor.handle(event));
     this.#mover = new VolumeMover(options, this.#vms, (uuid) =>
       Promise.all([this.poolDuty.report(), this.snapshotDuty.noteChange(uuid)]),
@@ -101,11 +101,13 @@ export class LocalExecutor {
       this.#mover.requireSettled(uuid);
       return this.#keepPassedOver(uuid);
     });
-    this.snapshots = new Snapshots(options, this.#vms, this.heldVolumes, (uuid) => this.snapshotDuty.noteChange(uuid));
+    this.snapshots = new Snapshots(options, this.#vms, this.pointInTimeViews, (uuid) =>
+      this.snapshotDuty.noteChange(uuid),
+    );
     this.snapshotDuty = new SnapshotDuty(options, this.snapshots);
     this.poolDuty = new PoolDuty(options, this.#mover, this.snapshotDuty, this.#vms.disks);
     this.deletedDisks = new DeletedDisks(options, this.#vms);
-    this.incomingVolumes = new IncomingVolumes(options, this.heldVolumes);
+    this.incomingVolumes = new IncomingVolumes(options, this.pointInTimeViews);
     this.memory = new MemoryTransfers(options, this.#vms, this.transfers, (event) => this.#executor.handle(event));
     this.#executor = this.#newExecutor();
   }

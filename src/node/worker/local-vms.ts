@@ -74,8 +74,8 @@ type LocalVmsOptions = DiskCheckOptions & Pick<ExecutorOptions, "drivers" | "net
 
 /** What a job may do with the process beyond `WatchedVm`. */
 interface Powers {
-  readonly backup: "holdVolume";
-  readonly snapshot: "holdVolume";
+  readonly backup: "openView";
+  readonly snapshot: "openView";
   readonly resize: "fitDisks";
   readonly console: "exec" | "type" | "openScreen" | "connectUserPort";
   readonly shutdown: "stop";
@@ -398,10 +398,10 @@ export class LocalVms {
       const { name, generation, pid } = found.handle.identity;
       const isFree = await runs.isFree(dir);
       const hasLink = found.handle.link?.exists === true;
-      const isHeld = found.handle.admission?.isAdmitted === false;
+      const awaitsAdmission = found.handle.admission?.isAdmitted === false;
       const sighting = (await found.handle.sight()) ?? undefined;
       const launchedMs = this.#add(found.handle);
-      return { kind: "running", name, generation, pid, launchedMs, isFree, hasLink, isHeld, sighting };
+      return { kind: "running", name, generation, pid, launchedMs, isFree, hasLink, awaitsAdmission, sighting };
     }
     return reasons.length === 0 ? { kind: "absent" } : { kind: "foreign", reasons: reasons.join("; ") };
   }

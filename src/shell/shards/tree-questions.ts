@@ -1,8 +1,8 @@
 /** What a member of a group answers about its keys, to its own daemon and to those that do not have the group. */
 
 import { UserError } from "../../base/errors.ts";
-import { heldBack } from "../../machine/decisions/kv/batch.ts";
-import { readHeldBack } from "../../machine/decisions/kv/share.ts";
+import { reasonToWait } from "../../machine/decisions/kv/batch.ts";
+import { readBlocker } from "../../machine/decisions/kv/share.ts";
 import type { Envelope, Reply } from "../../machine/model/commands.ts";
 import type { KvRecord, NodeId } from "../../machine/model/records.ts";
 import { groupName, isInOneDirectory, shardOf, type Layout } from "../../machine/model/kv/shard-layout.ts";
@@ -111,10 +111,10 @@ function* submit(group: Group, envelope: Envelope, deadline: number): Task<Reply
   const { replica, requests } = group;
   const obstacle = (): string | null => {
     const { machine } = replica;
-    const held = machine.share.size === 0 ? null : heldBack(machine, envelope.command);
-    if (held === null || findReply(machine, envelope, 0) !== undefined) return null;
-    const why = textOf(held.message, Infinity);
-    if (held.message[0] === "key-moved") throw again(group, why);
+    const blocker = machine.share.size === 0 ? null : reasonToWait(machine, envelope.command);
+    if (blocker === null || findReply(machine, envelope, 0) !== undefined) return null;
+    const why = textOf(blocker.message, Infinity);
+    if (blocker.message[0] === "key-moved") throw again(group, why);
     return why;
   };
   if (obstacle() !== null) yield* until(group, deadline, obstacle);
@@ -152,7 +152,7 @@ function* ready(
   for (const [key, batch] of keysIn(replica.machine).map((key) => [key, replica.machine.locks.get(key)] as const)) {
     if (batch === undefined) continue;
     const why = textOf(["key-locked", key, batch], Infinity);
-    const isLocked = (): boolean => readHeldBack(replica.machine, key, batch)?.message[0] === "key-locked";
+    const isLocked = (): boolean => readBlocker(replica.machine, key, batch)?.message[0] === "key-locked";
     yield* until(group, deadline, () => (isLocked() ? why : null));
   }
   return consistent;
@@ -167,7 +167,7 @@ function* get(group: Group, asked: Asked<"get">, atLeast: number, deadline: numb
   const { key } = asked;
   const consistent = yield* ready(group, asked, atLeast, deadline, () => [key]);
   const { machine } = group.replica;
-  const moved = readHeldBack(machine, key);
+  const moved = readBlocker(machine, key);
   if (moved !== null) throw again(group, textOf(moved.message, Infinity));
   const item = kvGet(machine, key);
   return {

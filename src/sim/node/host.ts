@@ -132,10 +132,10 @@ export class Host {
       const { name, generation } = process;
       const isFree = process.untilMs === noDeadlineMs;
       const hasLink = this.links.hasLink(uuid);
-      const isHeld = process.pause.has("awaits-admission");
+      const awaitsAdmission = process.pause.has("awaits-admission");
       const launchedMs = this.#launchedMs(process);
       const sighting = this.#sightingOf(process);
-      return { kind: "running", name, generation, pid: 1, launchedMs, isFree, hasLink, isHeld, sighting };
+      return { kind: "running", name, generation, pid: 1, launchedMs, isFree, hasLink, awaitsAdmission, sighting };
     }
     this.processes.delete(uuid);
     const ended = process ?? this.#ended.get(uuid);
@@ -149,11 +149,11 @@ export class Host {
   /** Returns undefined for a process without a deadline. */
   #sightingOf({ untilMs, renewedMs, endedMs, pause, awaitsBoot, isSuspended }: Process): Sighting | undefined {
     if (untilMs === null || untilMs >= noDeadlineMs) return undefined;
-    const runs = endedMs === null && !pause.has("user") && !awaitsBoot && !isSuspended && !this.#holdsProcesses;
+    const runs = endedMs === null && !pause.has("user") && !awaitsBoot && !isSuspended && !this.#hasProcesses;
     return { aliveMs: endedMs ?? this.#node.clock.localMs(), runs, untilMs, renewedMs };
   }
 
-  get #holdsProcesses(): boolean {
+  get #hasProcesses(): boolean {
     return this.isFrozen || this.hangsInKernel;
   }
 
@@ -413,7 +413,7 @@ export class Host {
   #watch(process: Process): void {
     const leftMs = (process.untilMs ?? 0) - this.#node.clock.localMs();
     if (process.exit !== null || process.untilMs === noDeadlineMs || this.#world.planted?.outlivesLease) return;
-    if (leftMs <= 0 && this.#holdsProcesses) {
+    if (leftMs <= 0 && this.#hasProcesses) {
       process.isOverdue = true;
       return void this.#world.scheduler.after(thawMs, () => this.#watch(process));
     }

@@ -234,8 +234,8 @@ const plantedLeaders: readonly (() => PlantedBug)[] = [
         received(event, "AppendEntriesResponse") === undefined
       )
         return event;
-      const held = voters.map(({ id }) => raft.progress.get(id)?.matchIndex ?? 0);
-      const matches = [raft.durableIndex, ...held].sort((a, b) => b - a);
+      const matchIndexes = voters.map(({ id }) => raft.progress.get(id)?.matchIndex ?? 0);
+      const matches = [raft.durableIndex, ...matchIndexes].sort((a, b) => b - a);
       const index = matches[Math.floor(matches.length / 2)] ?? 0;
       if (index > raft.commitIndex) commitTo(raft, index, () => trace(raft, { event: "AdvanceCommitIndex" }));
       return event;

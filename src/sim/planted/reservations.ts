@@ -102,17 +102,21 @@ export const plantedReservations: readonly (() => PlantedBug)[] = [
       const store = state as Store;
       const command = commandOf(entry);
       const applied = apply(state, entry);
-      const held =
+      const reservation =
         command?.kind === "vm-report" && command.observed === "running"
           ? store.reservations.get(command.name)
           : undefined;
-      if (command?.kind !== "vm-report" || held?.state !== "held" || command.generation >= held.generation)
+      if (
+        command?.kind !== "vm-report" ||
+        reservation?.state !== "held" ||
+        command.generation >= reservation.generation
+      )
         return applied;
-      const { vm, node, generation } = held;
+      const { vm, node, generation } = reservation;
       return withReservation(
         store,
         applied,
-        { ...held, state: "confirmed", ttlMs: null, deadlineMs: null },
+        { ...reservation, state: "confirmed", ttlMs: null, deadlineMs: null },
         { vm, node, generation, state: "confirmed" },
       );
     },
@@ -158,9 +162,9 @@ export const plantedReservations: readonly (() => PlantedBug)[] = [
     name: "start-taken-back-by-a-leader-that-did-not-wait",
     caughtBy: ["LapseReservation"],
     ...periodicallyOnLeader((node, state) => {
-      const held = unconfirmed(state);
-      if (held === undefined || held.ttlMs === null) return;
-      const { vm, uuid, generation, ttlMs } = held;
+      const reservation = unconfirmed(state);
+      if (reservation === undefined || reservation.ttlMs === null) return;
+      const { vm, uuid, generation, ttlMs } = reservation;
       node.record({ event: "LapseReservation", vm, uuid, generation, waitedMs: everyMs, ttlMs });
     }),
   }),
@@ -168,9 +172,14 @@ export const plantedReservations: readonly (() => PlantedBug)[] = [
     name: "start-taken-back-for-no-reason",
     caughtBy: ["ClientRequest"],
     ...periodicallyOnLeader((_node, state, submit) => {
-      const held = unconfirmed(state);
-      if (held !== undefined)
-        submit({ kind: "vm-rollback", name: held.vm, uuid: held.uuid, generation: held.generation });
+      const reservation = unconfirmed(state);
+      if (reservation !== undefined)
+        submit({
+          kind: "vm-rollback",
+          name: reservation.vm,
+          uuid: reservation.uuid,
+          generation: reservation.generation,
+        });
     }),
   }),
   () => ({

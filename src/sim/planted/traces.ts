@@ -80,15 +80,15 @@ export const plantedTraces: readonly (() => PlantedBug)[] = [
     }),
   }),
   () => {
-    const held = new WeakMap<SimulatedNode, TraceEvent>();
+    const buffered = new WeakMap<SimulatedNode, TraceEvent>();
     return {
       name: "vote-reported-after-it-is-durable",
       caughtBy: ["Persist"],
       ...writing((event, append, node) => {
-        const before = held.get(node);
-        held.delete(node);
+        const before = buffered.get(node);
+        buffered.delete(node);
         if (before === undefined && event.event === "HandleRequestVoteRequest" && event.granted)
-          return void held.set(node, event);
+          return void buffered.set(node, event);
         append(event);
         if (before !== undefined) append(before);
       }),

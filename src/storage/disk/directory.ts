@@ -67,7 +67,7 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   } catch (error) {
     await connection.close();
     if (codeOf(error) !== "SQLITE_BUSY") throw fromDisk(directory, "taking its lock", error);
-    throw await heldBy(directory, pidPath);
+    throw await lockedBy(directory, pidPath);
   }
   // Ignore errors, such as a full disk: the lock does not depend on this file.
   await writeFile(pidPath, `${process.pid}\n`, { mode: 0o600 }).catch(ignore("disk-full"));
@@ -79,7 +79,7 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   };
 }
 
-async function heldBy(directory: string, pidPath: string): Promise<UserError> {
+async function lockedBy(directory: string, pidPath: string): Promise<UserError> {
   const text = await readFile(pidPath, "utf8").catch(fallBack("", "absent"));
   const holder = /^\d+\s*$/.test(text) ? `the daemon with pid ${text.trim()}` : "another daemon";
   return new UserError("DATA_DIR_LOCKED", `the data directory ${directory} is in use by ${holder}`, {

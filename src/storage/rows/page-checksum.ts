@@ -44,7 +44,7 @@ function afterZeros(register: number, power: number): number {
  * True when every row matches its checksum. `places` and `bytes`: see `PackedRows`. `seed` is the CRC-32 of the prefix
  * that all row checksums include. `whole` is the CRC-32 of all bytes, which end with the last row.
  */
-export function rowsHold(
+export function rowsMatchChecksums(
   { bytes, places }: Pick<PackedRows, "bytes" | "places">,
   sums: Uint32Array,
   seed: number,

@@ -13,7 +13,7 @@ import { present } from "../../base/assert.ts";
 import { rowSumModulus } from "../disk/checksum.ts";
 import { UserError } from "../../base/errors.ts";
 import type { GroupId } from "../../raft/message.ts";
-import { rowsHold } from "./page-checksum.ts";
+import { rowsMatchChecksums } from "./page-checksum.ts";
 import type { PackedRows, Row } from "../storage.ts";
 
 /** Largest number of rows in a page. */
@@ -111,7 +111,7 @@ export class RowPage implements PackedRows {
     const groupSum = crc32(`${group}\0`);
     this.checksum ??= crc32(bytes);
     if (this.checksum === this.#verified) return undefined;
-    if (rowsHold(this, sums, groupSum, this.checksum)) return undefined;
+    if (rowsMatchChecksums(this, sums, groupSum, this.checksum)) return undefined;
     for (let at = 0; at < sums.length; at += 1) {
       if (crc32(bytes.subarray(places[at * perRow], this.#endOf(at)), groupSum) !== sums[at])
         return this.#row(at, "utf8");

@@ -190,10 +190,10 @@ export function subBags(bag: Value): SetValue {
   const all = keys.length === 0 ? [[]] : [...combinations(counts)];
   return FiniteSet.of(
     all.map((chosen) => {
-      const held = keys.filter((_, index) => chosen[index] !== 0);
+      const chosenKeys = keys.filter((_, index) => chosen[index] !== 0);
       return functionOver(
-        FiniteSet.of(held),
-        FiniteSet.of(held)
+        FiniteSet.of(chosenKeys),
+        FiniteSet.of(chosenKeys)
           .elements()
           .map((key) => chosen[keys.indexOf(key)]!),
       );

@@ -61,15 +61,15 @@ export class SharedStates {
       const most = part === parts.length - 1 ? mask + 1 : bucket;
       for (let tried = 0; tried < most; tried++) {
         const word = ((start + tried) & mask) * 2;
-        let held = Atomics.load(words, word);
-        if (held === 0) {
-          if (claim) held = Atomics.compareExchange(words, word, 0, first);
-          if (held === 0) {
+        let stored = Atomics.load(words, word);
+        if (stored === 0) {
+          if (claim) stored = Atomics.compareExchange(words, word, 0, first);
+          if (stored === 0) {
             if (claim) Atomics.store(words, word + 1, second);
             return "free";
           }
         }
-        if (held === first && secondAt(words, word) === second) return "there";
+        if (stored === first && secondAt(words, word) === second) return "there";
       }
     }
     return "full";

@@ -59,7 +59,7 @@ export class FiniteSet extends SetValue {
   }
 
   override contains(value: Value): boolean {
-    if (this.#items !== undefined) return holds(this.#items, value);
+    if (this.#items !== undefined) return contains(this.#items, value);
     return find(this.#trie, hashOf(value), value) !== undefined;
   }
 
@@ -123,7 +123,7 @@ export class FiniteSet extends SetValue {
   }
 }
 
-function holds(items: readonly Value[], value: Value): boolean {
+function contains(items: readonly Value[], value: Value): boolean {
   if (typeof value !== "object") return items.includes(value);
   for (let i = 0; i < items.length; i++) if (equal(items[i]!, value)) return true;
   return false;
@@ -139,7 +139,7 @@ export class FiniteSetBuilder {
 
   add(value: Value): void {
     if (this.#items !== undefined) {
-      if (holds(this.#items, value)) return;
+      if (contains(this.#items, value)) return;
       this.#items.push(value);
       this.#sum = (this.#sum + mix(hashOf(value))) | 0;
       this.#size += 1;

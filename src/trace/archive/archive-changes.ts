@@ -22,8 +22,8 @@ import { copiesMark } from "../reading/trace-files.ts";
 import { archivedTraces, checkCopies, checkpointPath, tracePath } from "./archive-paths.ts";
 import { completeLines } from "./complete-lines.ts";
 import { extentOf } from "./file-extent.ts";
-import { archiveDirectory, type HeldCheckpoint, type HeldTrace } from "./held-file.ts";
-import { directoriesIn, headerOf, namesIn } from "./held-listing.ts";
+import { archiveDirectory, type StoredCheckpoint, type StoredTrace } from "./stored-file.ts";
+import { directoriesIn, headerOf, namesIn } from "./stored-file-listing.ts";
 
 /** The archive leaves a twentieth of the disk free for the node, or this much of a large disk. */
 const reserveBytes = 4 * 2 ** 30;
@@ -45,7 +45,7 @@ export function receive(dataDir: string, data: Uint8Array, isFirst: boolean): vo
 }
 
 /** Adds the file that has arrived. Returns false if it is damaged, or has less than `expected` says. */
-export function admit(dataDir: string, expected: HeldTrace | HeldCheckpoint): boolean {
+export function admit(dataDir: string, expected: StoredTrace | StoredCheckpoint): boolean {
   try {
     return "hash" in expected ? admitCheckpoint(dataDir, expected) : admitTrace(dataDir, expected);
   } catch (error) {
@@ -56,7 +56,7 @@ export function admit(dataDir: string, expected: HeldTrace | HeldCheckpoint): bo
   }
 }
 
-function admitTrace(dataDir: string, expected: HeldTrace): boolean {
+function admitTrace(dataDir: string, expected: StoredTrace): boolean {
   const arriving = arrivingIn(dataDir);
   const { node, firstSeq, lastSeq, isWhole } = extentOf(arriving);
   if (node !== expected.node || firstSeq !== expected.firstSeq || !isWhole) return false;
@@ -69,7 +69,7 @@ function admitTrace(dataDir: string, expected: HeldTrace): boolean {
   return lastSeq >= expected.lastSeq;
 }
 
-function admitCheckpoint(dataDir: string, expected: HeldCheckpoint): boolean {
+function admitCheckpoint(dataDir: string, expected: StoredCheckpoint): boolean {
   const content = Buffer.concat([...completeLines(arrivingIn(dataDir))]);
   if (checkpointOf(content.toString())?.hash !== expected.hash) return false;
   const path = join(dataDir, checkpointPath(expected));

@@ -1,7 +1,7 @@
 /** Names of the files in the archive. A file never changes, so its name can say what a listing needs. */
 
 import { join } from "node:path";
-import { archiveDirectory, type HeldCheckpoint, type HeldTrace } from "./held-file.ts";
+import { archiveDirectory, type StoredCheckpoint, type StoredTrace } from "./stored-file.ts";
 
 export const archivedTraces = join(archiveDirectory, "traces");
 export const archivedCheckpoints = join(archiveDirectory, "checkpoints");
@@ -9,20 +9,20 @@ export const ownTraces = "traces";
 export const lastCheckpoints = "checkpoints";
 export const checkCopies = join(lastCheckpoints, "traces");
 
-export function tracePath({ node, file, lastSeq }: Pick<HeldTrace, "node" | "file" | "lastSeq">): string {
+export function tracePath({ node, file, lastSeq }: Pick<StoredTrace, "node" | "file" | "lastSeq">): string {
   return join(archivedTraces, node, file.replace(/\.jsonl$/, `.to-${lastSeq}.jsonl.gz`));
 }
 
-export function parseArchivedTrace(name: string): Pick<HeldTrace, "file" | "lastSeq"> | undefined {
+export function parseArchivedTrace(name: string): Pick<StoredTrace, "file" | "lastSeq"> | undefined {
   const match = /^(trace-\d{6,}-\d{4,})\.to-(\d+)\.jsonl\.gz$/.exec(name);
   return match === null ? undefined : { file: `${match[1]}.jsonl`, lastSeq: Number(match[2]) };
 }
 
-export function checkpointPath({ hash, timeMs }: Pick<HeldCheckpoint, "hash" | "timeMs">): string {
+export function checkpointPath({ hash, timeMs }: Pick<StoredCheckpoint, "hash" | "timeMs">): string {
   return join(archivedCheckpoints, `${timeMs}-${hash}.json`);
 }
 
-export function parseArchivedCheckpoint(name: string): Pick<HeldCheckpoint, "hash" | "timeMs"> | undefined {
+export function parseArchivedCheckpoint(name: string): Pick<StoredCheckpoint, "hash" | "timeMs"> | undefined {
   const [, time, hash] = /^(\d+)-([0-9a-f]{64})\.json$/.exec(name) ?? [];
   return hash === undefined ? undefined : { hash, timeMs: Number(time) };
 }

@@ -6,13 +6,13 @@
 import {
   checkpointCopies,
   type Copies,
-  type HeldCheckpoint,
-  type HeldTrace,
+  type StoredCheckpoint,
+  type StoredTrace,
   isInArchive,
   type Offer,
   type Offers,
   traceCopies,
-} from "./held-file.ts";
+} from "./stored-file.ts";
 
 export interface ArchiveLimits {
   readonly retentionMs: number;
@@ -25,7 +25,7 @@ export interface ArchiveRules extends ArchiveLimits {
   readonly nowMs: number;
 }
 
-export type WantedFile = Copies<HeldTrace | HeldCheckpoint>;
+export type WantedFile = Copies<StoredTrace | StoredCheckpoint>;
 
 const dayMs = 86_400_000;
 
@@ -39,7 +39,7 @@ export function missingFiles(offers: Offers, rules: ArchiveRules): readonly Want
 }
 
 /** Returns the files to remove from the archive. Files not yet fetched do not count, because a transfer may fail. */
-export function surplusFiles(offers: Offers, rules: ArchiveRules): readonly Offer<HeldTrace | HeldCheckpoint>[] {
+export function surplusFiles(offers: Offers, rules: ArchiveRules): readonly Offer<StoredTrace | StoredCheckpoint>[] {
   const traces = offers.traces.filter((file) => isKept(file, rules));
   const checkpoints = offers.checkpoints.filter((file) => isKept(file, rules));
   const wanted = new Set(wantedFiles({ traces, checkpoints }, rules).map(([best]) => best));
@@ -57,10 +57,10 @@ function wantedFiles({ traces, checkpoints }: Offers, rules: ArchiveRules): read
     .filter(([best]) => (bytes += best.bytes) <= archiveBytes);
 }
 
-function isKept(file: Offer<HeldTrace | HeldCheckpoint>, { self }: ArchiveRules): boolean {
+function isKept(file: Offer<StoredTrace | StoredCheckpoint>, { self }: ArchiveRules): boolean {
   return file.holder === self && isInArchive(file);
 }
 
-function linesOf(file: HeldTrace | HeldCheckpoint): number {
+function linesOf(file: StoredTrace | StoredCheckpoint): number {
   return "lastSeq" in file ? file.lastSeq : 0;
 }

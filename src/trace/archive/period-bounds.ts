@@ -1,10 +1,10 @@
 /** Decides where the traces of a period begin and end, and which of their lines are missing. Lines have no time. */
 
 import type { TraceGap } from "../transfer/trace-period.ts";
-import { checkpointCopies, type Copies, type HeldCheckpoint, type Offers, traceCopies } from "./held-file.ts";
+import { checkpointCopies, type Copies, type StoredCheckpoint, type Offers, traceCopies } from "./stored-file.ts";
 
 /** Returns the checkpoints that cover no line from `fromMs` on, the latest first. */
-export function checkpointsBefore({ checkpoints }: Offers, fromMs: number): readonly Copies<HeldCheckpoint>[] {
+export function checkpointsBefore({ checkpoints }: Offers, fromMs: number): readonly Copies<StoredCheckpoint>[] {
   return checkpointCopies(checkpoints)
     .filter(([best]) => best.timeMs <= fromMs)
     .reverse();

@@ -74,14 +74,14 @@ export function openSocket(security: Security, options: OpenOptions): Socket {
   if (security.kind === "insecure" || keys === null) {
     options.identified?.(local);
     const socket = connect({ ...target, noDelay: true });
-    if (security.checkServer !== undefined) holdUntilChecked(socket, security.checkServer);
+    if (security.checkServer !== undefined) pauseUntilChecked(socket, security.checkServer);
     return socket;
   }
   return connectTls(security, keys, target, options);
 }
 
 /** Neither writes nor reads before the check has accepted the server. */
-function holdUntilChecked(socket: Socket, check: CheckServer): void {
+function pauseUntilChecked(socket: Socket, check: CheckServer): void {
   socket.pause().cork();
   // `end` would send what a corked socket holds.
   socket.end = () => socket.destroy();

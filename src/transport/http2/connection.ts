@@ -199,7 +199,7 @@ export class Connection implements CallConnection, IncomingEvents {
 
   count(call: ServedCall): void {
     // The memory of a call that has ended is free, although it may still hold messages.
-    this.#countBytes(call, this.#calls.get(call.stream) === call ? call.held : 0);
+    this.#countBytes(call, this.#calls.get(call.stream) === call ? call.bufferedBytes : 0);
   }
 
   finished(call: ServedCall): void {
@@ -329,10 +329,10 @@ export class Connection implements CallConnection, IncomingEvents {
     return withSource(this.#secrets.callerOf(this.caller, secret), source, this.#parts.permissions.node);
   }
 
-  #countBytes(call: ServedCall, held: number): void {
-    this.#unfinishedBytes += held - call.counted;
-    this.#parts.unfinished.bytes += held - call.counted;
-    call.counted = held;
+  #countBytes(call: ServedCall, bufferedBytes: number): void {
+    this.#unfinishedBytes += bufferedBytes - call.counted;
+    this.#parts.unfinished.bytes += bufferedBytes - call.counted;
+    call.counted = bufferedBytes;
   }
 
   get #isMemoryUsedUp(): boolean {

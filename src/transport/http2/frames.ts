@@ -180,7 +180,7 @@ export class FrameReader {
   readonly #largest: number;
   /** Buffer whose first `held` bytes are an incomplete frame. */
   #rest: Buffer | undefined;
-  #held = 0;
+  #bufferedBytes = 0;
 
   /** `largest`: the largest payload that the other side may send in one frame. */
   constructor(take: TakeFrame, largest = largestPayload) {
@@ -193,14 +193,14 @@ export class FrameReader {
     let at = 0;
     while (this.#rest !== undefined && at < chunk.length) {
       // Complete the header first, because it contains the length of the frame.
-      const wanted = this.#held < headBytes ? headBytes : this.#frameEnd(this.#rest, 0);
-      const end = Math.min(chunk.length, at + wanted - this.#held);
+      const wanted = this.#bufferedBytes < headBytes ? headBytes : this.#frameEnd(this.#rest, 0);
+      const end = Math.min(chunk.length, at + wanted - this.#bufferedBytes);
       this.#keep(chunk, at, end, wanted);
       at = end;
-      if (this.#held < headBytes || this.#held < this.#frameEnd(this.#rest, 0)) continue;
-      const frame = this.#rest.subarray(0, this.#held);
+      if (this.#bufferedBytes < headBytes || this.#bufferedBytes < this.#frameEnd(this.#rest, 0)) continue;
+      const frame = this.#rest.subarray(0, this.#bufferedBytes);
       this.#rest = undefined;
-      this.#held = 0;
+      this.#bufferedBytes = 0;
       this.#cut(frame, 0);
     }
     if (at < chunk.length) this.#cut(chunk, at);
@@ -230,10 +230,10 @@ export class FrameReader {
   #keep(bytes: Buffer, from: number, to: number, wanted: number): void {
     if (this.#rest === undefined || this.#rest.length < wanted) {
       const grown = Buffer.allocUnsafe(wanted);
-      this.#rest?.copy(grown, 0, 0, this.#held);
+      this.#rest?.copy(grown, 0, 0, this.#bufferedBytes);
       this.#rest = grown;
     }
-    this.#held += bytes.copy(this.#rest, this.#held, from, to);
+    this.#bufferedBytes += bytes.copy(this.#rest, this.#bufferedBytes, from, to);
   }
 
   /** Returns the offset at which the frame that begins at `at` ends. */

@@ -37,13 +37,13 @@ export class MessageInlet {
   }
 
   /** Bytes of messages that are incomplete or not yet delivered. */
-  get held(): number {
-    return this.#reader.held + this.#waitingBytes;
+  get bufferedBytes(): number {
+    return this.#reader.bufferedBytes + this.#waitingBytes;
   }
 
   /** The last message is incomplete. */
   get isCutShort(): boolean {
-    return this.#reader.held > 0;
+    return this.#reader.bufferedBytes > 0;
   }
 
   /**

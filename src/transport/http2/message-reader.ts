@@ -23,11 +23,11 @@ export interface MessageTaker {
 
 export class MessageReader {
   /** Bytes of an unfinished message that are held in memory. */
-  held = 0;
+  bufferedBytes = 0;
   readonly #taker: MessageTaker;
   readonly #isLent: boolean;
   readonly #largest: number;
-  /** Buffer whose first `held` bytes are an unfinished message. */
+  /** Buffer whose first `bufferedBytes` bytes are an unfinished message. */
   #kept = nothing;
 
   /**
@@ -42,7 +42,7 @@ export class MessageReader {
 
   /** Passes every message that is complete with this piece to the taker. Returns a refusal if the call must end. */
   read(piece: Buffer): Refusal | undefined {
-    const bytes = this.held === 0 && !this.#isLent ? piece : this.#keep(piece);
+    const bytes = this.bufferedBytes === 0 && !this.#isLent ? piece : this.#keep(piece);
     let at = 0;
     let messages = 0;
     while (at + prefixBytes <= bytes.length) {
@@ -62,7 +62,7 @@ export class MessageReader {
     }
     if (at === 0 && bytes !== piece) return undefined;
     // The taker may keep a message, so its buffer is not written to again.
-    this.held = 0;
+    this.bufferedBytes = 0;
     this.#kept = nothing;
     if (at < bytes.length) this.#keep(bytes.subarray(at));
     return undefined;
@@ -70,18 +70,18 @@ export class MessageReader {
 
   /** Appends a piece to the unfinished message, and returns all bytes of it. */
   #keep(piece: Buffer): Buffer {
-    const held = this.held + piece.length;
-    if (held > this.#kept.length) {
-      const begun = this.held >= prefixBytes ? this.#kept : piece;
+    const bufferedBytes = this.bufferedBytes + piece.length;
+    if (bufferedBytes > this.#kept.length) {
+      const begun = this.bufferedBytes >= prefixBytes ? this.#kept : piece;
       const announced = begun.length >= prefixBytes ? prefixBytes + begun.readUInt32BE(1) : 0;
-      const bytes = Math.max(held, Math.min(announced, held * mostAhead));
+      const bytes = Math.max(bufferedBytes, Math.min(announced, bufferedBytes * mostAhead));
       const grown = this.#isLent ? takeMemory(bytes) : Buffer.allocUnsafe(bytes);
-      this.#kept.copy(grown, 0, 0, this.held);
+      this.#kept.copy(grown, 0, 0, this.bufferedBytes);
       this.#kept = grown;
     }
-    this.#kept.set(piece, this.held);
-    this.held = held;
-    return this.#kept.subarray(0, held);
+    this.#kept.set(piece, this.bufferedBytes);
+    this.bufferedBytes = bufferedBytes;
+    return this.#kept.subarray(0, bufferedBytes);
   }
 }
 

@@ -60,7 +60,7 @@ export class Relay {
    * this value wait in `held`.
    */
   #room = firstWindow;
-  #held: Buffer[] = [];
+  #buffered: Buffer[] = [];
 
   /** `inject` passes the connection to grpc-js. `ended` is called after each stream that ends. */
   constructor(writer: FrameWriter, inject: (connection: Duplex) => void, ended: () => void) {
@@ -145,7 +145,7 @@ export class Relay {
   close(): void {
     this.#streams.clear();
     this.#waiting = [];
-    this.#held = [];
+    this.#buffered = [];
     this.#inner.destroy();
   }
 
@@ -156,16 +156,16 @@ export class Relay {
 
   /** Relays a frame of the client, after the frames that are held. */
   #forward(frame: Buffer): void {
-    this.#held.push(frame);
-    if (this.#held.length === 1) this.#forwardHeld();
+    this.#buffered.push(frame);
+    if (this.#buffered.length === 1) this.#forwardBuffered();
   }
 
-  #forwardHeld(): void {
-    for (let frame = this.#held[0]; frame !== undefined; frame = this.#held[0]) {
+  #forwardBuffered(): void {
+    for (let frame = this.#buffered[0]; frame !== undefined; frame = this.#buffered[0]) {
       const length = frame[3] === frameType.data ? frame.length - headBytes : 0;
       if (length > this.#room) return;
       this.#room -= length;
-      this.#held.shift();
+      this.#buffered.shift();
       this.#push(frame);
     }
   }
@@ -193,7 +193,7 @@ export class Relay {
       // grpc-js has read this much of the client's data.
       this.#room += bytes.readUInt32BE(at);
       this.#writer.write(frame);
-      this.#forwardHeld();
+      this.#forwardBuffered();
     }
   }
 

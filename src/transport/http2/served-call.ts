@@ -18,7 +18,7 @@ export interface CallConnection {
   pingEveryS: number;
   /** Upper limit for the size of a request. */
   readonly largestRequest: number;
-  /** Must be called when `held` of a call has changed. */
+  /** Must be called when `bufferedBytes` of a call has changed. */
   count(call: ServedCall): void;
   /** The call was answered, refused or cancelled and sends nothing more. */
   finished(call: ServedCall): void;
@@ -29,8 +29,8 @@ export interface ServedCall {
   /** Milliseconds since the epoch, as `Date.now` returns. */
   readonly deadline: number;
   /** Received bytes that are held in memory and not yet passed to a handler. */
-  readonly held: number;
-  /** The part of `held` that the connection has counted. Only the connection changes it. */
+  readonly bufferedBytes: number;
+  /** The part of `bufferedBytes` that the connection has counted. Only the connection changes it. */
   counted: number;
   /** The client has ended its side of the stream. */
   ended: boolean;

@@ -43,8 +43,8 @@ export class StreamCall implements ServedCall, MessageStream {
     return this.#connection.caller;
   }
 
-  get held(): number {
-    return this.#inlet.held;
+  get bufferedBytes(): number {
+    return this.#inlet.bufferedBytes;
   }
 
   listen(events: StreamEvents): void {

@@ -69,8 +69,8 @@ export class UnaryCall implements AnyCall, ServedCall {
     this.#reader = new MessageReader(this, false, connection.largestRequest);
   }
 
-  get held(): number {
-    return this.#reader.held;
+  get bufferedBytes(): number {
+    return this.#reader.bufferedBytes;
   }
 
   getDeadline(): number {
@@ -94,7 +94,8 @@ export class UnaryCall implements AnyCall, ServedCall {
 
   receive(piece: Buffer): Refusal | undefined {
     const refusal = this.#reader.read(piece);
-    if (refusal !== undefined || this.#requests === 0 || (this.#requests === 1 && this.held === 0)) return refusal;
+    if (refusal !== undefined || this.#requests === 0 || (this.#requests === 1 && this.bufferedBytes === 0))
+      return refusal;
     return { code: status.UNIMPLEMENTED, details: "the method takes one request" };
   }
 

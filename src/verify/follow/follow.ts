@@ -27,7 +27,7 @@ export type { Followed, FollowOptions, FollowState };
  * A line that the specification does not allow, while lines of other nodes on which it depends may still be missing. It
  * waits, and is checked again when they arrive.
  */
-class HeldLine {
+class DeferredLine {
   readonly placed: PlacedLine;
   readonly sinceMs = performance.now();
   /** The nodes with whose missing lines it could be allowed. Empty until this is known. */
@@ -98,7 +98,7 @@ class Follower {
   #isAllRead = false;
   #hasCaughtUp = false;
   #missing: { readonly node: string; readonly sinceMs: number } | undefined;
-  #held: HeldLine | undefined;
+  #deferred: DeferredLine | undefined;
   /** The oldest waiting shard step, the start of its wait, and when a later pass had read all traces to their ends. */
   #shardWait: { readonly placed: PlacedLine; readonly sinceMs: number; readMs?: number } | undefined;
   /** When the lines were read that were checked while a step of shards waited. */
@@ -176,7 +176,7 @@ class Follower {
       isCatchingUp: !this.#hasCaughtUp && !this.#queue.isPastFirstEnds,
       checked: nodes.map(({ node }) => ({ node, seq: this.#checkedSeq(node) })),
       missing: this.#missing?.node ?? null,
-      waitingFor: (this.#held?.needs ?? this.#neededByShards).map((node) => this.#checker.nameOf(node)),
+      waitingFor: (this.#deferred?.needs ?? this.#neededByShards).map((node) => this.#checker.nameOf(node)),
       without: [...this.#checker.without].map((node) => this.#checker.nameOf(node)),
       isFull: this.#options.source?.isFull === true,
       skipped: this.#checker.skipped.ranges.filter(({ count }) => count > 0),
@@ -241,8 +241,9 @@ class Follower {
   }
 
   #isDone(): boolean {
-    if (this.#checker.shards.oldest !== undefined && this.#held === undefined) return this.#neededByShards.length > 0;
-    return this.#queue.isPastFirstEnds || (this.#held?.needs.some((node) => this.#members.has(node)) ?? false);
+    if (this.#checker.shards.oldest !== undefined && this.#deferred === undefined)
+      return this.#neededByShards.length > 0;
+    return this.#queue.isPastFirstEnds || (this.#deferred?.needs.some((node) => this.#members.has(node)) ?? false);
   }
 
   /** Returns the nodes whose state is unknown. If there are any, a check cannot continue here. */
@@ -364,7 +365,7 @@ class Follower {
       if (this.#waitsForTraces(placed)) return undefined;
       if (shards.needsLoad(placed.line)) await shards.load();
       const refusal = this.#take(placed);
-      if (refusal !== undefined && !this.#takeRestart()) return this.#hold(refusal, placed);
+      if (refusal !== undefined && !this.#takeRestart()) return this.#defer(refusal, placed);
       if (this.#progress % linesBetweenLooks !== 0 || performance.now() - pausedMs < msBetweenPauses) continue;
       if (performance.now() - reportedMs >= msBetweenStates) {
         onState?.(this.state());
@@ -403,7 +404,7 @@ class Follower {
     this.#options.continuation?.add(placed);
     this.#checkedSeqs.set(placed.line.node, placed.line.seq);
     this.#progress++;
-    if (this.#held?.placed === placed) this.#held = undefined;
+    if (this.#deferred?.placed === placed) this.#deferred = undefined;
   }
 
   /**
@@ -419,25 +420,25 @@ class Follower {
    * Returns the verdict on a line that is not allowed, or undefined while lines that could explain it may come.
    * `placed` is the line in the queue: the refused one, or a later one of its node.
    */
-  async #hold(refusal: Refusal, placed: PlacedLine): Promise<Verdict | undefined> {
+  async #defer(refusal: Refusal, placed: PlacedLine): Promise<Verdict | undefined> {
     const { source } = this.#options;
-    const held = (this.#held = this.#held?.placed === placed ? this.#held : new HeldLine(placed));
+    const deferred = (this.#deferred = this.#deferred?.placed === placed ? this.#deferred : new DeferredLine(placed));
     const { isQueued, nodes } = this.#queue.possibleCauses(placed);
     if (isQueued) return undefined;
     const unsure = nodes.filter((node) => !this.#checker.isLost(node));
-    const waitedMs = performance.now() - held.sinceMs;
+    const waitedMs = performance.now() - deferred.sinceMs;
     if (unsure.length > 0 && waitedMs < this.#settlingMs) return undefined;
     const several = severalClusters(this.#overview, placed.line.group);
     if (several !== undefined) throw several;
-    await held.findNeeds(`${this.#examination.lines} ${unsure.join(" ")}`, () =>
+    await deferred.findNeeds(`${this.#examination.lines} ${unsure.join(" ")}`, () =>
       neededNodes(refusal, unsure, this.#options, this.#checker.constants),
     );
-    if (held.needs.length === 0)
+    if (deferred.needs.length === 0)
       return this.#checker.assumeLoss(refusal, []) ? undefined : this.#rejection(refusal, placed);
     if (waitedMs < this.#silenceTimeoutMs) return undefined;
-    if (source === undefined && !this.#checker.assumeLoss(refusal, [])) throw new MissingEnd(held.needs, placed);
+    if (source === undefined && !this.#checker.assumeLoss(refusal, [])) throw new MissingEnd(deferred.needs, placed);
     if (source === undefined) return undefined;
-    this.#checker.lose(held.needs.filter((node) => !this.#members.has(node)));
+    this.#checker.lose(deferred.needs.filter((node) => !this.#members.has(node)));
     return undefined;
   }
 
@@ -445,7 +446,7 @@ class Follower {
   #rejection(refusal: Refusal, placed: PlacedLine): Verdict | undefined {
     const damage = this.#traces.damage();
     if (damage !== undefined) return faultVerdict(damage, this.#examination);
-    this.#held = undefined;
+    this.#deferred = undefined;
     this.#queue.remove(placed);
     this.#examination.read(placed.line);
     const verdict = this.#verdictOf(refusal);

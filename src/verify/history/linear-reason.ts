@@ -5,7 +5,7 @@ import type { KeyOperation } from "./linear-key-history.ts";
 import { absent, type KeyState, refusalOf } from "./linear-model.ts";
 
 /** Describes the key after an order: `absent`, or `"a" at version 2`. */
-export function holdingText(order: readonly KeyOperation[], { value, version }: KeyState): string {
+export function keyStateText(order: readonly KeyOperation[], { value, version }: KeyState): string {
   if (value === absent) return "absent";
   const last = order.findLast(({ source, result }) => "value" in source.operation && result?.kind !== "refused");
   const operation: Operation | undefined = last?.source.operation;
@@ -16,9 +16,9 @@ export function holdingText(order: readonly KeyOperation[], { value, version }: 
 
 /**
  * Returns a reason for each completed operation of `left`, which are the operations that remain after an order that led
- * to `state`. `holding` is the result of `holdingText` for this order.
+ * to `state`. `keyState` is the result of `keyStateText` for this order.
  */
-export function reasonsOf(left: readonly KeyOperation[], state: KeyState, holding: string): string[] {
+export function reasonsOf(left: readonly KeyOperation[], state: KeyState, keyState: string): string[] {
   const completed = left.filter(({ result }) => result !== null);
   const [firstDone] = [...completed].sort((a, b) => returnedAt(a) - returnedAt(b));
   const [firstEntry] = completed
@@ -27,7 +27,7 @@ export function reasonsOf(left: readonly KeyOperation[], state: KeyState, holdin
   return completed.map((operation) => {
     if (firstDone !== undefined && operation.source.invokedAt > returnedAt(firstDone))
       return `invoked after ${nameOf(firstDone)} had returned`;
-    return behindInLog(operation, firstEntry) ?? mismatch(operation, state, holding);
+    return behindInLog(operation, firstEntry) ?? mismatch(operation, state, keyState);
   });
 }
 
@@ -47,14 +47,14 @@ function behindInLog(operation: KeyOperation, first: KeyOperation | undefined): 
   return isBehind ? `index ${index} comes after index ${first.entryIndex} of ${nameOf(first)}` : null;
 }
 
-function mismatch(operation: KeyOperation, state: KeyState, holding: string): string {
+function mismatch(operation: KeyOperation, state: KeyState, keyState: string): string {
   const { result } = operation;
   const index = result?.index;
   if (index !== undefined && (index < state.floor || (index === state.floor && operation.entryIndex !== undefined))) {
     return `its index ${index} is not above ${state.floor}, which is in the order before it`;
   }
   const refusal = refusalOf(operation, state);
-  const where = `the key is ${holding} by then`;
+  const where = `the key is ${keyState} by then`;
   if (result?.kind === "refused")
     return refusal === null ? `${where}, so it must be accepted` : `${where}, so it must be refused with ${refusal}`;
   if (result?.kind === "found" || result?.kind === "absent") return where;

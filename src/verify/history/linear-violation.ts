@@ -3,7 +3,7 @@
 import { present } from "../../base/assert.ts";
 import type { HistoryOperation } from "./history-operation.ts";
 import { type KeyHistory, keyHistory } from "./linear-key-history.ts";
-import { holdingText, reasonsOf } from "./linear-reason.ts";
+import { keyStateText, reasonsOf } from "./linear-reason.ts";
 import { longestOrder, type SearchBounds, type SearchOutcome, searchOrder } from "./linear-search.ts";
 import type { KeyViolation } from "./linear-verdict.ts";
 
@@ -60,7 +60,7 @@ function leftOver(
 ): Pick<KeyViolation, "prefix" | "holds" | "unplaced"> {
   const placed = new Set(order);
   const left = history.operations.filter((operation) => !placed.has(operation) && operation.result !== null);
-  const holds = holdingText(order, state);
+  const holds = keyStateText(order, state);
   const reasons = reasonsOf(left, state, holds);
   return {
     prefix: order.map(({ source }) => source),

@@ -19,7 +19,7 @@ import { plainSegments, type Segment } from "./content-plan.ts";
 import { requireRelocated } from "./image-fitting.ts";
 import { ImageWriter, type WriterSite } from "./image-writer.ts";
 import type { RbdImage } from "./rbd-image.ts";
-import type { HeldImage, RbdSnapshots } from "./rbd-snapshots.ts";
+import type { ImagePointInTimeView, RbdSnapshots } from "./rbd-snapshots.ts";
 
 /** Access to an image during one fencing epoch. */
 export interface ImageWork extends WriterSite {
@@ -75,23 +75,23 @@ export async function undoOpenReplacement(work: ImageWork): Promise<void> {
     // Read the row again: this daemon may have been frozen. The admission proves that its fencing epoch is current.
     const { replacing: before } = record.row();
     if (before === undefined) return;
-    const held = await snapshots.open(before);
+    const view = await snapshots.open(before);
     try {
-      const source = await ownSnapshot(image, held, before);
-      const segments = plainSegments(Math.ceil(held.bytes / chunkBytes), (await writer.size()) / chunkBytes);
+      const source = await ownSnapshot(image, view, before);
+      const segments = plainSegments(Math.ceil(view.bytes / chunkBytes), (await writer.size()) / chunkBytes);
       await copyAndClose(work, before, async () => {
         await copySegments(source, writer, segments, { onBytes: () => undefined });
-        await held.check();
+        await view.check();
       });
     } finally {
-      await held.release();
+      await view.release();
     }
   });
 }
 
 /** Returns a snapshot of the image with the chunks that have changed since. */
-export async function ownSnapshot(image: RbdImage, held: HeldImage, name: string): Promise<ContentSource> {
-  return { ...(await held.source()), differing: await image.chunks({ since: name }) };
+export async function ownSnapshot(image: RbdImage, view: ImagePointInTimeView, name: string): Promise<ContentSource> {
+  return { ...(await view.source()), differing: await image.chunks({ since: name }) };
 }
 
 async function copyAndClose({ record, turn }: ImageWork, before: string, copy: () => Promise<void>): Promise<void> {

@@ -62,7 +62,7 @@ export class RbdDraft implements VolumeDraft {
   async handOver(chunks: number, take: (arrived: ArrivedVolume) => Promise<void>): Promise<void> {
     await this.complete(chunks);
     await this.#requests.run(async () => {
-      const volume = await this.#work.snapshots.hold();
+      const volume = await this.#work.snapshots.openView();
       await take({ kind: "held", volume }).finally(() => volume.release());
     });
   }

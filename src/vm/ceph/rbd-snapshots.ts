@@ -10,7 +10,7 @@ import { parseObject } from "../../base/json.ts";
 import { ignore } from "../../system/expected-errors.ts";
 import type { Holes } from "../../system/holes.ts";
 import { chunkBytes, lengthOf, zeros } from "../volumes/chunk-reader.ts";
-import type { AtPoint, HeldVolume } from "../snapshots/held-volume.ts";
+import type { AtPoint, PointInTimeView } from "../snapshots/point-in-time-view.ts";
 import { parseDescription } from "../snapshots/snapshot-description.ts";
 import { existingSnapshot, missingSnapshot, type VolumeSnapshot } from "../snapshots/volume-snapshots.ts";
 import { ifRefused, isRefusal } from "./ceph-error.ts";
@@ -20,15 +20,15 @@ import { ImageReader } from "./image-reader.ts";
 import type { ServerPlace } from "./image-server.ts";
 import type { Notes, RbdImage, RbdSnapshot } from "./rbd-image.ts";
 
-const holdPrefix = "hold.";
+const viewPrefix = "hold.";
 const notePrefix = "snapshot.";
 /** The temporary snapshots that this daemon still uses. All others are leftovers. */
-const openHolds = new Set<string>();
+const openViews = new Set<string>();
 
 type SnapshotNote = Omit<VolumeSnapshot, "name">;
 type NewNote = Omit<SnapshotNote, "usedBytes">;
 
-export interface HeldImage extends HeldVolume {
+export interface ImagePointInTimeView extends PointInTimeView {
   /** Returns the content with the chunks that have data. */
   source(): Promise<ContentSource>;
 }
@@ -48,26 +48,26 @@ export class RbdSnapshots {
   }
 
   /** Takes a snapshot when `atPoint` calls its argument. It is removed with the release, unless it is kept. */
-  async hold(
-    atPoint: AtPoint = (hold) => hold(),
-  ): Promise<HeldImage & { keep(name: string, note: NewNote): Promise<void> }> {
-    const name = holdPrefix + randomUUID();
+  async openView(
+    atPoint: AtPoint = (capture) => capture(),
+  ): Promise<ImagePointInTimeView & { keep(name: string, note: NewNote): Promise<void> }> {
+    const name = viewPrefix + randomUUID();
     const discard = async (): Promise<void> => {
-      if (!openHolds.delete(name)) return;
-      await this.#remove(name).catch(ignore("POOL_UNAVAILABLE")); // `removeFormerHolds` tries again
+      if (!openViews.delete(name)) return;
+      await this.#remove(name).catch(ignore("POOL_UNAVAILABLE")); // `removeFormerViews` tries again
     };
-    openHolds.add(name);
+    openViews.add(name);
     try {
       await atPoint(async () => void (await this.#rbd("create", name, "--no-progress")));
       const found = (await this.#image.snapshots()).find((one) => one.name === name);
-      if (found === undefined) throw endedHold();
-      const held = this.#reader(found, found.size);
+      if (found === undefined) throw endedView();
+      const view = this.#reader(found, found.size);
       return {
-        ...held,
+        ...view,
         keep: (kept, note) => this.#keep(found, kept, note),
         keepAs: (kept, description) =>
           this.#keep(found, kept, { createdMs: Date.now(), bytes: found.size, description }),
-        release: () => held.release().finally(discard),
+        release: () => view.release().finally(discard),
       };
     } catch (error) {
       await discard();
@@ -77,11 +77,11 @@ export class RbdSnapshots {
 
   /** Makes the present content a snapshot. Its content is the first `bytes` of the image. */
   async take(name: string, note: NewNote): Promise<void> {
-    const held = await this.hold();
-    await held.keep(name, note).finally(() => held.release());
+    const view = await this.openView();
+    await view.keep(name, note).finally(() => view.release());
   }
 
-  async open(name: string): Promise<HeldImage> {
+  async open(name: string): Promise<ImagePointInTimeView> {
     const { found, snapshot } = await this.#existing(name);
     return this.#reader(found, snapshot.bytes);
   }
@@ -93,33 +93,33 @@ export class RbdSnapshots {
   }
 
   /** Removes the holds that no operation of this daemon has. Only the worker of the VM calls this. */
-  async removeFormerHolds(): Promise<void> {
+  async removeFormerViews(): Promise<void> {
     for (const { id, name } of await this.#image.snapshots()) {
-      if (!name.startsWith(holdPrefix) || openHolds.has(name)) continue;
+      if (!name.startsWith(viewPrefix) || openViews.has(name)) continue;
       if (await this.#remove(name)) await this.#image.forget(notePrefix + id);
     }
   }
 
-  async #keep(hold: RbdSnapshot, name: string, note: NewNote): Promise<void> {
-    const usedBytes = (await this.#image.chunks({ snapshot: hold.name })).size * chunkBytes;
-    await this.#image.note(notePrefix + hold.id, JSON.stringify({ ...note, usedBytes } satisfies SnapshotNote));
+  async #keep(view: RbdSnapshot, name: string, note: NewNote): Promise<void> {
+    const usedBytes = (await this.#image.chunks({ snapshot: view.name })).size * chunkBytes;
+    await this.#image.note(notePrefix + view.id, JSON.stringify({ ...note, usedBytes } satisfies SnapshotNote));
     try {
-      await this.#rbd("rename", hold.name, `${this.#image.spec}@${name}`);
+      await this.#rbd("rename", view.name, `${this.#image.spec}@${name}`);
     } catch (error) {
       if (!isRefusal(error, "EEXIST")) throw error;
-      await this.#image.forget(notePrefix + hold.id);
+      await this.#image.forget(notePrefix + view.id);
       throw existingSnapshot(name);
     }
-    openHolds.delete(hold.name);
+    openViews.delete(view.name);
   }
 
-  #reader({ id, name }: RbdSnapshot, bytes: number): HeldImage {
+  #reader({ id, name }: RbdSnapshot, bytes: number): ImagePointInTimeView {
     const reader = new ImageReader(this.#image, this.#place, name);
     const chunk = Buffer.alloc(chunkBytes);
     let data: Promise<ChunkSet> | undefined;
     let holes: Holes | undefined;
     const chunks = (): Promise<ChunkSet> => (data ??= this.#image.chunks({ snapshot: name }));
-    const read: HeldVolume["read"] = async (place, total) => {
+    const read: PointInTimeView["read"] = async (place, total) => {
       const length = lengthOf(place, total);
       holes ??= (await chunks()).holes();
       if (await holes.cover(place * chunkBytes, length)) return zeros.subarray(0, length);
@@ -132,7 +132,7 @@ export class RbdSnapshots {
       source: async () => ({ bytes, read, data: await chunks() }),
       // A snapshot that was removed may read as zeros. Ids are never used twice.
       check: async () => {
-        if (!(await this.#image.snapshots()).some((one) => one.id === id)) throw endedHold();
+        if (!(await this.#image.snapshots()).some((one) => one.id === id)) throw endedView();
       },
       release: () => reader.close(),
     };
@@ -147,7 +147,7 @@ export class RbdSnapshots {
 
   async #described(): Promise<readonly { readonly found: RbdSnapshot; readonly snapshot: VolumeSnapshot }[]> {
     // List the snapshots before reading their metadata, which is written before a snapshot gets its name.
-    const named = (await this.#image.snapshots()).filter(({ name }) => !name.startsWith(holdPrefix));
+    const named = (await this.#image.snapshots()).filter(({ name }) => !name.startsWith(viewPrefix));
     const notes = named.length === 0 ? null : await this.#image.notes();
     return named
       .sort((one, other) => (one.name < other.name ? -1 : 1))
@@ -184,7 +184,7 @@ function snapshotOf({ id, name, size }: RbdSnapshot, notes: Notes | null): Volum
   };
 }
 
-function endedHold(): UserError {
+function endedView(): UserError {
   return new UserError("CONFLICT", "the snapshot in Ceph was removed while the disk was read", {
     next: "Run the command again.",
   });

@@ -11,7 +11,12 @@ import { imageOffsetMib, type Volume } from "../../machine/model/disks/volume-la
 import { trackRestingVolume } from "../snapshots/backup-marks.ts";
 import { chunkBytes } from "../volumes/chunk-reader.ts";
 import type { RunDir } from "../driver.ts";
-import { type AtPoint, type HeldVolume, startedMeanwhile, type WriteTracking } from "../snapshots/held-volume.ts";
+import {
+  type AtPoint,
+  type PointInTimeView,
+  startedMeanwhile,
+  type WriteTracking,
+} from "../snapshots/point-in-time-view.ts";
 import type { NewVolume } from "../volumes/incoming-volume.ts";
 import { makeRunDirectory } from "../run-directory.ts";
 import { type CopyOptions, formerPrefix, type VolumeSnapshot } from "../snapshots/volume-snapshots.ts";
@@ -97,7 +102,7 @@ export class RbdVolume implements VolumeStore {
   async fit(layout: Volume & PcSettings): Promise<void> {
     if (layout.diskMib === 0) return;
     await this.#inTurn(async (work) => {
-      if (await this.exists()) await this.#snapshots.removeFormerHolds();
+      if (await this.exists()) await this.#snapshots.removeFormerViews();
       else await this.#makeEmpty(layout);
       await fitImage(work, layout);
     });
@@ -158,44 +163,44 @@ export class RbdVolume implements VolumeStore {
   }
 
   /** The hold is a snapshot, so the VM may start while it is read. */
-  async hold(isInUse: () => boolean, tracking?: WriteTracking): Promise<HeldVolume> {
+  async openView(isInUse: () => boolean, tracking?: WriteTracking): Promise<PointInTimeView> {
     if (isInUse()) throw startedMeanwhile();
     return this.#inTurn(async () => {
       if (tracking?.lasts === true) await makeRunDirectory(this.#dir);
-      await this.#snapshots.removeFormerHolds();
+      await this.#snapshots.removeFormerViews();
       const anchor = this.#record.stamp();
-      const held = await this.#snapshots.hold();
+      const view = await this.#snapshots.openView();
       return tracking?.lasts === true
-        ? trackRestingVolume(this.#dir, held, tracking, isInUse, async () => anchor)
-        : held;
+        ? trackRestingVolume(this.#dir, view, tracking, isInUse, async () => anchor)
+        : view;
     });
   }
 
-  async holdRunning(atPoint: AtPoint): Promise<HeldVolume> {
-    await this.releaseFormerHolds();
-    return this.#snapshots.hold(atPoint);
+  async openRunningView(atPoint: AtPoint): Promise<PointInTimeView> {
+    await this.releaseFormerViews();
+    return this.#snapshots.openView(atPoint);
   }
 
-  async releaseFormerHolds(): Promise<void> {
+  async releaseFormerViews(): Promise<void> {
     await this.#requireRight();
-    await this.#snapshots.removeFormerHolds();
+    await this.#snapshots.removeFormerViews();
   }
 
   listSnapshots(): Promise<readonly VolumeSnapshot[]> {
     return this.#snapshots.list();
   }
 
-  async createSnapshot(name: string, held: HeldVolume, options: CopyOptions & { readonly layout: Volume }) {
+  async createSnapshot(name: string, view: PointInTimeView, options: CopyOptions & { readonly layout: Volume }) {
     const { layout, onBytes, signal } = options;
-    assert(held.keepAs !== undefined, "a snapshot is made of a hold of the same volume");
+    assert(view.keepAs !== undefined, "a snapshot is made of a hold of the same volume");
     await this.#record.keepLayout(layout);
-    await held.check();
+    await view.check();
     signal?.throwIfAborted();
-    await held.keepAs(name, { layout, bytes: held.bytes });
-    onBytes(held.bytes, held.bytes);
+    await view.keepAs(name, { layout, bytes: view.bytes });
+    onBytes(view.bytes, view.bytes);
   }
 
-  holdSnapshot(name: string): Promise<HeldVolume> {
+  openSnapshotView(name: string): Promise<PointInTimeView> {
     return this.#snapshots.open(name);
   }
 
@@ -215,13 +220,13 @@ export class RbdVolume implements VolumeStore {
       throw new UserError("WRONG_STATE", "the snapshot is a file of another worker, and the disks are in Ceph", {
         next: "Clone the VM from that snapshot instead.",
       });
-    const held = await this.#snapshots.open(snapshot);
+    const view = await this.#snapshots.open(snapshot);
     const content = {
-      source: () => ownSnapshot(this.#image, held, snapshot),
-      segments: (present: Volume) => segmentsOf(present, saved, mibOf(held.bytes)),
-      check: () => held.check(),
+      source: () => ownSnapshot(this.#image, view, snapshot),
+      segments: (present: Volume) => segmentsOf(present, saved, mibOf(view.bytes)),
+      check: () => view.check(),
     };
-    await this.#replace(content, rollback, rollback).finally(() => held.release());
+    await this.#replace(content, rollback, rollback).finally(() => view.release());
     return [];
   }
 
@@ -266,14 +271,14 @@ export class RbdVolume implements VolumeStore {
 
   /** An image never shrinks. So each snapshot notes its own size, and the last version gets the present disks. */
   #copyVersions(source: VolumeStore, writer: ImageWriter, layout: Volume, options: CopyOptions): Promise<void> {
-    return forEachVersion(source, options, async (held, snapshot, copying) => {
-      await writer.grow(held.bytes);
+    return forEachVersion(source, options, async (view, snapshot, copying) => {
+      await writer.grow(view.bytes);
       const diskMib = mibOf(await writer.size());
-      const heldMib = mibOf(held.bytes);
+      const viewMib = mibOf(view.bytes);
       const segments =
-        snapshot === null ? segmentsOf({ ...layout, diskMib }, undefined, heldMib) : plainSegments(heldMib, diskMib);
-      await copySegments(held, writer, segments, copying);
-      await held.check();
+        snapshot === null ? segmentsOf({ ...layout, diskMib }, undefined, viewMib) : plainSegments(viewMib, diskMib);
+      await copySegments(view, writer, segments, copying);
+      await view.check();
       if (snapshot === null) return;
       const { name, createdMs, bytes, description } = snapshot;
       await this.#snapshots.take(name, { createdMs, bytes, description });

@@ -36,8 +36,8 @@ export interface OwnRights {
 /** Returns why a daemon with these rights cannot confine programs, or null. */
 export function rightsObstacle({ status, uidMap, gidMap }: OwnRights): string | null {
   if (!/^Uid:\s+\d+\s+0\s/m.test(status)) return "the daemon does not run as root";
-  const held = BigInt(`0x${/^CapEff:\s*([0-9a-f]+)/m.exec(status)?.[1] ?? "0"}`);
-  const missing = Object.entries(capabilities).filter(([, bit]) => ((held >> BigInt(bit)) & 1n) === 0n);
+  const effective = BigInt(`0x${/^CapEff:\s*([0-9a-f]+)/m.exec(status)?.[1] ?? "0"}`);
+  const missing = Object.entries(capabilities).filter(([, bit]) => ((effective >> BigInt(bit)) & 1n) === 0n);
   if (missing.length > 0) return `the daemon lacks ${missing.map(([name]) => name).join(", ")}`;
   const { first, last } = confinedIds;
   if (covers(uidMap, first, last) && covers(gidMap, first, last) && covers(gidMap, fileGroup, fileGroup)) return null;

@@ -31,8 +31,8 @@ import { connectIn } from "../run-directory.ts";
 export interface Agent {
   /** Yields the output of a command, then its exit code. */
   run(argv: readonly string[], signal: AbortSignal, input?: GuestInput): AsyncIterable<GuestOutput>;
-  /** Calls `hold` while the file systems are frozen. Without this function, a command in the guest freezes them. */
-  whileFrozen?(hold: () => Promise<void>): Promise<Freeze>;
+  /** Calls `capture` while the file systems are frozen. Without this function, a command in the guest freezes them. */
+  whileFrozen?(capture: () => Promise<void>): Promise<Freeze>;
   /** Returns the network interfaces of the guest; none if it does not answer. */
   interfaces?(): Promise<readonly GuestInterface[]>;
   /** Returns the traffic of each interface by its MAC address. Without an agent: none, within a minute. */
@@ -53,12 +53,12 @@ const trafficMs = 60_000;
 const argumentBytes = 64 * 1024;
 const lineLimitBytes = 256 * 1024;
 /** Limit of the output that waits for the reader. Beyond it, the guest has to wait. */
-const heldBytes = 1024 * 1024;
+const mostBufferedBytes = 1024 * 1024;
 
 /** A command in progress. */
 interface Run {
   readonly pieces: GuestOutput[];
-  held: number;
+  bufferedBytes: number;
   failure: UserError | null;
   wake: () => void;
   /** Sends the next piece of stdin, for which the guest is ready. */
@@ -146,7 +146,7 @@ export class GuestAgent implements Agent {
     endMs = Infinity,
   ): AsyncGenerator<GuestOutput> {
     const id = randomBytes(8).toString("hex");
-    const run: Run = { pieces: [], held: 0, failure: null, wake: () => undefined, more: () => undefined };
+    const run: Run = { pieces: [], bufferedBytes: 0, failure: null, wake: () => undefined, more: () => undefined };
     const deaf = input === undefined ? undefined : this.#pump(id, run, input);
     this.#runs.set(id, run);
     const aborted = (): void => run.wake();
@@ -161,8 +161,8 @@ export class GuestAgent implements Agent {
           await this.#nextPiece(run, endMs, signal);
           continue;
         }
-        run.held -= piece.kind === "exit" ? 0 : piece.data.length;
-        if (run.held < heldBytes) socket.resume();
+        run.bufferedBytes -= piece.kind === "exit" ? 0 : piece.data.length;
+        if (run.bufferedBytes < mostBufferedBytes) socket.resume();
         over = piece.kind === "exit";
         yield piece;
       }
@@ -261,8 +261,8 @@ export class GuestAgent implements Agent {
     else if (kind === "o" || kind === "e") {
       const data = Buffer.from(word, "base64");
       run.pieces.push({ kind: kind === "o" ? "stdout" : "stderr", data });
-      run.held += data.length;
-      if (run.held >= heldBytes) this.#socket?.pause();
+      run.bufferedBytes += data.length;
+      if (run.bufferedBytes >= mostBufferedBytes) this.#socket?.pause();
     }
     run.wake();
   }

@@ -44,8 +44,8 @@ export type RunInGuest = (
   input: GuestInput,
 ) => AsyncIterable<GuestOutput>;
 
-/** Calls `hold` while the file systems are frozen. Calls it as well if they cannot be. */
-export async function whileFrozen(run: RunInGuest, hold: () => Promise<void>): Promise<Freeze> {
+/** Calls `capture` while the file systems are frozen. Calls it as well if they cannot be. */
+export async function whileFrozen(run: RunInGuest, capture: () => Promise<void>): Promise<Freeze> {
   let thaw = (): void => undefined;
   const asked = new Promise<void>((resolve) => (thaw = resolve));
   let isSent = false;
@@ -66,7 +66,7 @@ export async function whileFrozen(run: RunInGuest, hold: () => Promise<void>): P
   );
   const reached = await within(freezeMs, state, "late");
   try {
-    await hold();
+    await capture();
   } finally {
     thaw();
   }

@@ -142,14 +142,14 @@ export function framed(message: Buffer): Buffer {
 }
 
 export function onMessages(socket: Socket, receive: (message: Buffer) => void): void {
-  let held = Buffer.alloc(0);
+  let buffered = Buffer.alloc(0);
   socket.on("error", () => undefined); // "close" follows
   socket.on("data", (piece) => {
-    held = Buffer.concat([held, piece]);
-    while (held.length >= 2 && held.length >= 2 + held.readUInt16BE(0) && !socket.destroyed) {
-      const end = 2 + held.readUInt16BE(0);
-      receive(held.subarray(2, end));
-      held = held.subarray(end);
+    buffered = Buffer.concat([buffered, piece]);
+    while (buffered.length >= 2 && buffered.length >= 2 + buffered.readUInt16BE(0) && !socket.destroyed) {
+      const end = 2 + buffered.readUInt16BE(0);
+      receive(buffered.subarray(2, end));
+      buffered = buffered.subarray(end);
     }
   });
 }

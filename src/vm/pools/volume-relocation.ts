@@ -18,8 +18,8 @@ import { syncDirectory } from "../../system/own-directory.ts";
 import { dropRestingMarks } from "../snapshots/backup-marks.ts";
 import type { RunDir } from "../driver.ts";
 import { removeEqualMark } from "../replicas/equal-mark.ts";
-import { copyHeldVolume, type OnBytes } from "../snapshots/held-copy.ts";
-import { holdStillVolume } from "../snapshots/held-volume.ts";
+import { copyViewToFile, type OnBytes } from "../snapshots/view-copy.ts";
+import { openOfflineView } from "../snapshots/point-in-time-view.ts";
 import { stampFile } from "../replicas/stamp-file.ts";
 import { confirmPool, deleteLinked, linkTarget, otherLinks, poolLink } from "../volumes/volume-directory.ts";
 import { snapshotFolderName, unusedPath, volumeDirectory, volumeFile } from "../volumes/volume-directory.ts";
@@ -130,8 +130,8 @@ async function copyOne(from: string, to: string, { mtimeMs }: MovedFile, options
     const requireRoom = async (bytes: number): Promise<void> => {
       if ((await freeAt(dirname(to))) < bytes + sparedBytes) throw noRoom(dirname(to));
     };
-    const source = await holdStillVolume(from, () => false);
-    await copyHeldVolume(source, to, { ...options, requireRoom }).finally(() => source.release());
+    const source = await openOfflineView(from, () => false);
+    await copyViewToFile(source, to, { ...options, requireRoom }).finally(() => source.release());
   }
   await withFile(to, "r+", async (file) => {
     // The middle of the millisecond, so that no rounding changes it.

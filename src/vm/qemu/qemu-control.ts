@@ -12,7 +12,7 @@ import type { GuestMachine } from "../../machine/model/vms/qemu-record.ts";
 import type { DeviceCount } from "../../usage/meter.ts";
 import type { AnchoredMarks } from "../snapshots/backup-marks.ts";
 import type { GuestDisks, RunDir, VmIdentity, VmStatus, WaitingDisks } from "../driver.ts";
-import type { HeldVolume, WriteTracking } from "../snapshots/held-volume.ts";
+import type { PointInTimeView, WriteTracking } from "../snapshots/point-in-time-view.ts";
 import type { VmControl } from "../mechanism.ts";
 import { BackupBitmaps } from "./disks/backup-bitmaps.ts";
 import { changeCd } from "./disks/cd-drive.ts";
@@ -26,7 +26,7 @@ import { volumeOf } from "../volumes/volume-choice.ts";
 import { OpenedFile } from "./disks/opened-file.ts";
 import { QemuAdmission, usesSharedVolume } from "./disks/qemu-admission.ts";
 import { screenSocket } from "./qemu-arguments.ts";
-import { holdRunningVolume, releaseFormerHold } from "./disks/qemu-hold.ts";
+import { openQemuView, releaseFormerView } from "./disks/qemu-view.ts";
 import { describeProcess } from "./qemu-description.ts";
 import { QemuDisks } from "./disks/qemu-disks.ts";
 import { QemuMemory } from "./qemu-memory.ts";
@@ -125,7 +125,7 @@ export class QemuControl implements VmControl {
     this.#diskErrors = new DiskErrors(dir, qmp, pause);
     this.#stalls = new StallWatch(queueReader(qmp.withLimit(Infinity), () => commandLine(pid)));
     this.#released = qmp
-      .cleanUp((patient) => releaseFormerHold(dir, patient).then(() => this.#disks.finishFormer()))
+      .cleanUp((patient) => releaseFormerView(dir, patient).then(() => this.#disks.finishFormer()))
       .catch(logUnexpected); // refused: the next backup or move tries again
     this.#describe();
   }
@@ -185,10 +185,10 @@ export class QemuControl implements VmControl {
   async status(deadlineMs: number): Promise<Exclude<VmStatus, "starting" | "gone">> {
     const stops = this.link.stops;
     const word = await this.#runState(deadlineMs);
-    const wasHeld = (this.#pause.isHeldByLink && !this.#pause.has("arriving")) || this.link.stops !== stops;
+    const wasPaused = (this.#pause.isPausedByLink && !this.#pause.has("arriving")) || this.link.stops !== stops;
     if (word === null) return "unresponsive";
     if (word === "io-error" && this.#pause.has("user")) return "paused";
-    if ((word === "paused" || word === "prelaunch") && wasHeld && !this.#pause.has("user")) return "running";
+    if ((word === "paused" || word === "prelaunch") && wasPaused && !this.#pause.has("user")) return "running";
     return statusWords[word] ?? "running";
   }
 
@@ -248,19 +248,19 @@ export class QemuControl implements VmControl {
     await this.#request("announce-self", { initial: 50, max: 550, rounds: 5, step: 100 }, deadlineMs);
   }
 
-  async holdVolume(atPoint: (hold: () => Promise<void>) => Promise<void>): Promise<HeldVolume> {
+  async openView(atPoint: (capture: () => Promise<void>) => Promise<void>): Promise<PointInTimeView> {
     await this.#released;
     await this.#file?.require();
     await this.backupMarks.settled();
     await this.#tpm.flush();
-    return this.memory.holdVolume(
-      async () => (await volumeOf(this.#dir).holdRunning(atPoint)) ?? holdRunningVolume(this.#dir, this.#qmp, atPoint),
+    return this.memory.openView(
+      async () => (await volumeOf(this.#dir).openRunningView(atPoint)) ?? openQemuView(this.#dir, this.#qmp, atPoint),
     );
   }
 
-  async trackWrites(tracking: WriteTracking, hold: () => Promise<HeldVolume>): Promise<HeldVolume> {
+  async trackWrites(tracking: WriteTracking, openView: () => Promise<PointInTimeView>): Promise<PointInTimeView> {
     await this.#released;
-    return this.backupMarks.track(tracking, hold);
+    return this.backupMarks.track(tracking, openView);
   }
 
   async fitDisks(volume: GuestDisks): Promise<WaitingDisks | null> {

@@ -18,7 +18,7 @@ import { UserError } from "../../base/errors.ts";
 import { briefMs, hangMs, within } from "../../base/time-limits.ts";
 import type { PauseReasons } from "../../machine/model/vms/pause-reasons.ts";
 import type { MemoryProgress, OnProgress, RunDir, SendOptions, VmMemory } from "../driver.ts";
-import type { HeldVolume } from "../snapshots/held-volume.ts";
+import type { PointInTimeView } from "../snapshots/point-in-time-view.ts";
 import { closeIn, connectIn, listenIn } from "../run-directory.ts";
 import { DiskMirror } from "./disks/disk-mirror.ts";
 import { usesSharedVolume } from "./disks/qemu-admission.ts";
@@ -62,7 +62,7 @@ export class QemuMemory implements VmMemory {
   /** Whether this daemon has begun a transfer. */
   #hasBegun = false;
   /** Whether a backup or a snapshot reads the volume, or the guest gets other disks. Only assertions read it. */
-  #isVolumeHeld = false;
+  #hasOpenView = false;
   readonly #disk: DiskMirror;
   readonly #link: Pick<QemuLink, "beginMove">;
   /** Resolves when QEMU has ended the last transfer that has failed. */
@@ -82,41 +82,41 @@ export class QemuMemory implements VmMemory {
   }
 
   /** A point-in-time view and a mirror both sit between guest and volume, so one of them would miss writes. */
-  #assertNoHold(): void {
-    assert(!this.#isVolumeHeld, "the table of jobs admits one backup, snapshot, resize or live migration at a time");
+  #assertNoView(): void {
+    assert(!this.#hasOpenView, "the table of jobs admits one backup, snapshot, resize or live migration at a time");
   }
 
   /** Waits for QEMU to clean up after a cancelled live migration, whose job ends early so that a stop never waits. */
-  async #beginHold(): Promise<void> {
+  async #beginView(): Promise<void> {
     await within(hangMs, Promise.allSettled([this.#mirrored, this.#cancelled, this.#formerEnded]), []);
     if (this.#disk.isActive || this.#pause.has("leaving"))
       throw new UserError("CONFLICT", "QEMU has not confirmed the end of the VM's live migration", {
         next: "See `blixard vm status`, and run the command again.",
       });
-    this.#assertNoHold();
-    this.#isVolumeHeld = true;
+    this.#assertNoView();
+    this.#hasOpenView = true;
   }
 
-  async holdVolume(hold: () => Promise<HeldVolume>): Promise<HeldVolume> {
-    await this.#beginHold();
+  async openView(openView: () => Promise<PointInTimeView>): Promise<PointInTimeView> {
+    await this.#beginView();
     try {
-      const held = await hold();
-      return { ...held, release: () => held.release().finally(() => (this.#isVolumeHeld = false)) };
+      const view = await openView();
+      return { ...view, release: () => view.release().finally(() => (this.#hasOpenView = false)) };
     } catch (error) {
-      this.#isVolumeHeld = false;
+      this.#hasOpenView = false;
       throw error;
     }
   }
 
   async changeDisks<T>(change: () => Promise<T>): Promise<T> {
-    await this.#beginHold();
-    return change().finally(() => (this.#isVolumeHeld = false));
+    await this.#beginView();
+    return change().finally(() => (this.#hasOpenView = false));
   }
 
   mirrorDisk(target: Duplex, signal: AbortSignal, onProgress: OnProgress): Promise<void> {
     const formerEnds = [this.#mirrored.catch(reportedElsewhere), this.#cancelled, this.#formerEnded];
     this.#mirrored = Promise.all(formerEnds).then(() => {
-      this.#assertNoHold();
+      this.#assertNoView();
       return this.#disk.begin(target, signal, onProgress);
     });
     return this.#mirrored;
@@ -166,7 +166,7 @@ export class QemuMemory implements VmMemory {
 
   async #begin(linkedSince: number | undefined): Promise<void> {
     await this.#link.beginMove(linkedSince, () => {
-      this.#assertNoHold();
+      this.#assertNoView();
       this.#hasBegun = true;
       this.#pause.add("leaving");
     });

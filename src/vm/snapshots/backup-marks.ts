@@ -19,13 +19,13 @@ import { ignore, logUnexpected } from "../../system/expected-errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import { chunkBytes } from "../volumes/chunk-reader.ts";
 import type { RunDir } from "../driver.ts";
-import type { HeldVolume, WriteTracking } from "./held-volume.ts";
+import type { PointInTimeView, WriteTracking } from "./point-in-time-view.ts";
 import { readJson, volumePath, writeJson } from "../run-directory.ts";
 
 export interface Marks {
   /** Size of the volume. */
   readonly bytes: number;
-  /** By `holdName`, the oldest first: a bit for each chunk that may have been written since this hold. */
+  /** By `viewName`, the oldest first: a bit for each chunk that may have been written since this hold. */
   readonly holds: ReadonlyMap<string, Uint8Array>;
 }
 
@@ -34,7 +34,7 @@ export interface AnchoredMarks extends Marks {
 }
 
 /** Two for each schedule that a cluster can have, and for `vm backup`. */
-export const mostHolds = 66;
+export const mostViews = 66;
 
 const restingFile = "resting-marks.json";
 /** The steps in which file systems count the time of a file: ticks of the kernel, or whole seconds. */
@@ -42,13 +42,13 @@ const timeStepMs = { fine: 20, coarse: 2_000 } as const;
 /** Serializes changes to `restingFile`, by run directory. */
 const queues = new SerialQueues<string>();
 
-export function holdName(series: string, id: string): string {
+export function viewName(series: string, id: string): string {
   return `${series}:${id}`;
 }
 
 /** A new backup outdates the other bitmaps of its series. That of its base stays, because the backup may fail. */
 export function isOutdatedBy({ series, since }: WriteTracking, name: string): boolean {
-  return name.startsWith(holdName(series, "")) && name !== holdName(series, since);
+  return name.startsWith(viewName(series, "")) && name !== viewName(series, since);
 }
 
 export function emptyBits(bytes: number): Buffer {
@@ -63,7 +63,7 @@ export function withWrites({ bytes, holds }: Marks, written: Uint8Array): Marks 
 
 /** The checksum of gzip protects the result. */
 export function encodeMarks({ anchor, bytes, holds }: AnchoredMarks): Promise<Buffer> {
-  const texts = [...holds].slice(-mostHolds).map(([name, bits]) => [name, Buffer.from(bits).toString("base64")]);
+  const texts = [...holds].slice(-mostViews).map(([name, bits]) => [name, Buffer.from(bits).toString("base64")]);
   return promisify(gzip)(JSON.stringify({ anchor, bytes, holds: texts }), { level: 1 });
 }
 
@@ -139,23 +139,23 @@ export async function dropRestingMarks(dir: RunDir): Promise<void> {
 /** Adds to the view of a stopped VM's volume the chunks changed since an earlier view, if known. Never rejects. */
 export async function trackRestingVolume(
   dir: RunDir,
-  held: HeldVolume,
+  view: PointInTimeView,
   tracking: WriteTracking,
   isInUse: () => boolean,
   anchorOf = (): Promise<string> => settledStamp(dir),
-): Promise<HeldVolume> {
+): Promise<PointInTimeView> {
   const { series, id, since } = tracking;
-  const { bytes } = held;
+  const { bytes } = view;
   const track = async (): Promise<Uint8Array | undefined> => {
     const anchor = await anchorOf();
-    await held.check(); // so the stamp is that of the held content
+    await view.check(); // so the stamp is that of the held content
     const stored = await readMarks(dir, restingFile);
     const known = stored?.anchor === anchor && stored.bytes === bytes ? [...stored.holds] : [];
     const holds = new Map(known.filter(([name]) => !isOutdatedBy(tracking, name)));
-    holds.set(holdName(series, id), emptyBits(bytes));
+    holds.set(viewName(series, id), emptyBits(bytes));
     if (!isInUse()) await writeMarks(dir, restingFile, { anchor, bytes, holds }).catch(ignore("disk-full"));
-    return holds.get(holdName(series, since));
+    return holds.get(viewName(series, since));
   };
   const changed = await queues.run(dir.path, track).catch(logUnexpected);
-  return changed === undefined ? held : { ...held, changed };
+  return changed === undefined ? view : { ...view, changed };
 }

@@ -10,7 +10,7 @@ import type { Volume } from "../../machine/model/disks/volume-layout.ts";
 import { ignore, recover } from "../../system/expected-errors.ts";
 import { syncDirectory } from "../../system/own-directory.ts";
 import type { RunDir } from "../driver.ts";
-import { holdStillVolume } from "./held-volume.ts";
+import { openOfflineView } from "./point-in-time-view.ts";
 import { makeRunDirectory, readJson, volumeDirectory, volumePath, writeJson } from "../run-directory.ts";
 import { placeVolume, removeVolume } from "../volumes/volume-integrity.ts";
 import { whileWhole } from "../replicas/volume-patch.ts";
@@ -70,7 +70,7 @@ export async function giveUpVolume(dir: RunDir, prefix: string, usedBytes: numbe
 /** Gives the volume a file of its own before a guest writes it, because a snapshot must not change. */
 export async function separateVolume(dir: RunDir): Promise<void> {
   if ((await otherNamesOfVolume(dir)).length === 0) return;
-  const source = await holdStillVolume(volumePath(dir), () => false);
+  const source = await openOfflineView(volumePath(dir), () => false);
   const copy = await copyForVolume(dir, source, { onBytes: () => undefined }).finally(() => source.release());
   await placeVolume(dir, copy);
 }

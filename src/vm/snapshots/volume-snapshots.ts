@@ -32,8 +32,8 @@ import { volumePath } from "../run-directory.ts";
 import { parseDescription, type SnapshotDescription } from "./snapshot-description.ts";
 import { inspectVolume, placeVolume } from "../volumes/volume-integrity.ts";
 import type { RunDir } from "../driver.ts";
-import { copyHeldVolume, type HeldCopyOptions, type OnBytes } from "./held-copy.ts";
-import { type HeldVolume, holdStillVolume } from "./held-volume.ts";
+import { copyViewToFile, type ViewCopyOptions, type OnBytes } from "./view-copy.ts";
+import { type PointInTimeView, openOfflineView } from "./point-in-time-view.ts";
 import { confirmPool, poolOf, snapshotFolderName, volumeDirectory } from "../volumes/volume-directory.ts";
 
 const ending = ".raw";
@@ -51,7 +51,7 @@ export interface VolumeSnapshot {
   readonly description?: SnapshotDescription | undefined;
 }
 
-export type CopyOptions = Omit<HeldCopyOptions, "requireRoom">;
+export type CopyOptions = Omit<ViewCopyOptions, "requireRoom">;
 
 /** A snapshot that another worker sends. */
 export interface SnapshotSource extends Omit<VolumeSnapshot, "name">, Pick<ReceiveOptions, "ask"> {}
@@ -97,7 +97,7 @@ export async function describeSnapshot(dir: RunDir, name: string, description?: 
 export async function createSnapshot(
   dir: RunDir,
   name: string,
-  volume: HeldVolume,
+  volume: PointInTimeView,
   { layout, ...options }: CopyOptions & { readonly layout: Volume },
 ): Promise<void> {
   await refuseExisting(dir, name);
@@ -109,13 +109,13 @@ export async function createSnapshot(
 }
 
 /** Opens a snapshot for reading. */
-export async function holdSnapshot(dir: RunDir, name: string): Promise<HeldVolume> {
-  return holdStillVolume(await existing(dir, name), () => false);
+export async function openSnapshotView(dir: RunDir, name: string): Promise<PointInTimeView> {
+  return openOfflineView(await existing(dir, name), () => false);
 }
 
 /** Returns the path of a complete and durable copy of a snapshot, for `replaceVolume`. */
 export async function copySnapshot(dir: RunDir, name: string, options: CopyOptions): Promise<string> {
-  const source = await holdSnapshot(dir, name);
+  const source = await openSnapshotView(dir, name);
   return copyForVolume(dir, source, options).finally(() => source.release());
 }
 
@@ -273,7 +273,7 @@ export function existingSnapshot(name: string): UserError {
 }
 
 /** Copies a volume to a file beside the snapshots, and returns its path when it is complete and durable. */
-export async function copyForVolume(dir: RunDir, volume: HeldVolume, options: CopyOptions): Promise<string> {
+export async function copyForVolume(dir: RunDir, volume: PointInTimeView, options: CopyOptions): Promise<string> {
   await makeFolder(dir);
   await removeRemains(dir);
   const path = join(snapshotFolder(dir), `${randomUUID()}.copy`);
@@ -281,7 +281,7 @@ export async function copyForVolume(dir: RunDir, volume: HeldVolume, options: Co
     if ((await freeAt(snapshotFolder(dir))) < sparedBytes + bytes) throw diskFull();
   };
   await completeCopy(path, async () => {
-    await copyHeldVolume(volume, path, { ...options, requireRoom });
+    await copyViewToFile(volume, path, { ...options, requireRoom });
     options.signal?.throwIfAborted();
   });
   return path;

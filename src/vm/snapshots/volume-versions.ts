@@ -1,6 +1,6 @@
 /** Reads all that a volume has, for a copy into another store. */
 
-import type { HeldVolume } from "./held-volume.ts";
+import type { PointInTimeView } from "./point-in-time-view.ts";
 import type { CopyOptions, VolumeSnapshot } from "./volume-snapshots.ts";
 import type { VolumeStore } from "../volumes/volume-store.ts";
 
@@ -11,19 +11,19 @@ import type { VolumeStore } from "../volumes/volume-store.ts";
 export async function forEachVersion(
   source: VolumeStore,
   { onBytes, signal }: CopyOptions,
-  copy: (held: HeldVolume, snapshot: VolumeSnapshot | null, options: CopyOptions) => Promise<void>,
+  copy: (view: PointInTimeView, snapshot: VolumeSnapshot | null, options: CopyOptions) => Promise<void>,
 ): Promise<void> {
   const snapshots = (await source.listSnapshots()).toSorted((one, other) => one.createdMs - other.createdMs);
   const total = snapshots.reduce((sum, { bytes }) => sum + bytes, await source.size());
   let done = 0;
   for (const snapshot of [...snapshots, null]) {
     signal?.throwIfAborted();
-    const held = await (snapshot === null ? source.hold(() => false) : source.holdSnapshot(snapshot.name));
+    const view = await (snapshot === null ? source.openView(() => false) : source.openSnapshotView(snapshot.name));
     try {
-      await copy(held, snapshot, { onBytes: (bytes) => onBytes(done + Math.min(bytes, held.bytes), total), signal });
+      await copy(view, snapshot, { onBytes: (bytes) => onBytes(done + Math.min(bytes, view.bytes), total), signal });
     } finally {
-      await held.release();
+      await view.release();
     }
-    done += held.bytes;
+    done += view.bytes;
   }
 }

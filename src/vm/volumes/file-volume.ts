@@ -15,11 +15,11 @@ import type { RunDir } from "../driver.ts";
 import { removeEqualMark } from "../replicas/equal-mark.ts";
 import {
   type AtPoint,
-  type HeldVolume,
-  holdSharedVolume,
-  holdStillVolume,
+  type PointInTimeView,
+  openReflinkView,
+  openOfflineView,
   type WriteTracking,
-} from "../snapshots/held-volume.ts";
+} from "../snapshots/point-in-time-view.ts";
 import { provideDisk } from "../images/spare-disk.ts";
 import { IncomingVolume, type NewVolume } from "./incoming-volume.ts";
 import { arrangeDisks } from "../snapshots/rollback-layout.ts";
@@ -36,7 +36,7 @@ import {
   copySnapshot,
   createSnapshot,
   fetchSnapshot,
-  holdSnapshot,
+  openSnapshotView,
   listSnapshots,
   placeSnapshot,
   removeSnapshot,
@@ -124,28 +124,32 @@ export class FileVolume implements VolumeStore {
     return { driver: "file", filename: volumeName(this.#dir), discard: "unmap" };
   }
 
-  async hold(isInUse: () => boolean, tracking?: WriteTracking): Promise<HeldVolume> {
-    const held = await holdStillVolume(volumePath(this.#dir), isInUse);
-    return tracking?.lasts === true ? trackRestingVolume(this.#dir, held, tracking, isInUse) : held;
+  async openView(isInUse: () => boolean, tracking?: WriteTracking): Promise<PointInTimeView> {
+    const view = await openOfflineView(volumePath(this.#dir), isInUse);
+    return tracking?.lasts === true ? trackRestingVolume(this.#dir, view, tracking, isInUse) : view;
   }
 
-  holdRunning(atPoint: AtPoint): Promise<HeldVolume | null> {
-    return holdSharedVolume(volumePath(this.#dir), atPoint);
+  openRunningView(atPoint: AtPoint): Promise<PointInTimeView | null> {
+    return openReflinkView(volumePath(this.#dir), atPoint);
   }
 
   /** Nothing to do: the file of a point-in-time view is unlinked, so the kernel frees it when its daemon ends. */
-  async releaseFormerHolds(): Promise<void> {}
+  async releaseFormerViews(): Promise<void> {}
 
   listSnapshots(): Promise<readonly VolumeSnapshot[]> {
     return unlessStalled(this.#dir, () => listSnapshots(this.#dir));
   }
 
-  createSnapshot(name: string, held: HeldVolume, options: CopyOptions & { readonly layout: Volume }): Promise<void> {
-    return createSnapshot(this.#dir, name, held, options);
+  createSnapshot(
+    name: string,
+    view: PointInTimeView,
+    options: CopyOptions & { readonly layout: Volume },
+  ): Promise<void> {
+    return createSnapshot(this.#dir, name, view, options);
   }
 
-  holdSnapshot(name: string): Promise<HeldVolume> {
-    return holdSnapshot(this.#dir, name);
+  openSnapshotView(name: string): Promise<PointInTimeView> {
+    return openSnapshotView(this.#dir, name);
   }
 
   removeSnapshot(name: string, createdMs?: number): Promise<void> {
@@ -189,8 +193,8 @@ export class FileVolume implements VolumeStore {
   async copyFrom(source: VolumeStore, _layout: Volume, options: CopyOptions): Promise<void> {
     const dir = this.#dir;
     await makeRunDirectory(dir);
-    await forEachVersion(source, options, async (held, snapshot, copying) => {
-      const copy = await copyForVolume(dir, held, copying);
+    await forEachVersion(source, options, async (view, snapshot, copying) => {
+      const copy = await copyForVolume(dir, view, copying);
       await completeCopy(copy, () => (snapshot === null ? placeVolume(dir, copy) : placeSnapshot(dir, copy, snapshot)));
     });
     for (const folder of [snapshotFolder(dir), volumeDirectory(dir)]) await syncDirectory(folder);

@@ -29,8 +29,8 @@ import {
   unwritable,
 } from "./volume-transfer.ts";
 import type { RunDir } from "../driver.ts";
-import { copyHeldVolume, type HeldCopyOptions } from "../snapshots/held-copy.ts";
-import type { HeldVolume } from "../snapshots/held-volume.ts";
+import { copyViewToFile, type ViewCopyOptions } from "../snapshots/view-copy.ts";
+import type { PointInTimeView } from "../snapshots/point-in-time-view.ts";
 import { deleteRunDirectory, volumePath } from "../run-directory.ts";
 import { noteSize } from "./volume-integrity.ts";
 import { deleteLinked, makeVolumeDirectory, poolOf, volumeDirectory } from "./volume-directory.ts";
@@ -51,9 +51,9 @@ export interface NewVolume {
   /** Size of the data without holes, as far as it is known. */
   readonly dataBytes: number;
   /** A volume with this content. If the new one can share its blocks, it is complete at once. */
-  readonly like?: HeldVolume | undefined;
+  readonly like?: PointInTimeView | undefined;
   /** Copy `like` if its blocks cannot be shared. */
-  readonly copying?: Pick<HeldCopyOptions, "onBytes" | "signal"> | undefined;
+  readonly copying?: Pick<ViewCopyOptions, "onBytes" | "signal"> | undefined;
   /** Fetches the content from another worker. */
   readonly fetching?: Pick<ReceiveOptions, "ask" | "onProgress"> | undefined;
   /** Returns the free disk space in a directory. For tests. */
@@ -194,14 +194,14 @@ export function requireAllChunks(received: number, sent: number): void {
 async function fill(
   path: string,
   { like, copying, fetching }: NewVolume,
-  requireRoom: HeldCopyOptions["requireRoom"],
+  requireRoom: ViewCopyOptions["requireRoom"],
 ): Promise<boolean> {
   if (fetching !== undefined) {
     await receiveVolume({ path, other: otherWorker, ...fetching });
     return true;
   }
   if (like === undefined) return false;
-  if (copying !== undefined) await copyHeldVolume(like, path, { ...copying, requireRoom });
+  if (copying !== undefined) await copyViewToFile(like, path, { ...copying, requireRoom });
   else if ((await like.shareTo?.(path)) !== true) return false;
   else await like.check();
   return true;

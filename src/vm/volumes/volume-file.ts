@@ -27,7 +27,7 @@ export const arrivingVolume = `${volumeFile}.part`;
 const arrivingPath = (dir: RunDir): string => join(volumeDirectory(dir), arrivingVolume);
 
 /** True when the run directory contains data of the VM: its volume, or the files that a runner created. */
-export function holdsData(dir: RunDir, { driver }: Pick<VmSpec, "driver">): boolean {
+export function containsData(dir: RunDir, { driver }: Pick<VmSpec, "driver">): boolean {
   if (driver !== "runner") return existsSync(join(dir.path, volumeFile));
   return tryOr(
     () => readdirSync(dir.path, { withFileTypes: true }).some((file) => file.isFile() && !isRunFile(file.name)),
@@ -35,9 +35,9 @@ export function holdsData(dir: RunDir, { driver }: Pick<VmSpec, "driver">): bool
   );
 }
 
-/** Like `holdsData`, but looks into the pool. Throws if that is unavailable. */
+/** Like `containsData`, but looks into the pool. Throws if that is unavailable. */
 export async function findData(dir: RunDir, spec: Pick<VmSpec, "driver">): Promise<boolean> {
-  return linkTarget(dir) === null ? holdsData(dir, spec) : unlessStalled(dir, () => volumeExists(dir));
+  return linkTarget(dir) === null ? containsData(dir, spec) : unlessStalled(dir, () => volumeExists(dir));
 }
 
 export async function volumeExists(dir: RunDir): Promise<boolean> {

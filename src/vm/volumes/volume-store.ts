@@ -10,7 +10,7 @@
 import type { Damage } from "../../machine/model/disks/damage-record.ts";
 import type { PcSettings } from "../../machine/model/vms/pc-settings.ts";
 import type { Volume } from "../../machine/model/disks/volume-layout.ts";
-import type { AtPoint, HeldVolume, WriteTracking } from "../snapshots/held-volume.ts";
+import type { AtPoint, PointInTimeView, WriteTracking } from "../snapshots/point-in-time-view.ts";
 import type { DiskChunk, NewVolume } from "./incoming-volume.ts";
 import type { CopyOptions, SnapshotSource, VolumeSnapshot } from "../snapshots/volume-snapshots.ts";
 
@@ -42,7 +42,7 @@ export interface Rollback extends Replacement, CopyOptions {
 /** The complete content of an incoming volume, for `replace` of a store in the same pool. */
 export type ArrivedVolume =
   | { readonly kind: "file"; readonly path: string }
-  | { readonly kind: "held"; readonly volume: HeldVolume };
+  | { readonly kind: "held"; readonly volume: PointInTimeView };
 
 /** A volume that a restore, a clone or an import fills. It must be closed. */
 export interface VolumeDraft {
@@ -95,17 +95,21 @@ export interface VolumeStore {
   blockNode(): object;
 
   /** Holds the volume of a VM that does not run. `isInUse` returns whether it runs now. */
-  hold(isInUse: () => boolean, tracking?: WriteTracking): Promise<HeldVolume>;
+  openView(isInUse: () => boolean, tracking?: WriteTracking): Promise<PointInTimeView>;
   /** Holds the volume of a running VM. Returns null if the storage cannot do that, so that the driver must. */
-  holdRunning(atPoint: AtPoint): Promise<HeldVolume | null>;
+  openRunningView(atPoint: AtPoint): Promise<PointInTimeView | null>;
   /** Removes the holds that a daemon has left when it died. Also while a guest runs. */
-  releaseFormerHolds(): Promise<void>;
+  releaseFormerViews(): Promise<void>;
 
   /** Sorted by name. This and the next three also work while a guest runs. */
   listSnapshots(): Promise<readonly VolumeSnapshot[]>;
   /** Keeps a hold of this volume, which has the disks `layout`, as a snapshot. The caller releases the hold. */
-  createSnapshot(name: string, held: HeldVolume, options: CopyOptions & { readonly layout: Volume }): Promise<void>;
-  holdSnapshot(name: string): Promise<HeldVolume>;
+  createSnapshot(
+    name: string,
+    view: PointInTimeView,
+    options: CopyOptions & { readonly layout: Volume },
+  ): Promise<void>;
+  openSnapshotView(name: string): Promise<PointInTimeView>;
   /** With `createdMs`, a snapshot of another time is not deleted. */
   removeSnapshot(name: string, createdMs?: number): Promise<void>;
   /** Returns the names of newer disks that may lack data, because the volume was damaged. */

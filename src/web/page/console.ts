@@ -52,16 +52,16 @@ const send = inputQueue(async (piece) => {
 });
 const type = (text: string): void => send(new TextEncoder().encode(text));
 
-let held: readonly Modifier[] = [];
+let pressed: readonly Modifier[] = [];
 terminal.onData((text) => {
-  const key = held.includes("Ctrl") && text.length === 1 ? String.fromCharCode(text.charCodeAt(0) & 0x1f) : text;
-  type(held.includes("Alt") ? `\u001b${key}` : key);
-  if (held.length > 0) report("released");
-  held = [];
+  const key = pressed.includes("Ctrl") && text.length === 1 ? String.fromCharCode(text.charCodeAt(0) & 0x1f) : text;
+  type(pressed.includes("Alt") ? `\u001b${key}` : key);
+  if (pressed.length > 0) report("released");
+  pressed = [];
 });
 
 onOrders((order) => {
-  if (order.is === "hold") held = order.held;
+  if (order.is === "hold") pressed = order.held;
   if (order.is === "type") type(order.text.replaceAll("\n", "\r"));
   terminal.focus();
 });

@@ -11,7 +11,7 @@ import { serviceOf } from "./vm-dialogs.tsx";
 export function Guest({ page: { row, group, mayHaveScreen } }: { page: WorkloadPage }) {
   const { frame } = useShell();
   const [shown, show] = useState<"console" | "screen">("console");
-  const [held, setHeld] = useState<readonly Modifier[]>([]);
+  const [pressed, setPressed] = useState<readonly Modifier[]>([]);
   const guest = useRef<HTMLIFrameElement>(null);
   const section = useRef<HTMLElement>(null);
   // Keep `mayType` true after a lost connection. A change would reload the frame, and lose its last output.
@@ -19,7 +19,7 @@ export function Guest({ page: { row, group, mayHaveScreen } }: { page: WorkloadP
   const mayType = (hasTyped.current ||= row.kind === "vm" && frame.refusals.type === "");
   const takesKeys = mayType && group === "running";
   useReports(guest, (report) => {
-    if (report === "released") return setHeld([]);
+    if (report === "released") return setPressed([]);
     if (document.fullscreenElement !== null) void document.exitFullscreen();
     section.current?.querySelector<HTMLElement>(".push button")?.focus();
   });
@@ -28,8 +28,8 @@ export function Guest({ page: { row, group, mayHaveScreen } }: { page: WorkloadP
     guest.current?.contentWindow?.postMessage(message, location.origin);
   };
   const toggle = (key: Modifier): void => {
-    const next = held.includes(key) ? held.filter((one) => one !== key) : [...held, key];
-    setHeld(next);
+    const next = pressed.includes(key) ? pressed.filter((one) => one !== key) : [...pressed, key];
+    setPressed(next);
     order({ is: "hold", held: next });
   };
   const title = row.kind === "vm" ? (shown === "console" ? "Console" : "Screen") : "Output";
@@ -38,9 +38,9 @@ export function Guest({ page: { row, group, mayHaveScreen } }: { page: WorkloadP
   return (
     <section ref={section}>
       <Heading title={title}>
-        {takesKeys && <InputButtons held={held} order={order} toggle={toggle} />}
+        {takesKeys && <InputButtons held={pressed} order={order} toggle={toggle} />}
         {mayHaveScreen && (
-          <ChangeButton class="small" needs="type" onClick={() => (show(other), setHeld([]))}>
+          <ChangeButton class="small" needs="type" onClick={() => (show(other), setPressed([]))}>
             Show {other}
           </ChangeButton>
         )}

@@ -16,7 +16,7 @@ import { call, stream, whileVisible } from "./server.ts";
 
 const keys = { Ctrl: [0xffe3, "ControlLeft"], Alt: [0xffe9, "AltLeft"], Shift: [0xffe1, "ShiftLeft"] } as const;
 let viewer: RFB | undefined;
-let held: readonly Modifier[] = [];
+let pressed: readonly Modifier[] = [];
 
 function channelFor(session: string, close: () => void) {
   let offset = 0;
@@ -71,10 +71,11 @@ whileVisible(async (hidden) => {
   return "again";
 });
 
-function hold(wanted: readonly Modifier[]): void {
+function setPressed(wanted: readonly Modifier[]): void {
   for (const key of ["Ctrl", "Alt"] as const)
-    if (wanted.includes(key) !== held.includes(key)) viewer?.sendKey(keys[key][0], keys[key][1], wanted.includes(key));
-  held = wanted;
+    if (wanted.includes(key) !== pressed.includes(key))
+      viewer?.sendKey(keys[key][0], keys[key][1], wanted.includes(key));
+  pressed = wanted;
 }
 
 /** Types for a guest with the keyboard layout of the USA. */
@@ -88,10 +89,10 @@ function type(text: string): void {
 }
 
 // Release the modifiers in a timer, so that noVNC sends the key first.
-addEventListener("keyup", () => held.length > 0 && setTimeout(() => (hold([]), report("released"))), true);
+addEventListener("keyup", () => pressed.length > 0 && setTimeout(() => (setPressed([]), report("released"))), true);
 
 onOrders((order) => {
-  if (order.is === "hold") hold(order.held);
+  if (order.is === "hold") setPressed(order.held);
   if (order.is === "type") type(order.text);
   viewer?.focus();
 });

@@ -126,7 +126,7 @@ function* adopt(worker: Worker, vm: VmRecord): Steps {
       const running = addProcess(worker, { uuid, name: spec.name, generation, launchedMs, isFree });
       running.adopted = found.sighting;
       running.mayBeLinked = found.hasLink === true;
-      running.held = found.isHeld === true ? {} : null;
+      running.pendingAdmission = found.awaitsAdmission === true ? {} : null;
       yield* renewProcess(worker, running);
       log(worker, "info", "VM adopted", { vm: spec.name, uuid, pid });
     }

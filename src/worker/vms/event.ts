@@ -37,7 +37,7 @@ export type FoundVm =
       /** Whether an earlier daemon has begun to link the process with a replica. */
       readonly hasLink?: boolean;
       /** Whether the process has a volume in Ceph, and `let-write` has not succeeded for it. */
-      readonly isHeld?: boolean;
+      readonly awaitsAdmission?: boolean;
       /** Absent if the process has no deadline. */
       readonly sighting?: Sighting | undefined;
     };

@@ -11,7 +11,7 @@ import type { MachineState } from "../../machine/state/state.ts";
 import { forgetWaits } from "./shared-start.ts";
 import { log, request, RequestFailed, sleep, watchOnce } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
-import { accessibleRow, beginTurn, commit, dropDraft, fence, hasProcess, holdingImage } from "./writers.ts";
+import { accessibleRow, beginTurn, commit, dropDraft, fence, hasProcess, withImageLock } from "./writers.ts";
 import { ownAddresses, releaseEnded, resolveDoubt, traceImage } from "./writers.ts";
 import { isVolumeAtRest } from "../../machine/model/disks/volume-record.ts";
 
@@ -25,16 +25,16 @@ const releaseWaitMs = 3_000;
 const deferredDeletionMs = 3_600_000;
 
 export function checkSharedVolumes(worker: Worker): void {
-  const { machine, options, heldImages } = worker;
+  const { machine, options, lockedImages } = worker;
   forgetWaits(worker);
   if (machine.sharedVolumes.size === 0) return;
   for (const { image, uuid, pool } of volumesWrittenBy(machine, options.self))
-    if (!heldImages.has(image) && isConfirmed(machine, pool) && !hasProcess(worker, uuid))
-      inBackground(worker, image, () => holding(worker, image, releaseEnded));
+    if (!lockedImages.has(image) && isConfirmed(machine, pool) && !hasProcess(worker, uuid))
+      inBackground(worker, image, () => whileLocked(worker, image, releaseEnded));
   const lost = [...machine.writtenImages.keys()].filter((node) => isGone(machine, node)).sort();
   for (const volume of lost.flatMap((node) => volumesWrittenBy(machine, node)))
-    if (!heldImages.has(volume.image) && lostWriters(worker, volume).length > 0)
-      inBackground(worker, volume.image, () => holding(worker, volume.image, fenceLost));
+    if (!lockedImages.has(volume.image) && lostWriters(worker, volume).length > 0)
+      inBackground(worker, volume.image, () => whileLocked(worker, volume.image, fenceLost));
   const unsettled = unsettledVolumes(machine);
   forgetDrafts(worker);
   for (const { image } of unsettled.filter((volume) => isAbandoned(worker, volume)))
@@ -42,14 +42,14 @@ export function checkSharedVolumes(worker: Worker): void {
   // One image of a pool at a time: a recovery concerns all of them, and a large deletion loads Ceph.
   for (const volume of unsettled) {
     const { image, pool, state } = volume;
-    if (state === "draft" || heldImages.has(image) || !isDue(worker, volume)) continue;
+    if (state === "draft" || lockedImages.has(image) || !isDue(worker, volume)) continue;
     const steps = state === "dropped" ? deleteImage : resolveDoubt;
-    watchOnce(worker, `${state} images of ${pool}`, () => attempt(worker, image, holding(worker, image, steps)));
+    watchOnce(worker, `${state} images of ${pool}`, () => attempt(worker, image, whileLocked(worker, image, steps)));
   }
 }
 
-function* holding(worker: Worker, image: string, steps: (worker: Worker, image: string) => Steps<unknown>): Steps {
-  yield* holdingImage(worker, image, steps(worker, image));
+function* whileLocked(worker: Worker, image: string, steps: (worker: Worker, image: string) => Steps<unknown>): Steps {
+  yield* withImageLock(worker, image, steps(worker, image));
 }
 
 function inBackground(worker: Worker, key: string, begin: () => Steps): void {
@@ -89,7 +89,7 @@ function* deleteImage(worker: Worker, image: string): Steps {
   } catch (error) {
     if (!(error instanceof RequestFailed) || error.code !== "WRONG_STATE") throw error;
     log(worker, "info", "the deletion of a volume in Ceph is deferred", { image, reason: error.message });
-    return worker.poolPauses.hold(image, worker.nowMs, deferredDeletionMs);
+    return worker.poolPauses.pauseFor(image, worker.nowMs, deferredDeletionMs);
   }
   yield* commit(worker, { kind: "shared-deleted", image, node: worker.options.self });
   log(worker, "info", "a volume in Ceph was deleted, as the cluster allowed", { image, pool: volume.pool });
@@ -103,7 +103,7 @@ function lostWriters({ machine, options, processes }: Worker, volume: SharedVolu
   const vm = getVmByUuid(machine, volume.uuid);
   const isOwn = vm?.owner === options.self && vm.sharedImage === volume.image && vm.migration === undefined;
   if (!isOwn || volume.isInDoubt === true || !isConfirmed(machine, volume.pool)) return [];
-  if (processes.get(volume.uuid)?.held !== null && !isVolumeAtRest(vm)) return [];
+  if (processes.get(volume.uuid)?.pendingAdmission !== null && !isVolumeAtRest(vm)) return [];
   const lost = unfencedWriters(volume).filter(({ node }) => node !== options.self && isGone(machine, node));
   return lost.map(({ address }) => address);
 }
@@ -125,7 +125,7 @@ function forgetDrafts({ machine, drafts, lostDrafts }: Worker): void {
 function isAbandoned(worker: Worker, volume: SharedVolumeRecord): boolean {
   const { machine, options, nowMs, drafts, lostDrafts } = worker;
   const { image, node, state } = volume;
-  if (state !== "draft" || worker.heldImages.has(image)) return false;
+  if (state !== "draft" || worker.lockedImages.has(image)) return false;
   if (node === options.self) {
     const usedMs = drafts.get(image);
     return usedMs === undefined ? worker.askedDrafts === 0 : nowMs - usedMs >= idleDraftMs;

@@ -13,7 +13,7 @@ import { DiskDamaged } from "./damaged-start.ts";
 import type { Request } from "./event.ts";
 import { log, request, RequestFailed, sleep } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
-import { accessibleRow, beginTurn, commit, dropDraft, holdingImage, isAdmitted, makeDraft } from "./writers.ts";
+import { accessibleRow, beginTurn, commit, dropDraft, withImageLock, isAdmitted, makeDraft } from "./writers.ts";
 import { noteAdmission, refusal, resolveDoubt, rowOf } from "./writers.ts";
 
 /** The start is tried again after a pause. */
@@ -90,7 +90,7 @@ function* makeVolume(worker: Worker, { uuid, spec }: VmRecord, isOver: () => boo
   const { image } = volume;
   try {
     yield* request(worker, { kind: "make-volume", uuid, spec, volume }, isOver);
-    const turn = yield* patiently(holdingImage(worker, image, beginTurn(worker, image, isOver), isOver));
+    const turn = yield* patiently(withImageLock(worker, image, beginTurn(worker, image, isOver), isOver));
     yield* patiently(commit(worker, { kind: "shared-use", image, node: worker.options.self, turn }));
   } finally {
     // `shared-check.ts` drops it, unless it is in use.
@@ -99,7 +99,7 @@ function* makeVolume(worker: Worker, { uuid, spec }: VmRecord, isOver: () => boo
 }
 
 /** Fences the former writers, and then calls `start` for a process that does not write yet. */
-export function startHeld(
+export function startPaused(
   worker: Worker,
   image: string,
   isOver: () => boolean,
@@ -112,10 +112,10 @@ export function startHeld(
     if (volume.replacing !== undefined)
       throw refusal(worker, "CONFLICT", phrase("image-half-replaced", image, volume.replacing));
     const running = yield* start(volume);
-    running.held = { turn };
+    running.pendingAdmission = { turn };
     return running;
   }
-  return holdingImage(worker, image, steps(), isOver);
+  return withImageLock(worker, image, steps(), isOver);
 }
 
 /** Lets a held process write. It stays held after `StartDelayed`, and can continue here. */
@@ -128,7 +128,7 @@ export function* admitGuest(worker: Worker, vm: VmRecord, running: Process, isOv
     addresses = yield* request(worker, { kind: "find-writers", uuid }, isOver);
     const row = rowOf(worker, image);
     if (addresses.length === 0 || !addresses.every((address) => isAdmitted(worker, row, address))) {
-      const turn = running.held?.turn;
+      const turn = running.pendingAdmission?.turn;
       if (turn === undefined) throw new RequestFailed("its daemon restarted before it could write");
       const { self: node } = worker.options;
       yield* commit(worker, { kind: "writer-admit", image, node, addresses, turn, isGuest: true });
@@ -138,7 +138,7 @@ export function* admitGuest(worker: Worker, vm: VmRecord, running: Process, isOv
     throw error instanceof RequestFailed && !isOver() ? new NotAdmitted(error.message) : error;
   }
   yield* patiently(letWrite(worker, { kind: "let-write", uuid, spec: vm.spec, volume, addresses }, isOver));
-  running.held = null;
+  running.pendingAdmission = null;
   worker.poolWaits.delete(uuid);
 }
 

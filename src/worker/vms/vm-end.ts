@@ -63,7 +63,7 @@ export function* endVm(
     traceKill(worker, running, reason);
   }
   // A guest that is suspended or held does not respond to requests.
-  const isStill = running.isSuspended || running.held !== null;
+  const isStill = running.isSuspended || running.pendingAdmission !== null;
   yield* stop(worker, running, graceMs ?? worker.options.stopGraceMs, force || isStill);
   return lastExit(worker, vm);
 }

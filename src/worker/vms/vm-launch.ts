@@ -3,7 +3,7 @@
 import { noDeadlineMs } from "../../base/time-limits.ts";
 import { type LiveMigratingVm, movesToCopy } from "../../machine/decisions/migrations/live-migration.ts";
 import { bondOf } from "../../machine/model/vms/bond.ts";
-import { isHeldBack } from "../../machine/state/former-disks.ts";
+import { isStartBlocked } from "../../machine/state/former-disks.ts";
 import { isSuperseded, latestOf } from "../../machine/state/vm-mismatch.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
 import { withNextSettings } from "../../machine/model/vms/vm-size.ts";
@@ -22,7 +22,7 @@ import { prepareCopy } from "./second-copy.ts";
 import { defaultPool, storageOf } from "../../machine/model/disks/pool-record.ts";
 import type { SharedVolumeRecord } from "../../machine/model/disks/shared-volume-record.ts";
 import type { StampReport } from "../../machine/model/disks/stamp-record.ts";
-import { admitGuest, startHeld } from "./shared-start.ts";
+import { admitGuest, startPaused } from "./shared-start.ts";
 import { traceImage } from "./writers.ts";
 
 /** The start has not failed: it is left to the next check. */
@@ -33,7 +33,7 @@ export function* launch(worker: Worker, present: VmRecord): Steps<Process> {
   const vm = withNextSettings(present);
   const isOver = (): boolean => isSuperseded(worker.machine, vm);
   yield* request(worker, { kind: "bring-image", vm }, isOver);
-  while (isHeldBack(worker.machine, latestOf(worker.machine, vm))) {
+  while (isStartBlocked(worker.machine, latestOf(worker.machine, vm))) {
     if (isOver()) throw new RequestFailed("the VM has a newer request");
     yield;
   }
@@ -51,13 +51,15 @@ function* boot(worker: Worker, vm: VmRecord, isOver: () => boolean): Steps<Proce
     const linkedSince = yield* prepareCopy(worker, vm);
     return yield* startGuest(worker, vm, isOver, linkedSince === undefined ? {} : { linkedSince }, stamps);
   }
-  const running = yield* startHeld(worker, sharedImage, isOver, (volume) => startGuest(worker, vm, isOver, { volume }));
-  yield* runHeld(worker, vm, running);
+  const running = yield* startPaused(worker, sharedImage, isOver, (volume) =>
+    startGuest(worker, vm, isOver, { volume }),
+  );
+  yield* admitAndResume(worker, vm, running);
   return running;
 }
 
 /** Admits a held process as the writer of its volume, and lets its guest begin. */
-export function* runHeld(worker: Worker, vm: VmRecord, running: Process): Steps {
+export function* admitAndResume(worker: Worker, vm: VmRecord, running: Process): Steps {
   const { uuid } = running;
   const isOver = (): boolean => isSuperseded(worker.machine, vm);
   yield* admitGuest(worker, vm, running, isOver);
@@ -109,10 +111,10 @@ export function* awaitMemory(worker: Worker, vm: LiveMigratingVm): Steps<Process
   const steps =
     vm.sharedImage === undefined
       ? startProcess(worker, vm, line, generation + 1, movesToCopy(vm) ? "in-place" : true, linked)
-      : startHeld(worker, vm.sharedImage, isOver, startOn);
+      : startPaused(worker, vm.sharedImage, isOver, startOn);
   const running = yield* asJob(worker, { uuid, kind: "start", isOver }, steps);
   // The admission comes before the memory, so that the guest is not suspended for it.
-  if (running.held !== null) yield* admitGuest(worker, vm, running, isOver);
+  if (running.pendingAdmission !== null) yield* admitGuest(worker, vm, running, isOver);
   running.mayBeLinked = migration.copy !== undefined;
   return running;
 }
@@ -178,7 +180,7 @@ export function addProcess(
     isForced: false,
     mayBeLinked: false,
     isBeingRescued: false,
-    held: null,
+    pendingAdmission: null,
   };
   worker.processes.set(running.uuid, added);
   worker.seen.add(running.uuid);

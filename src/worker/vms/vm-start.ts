@@ -10,7 +10,7 @@ import { continueVm, giveUpMigration } from "./live-migration.ts";
 import { endAsRequested, endVm } from "./vm-end.ts";
 import { isResumed, isUsedUp, startsOnce } from "./single-start.ts";
 import { renewStamp } from "./stamps.ts";
-import { launch, runHeld, StartUsedUp } from "./vm-launch.ts";
+import { launch, admitAndResume, StartUsedUp } from "./vm-launch.ts";
 import { reportInterruption, reportOwnEnd, reportVm } from "./vm-report.ts";
 import { cancel, log, request, RequestFailed, send, trace, workBeside } from "./work.ts";
 import type { EndedProcess, Process, Steps, Worker } from "./worker.ts";
@@ -70,7 +70,7 @@ function* processFor(worker: Worker, vm: VmRecord): Steps<Process> {
     yield* endAsRequested(worker, vm, "move-over");
     return yield* launch(worker, vm);
   }
-  if (running.held !== null) yield* runHeld(worker, vm, running);
+  if (running.pendingAdmission !== null) yield* admitAndResume(worker, vm, running);
   else if (yield* request(worker, { kind: "ask-guest", uuid, whether: "paused" }))
     yield* request(worker, { kind: "resume", uuid });
   return running;

@@ -16,7 +16,7 @@ import { getVm, listCopies, copyInSync } from "../../machine/state/query.ts";
 import { latestOf, isSuperseded } from "../../machine/state/vm-mismatch.ts";
 import type { VolumeCommand } from "../../machine/model/commands.ts";
 import type { FormerCommand } from "../../machine/model/disks/former-record.ts";
-import { isHeldBack } from "../../machine/state/former-disks.ts";
+import { isStartBlocked } from "../../machine/state/former-disks.ts";
 import { DiskDamaged } from "./damaged-start.ts";
 import { asJob } from "./jobs.ts";
 import { recordStamp } from "./stamps.ts";
@@ -95,7 +95,7 @@ export function checkVolumes(worker: Worker, own: readonly VmRecord[]): void {
   for (const vm of own)
     if (vm.disk === undefined && hasVolume(vm.spec)) workOn(worker, vm.spec.name, () => reportFormerVolume(worker, vm));
   for (const vm of own)
-    if (vm.disk === "made" && isHeldBack(machine, vm) && processes.get(vm.uuid)?.isSuspended === false)
+    if (vm.disk === "made" && isStartBlocked(machine, vm) && processes.get(vm.uuid)?.isSuspended === false)
       workOn(worker, vm.spec.name, () => reportSurvivor(worker, vm));
   for (const name of [...machine.migrating].sort()) {
     const vm = getVm(machine, name);

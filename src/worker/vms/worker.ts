@@ -76,7 +76,7 @@ export interface Process {
   diskFault: DiskFault | null;
   isBeingRescued: boolean;
   /** Set until the process may write its volume in Ceph. `turn` is its fencing epoch; unknown after an adoption. */
-  held: { readonly turn?: number } | null;
+  pendingAdmission: { readonly turn?: number } | null;
 }
 
 export interface EndedProcess extends ProcessEnd {
@@ -181,7 +181,7 @@ export interface Worker extends StepContext {
   /** VMs that have moved away but have data here. */
   readonly keptData: Set<string>;
   /** The images in Ceph on which a work is in progress (`writers.ts`). */
-  readonly heldImages: Set<string>;
+  readonly lockedImages: Set<string>;
   /** The open fencing epochs of offline tools (`writer-turns.ts`), by the id of the request that began each. */
   readonly turns: Map<number, TurnQueue>;
   /** The drafts of this daemon with the time of their last use, and the number of those that it is committing. */
@@ -265,7 +265,7 @@ export function newWorker(options: WorkerOptions, context: StepContext): Worker 
     leaving: new Map(),
     givingUp: new Set(),
     keptData: new Set(),
-    heldImages: new Set(),
+    lockedImages: new Set(),
     turns: new Map(),
     drafts: new Map(),
     askedDrafts: 0,

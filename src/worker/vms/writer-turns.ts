@@ -8,7 +8,7 @@ import type { SharedVolumeRecord } from "../../machine/model/disks/shared-volume
 import type { TurnAsk, WriterAnswer, WriterAsk } from "./event.ts";
 import { RequestFailed, workBeside } from "./work.ts";
 import type { Steps, TurnQueue, Worker } from "./worker.ts";
-import { accessibleRow, beginTurn, commit, dropDraft, hasProcess, holdingImage, makeDraft } from "./writers.ts";
+import { accessibleRow, beginTurn, commit, dropDraft, hasProcess, withImageLock, makeDraft } from "./writers.ts";
 import { noteAdmission, ownAddresses, release, rowOf, traceImage } from "./writers.ts";
 
 export function receiveAsk(worker: Worker, id: number, ask: WriterAsk): void {
@@ -55,7 +55,7 @@ function* runTurn(worker: Worker, id: number, image: string): Steps {
   const isOver = (): boolean => queue.some(({ ask }) => ask.kind === "end");
   worker.turns.set(id, queue);
   try {
-    yield* whenReady(worker, holdingImage(worker, image, serveTurn(worker, id, image, queue, isOver), isOver));
+    yield* whenReady(worker, withImageLock(worker, image, serveTurn(worker, id, image, queue, isOver), isOver));
   } catch (error) {
     answerFailure(worker, id, error);
   }

@@ -58,16 +58,16 @@ export function* commit(worker: Worker, command: WriterCommand | SharedVolumeCom
 }
 
 /** Runs `steps` while no other work of this worker fences, admits or releases writers of the image. */
-export function* holdingImage<T>(worker: Worker, image: string, steps: Steps<T>, isOver = () => false): Steps<T> {
-  while (worker.heldImages.has(image)) {
+export function* withImageLock<T>(worker: Worker, image: string, steps: Steps<T>, isOver = () => false): Steps<T> {
+  while (worker.lockedImages.has(image)) {
     if (isOver()) throw new RequestFailed("the VM has a newer request");
     yield;
   }
-  worker.heldImages.add(image);
+  worker.lockedImages.add(image);
   try {
     return yield* steps;
   } finally {
-    worker.heldImages.delete(image);
+    worker.lockedImages.delete(image);
     // Request another event: a work that has already run in this step may be waiting for the image.
     wakeAt(worker, worker.nowMs);
   }
@@ -102,7 +102,7 @@ export function* resolveDoubt(worker: Worker, image: string, isOver?: () => bool
   return disks !== undefined;
 }
 
-/** Fences all writers but the source of a live migration, and returns the new fencing epoch. Needs `holdingImage`. */
+/** Fences all writers but the source of a live migration, and returns the new fencing epoch. Needs `withImageLock`. */
 export function* beginTurn(worker: Worker, image: string, isOver?: () => boolean): Steps<number> {
   const hadOtherDisks = yield* resolveDoubt(worker, image, isOver);
   const found = yield* survey(worker, image, isOver);

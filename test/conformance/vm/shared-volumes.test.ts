@@ -11,8 +11,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeEach, describe, expect, test } from "vitest";
 import { copySnapshot, createSnapshot, replaceVolume } from "../../../src/vm/snapshots/volume-snapshots.ts";
-import { type HeldVolume, holdSharedVolume, holdStillVolume } from "../../../src/vm/snapshots/held-volume.ts";
-import { withoutDeletedDisks } from "../../../src/vm/snapshots/held-reading.ts";
+import {
+  type PointInTimeView,
+  openReflinkView,
+  openOfflineView,
+} from "../../../src/vm/snapshots/point-in-time-view.ts";
+import { withoutDeletedDisks } from "../../../src/vm/snapshots/view-reading.ts";
 import { IncomingVolume } from "../../../src/vm/volumes/incoming-volume.ts";
 import { runDirectory } from "../../../src/vm/run-directory.ts";
 import { canShare } from "../../../src/vm/snapshots/shared-file.ts";
@@ -56,9 +60,9 @@ describe.skipIf(!isMounted)(`disks that share their blocks${why}`, () => {
     return before - free();
   }
 
-  async function cloneOf(held: HeldVolume): Promise<string> {
+  async function cloneOf(view: PointInTimeView): Promise<string> {
     const clone = runDirectory(place, randomUUID());
-    const incoming = await IncomingVolume.open(clone, { bytes: held.bytes, dataBytes: 0, like: held });
+    const incoming = await IncomingVolume.open(clone, { bytes: view.bytes, dataBytes: 0, like: view });
     expect(incoming.isFilled).toBe(true);
     await incoming.complete(0);
     await incoming.close();
@@ -71,10 +75,10 @@ describe.skipIf(!isMounted)(`disks that share their blocks${why}`, () => {
     const layout = { diskMib: 24 };
     let clone = "";
     const space = await spaceOf(async () => {
-      const held = await holdStillVolume(disk, () => false);
-      await createSnapshot(dir, "one", held, { layout, onBytes: ignore });
-      clone = await cloneOf(held);
-      await held.release();
+      const view = await openOfflineView(disk, () => false);
+      await createSnapshot(dir, "one", view, { layout, onBytes: ignore });
+      clone = await cloneOf(view);
+      await view.release();
     });
     expect(space).toBeLessThan(2 * mib);
     writeFileSync(disk, randomBytes(24 * mib));
@@ -99,8 +103,8 @@ describe.skipIf(!isMounted)(`disks that share their blocks${why}`, () => {
     })();
     await expect.poll(() => written, { timeout: 60_000 }).toBeGreaterThan(100);
     const before = written;
-    const held = (await holdSharedVolume(disk, (take) => take()))!;
-    const clone = readFileSync(await cloneOf(held));
+    const view = (await openReflinkView(disk, (take) => take()))!;
+    const clone = readFileSync(await cloneOf(view));
     await expect.poll(() => written, { timeout: 60_000 }).toBeGreaterThan(before);
     end.abort();
     await writes;
@@ -109,16 +113,16 @@ describe.skipIf(!isMounted)(`disks that share their blocks${why}`, () => {
     expect(count).toBeGreaterThanOrEqual(before);
     expect(records.slice(0, count).every((value, at) => value === 1 + (at % 255))).toBe(true);
     expect(records.slice(count).every((value) => value === 0)).toBe(true);
-    expect((await held.read(0, held.bytes)).equals(clone.subarray(0, mib))).toBe(true);
-    await held.release();
+    expect((await view.read(0, view.bytes)).equals(clone.subarray(0, mib))).toBe(true);
+    await view.release();
     await file.close();
   });
 
   test("a clone shares no block of a deleted disk", async () => {
     writeFileSync(disk, Buffer.alloc(2 * mib, 1));
-    const held = await holdStillVolume(disk, () => false);
+    const view = await openOfflineView(disk, () => false);
     const layout = { diskMib: 2, disks: [{ name: "root", port: 0, offsetMib: 0, diskMib: 1 }] };
-    const clone = await cloneOf(withoutDeletedDisks(held, layout)).finally(() => held.release());
+    const clone = await cloneOf(withoutDeletedDisks(view, layout)).finally(() => view.release());
     expect(readFileSync(clone).equals(Buffer.concat([Buffer.alloc(mib, 1), Buffer.alloc(mib)]))).toBe(true);
   });
 

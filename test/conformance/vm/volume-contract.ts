@@ -115,20 +115,20 @@ export function volumeContract(subject: VolumeSubject): void {
     const bytes = 3 * mebibyte;
     expect([a, b]).toMatchObject(["a", "b"].map((name) => ({ name, bytes, description: { layout: sized(3), bytes } })));
     expect(b!.usedBytes).toBeGreaterThanOrEqual(mebibyte);
-    expect(await marksIn(store.holdSnapshot("b"))).toEqual({ 1: "old" });
+    expect(await marksIn(store.openSnapshotView("b"))).toEqual({ 1: "old" });
 
     await expect(store.removeSnapshot("b", b!.createdMs + 1)).rejects.toEqual(failure("NOT_FOUND"));
     await store.removeSnapshot("b", b!.createdMs);
-    await expect(store.holdSnapshot("b")).rejects.toEqual(failure("NOT_FOUND"));
+    await expect(store.openSnapshotView("b")).rejects.toEqual(failure("NOT_FOUND"));
     expect(await store.listSnapshots()).toEqual([a]);
   });
 
   test("a hold never passes its check with content that was written later", async () => {
     const store = await filled(2, { 0: "old" });
-    const held = await store.hold(() => false);
+    const view = await store.openView(() => false);
     await store.grow(3 * mebibyte);
     await store.write(0, Buffer.from("new"));
-    const outcome = await marksIn(held).catch((error: unknown) => error);
+    const outcome = await marksIn(view).catch((error: unknown) => error);
     expect(outcome).toEqual(store.isShared ? { 0: "old" } : failure("CONFLICT"));
   });
 
@@ -148,7 +148,7 @@ export function volumeContract(subject: VolumeSubject): void {
     await store.fit(present);
     expect(await marksOf(store)).toEqual({ 3: "data", 5: "root", 10: "new", 11: "logs" });
     expect(await store.size()).toBe(12 * mebibyte);
-    expect(await marksIn(store.holdSnapshot(former))).toEqual(later);
+    expect(await marksIn(store.openSnapshotView(former))).toEqual(later);
   });
 
   test("a rollback that is refused or cancelled changes nothing", async () => {
@@ -189,12 +189,12 @@ export function volumeContract(subject: VolumeSubject): void {
     await backup.handOver(1, (arrived) => store.replace(arrived, replacement, quietly.onBytes));
     await backup.close();
     expect(await marksOf(store)).toEqual({ 2: "backup" });
-    expect(await marksIn(store.holdSnapshot("before-restore"))).toEqual({ 1: "sent", 5: "sent" });
+    expect(await marksIn(store.openSnapshotView("before-restore"))).toEqual({ 1: "sent", 5: "sent" });
   });
 
   test.for(["copying", "fetching"] as const)("a clone gets the content of a hold by %s", async (how) => {
     const source = await filled(5, { 0: "first", 4: "last" }, await newFileVolume(subject.scratch()));
-    const like = await source.hold(() => false);
+    const like = await source.openView(() => false);
     const { bytes } = like;
     const store = await subject.forDraft();
     const content =
@@ -226,6 +226,6 @@ export function volumeContract(subject: VolumeSubject): void {
     const listed = async (one: VolumeStore) => (await one.listSnapshots()).map((it) => ({ ...it, usedBytes: 0 }));
     expect(await listed(back)).toEqual(await listed(source));
     for (const name of await snapshotNames(source))
-      expect(await marksIn(back.holdSnapshot(name))).toEqual(await marksIn(source.holdSnapshot(name)));
+      expect(await marksIn(back.openSnapshotView(name))).toEqual(await marksIn(source.openSnapshotView(name)));
   });
 }

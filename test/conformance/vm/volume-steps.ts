@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import type { VmSpec } from "../../../src/machine/model/records.ts";
 import { withLargerRange, withNewDisk } from "../../../src/machine/model/disks/vm-disks.ts";
 import { disksOf, type Volume } from "../../../src/machine/model/disks/volume-layout.ts";
-import type { HeldVolume } from "../../../src/vm/snapshots/held-volume.ts";
+import type { PointInTimeView } from "../../../src/vm/snapshots/point-in-time-view.ts";
 import type { DiskChunk } from "../../../src/vm/volumes/incoming-volume.ts";
 import type { Rollback, VolumeStore } from "../../../src/vm/volumes/volume-store.ts";
 import { hashOf, isZero } from "../../../src/vm/volumes/volume-transfer.ts";
@@ -36,26 +36,26 @@ export function contentOf(diskMib: number, marks: Marks): Buffer {
 }
 
 /** Reads the whole hold, checks it, and releases it. */
-export async function marksIn(holding: HeldVolume | Promise<HeldVolume>): Promise<Marks> {
-  const held = await holding;
+export async function marksIn(opening: PointInTimeView | Promise<PointInTimeView>): Promise<Marks> {
+  const view = await opening;
   try {
     const marks: Record<number, string> = {};
-    for (let place = 0; place * mebibyte < held.bytes; place += 1) {
-      const chunk = await held.read(place, held.bytes);
+    for (let place = 0; place * mebibyte < view.bytes; place += 1) {
+      const chunk = await view.read(place, view.bytes);
       if (!isZero(chunk)) marks[place] = chunk.toString("latin1", 0, chunk.indexOf(0));
     }
-    await held.check();
+    await view.check();
     return marks;
   } finally {
-    await held.release();
+    await view.release();
   }
 }
 
-export const marksOf = (store: VolumeStore): Promise<Marks> => marksIn(store.hold(() => false));
+export const marksOf = (store: VolumeStore): Promise<Marks> => marksIn(store.openView(() => false));
 
 export async function takeSnapshot(store: VolumeStore, name: string, layout: Volume): Promise<void> {
-  const held = await store.hold(() => false);
-  await store.createSnapshot(name, { ...held }, { ...quietly, layout }).finally(() => held.release());
+  const view = await store.openView(() => false);
+  await store.createSnapshot(name, { ...view }, { ...quietly, layout }).finally(() => view.release());
 }
 
 export async function snapshotNames(store: VolumeStore): Promise<readonly string[]> {

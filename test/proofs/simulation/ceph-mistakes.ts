@@ -40,7 +40,7 @@ export const cephMistakes: Readonly<Record<string, CephMistake>> = {
   "a guest writes without an admission": {
     file: "worker/vms/vm-launch.ts",
     right: "yield* admitGuest(worker, vm, running, isOver);\n  if (isOver())",
-    wrong: "running.held = null;\n  if (isOver())",
+    wrong: "running.pendingAdmission = null;\n  if (isOver())",
     caughtBy: ["OneWriter"],
     seed: 1,
   },

@@ -98,10 +98,10 @@ export const shardMistakes: Readonly<Record<string, ShardMistake>> = {
   "a request that is held back is stored in the session": {
     seed: 3,
     file: "machine/apply.ts",
-    right: "if (held !== null) return unwritten(refusalOf(held, index, levelOf(store)));",
-    wrong: `if (held !== null) {
-      const [refusal, rows] = [refusalOf(held, index, levelOf(store)), []];
-      if (!mayHaveBegun) rows.push(storeReply(store, envelope, refusal, held, rows));
+    right: "if (blocker !== null) return unwritten(refusalOf(blocker, index, levelOf(store)));",
+    wrong: `if (blocker !== null) {
+      const [refusal, rows] = [refusalOf(blocker, index, levelOf(store)), []];
+      if (!mayHaveBegun) rows.push(storeReply(store, envelope, refusal, blocker, rows));
       return { ...unwritten(refusal), changes: rows };
     }`,
     caughtBy: ["Progress"],

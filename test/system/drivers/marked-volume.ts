@@ -11,7 +11,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Chance } from "../../../src/sim/world/chance.ts";
 import { takeRestingMarks, trackRestingVolume } from "../../../src/vm/snapshots/backup-marks.ts";
-import { type HeldVolume, holdStillVolume } from "../../../src/vm/snapshots/held-volume.ts";
+import { type PointInTimeView, openOfflineView } from "../../../src/vm/snapshots/point-in-time-view.ts";
 import { volumeBlockdev, volumeNode } from "../../../src/vm/qemu/qemu-arguments.ts";
 import { QemuControl } from "../../../src/vm/qemu/qemu-control.ts";
 import { Qmp } from "../../../src/vm/qemu/qmp-commands.ts";
@@ -201,16 +201,16 @@ class MarkedVolume {
   async #backUp(series: string, { fails = false, isResting = false } = {}): Promise<void> {
     const base = this.#bases.get(series);
     const tracking = { series, id: randomUUID(), since: base?.id ?? "", lasts: this.#lasts };
-    const hold = (): Promise<HeldVolume> => holdStillVolume(this.#path, () => false);
-    const held = await (isResting
-      ? trackRestingVolume(this.#dir, await hold(), tracking, () => false)
-      : this.#control.trackWrites(tracking, hold));
-    await held.release();
-    if (!fails) this.#bases.set(series, { id: tracking.id, bytes: held.bytes, written: new Set() });
+    const openView = (): Promise<PointInTimeView> => openOfflineView(this.#path, () => false);
+    const view = await (isResting
+      ? trackRestingVolume(this.#dir, await openView(), tracking, () => false)
+      : this.#control.trackWrites(tracking, openView));
+    await view.release();
+    if (!fails) this.#bases.set(series, { id: tracking.id, bytes: view.bytes, written: new Set() });
     const expected = base?.written == null ? null : [...base.written].sort((one, other) => one - other);
-    const told = held.changed === undefined ? null : placesIn(held.changed);
+    const told = view.changed === undefined ? null : placesIn(view.changed);
     // After a resize, `disk-sections.ts` does not use the marks of a bitmap that has grown with the volume.
-    if (String(told) === String(expected) || (base !== undefined && base.bytes !== held.bytes)) return;
+    if (String(told) === String(expected) || (base !== undefined && base.bytes !== view.bytes)) return;
     throw new Error(
       `${told === null ? "lost marks" : "wrong marks"}: backup ${series} got ${told}, expected ${expected}`,
     );

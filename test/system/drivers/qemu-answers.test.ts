@@ -56,7 +56,7 @@ describe.skipIf(missingForQemu() !== null)("the answers of QEMU", () => {
     const other = readFileSync(volume);
     const replaced = { code: "DISK_FAILED", message: expect.stringMatching(/was replaced while its guest runs/) };
     await expect(handle.fitDisks?.({ ...spec, diskMib: 2 })).rejects.toMatchObject(replaced);
-    await expect(handle.holdVolume?.()).rejects.toMatchObject(replaced);
+    await expect(handle.openView?.()).rejects.toMatchObject(replaced);
     expect(readFileSync(volume).equals(other)).toBe(true);
     renameSync(`${volume}.own`, volume);
     expect(await handle.fitDisks?.({ ...spec, diskMib: 2 })).toBeNull();

@@ -19,7 +19,7 @@ import { blockNodes } from "../../../src/vm/qemu/disks/block-nodes.ts";
 import { DiskMirror } from "../../../src/vm/qemu/disks/disk-mirror.ts";
 import { qemuArguments } from "../../../src/vm/qemu/qemu-arguments.ts";
 import { QemuDisks } from "../../../src/vm/qemu/disks/qemu-disks.ts";
-import { holdRunningVolume } from "../../../src/vm/qemu/disks/qemu-hold.ts";
+import { openQemuView } from "../../../src/vm/qemu/disks/qemu-view.ts";
 import { QemuMemory } from "../../../src/vm/qemu/qemu-memory.ts";
 import { type AskQemu, Qmp } from "../../../src/vm/qemu/qmp-commands.ts";
 import { QmpConnection } from "../../../src/vm/qemu/qmp-connection.ts";
@@ -114,10 +114,10 @@ describe.skipIf(reason !== null)(`a silent QEMU${reason === null ? "" : `: skipp
   test.for(["SIGCONT", "SIGKILL"] as const)("holds the disk of a backup until %s", async (by) => {
     const vm = await startMachine();
     const memory = new QemuMemory(vm.dir, vm.qmp, unlinked, new PauseReasons());
-    const held = await memory.holdVolume(() => holdRunningVolume(vm.dir, vm.qmp, (hold) => hold()));
+    const view = await memory.openView(() => openQemuView(vm.dir, vm.qmp, (capture) => capture()));
     expect(await vm.nodes()).toContain("held-filter");
     await vm.suspend();
-    const released = held.release();
+    const released = view.release();
     await vm.outwait();
     await expect(memory.mirrorDisk(new PassThrough(), signal, () => {})).rejects.toThrow(InvariantViolation);
     vm.wake(by);

@@ -41,7 +41,7 @@ beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), "blixard-disk-moves-"));
   change = (piece) => piece;
   run = new Scenario("n2", volumeLevel);
-  run.held.add("copy-volume");
+  run.deferred.add("copy-volume");
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 

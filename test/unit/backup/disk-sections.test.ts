@@ -10,7 +10,7 @@ const pieces = 603;
 const bytes = 603 * 2 ** 20;
 const settings = spec("db", { diskMib: pieces });
 const base = { id: "a", uuid: "u", spec: settings, files: [{ part: "disk", bytes }] } as const;
-const held = { uuid: "u", spec: JSON.stringify(settings), bytes, since: "a", changed: Buffer.alloc(76) };
+const view = { uuid: "u", spec: JSON.stringify(settings), bytes, since: "a", changed: Buffer.alloc(76) };
 
 function readPieces(...given: Parameters<typeof sectionsOf>): readonly number[] {
   const places = [...sectionsOf(...given)].flatMap(({ first, count, isRead }) =>
@@ -24,19 +24,19 @@ test(`exactly the marked pieces are read (seed ${seed})`, () => {
   const property = fc.property(fc.uniqueArray(fc.nat(pieces - 1), { size: "large" }), (marked) => {
     const changed = Buffer.alloc(76);
     for (const place of marked) changed[Math.floor(place / 8)]! += 2 ** (place % 8);
-    expect(readPieces({ ...held, changed }, base)).toEqual(marked.toSorted((one, other) => one - other));
+    expect(readPieces({ ...view, changed }, base)).toEqual(marked.toSorted((one, other) => one - other));
   });
   fc.assert(property, { seed, numRuns: 30 });
 });
 
 test.each([
-  ["there is no base", held, null],
-  ["the worker knows nothing", { ...held, since: "", changed: Buffer.alloc(0) }, base],
-  ["the marks are since another backup", { ...held, since: "b" }, base],
-  ["the marks are incomplete", { ...held, changed: Buffer.alloc(75) }, base],
-  ["the base is of another VM", held, { ...base, uuid: "v" }],
-  ["the volume has grown", held, { ...base, files: [{ part: "disk", bytes: bytes - 2 ** 20 }] }],
-  ["the volume had other disks", held, { ...base, spec: { ...settings, disks: [] } }],
+  ["there is no base", view, null],
+  ["the worker knows nothing", { ...view, since: "", changed: Buffer.alloc(0) }, base],
+  ["the marks are since another backup", { ...view, since: "b" }, base],
+  ["the marks are incomplete", { ...view, changed: Buffer.alloc(75) }, base],
+  ["the base is of another VM", view, { ...base, uuid: "v" }],
+  ["the volume has grown", view, { ...base, files: [{ part: "disk", bytes: bytes - 2 ** 20 }] }],
+  ["the volume had other disks", view, { ...base, spec: { ...settings, disks: [] } }],
 ] as const)("all is read if %s", (_what, now, former) => {
   expect(readPieces(now, former)).toHaveLength(pieces);
 });

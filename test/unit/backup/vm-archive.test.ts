@@ -23,7 +23,7 @@ import { newestLevel } from "../../../src/machine/model/level.ts";
 import type { VmRecord } from "../../../src/machine/model/records.ts";
 import { UserError } from "../../../src/base/errors.ts";
 import { openRunDirectories } from "../../../src/node/host/run-directories.ts";
-import { HeldVolumes } from "../../../src/node/worker/backups/held-volumes.ts";
+import { PointInTimeViews } from "../../../src/node/worker/backups/point-in-time-views.ts";
 import { IncomingVolumes } from "../../../src/node/worker/backups/incoming-volumes.ts";
 import type { LocalVms } from "../../../src/node/worker/local-vms.ts";
 import { connectClient } from "../../../src/transport/client.ts";
@@ -84,21 +84,23 @@ beforeEach(async () => {
     dialNode: (node: string) => (node === "n1" ? connectClient(address, { timeoutMs: 5_000, node }) : null),
   });
   vms.hasJob = () => isRunning;
-  const held = new HeldVolumes(options, vms);
-  const here = new IncomingVolumes(options, held);
-  const elsewhere = new IncomingVolumes({ ...options, self: "n2" }, new HeldVolumes(options, {} as LocalVms));
+  const views = new PointInTimeViews(options, vms);
+  const here = new IncomingVolumes(options, views);
+  const elsewhere = new IncomingVolumes({ ...options, self: "n2" }, new PointInTimeViews(options, {} as LocalVms));
   const incoming = (): IncomingVolumes => (isElsewhere ? elsewhere : here);
   const vm = { spec, uuid, owner: "n1", disk: "made" } as unknown as VmRecord;
   const handlers = handlersOf({
     vm: {
       get: async () => ({ vm: { uuid } }),
       holdDisk: ({ node, ...series }, { signal }) =>
-        node === "" ? held.hold(vm, { user: "", signal }, series, level) : held.holdCopy(vm, { user: "", signal }),
+        node === ""
+          ? views.openView(vm, { user: "", signal }, series, level)
+          : views.openCopyView(vm, { user: "", signal }),
       readHeldDisk: (request) => {
         isRunning = startsDuringRead;
         sections += 1;
         if ((breaksAt -= 1) < 0) throw new UserError("UNREACHABLE", "the source died");
-        return held.read(isOlder ? { ...request, sparse: null } : request);
+        return views.read(isOlder ? { ...request, sparse: null } : request);
       },
       receiveDisk: (request, { signal }) => {
         const copies = request.copies && !isOlder;

@@ -58,7 +58,7 @@ test("the next daemon gets the request if the first stays silent", async () => {
 test("a call stays with a daemon that falls silent while no other one answers", async () => {
   let release: (() => void) | undefined;
   const get = async () => {
-    release = relay.hold();
+    release = relay.pause();
     return { item: { value: "first" } };
   };
   const first = await startSlowDaemon();

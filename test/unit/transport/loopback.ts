@@ -59,7 +59,7 @@ export interface Relay {
   freeze(): void;
   thaw(): void;
   /** Holds all data back until the returned function is called. */
-  hold(): () => void;
+  pause(): () => void;
 }
 
 /** Starts a relay: a port that forwards to another one. Each connection gets no data for `firstAnswerMs`. */
@@ -94,7 +94,7 @@ export async function startRelay(target: string, { firstAnswerMs = 0 } = {}): Pr
     // Connections from the silent time have lost their other end, so they are closed.
     cut();
   };
-  const hold = (): (() => void) => {
+  const pause = (): (() => void) => {
     for (const socket of sockets) socket.cork();
     return () => {
       for (const socket of sockets) socket.uncork();
@@ -104,7 +104,7 @@ export async function startRelay(target: string, { firstAnswerMs = 0 } = {}): Pr
     cut();
     relay.close();
   });
-  return { address: `127.0.0.1:${(relay.address() as AddressInfo).port}`, cut, freeze, thaw, hold };
+  return { address: `127.0.0.1:${(relay.address() as AddressInfo).port}`, cut, freeze, thaw, pause };
 }
 
 /** Stops reading from these sockets, so that no data passes. */

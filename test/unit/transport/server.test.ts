@@ -188,7 +188,7 @@ test("a call survives a pause of the daemon of two seconds, as on a busy machine
   const relay = await startRelay((await startServer(handlersOf({ kv: { get, put } }))).address);
   const client = clientOf(relay.address, 60_000);
   await client.kv.get({ key: "k" });
-  const release = relay.hold();
+  const release = relay.pause();
   const written = client.kv.put({ key: "k", value: "v" });
   setTimeout(release, 2_000);
   expect(await written).toMatchObject({ index: 7 });

@@ -88,9 +88,9 @@ test("after a reconnect the client gets the lost answers, and each write is appl
 });
 
 test("reads neither wait for earlier writes nor delay later ones", async () => {
-  const held = new Set(["put 1", "get"]);
+  const deferred = new Set(["put 1", "get"]);
   const daemon = await startDaemon(MachineLog.started(), ({ sequence, operation }) =>
-    held.delete(operation?.kind === "get" ? "get" : `put ${sequence}`) ? "ignored" : undefined,
+    deferred.delete(operation?.kind === "get" ? "get" : `put ${sequence}`) ? "ignored" : undefined,
   );
   const session = open([daemon.address]);
   const ignored = [errorOf(session.put("/a", "")), errorOf(session.get("/a"))];

@@ -93,9 +93,9 @@ test("every operation is sent with its arguments", async () => {
 });
 
 test("answers may come in any order, and `acknowledged` stops at the oldest request without an answer", async () => {
-  const held: (() => void)[] = [];
+  const deferred: (() => void)[] = [];
   const daemon = await startDaemon((request, stream) => {
-    if (request.sequence === 1) held.push(() => echo(request, stream));
+    if (request.sequence === 1) deferred.push(() => echo(request, stream));
     else echo(request, stream);
   });
   const program = session(daemon.address);
@@ -103,7 +103,7 @@ test("answers may come in any order, and `acknowledged` stops at the oldest requ
   await program.put("b", "2");
   await program.put("c", "3");
   expect(daemon.requests.map(({ acknowledged }) => acknowledged)).toEqual([1, 1, 1]);
-  held[0]?.();
+  deferred[0]?.();
   expect(await first).toEqual({ index: 1, version: 1 });
   await program.put("d", "4");
   expect(daemon.requests.at(-1)?.acknowledged).toBe(4);
@@ -227,19 +227,19 @@ test("requests fail in a full, a closed and an expired session, and a session ne
 });
 
 test("the daemon stops reading a session when it has too many unanswered requests", { timeout: 900_000 }, async () => {
-  const held: (() => void)[] = [];
-  const daemon = await startDaemon((request, stream) => held.push(() => echo(request, stream)));
+  const deferred: (() => void)[] = [];
+  const daemon = await startDaemon((request, stream) => deferred.push(() => echo(request, stream)));
   const program = session(daemon.address, { maxInFlight: 20_000, timeoutMs: 100_000 });
   // Large enough that a batch contains only a few requests.
   const value = "v".repeat(10_000);
   const writes = Array.from({ length: 5000 }, (_, i) => program.put(`k${i}`, value));
   let served = 0;
   let most = 0;
-  await until(() => expect(held.length).toBeGreaterThanOrEqual(1024));
+  await until(() => expect(deferred.length).toBeGreaterThanOrEqual(1024));
   while (served < writes.length) {
-    await until(() => expect(held.length).toBeGreaterThan(served));
-    most = Math.max(most, held.length - served);
-    held[served++]?.();
+    await until(() => expect(deferred.length).toBeGreaterThan(served));
+    most = Math.max(most, deferred.length - served);
+    deferred[served++]?.();
   }
   await Promise.all(writes);
   expect(most).toBeLessThan(1024 + 17 * 110);

@@ -5,8 +5,8 @@ import files from "node:fs/promises";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { copyHeldVolume } from "../../../src/vm/snapshots/held-copy.ts";
-import { holdSharedVolume, holdStillVolume } from "../../../src/vm/snapshots/held-volume.ts";
+import { copyViewToFile } from "../../../src/vm/snapshots/view-copy.ts";
+import { openReflinkView, openOfflineView } from "../../../src/vm/snapshots/point-in-time-view.ts";
 import { canShare } from "../../../src/vm/snapshots/shared-file.ts";
 import { makeSparse, scratchDirectory } from "./sparse-files.ts";
 
@@ -31,12 +31,12 @@ test.for(["EAGAIN", "EINVAL"])(
     const directory = scratchDirectory();
     const disk = makeSparse(join(directory, "disk.raw"), 2, { 1: "row" });
     expect(await canShare(directory)).toBe(true);
-    expect(await holdSharedVolume(disk, (hold) => hold())).toBeNull();
+    expect(await openReflinkView(disk, (capture) => capture())).toBeNull();
     expect(readdirSync(directory)).toEqual(["disk.raw"]);
-    const held = await holdStillVolume(disk, () => false);
+    const view = await openOfflineView(disk, () => false);
     const copy = join(directory, "copy");
-    await copyHeldVolume(held, copy, { onBytes: () => undefined, requireRoom: async () => undefined });
-    await held.release();
+    await copyViewToFile(view, copy, { onBytes: () => undefined, requireRoom: async () => undefined });
+    await view.release();
     expect(readFileSync(copy).equals(readFileSync(disk))).toBe(true);
   },
 );

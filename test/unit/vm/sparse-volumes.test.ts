@@ -137,17 +137,17 @@ test("the digest of a whole copy depends on its data and their places, but not o
 test("a snapshot, a rollback and a clone", async () => {
   const volume = new FileVolume(dir);
   const layout = { diskMib: sizeMib };
-  const held = await volume.hold(() => false);
-  await volume.createSnapshot("one", held, { layout, onBytes });
+  const view = await volume.openView(() => false);
+  await volume.createSnapshot("one", view, { layout, onBytes });
   const clone = { path: join(scratchDirectory(), "clone") };
   const draft = await new FileVolume(clone).receive({
-    bytes: held.bytes,
+    bytes: view.bytes,
     dataBytes: 0,
-    like: held,
+    like: view,
     copying: { onBytes },
   });
   await draft.complete(0);
-  await Promise.all([draft.close(), held.release()]);
+  await Promise.all([draft.close(), view.release()]);
   makeSparse(disk, sizeMib, older);
   const replacement = { former: "before-1", layout, present: () => layout, announce: () => undefined };
   await volume.rollBack({ ...replacement, snapshot: "one", saved: layout, onBytes });

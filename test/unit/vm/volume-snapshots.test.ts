@@ -26,7 +26,7 @@ import {
   replaceVolume,
   undoReplacements,
 } from "../../../src/vm/snapshots/volume-snapshots.ts";
-import { holdStillVolume } from "../../../src/vm/snapshots/held-volume.ts";
+import { openOfflineView } from "../../../src/vm/snapshots/point-in-time-view.ts";
 import { keepVolume, separateVolume, setVolumeAside } from "../../../src/vm/snapshots/kept-volume.ts";
 import { placeVolume } from "../../../src/vm/volumes/volume-integrity.ts";
 
@@ -51,8 +51,8 @@ const revertFrom = async (source: SnapshotSource, former: string) =>
   replaceVolume(dir, await fetchSnapshot(dir, source, onBytes), former, layout);
 const names = async (): Promise<readonly string[]> => (await listSnapshots(dir)).map(({ name }) => name);
 async function snapshot(name: string, isInUse = false): Promise<void> {
-  const held = await holdStillVolume(disk, () => isInUse);
-  await createSnapshot(dir, name, held, { layout, onBytes }).finally(() => held.release());
+  const view = await openOfflineView(disk, () => isInUse);
+  await createSnapshot(dir, name, view, { layout, onBytes }).finally(() => view.release());
 }
 
 test("a disk is reverted to a snapshot, and its previous content is kept as another snapshot", async () => {
@@ -85,10 +85,10 @@ test("a lost disk is restored from a snapshot", async () => {
 
 test("a snapshot does not bring back the directory of a VM that was deleted meanwhile", async () => {
   writeFileSync(disk, "precious");
-  const held = await holdStillVolume(disk, () => false);
+  const view = await openOfflineView(disk, () => false);
   rmSync(dir.path, { recursive: true });
-  await expect(createSnapshot(dir, "one", held, { layout, onBytes })).rejects.toThrow("the VM was deleted");
-  await held.release();
+  await expect(createSnapshot(dir, "one", view, { layout, onBytes })).rejects.toThrow("the VM was deleted");
+  await view.release();
   expect(readdirSync(root)).toEqual([]);
 });
 

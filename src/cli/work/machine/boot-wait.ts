@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { UserError } from "../../../base/errors.ts";
-import { holdsNode, isUnmounted, notesOfMissingNode } from "../../../system/node-note.ts";
+import { containsNode, isUnmounted, notesOfMissingNode } from "../../../system/node-note.ts";
 import { parseAddress } from "../../../transport/address.ts";
 import { type Clock, realClock } from "../../../client/session/clock.ts";
 import { notify } from "../../terminal/output.ts";
@@ -81,7 +81,7 @@ const lateReasons: Readonly<Record<string, string>> = {
  * at once. A new node opens no port, so it needs no address.
  */
 async function missingAddress({ dataDir, listen }: NodePlace): Promise<Missing | null> {
-  if (!isService() || !holdsNode(dataDir)) return null;
+  if (!isService() || !containsNode(dataDir)) return null;
   const { host } = parseAddress(listen, 0);
   const server = createServer();
   try {

@@ -29,14 +29,14 @@ export function grantRefusal(state: MachineState, role: Role, projects: Projects
 
 /** Returns why the sender of the envelope may not ask for its command, or null. */
 export function rightsRefusal(state: MachineState, { client, command, projects }: Envelope): Refused | null {
-  return projects === undefined ? null : commandRefusal(state, command, heldProjects(state, client, projects));
+  return projects === undefined ? null : commandRefusal(state, command, grantedProjects(state, client, projects));
 }
 
 /**
  * Returns those of `projects` that the user still has. While a request is in flight, its user may lose a project, and a
  * new project may reuse the name. A project cannot be deleted while a user has it, so the remaining names are safe.
  */
-function heldProjects(state: MachineState, client: string, projects: Projects): Projects {
+function grantedProjects(state: MachineState, client: string, projects: Projects): Projects {
   const requester = requesterOf(client);
   if (levelOf(state) < projectIdLevel || requester.kind !== "user") return projects;
   const { user } = listUsers(state).find((one) => one.user.number === requester.number) ?? {};

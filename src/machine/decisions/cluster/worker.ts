@@ -143,7 +143,7 @@ function decideAdmin(state: MachineState, command: AdminCommand, index: number):
   if (admin === "drained" && worker.admin !== "drained") {
     const vms = state.usage.get(node)?.vms ?? 0;
     if (worker.admin !== "draining") return refuse("WRONG_STATE", "worker-not-draining", worker.name);
-    if (vms > 0) return refuse("WRONG_STATE", "worker-not-drained", worker.name, held(state, node));
+    if (vms > 0) return refuse("WRONG_STATE", "worker-not-drained", worker.name, remainingWorkloads(state, node));
   }
   const needed = admin === "draining" && worker.admin === "active" ? copyRefusal(state, { kind: "drain", node }) : null;
   if (needed !== null) return needed;
@@ -171,7 +171,7 @@ function decideRemove(state: MachineState, node: string): Decision {
   if (worker === undefined) return refuse("NOT_FOUND", "worker-missing", node);
   const vms = state.usage.get(node)?.vms ?? 0;
   if (vms > 0) {
-    return refuse("WRONG_STATE", "worker-in-use", worker.name, node, held(state, node));
+    return refuse("WRONG_STATE", "worker-in-use", worker.name, node, remainingWorkloads(state, node));
   }
   const needed = copyRefusal(state, { kind: "remove", node });
   if (needed !== null) return needed;
@@ -204,7 +204,7 @@ function isSame(one: WorkerRecord, other: WorkerRecord): boolean {
 }
 
 /** Returns which workloads must leave a worker first, such as `2 VMs, 1 service`. */
-export function held(state: MachineState, node: NodeId): Phrase {
+export function remainingWorkloads(state: MachineState, node: NodeId): Phrase {
   const counts = new Map<WorkloadKind, number>([
     ["vm", 0],
     ["service", 0],

@@ -9,8 +9,8 @@ import type { Write } from "../../model/decision.ts";
 import type { DiskView, FormerCommand, FormerDiskRecord, FormerWorkerRecord } from "../../model/disks/former-record.ts";
 import { levelOf, ownDiskLevel } from "../../model/level.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
-import { copyKey, holdsData } from "../../model/disks/volume-record.ts";
-import { formerDiskOf, isHeldBack, listFormerWorkers } from "../../state/former-disks.ts";
+import { copyKey, containsData } from "../../model/disks/volume-record.ts";
+import { formerDiskOf, isStartBlocked, listFormerWorkers } from "../../state/former-disks.ts";
 import { getVmByUuid, isAlive } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import { boundTo, mayRunUnseen } from "../failover/bond.ts";
@@ -48,7 +48,7 @@ function broughtFile(state: MachineState, vm: VmRecord, record: FormerDiskRecord
   if (former === undefined || !record.brought.includes(former)) return undefined;
   const node = state.formerWorkers.get(former)?.successor;
   const file = node === undefined ? undefined : state.copies.get(copyKey(vm.uuid, node));
-  return file !== undefined && holdsData(file) ? file.node : undefined;
+  return file !== undefined && containsData(file) ? file.node : undefined;
 }
 
 /** Returns the node that has rejoined with a disk which the logs prove newer than the one the VM started from. */
@@ -135,7 +135,7 @@ function pendingStarts(state: MachineState): readonly ReturnCommand[] {
 export function isIdleOnFounder(state: MachineState, vm: VmRecord): boolean {
   const mayRun = ["starting", "running", "paused"].includes(vm.observed);
   const mayMove = vm.migration === undefined && (vm.desired === "running" || vm.desired === "stopped");
-  return isHeldBack(state, vm) && !mayRun && mayMove;
+  return isStartBlocked(state, vm) && !mayRun && mayMove;
 }
 
 function pendingSettlements(state: MachineState): readonly ReturnCommand[] {

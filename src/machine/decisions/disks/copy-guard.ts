@@ -7,7 +7,7 @@
 import { refuse, type Refused } from "../../model/decision.ts";
 import { copyOrderLevel, levelOf } from "../../model/level.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
-import { type CopyRecord, holdsData, isAsNew } from "../../model/disks/volume-record.ts";
+import { type CopyRecord, containsData, isAsNew } from "../../model/disks/volume-record.ts";
 import { copyInSync, getVmByUuid, isAlive, listCopies, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import type { Phrase } from "../../texts/phrase.ts";
@@ -26,7 +26,7 @@ export interface CopyObjection {
   readonly advice: Phrase;
 }
 
-export interface HeldCopy {
+export interface StoredCopy {
   readonly vm: VmRecord;
   readonly copy: CopyRecord;
 }
@@ -67,16 +67,16 @@ export function lastCopiesOn(
   state: MachineState,
   node: NodeId,
   answers: Answers = (other) => isAlive(state, other),
-): readonly HeldCopy[] {
+): readonly StoredCopy[] {
   const isCovered = (copy: CopyRecord): boolean =>
     listCopies(state, copy.uuid).some((other) => other.node !== node && answers(other.node) && isAsNew(other, copy));
   return copiesOn(state, node).filter(({ vm, copy }) => vm.disk !== "shared" && !answers(vm.owner) && !isCovered(copy));
 }
 
 /** Returns the copies on `node` that have data of a VM that exists. */
-export function copiesOn(state: MachineState, node: NodeId): readonly HeldCopy[] {
+export function copiesOn(state: MachineState, node: NodeId): readonly StoredCopy[] {
   return listCopies(state).flatMap((copy) => {
-    const vm = copy.node === node && holdsData(copy) ? getVmByUuid(state, copy.uuid) : undefined;
+    const vm = copy.node === node && containsData(copy) ? getVmByUuid(state, copy.uuid) : undefined;
     return vm === undefined || vm.desired === "deleted" || vm.disk === "absent" ? [] : [{ vm, copy }];
   });
 }
@@ -109,14 +109,14 @@ function toLastCopies(state: MachineState, node: NodeId, answers: Answers): Copy
 /** A drain leaves these copies where they are. A removal gives them up. */
 function toRemoval(state: MachineState, node: NodeId): CopyObjection | null {
   const worker = workerName(state, node);
-  const held = copiesOn(state, node);
-  const only = held.filter(({ copy }) => copy.isOnly === true);
+  const stored = copiesOn(state, node);
+  const only = stored.filter(({ copy }) => copy.isOnly === true);
   if (only[0] !== undefined)
     return {
       problem: phrase("only-copy-there", worker, namesOf(only)),
       advice: phrase("clone-or-forget", only[0].vm.spec.name, worker),
     };
-  const bound = held.filter(
+  const bound = stored.filter(
     ({ vm, copy }) => copy.state === "in-sync" && typeof placeSecondCopy(state, vm) !== "string",
   );
   if (bound[0] === undefined) return null;
@@ -149,8 +149,8 @@ function toSilentSuccessor(state: MachineState, node: NodeId, answers: Answers):
   return { problem: phrase("copy-to-silent", namesOf(traded), successor), advice: phrase("await-worker", successor) };
 }
 
-function namesOf(held: readonly Pick<HeldCopy, "vm">[]): Phrase {
-  const names = held.map(({ vm }) => vm.spec.name).sort();
+function namesOf(stored: readonly Pick<StoredCopy, "vm">[]): Phrase {
+  const names = stored.map(({ vm }) => vm.spec.name).sort();
   return phrase(
     "vm-names",
     names.slice(0, namedLimit).join(", "),

@@ -6,7 +6,7 @@
 import type { Decision, Write } from "../../model/decision.ts";
 import { copyOrderLevel, levelOf } from "../../model/level.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
-import { copyKey, type CopyRecord, holdsData, isAsNew } from "../../model/disks/volume-record.ts";
+import { copyKey, type CopyRecord, containsData, isAsNew } from "../../model/disks/volume-record.ts";
 import { getVmByUuid, listCopies } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 
@@ -61,7 +61,7 @@ function afterWrites(before: Volume, writes: readonly Write[], uuid: string): Vo
 }
 
 function syncedIndexOf(before: Volume, after: Volume, copy: CopyRecord, index: number): number | undefined {
-  if (!holdsData(copy) || copy.state === "in-sync") return undefined;
+  if (!containsData(copy) || copy.state === "in-sync") return undefined;
   if (hasAllData(before, copy.node) && !hasAllData(after, copy.node)) return index;
   return copyOn(before, copy.node)?.syncedIndex;
 }
@@ -79,7 +79,7 @@ function isPassedOver(before: Volume, { vm }: Volume, copy: CopyRecord): boolean
   if (before.vm?.disk !== "given-up" || vm === undefined || vm.owner === before.vm.owner) return false;
   const former = copyOn(before, copy.node);
   const source = copyOn(before, vm.owner);
-  if (former === undefined || !holdsData(former) || former.isOnly === true) return false;
+  if (former === undefined || !containsData(former) || former.isOnly === true) return false;
   return source === undefined || !isAsNew(source, former);
 }
 

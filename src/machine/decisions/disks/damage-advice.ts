@@ -5,7 +5,7 @@ import type { Damage } from "../../model/disks/damage-record.ts";
 import { levelOf, snapshotLevel } from "../../model/level.ts";
 import type { VmRecord } from "../../model/records.ts";
 import { backupKey } from "../../model/disks/schedule-record.ts";
-import { holdsData } from "../../model/disks/volume-record.ts";
+import { containsData } from "../../model/disks/volume-record.ts";
 import { listCopies, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import { sharedVolumeOf } from "../../state/shared-volumes.ts";
@@ -36,7 +36,7 @@ export function damageAdvice(state: MachineState, vm: VmRecord, { kind }: Damage
 
 function copyAdvice(state: MachineState, { uuid, spec: { name } }: VmRecord, age = "an older"): readonly string[] {
   return listCopies(state, uuid)
-    .filter(holdsData)
+    .filter(containsData)
     .slice(0, namedLimit)
     .map(({ node, state: copyState }) => {
       const worker = workerName(state, node);

@@ -4,7 +4,7 @@ import { type DamageCommand, type DamageReport, hasDamage, keptDamages } from ".
 import { accept, type Decision, refuse, type Write } from "../../model/decision.ts";
 import type { Moment } from "../../model/moment.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
-import { copyKey, holdsData } from "../../model/disks/volume-record.ts";
+import { copyKey, containsData } from "../../model/disks/volume-record.ts";
 import { recordVmEvent } from "../../state/events.ts";
 import { getVmByUuid, listCopies, secondCopyOf, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
@@ -33,7 +33,7 @@ function decideReport(state: MachineState, vm: VmRecord, report: DamageReport, m
 function copyWrites(state: MachineState, vm: VmRecord, report: DamageReport, index: number): readonly Write[] {
   const { uuid, node, keepsCopies, excludes } = report;
   return listCopies(state, uuid).flatMap((copy): readonly Write[] => {
-    const isKept = keepsCopies === true && holdsData(copy);
+    const isKept = keepsCopies === true && containsData(copy);
     const record = isKept ? { ...copy, keptIndex: index } : copy;
     if (excludes === true && copy.state === "in-sync" && [vm.owner, copy.node].includes(node))
       return exclude(state, vm, record, "a file does not match its stamp", index);

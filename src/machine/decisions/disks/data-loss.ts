@@ -6,7 +6,7 @@
 import { refuse, type Refused } from "../../model/decision.ts";
 import { copyOrderLevel, levelOf } from "../../model/level.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
-import { copyKey, type CopyRecord, holdsData, isAsNew } from "../../model/disks/volume-record.ts";
+import { copyKey, type CopyRecord, containsData, isAsNew } from "../../model/disks/volume-record.ts";
 import { eventsAfter } from "../../state/events.ts";
 import { getVmByUuid, isAlive, listCopies, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
@@ -20,7 +20,7 @@ export interface Source {
 /** Returns the newest copy that can be reached, or the one on the worker `from`. Refuses if the VM cannot run there. */
 export function chooseSource(state: MachineState, vm: VmRecord, from?: NodeId): Source | Refused {
   const { name } = vm.spec;
-  const reached = listCopies(state, vm.uuid).filter((copy) => holdsData(copy) && isAlive(state, copy.node));
+  const reached = listCopies(state, vm.uuid).filter((copy) => containsData(copy) && isAlive(state, copy.node));
   // A removed worker may report its file again. The removal gave that file up, so prefer the other copies.
   const onWorkers = reached.filter(({ node }) => state.workers.has(node));
   const copies = from === undefined && onWorkers.length > 0 ? onWorkers : reached;
@@ -53,7 +53,7 @@ export function placeWithoutVolume(state: MachineState, vm: VmRecord): Placed {
 export function passedOverAt(state: MachineState, uuid: string, node: NodeId): number {
   const vm = getVmByUuid(state, uuid);
   const own = state.copies.get(copyKey(uuid, node));
-  if (vm === undefined || own === undefined || !holdsData(own)) return 0;
+  if (vm === undefined || own === undefined || !containsData(own)) return 0;
   if (own.state === "in-sync") return 0;
   if (own.keptIndex !== undefined || own.syncedIndex !== undefined) return own.keptIndex ?? 0;
   // The row of the former volume stays until an operator forgets it, and the event until newer ones displace it.

@@ -9,7 +9,7 @@ import { isEmptied } from "../../model/placement/drain-record.ts";
 import type { VmRecord } from "../../model/records.ts";
 import type { MachineState } from "../../state/state.ts";
 import { kindOf } from "../../../base/workload-name.ts";
-import { isHeldBack } from "../../state/former-disks.ts";
+import { isStartBlocked } from "../../state/former-disks.ts";
 import { copyInSync } from "../../state/query.ts";
 import { requiredAction } from "../../state/required-actions.ts";
 
@@ -46,7 +46,7 @@ export function hasRun({ observed, exit }: VmRecord): boolean {
 /** Returns what a VM waits for because of its volume, or null. The text follows "waits for". */
 export function volumeWait(state: MachineState, vm: VmRecord): string | null {
   const worker = `worker ${state.workers.get(vm.owner)?.name ?? vm.owner}`;
-  if (isHeldBack(state, vm) && requiredAction(vm) === "start" && !isExpired(state, vm.owner))
+  if (isStartBlocked(state, vm) && requiredAction(vm) === "start" && !isExpired(state, vm.owner))
     return `the newest disk, which ${worker} may not have after the recovery`;
   if (!mayHaveData(vm)) return isBound(vm) && isGivingWay(vm) ? `capacity on ${worker}, to which it is pinned` : null;
   if (isGivingWay(vm)) return `capacity on ${worker}, which holds its disk`;

@@ -11,7 +11,7 @@ import { isOver, layoutOf, partsOf, shareOf, type BatchPart } from "../../state/
 import type { MachineState } from "../../state/state.ts";
 import type { Phrase } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
-import { keyHeldBack, keysHeldBack, shareWrite } from "./share.ts";
+import { writeBlocker, keysBlocker, shareWrite } from "./share.ts";
 import { decideBatch, writesWithoutConditions } from "./tree.ts";
 
 type Step<K extends SpanningCommand["kind"]> = Extract<SpanningCommand, { kind: K }>;
@@ -33,23 +33,23 @@ export function isSpanningCommand(command: { readonly kind: string }): command i
  * Returns why a client's request must wait, or null. Such a refusal is not stored in the session: the daemon sends the
  * request again with the same id, perhaps to another group.
  */
-export function heldBack(state: MachineState, command: Command): Refused | null {
+export function reasonToWait(state: MachineState, command: Command): Refused | null {
   switch (command.kind) {
     case "kv-put":
     case "kv-put-if-absent":
     case "kv-cas":
     case "kv-delete":
-      return keyHeldBack(state, command.key);
+      return writeBlocker(state, command.key);
     case "kv-batch":
-      return keysHeldBack(state, command.operations);
+      return keysBlocker(state, command.operations);
     case "batch-begin":
-      return beginHeldBack(state, command.operations);
+      return reasonToDelayBegin(state, command.operations);
     default:
       return null;
   }
 }
 
-function beginHeldBack(meta: MachineState, operations: readonly KvOperation[]): Refused | null {
+function reasonToDelayBegin(meta: MachineState, operations: readonly KvOperation[]): Refused | null {
   // Locked keys cannot move to a new shard, so new batches on such keys wait until the split is done.
   const { count, depth } = layoutOf(meta);
   const next = { count: count + 1, depth };
@@ -96,7 +96,7 @@ function decideBegin(meta: MachineState, { asked, operations }: Step<"batch-begi
 function decideLock(state: MachineState, share: ShareRecord, command: Step<"batch-lock">, index: number): Decision {
   const { id, asked, operations } = command;
   if (isOver(share, id)) return changed(id);
-  const refused = keysHeldBack(state, operations, id);
+  const refused = keysBlocker(state, operations, id);
   if (refused !== null) return refused;
   const batch = { kind: "kv-batch", operations } as const;
   if (findReply(state, { ...asked, acknowledged: 1, command: batch }, index) !== undefined) return accept({});

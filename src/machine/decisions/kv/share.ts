@@ -55,7 +55,7 @@ export function decideDrop(state: MachineState, { count }: Extract<ShardCommand,
 }
 
 /** Returns why the key cannot be written here now, or null. The batch `holder` may have locked it. */
-export function keyHeldBack(state: MachineState, key: string, holder?: number): Refused | null {
+export function writeBlocker(state: MachineState, key: string, holder?: number): Refused | null {
   if (!ownsKey(state, key)) return refuse("CHANGE_PENDING", "key-moved", key);
   const batch = state.locks.size === 0 ? undefined : state.locks.get(key);
   return batch === undefined || batch === holder ? null : refuse("CHANGE_PENDING", "key-locked", key, batch);
@@ -65,19 +65,19 @@ export function keyHeldBack(state: MachineState, key: string, holder?: number): 
  * Returns why the key cannot be read here now, or null. `holder` is the batch that had the lock when the read could
  * begin. A later lock does not matter, because its batch is decided after the read began.
  */
-export function readHeldBack(state: MachineState, key: string, holder?: number): Refused | null {
+export function readBlocker(state: MachineState, key: string, holder?: number): Refused | null {
   if (!ownsKey(state, key)) return refuse("CHANGE_PENDING", "key-moved", key);
   const isLocked = holder !== undefined && state.locks.get(key) === holder;
   return isLocked ? refuse("CHANGE_PENDING", "key-locked", key, holder) : null;
 }
 
-export function keysHeldBack(
+export function keysBlocker(
   state: MachineState,
   operations: readonly { readonly key: string }[],
   holder?: number,
 ): Refused | null {
   for (const { key } of operations) {
-    const refused = keyHeldBack(state, key, holder);
+    const refused = writeBlocker(state, key, holder);
     if (refused !== null) return refused;
   }
   return null;

@@ -2,10 +2,10 @@
 
 import { isDrainedBriefly, isEmptied } from "../../model/placement/drain-record.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
-import { type CopyRecord, copyKey, holdsData, isAsNew } from "../../model/disks/volume-record.ts";
+import { type CopyRecord, copyKey, containsData, isAsNew } from "../../model/disks/volume-record.ts";
 import { getVmByUuid, isAlive, secondCopyOf } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
-import { type HeldCopy, lastCopiesOn } from "../disks/copy-guard.ts";
+import { type StoredCopy, lastCopiesOn } from "../disks/copy-guard.ts";
 import { isExpired } from "../failover/lease.ts";
 import { placeSecondCopy } from "../placement/placement.ts";
 
@@ -35,12 +35,12 @@ export function* copiesInDrain(state: MachineState, node: NodeId): Generator<{ v
 /** Returns whether `node` keeps a newer copy than `copy`, which may be its failed replacement. */
 function isBetterOn(state: MachineState, node: NodeId, copy: CopyRecord): boolean {
   const kept = state.copies.get(copyKey(copy.uuid, node));
-  if (kept === undefined || !holdsData(kept) || kept.isOnly === true || !isAlive(state, node)) return false;
+  if (kept === undefined || !containsData(kept) || kept.isOnly === true || !isAlive(state, node)) return false;
   return !isAsNew(copy, kept);
 }
 
 /** Returns the copies that a drain must not leave behind, because the workers of their VMs have failed. */
-export function strandedCopies(state: MachineState, node: NodeId): readonly HeldCopy[] {
+export function strandedCopies(state: MachineState, node: NodeId): readonly StoredCopy[] {
   return isAlive(state, node) && !isDrainedBriefly(state.workers.get(node)) ? lastCopiesOn(state, node) : [];
 }
 

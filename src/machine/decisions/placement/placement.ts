@@ -11,7 +11,7 @@ import { failoverRiskLevel, levelOf, takeoverLevel } from "../../model/level.ts"
 import { portsKept, portsTaken } from "../../state/ports.ts";
 import { listCopies, copyInSync } from "../../state/query.ts";
 import type { NodeId, Placement, Rejection, VmRecord, VmSpec, WorkerRecord } from "../../model/records.ts";
-import { isHeldBack } from "../../state/former-disks.ts";
+import { isStartBlocked } from "../../state/former-disks.ts";
 import type { MachineState } from "../../state/state.ts";
 import { firmwareMissing, machineMissing } from "../vms/processor.ts";
 import { compareAble, labelMissing, Ranking, turnAfter, type Able } from "./strategy.ts";
@@ -147,7 +147,7 @@ export function placeNew(state: MachineState, spec: VmSpec, node?: NodeId): Plac
 /** Places a VM on another worker: the named one, or that of its copy in sync, or the best one. */
 export function placeElsewhere(state: MachineState, vm: VmRecord, to?: NodeId): Placed {
   // A VM that leaves the recovered node for the disk of a rejoined worker needs no further disk space there.
-  const brought = isHeldBack(state, vm) ? state.copies.get(copyKey(vm.uuid, vm.source ?? "")) : undefined;
+  const brought = isStartBlocked(state, vm) ? state.copies.get(copyKey(vm.uuid, vm.source ?? "")) : undefined;
   const copy = brought ?? copyInSync(state, vm);
   if (copy !== undefined && (to ?? copy.node) === copy.node) {
     const beside = placeBeside(state, vm, copy);

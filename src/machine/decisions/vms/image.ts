@@ -47,7 +47,7 @@ function decideAdd(
   const from = origin && { origin: { ...(origin.url !== undefined && { url: origin.url }), sha256: origin.sha256 } };
   if (before?.digest === digest) {
     if (from === undefined || JSON.stringify(from.origin) === JSON.stringify(before.origin))
-      return holding(before, node, true);
+      return withImagePresence(before, node, true);
     return changed({ ...before, holders: [...new Set([...before.holders, node])].sort(), ...from });
   }
   const again = findFormer(state, name, digest);
@@ -81,11 +81,11 @@ function findFormer(state: MachineState, name: string, digest: string): ImageRec
 function decideHold(state: MachineState, { name, digest, node, held }: Command<"image-hold">): Decision {
   const image = state.images.get(name);
   if (image === undefined) return noSuchImage(name);
-  if (image.digest === digest) return holding(image, node, held);
+  if (image.digest === digest) return withImagePresence(image, node, held);
   return refuse("CONFLICT", "image-content-differs", name, image.digest, digest);
 }
 
-function holding(image: ImageRecord, node: string, held: boolean): Decision {
+function withImagePresence(image: ImageRecord, node: string, held: boolean): Decision {
   if (image.holders.includes(node) === held) return accept(answerOf(image, false));
   const others = image.holders.filter((holder) => holder !== node);
   return changed({ ...image, holders: held ? [...others, node].sort() : others });

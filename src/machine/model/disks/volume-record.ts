@@ -72,7 +72,7 @@ export function isVolumeAtRest(vm: VmRecord): boolean {
   return isSettled && isVolumeMade(vm) && vm.desired !== "deleted" && vm.migration === undefined;
 }
 
-export function holdsData({ isForgotten, state }: CopyRecord): boolean {
+export function containsData({ isForgotten, state }: CopyRecord): boolean {
   return isForgotten !== true && state !== "empty";
 }
 

@@ -53,7 +53,7 @@ export class PauseReasons {
   }
 
   /** Whether the guest is paused because of its replica. Nothing else may write or move its disk then. */
-  get isHeldByLink(): boolean {
+  get isPausedByLink(): boolean {
     return ofLink.some((reason) => this.has(reason));
   }
 

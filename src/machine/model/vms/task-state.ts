@@ -46,6 +46,6 @@ export function isOver(vm: VmRecord): boolean {
 }
 
 /** Returns whether the workload takes room on a worker. */
-export function holdsPlace(vm: VmRecord): boolean {
+export function usesCapacity(vm: VmRecord): boolean {
   return vm.owner !== "" && !isOver(vm);
 }

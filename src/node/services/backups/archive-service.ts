@@ -65,11 +65,11 @@ export function archiveHandlers(parts: VmServiceParts, changeVm: ChangeVm): Arch
     ...growthHandlers(parts),
     ...snapshotHandlers(parts, spare),
     async *holdDisk(request, context) {
-      for await (const held of holdDisk(parts, spare, request, context)) yield withOwner(parts, held);
+      for await (const view of openDiskView(parts, spare, request, context)) yield withOwner(parts, view);
     },
     async *readHeldDisk(request, context) {
       requireCluster(parts);
-      if (request.nodeId === parts.self) return yield* parts.heldVolumes.read(request);
+      if (request.nodeId === parts.self) return yield* parts.pointInTimeViews.read(request);
       yield* forwardStream(parts, request.nodeId, context, (worker) => worker.vm.readHeldDisk(request));
     },
     receiveDisk: (request, context) => receiveDisk(parts, spare, request, context),
@@ -86,13 +86,13 @@ export function archiveHandlers(parts: VmServiceParts, changeVm: ChangeVm): Arch
 }
 
 /** Adds the id of the project to the description of a disk that this worker holds. */
-function withOwner(parts: VmServiceParts, held: Init<HeldDisk>): Init<HeldDisk> {
-  if (held.nodeId !== parts.self || !held.spec) return held;
-  const projectId = projectIdOf(parts.replica.machine, (JSON.parse(held.spec) as VmSpec).project);
-  return projectId === "" ? held : { ...held, projectId, clusterId: parts.clusterId() };
+function withOwner(parts: VmServiceParts, view: Init<HeldDisk>): Init<HeldDisk> {
+  if (view.nodeId !== parts.self || !view.spec) return view;
+  const projectId = projectIdOf(parts.replica.machine, (JSON.parse(view.spec) as VmSpec).project);
+  return projectId === "" ? view : { ...view, projectId, clusterId: parts.clusterId() };
 }
 
-async function* holdDisk(
+async function* openDiskView(
   parts: VmServiceParts,
   spare: SpareSpace,
   request: HoldDiskRequest,
@@ -100,21 +100,21 @@ async function* holdDisk(
 ): AsyncGenerator<Init<HeldDisk>> {
   await readAs(parts, { consistent: true }, context);
   const vm = vmNamed(parts, parseWorkload("vm", request.name));
-  if (request.snapshot !== "") return yield* holdSnapshot(parts, vm, request.snapshot, context);
+  if (request.snapshot !== "") return yield* openSnapshotView(parts, vm, request.snapshot, context);
   const node = request.node === "" ? vm.owner : parts.resolveNode(request.node);
-  if (node !== vm.owner) return yield* holdCopy(parts, vm, node, context);
+  if (node !== vm.owner) return yield* openCopyView(parts, vm, node, context);
   if (vm.owner === parts.self) {
     await recordAccess(parts, context, "vm-read-disk", vm.spec.name);
     const release = await spare.forReading(vm, context);
     try {
-      yield* parts.heldVolumes.hold(vm, jobClientOf(context), request, levelOf(parts.replica.machine));
+      yield* parts.pointInTimeViews.openView(vm, jobClientOf(context), request, levelOf(parts.replica.machine));
     } finally {
       release();
     }
   } else yield* askOwner(parts, vm, context, (owner, options) => owner.vm.holdDisk(request, options));
 }
 
-async function* holdSnapshot(
+async function* openSnapshotView(
   parts: VmServiceParts,
   vm: VmRecord,
   label: string,
@@ -125,7 +125,13 @@ async function* holdSnapshot(
   if (chosen.node === parts.self) {
     await recordAccess(parts, context, "vm-read-disk", vm.spec.name);
     const volume = await parts.snapshots.storeOf(vm.uuid, chosen.name);
-    return yield* parts.heldVolumes.holdSnapshot(vm, volume, chosen.name, chosen.description?.layout, context.signal);
+    return yield* parts.pointInTimeViews.openSnapshotView(
+      vm,
+      volume,
+      chosen.name,
+      chosen.description?.layout,
+      context.signal,
+    );
   }
   yield* forwardStream(parts, chosen.node, context, (worker) =>
     worker.vm.holdDisk({ name: vm.spec.name, snapshot: `${chosen.name}@${chosen.nodeName}` }),
@@ -133,7 +139,7 @@ async function* holdSnapshot(
 }
 
 /** Holds a copy that a former worker of the VM keeps. */
-async function* holdCopy(
+async function* openCopyView(
   parts: VmServiceParts,
   vm: VmRecord,
   node: NodeId,
@@ -147,7 +153,7 @@ async function* holdCopy(
     });
   if (node === parts.self) {
     await recordAccess(parts, context, "vm-read-disk", name);
-    return yield* parts.heldVolumes.holdCopy(vm, jobClientOf(context));
+    return yield* parts.pointInTimeViews.openCopyView(vm, jobClientOf(context));
   }
   yield* forwardStream(parts, node, context, (worker) => worker.vm.holdDisk({ name, node }));
 }

@@ -23,7 +23,7 @@ import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { datedName } from "../../../vm/snapshots/snapshot-description.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
-import { hasVolumeHere } from "../../worker/backups/held-volumes.ts";
+import { hasVolumeHere } from "../../worker/backups/point-in-time-views.ts";
 import type { Handover } from "../../worker/backups/incoming-volumes.ts";
 import { recordAccess } from "../logins/access-record.ts";
 import { requireResources } from "../consoles/host-access.ts";

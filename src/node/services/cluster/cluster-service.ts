@@ -33,7 +33,7 @@ import { executeAsked, hashedEnvelope, readAs, requireCluster, requireLevel, tim
 import { backUp, type BackupParts } from "../backups/backup-service.ts";
 import { joinCluster, type JoinParts } from "./join-service.ts";
 import { StopNotice } from "./stop-notice.ts";
-import { heldFileHandlers } from "../traces/held-file-service.ts";
+import { storedFileHandlers } from "../traces/stored-file-service.ts";
 import type { TraceReading } from "../traces/trace-reading.ts";
 import { readCheckpoint, recordCheckpoint, setCheck } from "../traces/trace-service.ts";
 import type { FailoverHandlers } from "../workers/failover-service.ts";
@@ -162,7 +162,7 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
     },
 
     ...traceChecks(parts),
-    ...heldFileHandlers(parts),
+    ...storedFileHandlers(parts),
     ...clusterStreams(parts),
   };
 }

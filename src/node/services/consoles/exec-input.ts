@@ -20,7 +20,7 @@ const readTimeoutMs = 4_000;
 
 /** Stdin of one command on this node. */
 export class ExecInput implements GuestInput {
-  #held: Buffer = Buffer.alloc(0);
+  #buffered: Buffer = Buffer.alloc(0);
   #received = 0;
   #ended = false;
   #closed = false;
@@ -28,10 +28,10 @@ export class ExecInput implements GuestInput {
 
   /** Returns the next bytes, or null at the end. */
   async next(): Promise<Buffer | null> {
-    while (this.#held.length === 0 && !this.#ended && !this.#closed) await this.#change();
-    if (this.#held.length === 0) return null;
-    const piece = this.#held.subarray(0, agentBytes);
-    this.#held = this.#held.subarray(piece.length);
+    while (this.#buffered.length === 0 && !this.#ended && !this.#closed) await this.#change();
+    if (this.#buffered.length === 0) return null;
+    const piece = this.#buffered.subarray(0, agentBytes);
+    this.#buffered = this.#buffered.subarray(piece.length);
     this.#notify();
     return piece;
   }
@@ -44,10 +44,10 @@ export class ExecInput implements GuestInput {
     if (data.length > pieceBytes)
       throw new UserError("MESSAGE_TOO_LARGE", `more than ${pieceBytes} bytes of stdin at once`);
     const late = performance.now() + readTimeoutMs;
-    while (this.#held.length > 0 && !this.#closed && performance.now() < late)
+    while (this.#buffered.length > 0 && !this.#closed && performance.now() < late)
       await this.#change(late - performance.now());
-    if (offset === this.#received && this.#held.length === 0 && !this.#ended && !this.#closed) {
-      this.#held = data;
+    if (offset === this.#received && this.#buffered.length === 0 && !this.#ended && !this.#closed) {
+      this.#buffered = data;
       this.#received += data.length;
       this.#ended = last;
       this.#notify();
@@ -58,7 +58,7 @@ export class ExecInput implements GuestInput {
   /** Ends the input, because the command has ended. */
   close(): void {
     this.#closed = true;
-    this.#held = Buffer.alloc(0);
+    this.#buffered = Buffer.alloc(0);
     this.#notify();
   }
 

@@ -10,7 +10,7 @@ import { copyOrderLevel, levelOf } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
 import { presentPoolOf } from "../../../machine/model/disks/pool-record.ts";
 import type { NodeId, VmRecord } from "../../../machine/model/records.ts";
-import { isHeldBack } from "../../../machine/state/former-disks.ts";
+import { isStartBlocked } from "../../../machine/state/former-disks.ts";
 import { copyInSync, getVm, isAlive, workerName } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { phrasedError } from "../../../machine/texts/wording.ts";
@@ -38,7 +38,7 @@ export async function giveUpVolume(
   const { name } = vm.spec;
   const inSync = copyInSync(machine, vm)?.node;
   const isLost = isExpired(machine, vm.owner);
-  if (!isLost && isHeldBack(machine, vm)) return chooseAfterRecovery(parts, vm, request.from, context);
+  if (!isLost && isStartBlocked(machine, vm)) return chooseAfterRecovery(parts, vm, request.from, context);
   const salvaged = isLost || request.from !== "" ? "" : await salvageAtOwner(parts, vm, context);
   if (salvaged !== "") return salvaged;
   if (inSync !== undefined && (!isLost || isAlive(machine, inSync)))

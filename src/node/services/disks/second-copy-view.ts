@@ -1,7 +1,7 @@
 /** What users see of the replicas of volumes. */
 
 import { isProtected, lastingLack, takeoverProblem } from "../../../machine/decisions/failover/takeover.ts";
-import { copiesOn, type HeldCopy, lastCopiesOn } from "../../../machine/decisions/disks/copy-guard.ts";
+import { copiesOn, type StoredCopy, lastCopiesOn } from "../../../machine/decisions/disks/copy-guard.ts";
 import { mayHaveData } from "../../../machine/decisions/disks/local-volume.ts";
 import { placeSecondCopy } from "../../../machine/decisions/placement/placement.ts";
 import { levelOf } from "../../../machine/model/level.ts";
@@ -80,7 +80,7 @@ export function copyWarnings(
   machine: MachineState,
   { node, admin }: WorkerRecord,
 ): Pick<WorkerView, "lastCopies" | "blockedFailovers"> {
-  const names = (held: readonly HeldCopy[]): string[] => held.slice(0, namedLimit).map(({ vm }) => vm.spec.name);
+  const names = (stored: readonly StoredCopy[]): string[] => stored.slice(0, namedLimit).map(({ vm }) => vm.spec.name);
   if (!isAlive(machine, node)) {
     const only = copiesOn(machine, node).filter(({ copy }) => copy.isOnly === true);
     return { lastCopies: [...new Set(names([...lastCopiesOn(machine, node), ...only]))], blockedFailovers: [] };

@@ -10,7 +10,7 @@ import { decideRescue, rescueOf } from "../../../machine/decisions/failover/resc
 import { levelOf, rescueLevel, volumeLevel } from "../../../machine/model/level.ts";
 import type { VmRecord } from "../../../machine/model/records.ts";
 import { type DiskFault, hasVolume, wantsSecondCopy } from "../../../machine/model/disks/volume-record.ts";
-import { isHeldBack } from "../../../machine/state/former-disks.ts";
+import { isStartBlocked } from "../../../machine/state/former-disks.ts";
 import { copyInSync, isAlive, listCopies, workerName } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { phrase } from "../../../machine/texts/wording.ts";
@@ -21,7 +21,7 @@ import type { Text } from "../../../machine/texts/phrase.ts";
 /** Returns "" if the VM has all its data, or can get it by itself. */
 export function volumeAdvice(machine: MachineState, vm: VmRecord): Text {
   const brought = broughtSource(machine, vm)?.kind;
-  if (brought !== undefined && isHeldBack(machine, vm) && isAlive(machine, vm.owner))
+  if (brought !== undefined && isStartBlocked(machine, vm) && isAlive(machine, vm.owner))
     return adviceOnFounder(machine, vm, brought);
   if (brought === "waiting" || brought === "found") return formerWorkerAdvice(machine, vm);
   if (mayRunUnseen(machine, vm) && vm.desired !== "stopped") return adviceForBond(machine, vm);

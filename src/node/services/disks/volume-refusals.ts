@@ -45,8 +45,8 @@ export async function refuseDrainFromVolumes(parts: RefusalParts, node: NodeId):
   if (worker?.admin !== "active") return;
   const names: string[] = [];
   for await (const vms of slicesOf(listVms(machine, node))) {
-    const held = await Promise.all(vms.map((vm) => hasDataAtOwner(parts, vm)));
-    names.push(...vms.filter((_, index) => held[index]).map(({ spec }) => spec.name));
+    const haveData = await Promise.all(vms.map((vm) => hasDataAtOwner(parts, vm)));
+    names.push(...vms.filter((_, index) => haveData[index]).map(({ spec }) => spec.name));
   }
   if (names.length === 0) return;
   const have = names.length === 1 ? `VM ${names[0]} has its disk` : `VMs ${names.join(", ")} have their disks`;

@@ -36,7 +36,7 @@ import { promiseOf } from "../../host/task-promise.ts";
 import { envelopeOf, hashedEnvelope, requireCluster, type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { watchKeys } from "./watch-service.ts";
 import { freshness, needsLeader } from "../../requests/freshness.ts";
-import { keyHeldBack } from "../../../machine/decisions/kv/share.ts";
+import { writeBlocker } from "../../../machine/decisions/kv/share.ts";
 import type { KeyEnvelope } from "../../../shell/shards/key-groups.ts";
 
 const listLimit = 1_000;
@@ -268,7 +268,7 @@ class ProgramSession implements SessionHandler {
     const consistent = needsLeader(replica, read);
     const answer = (): void => {
       const { machine } = replica;
-      if (machine.share.size > 0 && keyHeldBack(machine, key) !== null) return slow();
+      if (machine.share.size > 0 && writeBlocker(machine, key) !== null) return slow();
       this.#found(sequence, { freshness: freshness(replica, consistent), item: kvGet(machine, key) ?? null });
     };
     if (!consistent) return answer();

@@ -18,7 +18,7 @@ import type { Init } from "../../../transport/wire.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import { isUuid } from "../../../vm/vm-name.ts";
 import { reportUntil } from "../../worker/backups/heartbeat.ts";
-import { hasVolumeHere } from "../../worker/backups/held-volumes.ts";
+import { hasVolumeHere } from "../../worker/backups/point-in-time-views.ts";
 import { recordAccess } from "../logins/access-record.ts";
 import type { SpareSpace } from "../projects/spare-space.ts";
 import { readAs } from "../service-parts.ts";

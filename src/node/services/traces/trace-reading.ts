@@ -3,8 +3,8 @@
 import { UserError } from "../../../base/errors.ts";
 import { hungDaemonMs } from "../../../base/time-limits.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
-import type { HeldStore } from "../../../trace/archive/held-store.ts";
-import type { HeldCalls } from "../../../trace/archive/held-survey.ts";
+import type { TraceStore } from "../../../trace/archive/trace-store.ts";
+import type { StoredFileCalls } from "../../../trace/archive/stored-file-survey.ts";
 import type { PieceReader } from "../../../trace/transfer/piece-reader.ts";
 import type { TracePiece } from "../../../trace/transfer/trace-pieces.ts";
 import type { Connection } from "../../../transport/client.ts";
@@ -24,13 +24,13 @@ interface KeptConnection {
 /** The readers of the disk of this node. */
 export interface OwnReaders {
   readonly pieces: PieceReader;
-  readonly store: HeldStore;
+  readonly store: TraceStore;
 }
 
 export class TraceReading {
-  readonly store: HeldStore;
+  readonly store: TraceStore;
   /** The `holder` of a request must be an id. */
-  readonly held: HeldCalls = {
+  readonly storedFiles: StoredFileCalls = {
     list: (request, signal) =>
       request.holder === this.#self
         ? this.store.list(request.closedOnly)

@@ -15,7 +15,7 @@ import type { RunDir } from "../../../vm/driver.ts";
 import { kindOf, titleOf } from "../../../base/workload-name.ts";
 import type { VmHere } from "../../peers.ts";
 import type { BroughtDisks } from "../../worker/disks/brought-disks.ts";
-import type { HeldVolumes } from "../../worker/backups/held-volumes.ts";
+import type { PointInTimeViews } from "../../worker/backups/point-in-time-views.ts";
 import type { IncomingVolumes } from "../../worker/backups/incoming-volumes.ts";
 import type { JobsHere } from "../../worker/jobs-here.ts";
 import type { LocalExecutor } from "../../worker/local-executor.ts";
@@ -46,7 +46,7 @@ export interface VmServiceParts extends ServiceParts, HealthParts, ClaimParts {
   /** A section of the volume of a VM that moves from here. */
   readonly sendVolume: (request: VmDiskRequest) => AsyncIterable<Init<VmDiskPiece>>;
   readonly networks: Pick<LocalNetworks, "reach" | "examine">;
-  readonly heldVolumes: HeldVolumes;
+  readonly pointInTimeViews: PointInTimeViews;
   readonly incomingVolumes: IncomingVolumes;
   readonly snapshots: Snapshots;
   readonly brought: Pick<BroughtDisks, "unknown" | "noteImported">;

@@ -14,7 +14,7 @@ import { type DraftOptions, openDraft } from "./volume-drafts.ts";
 import { volumePieces } from "../transfers/volume-pieces.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import { heartbeat, reportUntil } from "./heartbeat.ts";
-import type { HeldVolumes } from "./held-volumes.ts";
+import type { PointInTimeViews } from "./point-in-time-views.ts";
 import type { Name } from "../../../machine/model/records.ts";
 
 export interface AwaitedVolume {
@@ -49,13 +49,13 @@ const dialMs = 5_000;
 
 export class IncomingVolumes {
   readonly #options: Options;
-  readonly #held: HeldVolumes;
+  readonly #views: PointInTimeViews;
   readonly #volumes = new Map<string, VolumeDraft>();
   readonly #handovers = new Map<string, Handover>();
 
-  constructor(options: Options, held: HeldVolumes) {
+  constructor(options: Options, views: PointInTimeViews) {
     this.#options = options;
-    this.#held = held;
+    this.#views = views;
   }
 
   /**
@@ -89,7 +89,7 @@ export class IncomingVolumes {
     const { self } = this.#options;
     if (copies && like !== "" && likeNodeId !== self) return this.#fetch(awaited, onBytes, signal);
     const copying = copies ? { signal, onBytes } : undefined;
-    return this.#held.use(like, (volume) =>
+    return this.#views.use(like, (volume) =>
       openDraft(this.#options, uuid, awaited.storage, { bytes, dataBytes, like: volume, copying }),
     );
   }

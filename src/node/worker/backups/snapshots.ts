@@ -28,7 +28,7 @@ import type { ArrivedVolume, Replacement, VolumeStore } from "../../../vm/volume
 import type { VolumePiece } from "../../../vm/volumes/volume-transfer.ts";
 import { freeDeletedDisks } from "../disks/deleted-disks.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
-import type { HeldVolumes } from "./held-volumes.ts";
+import type { PointInTimeViews } from "./point-in-time-views.ts";
 import type { JobClient, LocalVms, VmGrant } from "../local-vms.ts";
 import type { PlacedSnapshot, RemoteSnapshots } from "./remote-snapshots.ts";
 import { beginReplacement, type ReplacementOptions, requireOwnVolume } from "./volume-replacement.ts";
@@ -65,13 +65,13 @@ export class Snapshots {
   readonly #runs: ExecutorOptions["runs"];
   readonly #options: Options;
   readonly #vms: LocalVms;
-  readonly #held: HeldVolumes;
+  readonly #views: PointInTimeViews;
   readonly #onChange: (uuid: string) => Promise<void>;
 
   constructor(
     options: Options,
     vms: LocalVms,
-    held: HeldVolumes,
+    views: PointInTimeViews,
     onChange: (uuid: string) => Promise<void> = () => Promise.resolve(),
   ) {
     this.#onChange = onChange;
@@ -79,7 +79,7 @@ export class Snapshots {
     this.#self = options.self;
     this.#runs = options.runs;
     this.#vms = vms;
-    this.#held = held;
+    this.#views = views;
   }
 
   /** A snapshot of a shared volume hides a file of the same name, which is from the time before the volume moved. */
@@ -127,12 +127,12 @@ export class Snapshots {
       const volume = volumeOf(this.#runs.of(vm.uuid));
       // A snapshot in Ceph is not copied through the view that hides deleted disks, so free their data first.
       if (volume.isShared && grant.handle === undefined) await freeDeletedDisks(this.#options, this.#vms, vm);
-      const held = await this.#held.open(vm, grant);
+      const view = await this.#views.open(vm, grant);
       try {
-        await volume.createSnapshot(name, held, { layout: layoutOf(vm.spec), onBytes, signal });
-        return held;
+        await volume.createSnapshot(name, view, { layout: layoutOf(vm.spec), onBytes, signal });
+        return view;
       } finally {
-        await held.release();
+        await view.release();
       }
     });
   }

@@ -27,10 +27,10 @@ import {
   type AnchoredMarks,
   decodeMarks,
   encodeMarks,
-  holdName,
+  viewName,
   isOutdatedBy,
   type Marks,
-  mostHolds,
+  mostViews,
   presentStamp,
   readMarks,
   saveRestingMarks,
@@ -40,7 +40,7 @@ import {
 } from "../../snapshots/backup-marks.ts";
 import { chunkBytes } from "../../volumes/chunk-reader.ts";
 import type { RunDir } from "../../driver.ts";
-import type { HeldVolume, BackupMarks, WriteTracking } from "../../snapshots/held-volume.ts";
+import type { PointInTimeView, BackupMarks, WriteTracking } from "../../snapshots/point-in-time-view.ts";
 import { BitmapExport } from "./bitmap-export.ts";
 import { blockNodes } from "./block-nodes.ts";
 import { bitmapsOf } from "../replicas/changed-blocks.ts";
@@ -84,18 +84,18 @@ export class BackupBitmaps implements BackupMarks {
   }
 
   /** Calls `hold`, and adds the changed chunks to its view. If QEMU refuses a step, the backup reads everything. */
-  async track(tracking: WriteTracking, hold: () => Promise<HeldVolume>): Promise<HeldVolume> {
+  async track(tracking: WriteTracking, openView: () => Promise<PointInTimeView>): Promise<PointInTimeView> {
     const { series, since } = tracking;
     await this.#queue
       .run(() => this.#begin(tracking))
       .catch((error: unknown) => {
         if (!isQmpError(error, "refused")) throw error;
       });
-    const held = await hold();
-    if (since === "") return held;
-    const read = () => this.#changesSince(holdName(series, since), held.bytes);
+    const view = await openView();
+    if (since === "") return view;
+    const read = () => this.#changesSince(viewName(series, since), view.bytes);
     const changed = await this.#queue.run(read).catch(ignore(QmpError));
-    return changed === undefined ? held : { ...held, changed };
+    return changed === undefined ? view : { ...view, changed };
   }
 
   /** Throws unless all bitmaps are gone. */
@@ -163,14 +163,14 @@ export class BackupBitmaps implements BackupMarks {
   }
 
   async #begin(tracking: WriteTracking): Promise<void> {
-    const own = await this.#ownHolds();
+    const own = await this.#ownViews();
     const outdated = own.filter((name) => isOutdatedBy(tracking, name));
     for (const name of outdated) await this.#remove(prefix + name);
     if (tracking.lasts === true) await this.#prune(tracking);
     const nodes = await blockNodes(this.#qmp);
     if (!nodes.has(volumeNode) || bypassNodes.some((node) => nodes.has(node))) return;
-    if (own.length - outdated.length >= mostHolds) return;
-    await this.#add(prefix + holdName(tracking.series, tracking.id));
+    if (own.length - outdated.length >= mostViews) return;
+    await this.#add(prefix + viewName(tracking.series, tracking.id));
   }
 
   /** Drops outdated inherited bitmaps. They are still correct, so a failure to rewrite the file is harmless. */
@@ -181,16 +181,16 @@ export class BackupBitmaps implements BackupMarks {
     await writeMarks(this.#dir, inheritedFile, { ...inherited, holds }).catch(ignore("disk-full"));
   }
 
-  async #changesSince(hold: string, bytes: number): Promise<Uint8Array | undefined> {
-    if ((await this.#ownHolds()).includes(hold)) return this.#export.read(prefix + hold, bytes);
-    return (await this.#inheritedUntilNow(bytes)).get(hold);
+  async #changesSince(view: string, bytes: number): Promise<Uint8Array | undefined> {
+    if ((await this.#ownViews()).includes(view)) return this.#export.read(prefix + view, bytes);
+    return (await this.#inheritedUntilNow(bytes)).get(view);
   }
 
   /** Returns the dirty bitmaps of all backups, including the inherited ones. */
   async #collect(): Promise<Marks> {
     const bytes = (await blockNodes(this.#qmp)).get(volumeNode) ?? 0;
     const holds = new Map(await this.#inheritedUntilNow(bytes));
-    for (const hold of await this.#ownHolds()) holds.set(hold, await this.#export.read(prefix + hold, bytes));
+    for (const view of await this.#ownViews()) holds.set(view, await this.#export.read(prefix + view, bytes));
     return { bytes, holds };
   }
 
@@ -206,7 +206,7 @@ export class BackupBitmaps implements BackupMarks {
   }
 
   /** Returns the holds that have a bitmap in this QEMU. */
-  async #ownHolds(): Promise<readonly string[]> {
+  async #ownViews(): Promise<readonly string[]> {
     return (await this.#names()).map((name) => name.slice(prefix.length)).filter((name) => name.includes(":"));
   }
 

@@ -11,7 +11,7 @@ import { connectIn } from "../../run-directory.ts";
 import { bitmapsOf } from "../replicas/changed-blocks.ts";
 import { NbdClient } from "../../volumes/nbd-client.ts";
 import { volumeNode } from "../qemu-arguments.ts";
-import { heldSocket } from "./qemu-hold.ts";
+import { viewSocket } from "./qemu-view.ts";
 import type { Qmp } from "../qmp-commands.ts";
 
 /** QEMU exports only a bitmap that does not change. So a copy is exported, on a node without data of this name. */
@@ -30,7 +30,7 @@ export class BitmapExport {
   async read(name: string, bytes: number): Promise<Buffer> {
     await this.#hide(); // a former daemon may have left something
     // The hold may have started this server already.
-    const address = { addr: { type: "unix", data: { path: ownPath(this.#dir, heldSocket) } } };
+    const address = { addr: { type: "unix", data: { path: ownPath(this.#dir, viewSocket) } } };
     const isOwnServer = (await this.#qmp.withLimit(Infinity).attempt("nbd-server-start", address)) === null;
     try {
       await this.#qmp.must("blockdev-add", { driver: "null-co", "node-name": shown, size: bytes });
@@ -61,7 +61,7 @@ export class BitmapExport {
   }
 
   async #fetch(bytes: number): Promise<Buffer> {
-    const socket = connectIn(this.#dir, heldSocket);
+    const socket = connectIn(this.#dir, viewSocket);
     const bits = emptyBits(bytes);
     let markedBytes = 0;
     try {
@@ -89,6 +89,6 @@ export class BitmapExport {
 
   async #stopServer(): Promise<void> {
     await this.#qmp.cleanUp((qmp) => qmp.attempt("nbd-server-stop"));
-    await rm(join(this.#dir.path, heldSocket), { force: true });
+    await rm(join(this.#dir.path, viewSocket), { force: true });
   }
 }

@@ -18,7 +18,7 @@ import { closeIn, connectIn, listenIn } from "../../run-directory.ts";
 import { blockNodes, rangesIn } from "./block-nodes.ts";
 import { JoinedConnections } from "./joined-connections.ts";
 import { mirroredPrefix, rangePrefix, volumeNode } from "../qemu-arguments.ts";
-import { releaseFormerHold } from "./qemu-hold.ts";
+import { releaseFormerView } from "./qemu-view.ts";
 import type { Qmp } from "../qmp-commands.ts";
 import { ownPath } from "../../confinement/confined-directory.ts";
 
@@ -63,7 +63,7 @@ export class DiskMirror {
     this.isActive = true;
     try {
       await this.#removeJobs();
-      await releaseFormerHold(this.#dir, this.#qmp); // if QEMU has refused that before
+      await releaseFormerView(this.#dir, this.#qmp); // if QEMU has refused that before
       await this.#connect(target, signal);
       for (const [index, device] of (await this.#devices()).entries()) {
         signal.throwIfAborted();

@@ -106,9 +106,9 @@ export class QemuGuestAgent implements Agent {
     }
   }
 
-  /** Calls `hold` while the file systems are frozen, or as well if they cannot be. */
-  async whileFrozen(hold: () => Promise<void>): Promise<Freeze> {
-    const freeze = this.#whileFrozen(hold);
+  /** Calls `capture` while the file systems are frozen, or as well if they cannot be. */
+  async whileFrozen(capture: () => Promise<void>): Promise<Freeze> {
+    const freeze = this.#whileFrozen(capture);
     this.#freeze = freeze.catch(reportedElsewhere);
     try {
       return await freeze;
@@ -118,7 +118,7 @@ export class QemuGuestAgent implements Agent {
     }
   }
 
-  async #whileFrozen(hold: () => Promise<void>): Promise<Freeze> {
+  async #whileFrozen(capture: () => Promise<void>): Promise<Freeze> {
     let problem: string | null = null;
     let wasSent = false;
     const frozen = await this.#ask("guest-fsfreeze-freeze", {}, freezeMs, () => {
@@ -130,7 +130,7 @@ export class QemuGuestAgent implements Agent {
     });
     if (!wasSent) {
       // Nothing is frozen, and a request to thaw would wait for the missing agent once more.
-      await hold();
+      await capture();
       return freezeResult(problem);
     }
     const early = setTimeout(() => {
@@ -138,7 +138,7 @@ export class QemuGuestAgent implements Agent {
       this.thaw();
     }, freezeMs);
     try {
-      await hold();
+      await capture();
     } finally {
       clearTimeout(early);
       await this.thaw();

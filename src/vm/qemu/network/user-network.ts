@@ -230,9 +230,9 @@ export function resolversIn(text: string): readonly string[] {
 }
 
 export function missingCapabilities(status: string): readonly string[] {
-  const held = BigInt(`0x${/^CapEff:\s*([0-9a-f]+)/m.exec(status)?.[1] ?? "0"}`);
+  const effective = BigInt(`0x${/^CapEff:\s*([0-9a-f]+)/m.exec(status)?.[1] ?? "0"}`);
   return Object.entries(capabilities)
-    .filter(([, bit]) => ((held >> BigInt(bit)) & 1n) === 0n)
+    .filter(([, bit]) => ((effective >> BigInt(bit)) & 1n) === 0n)
     .map(([name]) => name);
 }
 

@@ -30,7 +30,7 @@ export async function hasLostWrites(dir: RunDir): Promise<boolean> {
 }
 
 /** QEMU holds back an event for up to a second after one of the same kind, and drops it if it exits meanwhile. */
-const heldBackMs = 2_000;
+const eventThrottleMs = 2_000;
 const failures = /"(QUORUM_\w+|BLOCK_IO_ERROR)"/;
 
 /** Returns the content of `linked.json` for a link that begins now, with a copy that is equal to the volume. */
@@ -49,16 +49,16 @@ export function mayDiffer(events: string, { formerLines, linkedMs }: Readonly<Re
   if (typeof formerLines !== "number" || typeof linkedMs !== "number") return true;
   const lines = events.split("\n");
   const isOfOwnFile = (line: string): boolean => line.includes('"QUORUM_REPORT_BAD"') && !isOfCopy(line);
-  const isOfThisLink = (line: string): boolean => failures.test(line) && !wasHeldBack(line, linkedMs);
+  const isOfThisLink = (line: string): boolean => failures.test(line) && !wasThrottled(line, linkedMs);
   if (lines.some(isOfOwnFile) || lines.slice(formerLines).some(isOfThisLink)) return true;
   const endMs = timeOf(lines.find((line) => line.includes('"SHUTDOWN"')) ?? "") ?? 0;
-  return endMs < linkedMs + heldBackMs;
+  return endMs < linkedMs + eventThrottleMs;
 }
 
 /** An event that is recorded late keeps its time. A much earlier time means that the clock was set back. */
-function wasHeldBack(line: string, untilMs: number): boolean {
+function wasThrottled(line: string, untilMs: number): boolean {
   const timeMs = timeOf(line) ?? Infinity;
-  return timeMs < untilMs && timeMs >= untilMs - heldBackMs;
+  return timeMs < untilMs && timeMs >= untilMs - eventThrottleMs;
 }
 
 function isOfCopy(line: string): boolean {

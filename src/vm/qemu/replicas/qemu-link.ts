@@ -395,7 +395,7 @@ export class QemuLink implements VmLink {
   /** Calls `begin` while this class does not have the guest paused. It does not pause the guest afterwards. */
   beginMove(linkedSince: number | undefined, begin: () => void): Promise<void> {
     return this.#queue.run(async () => {
-      if (this.#pause.isHeldByLink || this.hasFailed) throw failure("the guest waits for its disk");
+      if (this.#pause.isPausedByLink || this.hasFailed) throw failure("the guest waits for its disk");
       if (linkedSince !== undefined && (await this.name())?.startsWith(`${linkedSince}-`) !== true)
         throw failure("the link to its second copy was interrupted");
       begin();
@@ -405,7 +405,7 @@ export class QemuLink implements VmLink {
   /** Runs `write` while the guest could write, too, and no link changes. Returns false if the guest cannot. */
   asGuest(write: (qmp: Qmp) => Promise<void>): Promise<boolean> {
     return this.#queue.run(async () => {
-      if (this.#pause.isHeldByLink || this.hasFailed || this.#pause.has("leaving")) return false;
+      if (this.#pause.isPausedByLink || this.hasFailed || this.#pause.has("leaving")) return false;
       // The last state of a TPM may come after the shutdown of its guest.
       if (!["running", "shutdown"].includes(await this.#status())) return false;
       await write(this.#qemu.qmp);

@@ -4,7 +4,7 @@ import { UserError, withAdvice } from "../../../../src/base/errors.ts";
 import { isExpired } from "../../../../src/machine/decisions/failover/lease.ts";
 import { placeBeside } from "../../../../src/machine/decisions/placement/placement.ts";
 import { roundKey } from "../../../../src/machine/model/cluster/round-record.ts";
-import { holdsData } from "../../../../src/machine/model/disks/volume-record.ts";
+import { containsData } from "../../../../src/machine/model/disks/volume-record.ts";
 import { copyInSync, listCopies } from "../../../../src/machine/state/query.ts";
 import { oneTimeEnvelope } from "../../../../src/node/requests/one-time-envelope.ts";
 import { volumeAdvice } from "../../../../src/node/services/disks/volume-advice.ts";
@@ -139,7 +139,7 @@ class Play {
   /** Returns the durable records of the best file that the cluster knows on a living worker. */
   #newestRecords(): number {
     const { machine, vm, living } = this.day;
-    const known = [vm?.owner, ...listCopies(machine, uuid).flatMap((copy) => (holdsData(copy) ? [copy.node] : []))];
+    const known = [vm?.owner, ...listCopies(machine, uuid).flatMap((copy) => (containsData(copy) ? [copy.node] : []))];
     const hosts = living.filter(({ id }) => known.includes(id)).map(({ host }) => host);
     return Math.max(0, ...hosts.map(({ volumes }) => volumes.fileOf(uuid)?.durable ?? 0));
   }

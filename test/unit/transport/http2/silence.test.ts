@@ -36,7 +36,7 @@ test("client and daemon keep a connection that is silent for 20 s, and a write i
   const client = connectClient(relay.address, { timeoutMs: 60_000 });
   onTestFinished(() => client.close());
   await client.kv.put({ key: "/a" });
-  const release = relay.hold();
+  const release = relay.pause();
   const written = client.kv.put({ key: "/a" });
   await pass(20);
   release();

@@ -307,5 +307,5 @@ property.prop([
     expect(reader.read(Buffer.from(rest.subarray(0, cut)))).toBeUndefined();
     rest = rest.subarray(cut);
   }
-  expect([out.map((bytes) => [...bytes]), reader.held]).toEqual([bodies.map((body) => [...body]), 0]);
+  expect([out.map((bytes) => [...bytes]), reader.bufferedBytes]).toEqual([bodies.map((body) => [...body]), 0]);
 });

@@ -51,7 +51,7 @@ test.for([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
     await use(store, present, "new");
 
     const [{ bytes } = { bytes: 0 }] = await store.listSnapshots();
-    const snapshot = await steps.marksIn(store.holdSnapshot("early"));
+    const snapshot = await steps.marksIn(store.openSnapshotView("early"));
     const planned: Record<number, string | undefined> = { ...(await steps.marksOf(store)) };
     for (const { offsetMib, diskMib, fromMib } of segmentsOf(present, saved, bytes / steps.mebibyte))
       for (let mib = 0; mib < diskMib; mib += 1)

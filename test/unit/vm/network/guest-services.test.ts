@@ -123,13 +123,13 @@ test("other names go to the first name server of the machine that answers, by TC
 async function forwarderTo(...codes: readonly (number | null)[]): Promise<NameForwarder> {
   const port = Number((await freeAddress()).split(":")[1]);
   const resolvers = codes.map((_, at) => `127.0.0.${at + 1}`);
-  const held: (() => void)[] = [];
+  const deferred: (() => void)[] = [];
   for (const [at, code] of codes.entries()) {
     const server = await bound(port, resolvers[at]);
     server.on("message", (query, from) => {
       const answer = upstreamAnswer(query, at).fill(0x80 | (code ?? 0), 3, 4);
-      held.push(() => server.send(answer, from.port, from.address));
-      if (code !== null) for (const send of held.splice(0).reverse()) send();
+      deferred.push(() => server.send(answer, from.port, from.address));
+      if (code !== null) for (const send of deferred.splice(0).reverse()) send();
     });
   }
   const forwarder = new NameForwarder(open, port);

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 
 import { InvariantViolation } from "../../../../src/base/assert.ts";
 import { PauseReasons } from "../../../../src/machine/model/vms/pause-reasons.ts";
-import type { HeldVolume } from "../../../../src/vm/snapshots/held-volume.ts";
+import type { PointInTimeView } from "../../../../src/vm/snapshots/point-in-time-view.ts";
 import { QemuMemory } from "../../../../src/vm/qemu/qemu-memory.ts";
 import { Qmp } from "../../../../src/vm/qemu/qmp-commands.ts";
 
@@ -62,29 +62,29 @@ test.each([
 
 test("a VM does not move while a backup or a snapshot reads its disk", async () => {
   const { memory, asked } = simulated({});
-  const disk = { release: () => Promise.resolve() } as HeldVolume;
-  const held = await memory.holdVolume(() => Promise.resolve(disk));
+  const disk = { release: () => Promise.resolve() } as PointInTimeView;
+  const view = await memory.openView(() => Promise.resolve(disk));
   const move = (): Promise<void> => memory.mirrorDisk(new PassThrough(), signal, () => undefined);
   await expect(move()).rejects.toThrow(InvariantViolation);
   await expect(memory.changeDisks(() => expect.unreachable())).rejects.toThrow(InvariantViolation);
   expect(asked.size).toBe(0);
-  await held.release();
+  await view.release();
   await expect(move()).rejects.toMatchObject({ code: "DRIVER_FAILED" });
 });
 
 test("no backup and no snapshot begins while a VM moves", async () => {
   const { memory, pause } = simulated({});
   pause.add("leaving");
-  await expect(memory.holdVolume(() => expect.unreachable())).rejects.toMatchObject({ code: "CONFLICT" });
+  await expect(memory.openView(() => expect.unreachable())).rejects.toMatchObject({ code: "CONFLICT" });
 });
 
 test("a backup right after a failed live migration waits until QEMU has removed the mirror", async () => {
   const { memory } = simulated({});
-  const disk = { release: () => Promise.resolve() } as HeldVolume;
+  const disk = { release: () => Promise.resolve() } as PointInTimeView;
   const order: string[] = [];
   const mirror = memory.mirrorDisk(new PassThrough(), signal, () => undefined).catch(() => order.push("mirror ended"));
   await nextTurn();
-  await memory.holdVolume(async () => (order.push("held"), disk));
+  await memory.openView(async () => (order.push("held"), disk));
   await mirror;
   expect(order).toEqual(["mirror ended", "held"]);
 });

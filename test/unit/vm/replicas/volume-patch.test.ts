@@ -20,7 +20,7 @@ import fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { isLastRound } from "../../../../src/node/worker/replicas/resync-rounds.ts";
 import type { RunDir } from "../../../../src/vm/driver.ts";
-import { holdStillVolume } from "../../../../src/vm/snapshots/held-volume.ts";
+import { openOfflineView } from "../../../../src/vm/snapshots/point-in-time-view.ts";
 import { keepVolume } from "../../../../src/vm/snapshots/kept-volume.ts";
 import { PatchDraft } from "../../../../src/vm/replicas/patch-draft.ts";
 import { blockExtents, chunkExtents, clusterBytes, writeEmptyImage } from "../../../../src/vm/replicas/patch-files.ts";
@@ -121,7 +121,7 @@ test("a power cut after any step leaves the former copy or the new one", async (
 const readers: Record<string, (dir: RunDir, copy: string) => Promise<string>> = {
   "a check, which precedes each move and backup": (dir, copy) => inspectVolume(dir).then(() => copy),
   "a start": (dir, copy) => requireVolume(dir, layout).then(() => copy),
-  "a clone": async (_dir, copy) => (await holdStillVolume(copy, () => false)).release().then(() => copy),
+  "a clone": async (_dir, copy) => (await openOfflineView(copy, () => false)).release().then(() => copy),
   "a snapshot that keeps the copy": async (dir) => snapshotPath(dir, (await keepVolume(dir, "kept", layout))!),
   "a restore, which keeps what it replaces": async (dir) => {
     writeFileSync(join(dir.path, "restored"), contentOf(7, 7, 7));
@@ -150,7 +150,7 @@ test.for(Object.entries(damages))(
     expect(await inspectVolume(dir)).toMatchObject({ kind: "unreadable", detail: expect.stringMatching(/resync/) });
     for (const use of [
       requireVolume(dir, layout),
-      holdStillVolume(copy, () => false),
+      openOfflineView(copy, () => false),
       keepVolume(dir, "kept", layout),
     ].map((it) => it.catch((error: unknown) => error)))
       expect(await use).toMatchObject({ code: "DISK_FAILED" });

@@ -16,7 +16,7 @@ test("a running VM is adopted, and not started again", () => {
 test("a guest that does not answer keeps no other VM from its adoption, and so from its lease", () => {
   const run = new Scenario();
   for (const vm of ["web", "db"]) run.ask(create(vm, { node: "n1" }));
-  run.held.add("ask-guest");
+  run.deferred.add("ask-guest");
   expect(run.restart(["web", "db"], found)).toEqual(["adopt", "trace AdoptVm 1", "adopt", "trace AdoptVm 1"]);
   run.succeed("ask-guest", false);
   expect(run.worker.isReady).toBe(false);
@@ -25,7 +25,7 @@ test("a guest that does not answer keeps no other VM from its adoption, and so f
 test("a VM that ends during its adoption does not keep the worker from its work", () => {
   const run = new Scenario();
   run.ask(create("web", { node: "n1" }));
-  run.held.add("ask-guest");
+  run.deferred.add("ask-guest");
   run.restart("web", found);
   run.end("web", exited("crash"));
   const lines = run.fail("ask-guest", "the VM does not run here any more", "WRONG_STATE");
@@ -35,7 +35,7 @@ test("a VM that ends during its adoption does not keep the worker from its work"
 test("no VM starts before the node has applied all committed entries", () => {
   const run = new Scenario();
   run.log.accept(create("web", { node: "n1" }));
-  run.held.add("catch-up");
+  run.deferred.add("catch-up");
   expect(run.restart("web", { kind: "absent" })).toEqual(["adopt"]);
   expect(run.succeed("catch-up").slice(0, 2)).toEqual(["trace LaunchVm 1", "launch"]);
 });
@@ -57,7 +57,7 @@ test("the end of a VM while its daemon was down is reported with its reason", ()
 
 test("a VM that the node learns to own only when it has caught up continues to run", () => {
   const run = new Scenario();
-  run.held.add("catch-up");
+  run.deferred.add("catch-up");
   run.restart("web", found);
   run.log.accept(create("web", { node: "n1" }));
   const lines = run.succeed("catch-up");
@@ -91,7 +91,7 @@ test("an adopted process loses its deadline when its VM is bound, but only under
 test("a bound VM that was renamed after the restored rows keeps its process", () => {
   const run = new Scenario("n1", bondLevel);
   run.log.accept(create("web", { node: "n1", failover: "never", start: false }));
-  run.held.add("catch-up");
+  run.deferred.add("catch-up");
   run.restart("web", { ...found, generation: 2, isFree: true });
   run.log.accept({ kind: "vm-rename", name: name("web"), newName: name("shop") });
   run.log.accept({ kind: "vm-start", name: name("shop") });

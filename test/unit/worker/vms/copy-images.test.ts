@@ -13,7 +13,7 @@ const withCopy = { node: "n1", diskMib: 8, driver: "qemu", replicas: 2 } as cons
 
 test("the worker of a copy fetches the image once for all VMs, with growing pauses, until it holds it", () => {
   const run = new Scenario("n2", takeoverLevel - 1);
-  run.held.add("keep-image");
+  run.deferred.add("keep-image");
   run.ask({ kind: "image-add", ...image, manifest: { kernel: blob, initrd: blob }, node: "n1" });
   expect(run.ask(create("db", { ...withCopy, image: image.name }))).toEqual(["keep-image"]);
   expect(run.ask(create("web", { ...withCopy, image: image.name }))).toEqual([]);
@@ -29,7 +29,7 @@ test("the worker of a copy fetches the image once for all VMs, with growing paus
 test("a worker fetches the kernel of a VM in Ceph as soon as it reaches the pool", () => {
   const run = new Scenario("n2", 7);
   const cluster = new SharedCluster(run.log);
-  run.held.add("keep-image");
+  run.deferred.add("keep-image");
   run.ask({ kind: "image-add", ...image, manifest: { kernel: blob, initrd: blob }, node: "n1" });
   run.ask(createDb({ image: image.name }));
   cluster.use(cluster.draft());
@@ -39,7 +39,7 @@ test("a worker fetches the kernel of a VM in Ceph as soon as it reaches the pool
 
 test("a copy leaves a worker that could not start the VM, but only for one that could", () => {
   const run = new Scenario("n1", takeoverLevel);
-  run.held.add("watch-link");
+  run.deferred.add("watch-link");
   run.ask(create("db", withCopy));
   const keeper = () => run.log.state.secondCopies.get(uuidFor("db"));
   const register = (node: string, cpus: number): Command => worker(node, { drivers: ["qemu"], cpus });

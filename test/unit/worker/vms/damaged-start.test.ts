@@ -10,7 +10,7 @@ const uuid = uuidFor("db");
 
 function startDamaged(level: number, replicas: number) {
   const run = new Scenario("n1", level);
-  run.held.add("watch-link");
+  run.deferred.add("watch-link");
   run.ask(create("db", { node: "n1", diskMib: 8, driver: "qemu", replicas }));
   run.ask({ kind: "vm-stop", name: db, force: true });
   run.results.set("check-volume", { kind: "truncated", detail: "its disk is truncated" });

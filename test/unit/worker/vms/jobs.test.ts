@@ -28,7 +28,7 @@ const grow = () => run.ask({ kind: "volume-grow", name: db, diskMib: 16 });
 const busy = (job: string) => `CONFLICT VM db is busy with another job: ${job}`;
 
 function askForMemory(): readonly string[] {
-  run.held.add("mirror-volume").add("send-memory");
+  run.deferred.add("mirror-volume").add("send-memory");
   run.ask({ kind: "vm-carry", name: db, to: "n2", disk: true });
   return run.handle({ kind: "memory-asked", question: { id: 1, name: db, uuid, move: vm().migration!.sinceIndex } });
 }
@@ -47,7 +47,7 @@ test("a resize during a backup reaches the guest when the backup has ended", () 
 });
 
 test("a resize during a launch waits for the process, and reaches the guest also without its client", () => {
-  run.held.add("launch");
+  run.deferred.add("launch");
   createVm();
   grow();
   expect(ask(1, "resize")).toEqual([]);
@@ -65,7 +65,7 @@ test("no backup or snapshot begins from the first step of a live migration until
   createVm();
   const refusals = () => [ask(1, "backup"), ask(2, "snapshot")].flat();
   const refused = Array(2).fill(`refuse-job: ${busy("live migration")}`);
-  run.held.add("fit-disks");
+  run.deferred.add("fit-disks");
   askForMemory();
   for (const step of ["fit-disks", "mirror-volume", "send-memory"] as const) {
     expect(refusals()).toEqual(refused);
@@ -99,7 +99,7 @@ test("a second backup waits a moment for a client that may have ended, and longe
 
 test("the wait for an adoption is limited, and names its cause", () => {
   createVm();
-  run.held.add("adopt");
+  run.deferred.add("adopt");
   run.restart("db", { kind: "absent" });
   expect([...ask(1, "console"), ...run.pass(59_999)]).toEqual([]);
   expect(run.pass(1)).toEqual([expect.stringMatching(/WRONG_STATE .* has not adopted the VM yet/)]);
@@ -138,7 +138,7 @@ test("delete-copy waits until the disk was restored", () => {
 test.each(wantedKinds)("a kill, the end of the lease and the exclusion of a copy do not wait for %s", (kind) => {
   const begin = (): void => {
     run = new Scenario("n1", newestLevel);
-    run.held.add("link-copy").add("watch-link");
+    run.deferred.add("link-copy").add("watch-link");
     createVm({ replicas: 2 });
     run.succeed("link-copy");
     // Also jobs that the table would not admit beside a guest.

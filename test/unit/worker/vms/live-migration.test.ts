@@ -12,7 +12,7 @@ const migratingVmOf = (run: Scenario): number => getVm(run.log.state, "web")?.mi
 /** Makes a worker with a VM that begins to move from n1 to n2. */
 function moving(self: string): Scenario {
   const run = new Scenario(self);
-  run.held.add("send-memory").add("fetch-memory");
+  run.deferred.add("send-memory").add("fetch-memory");
   run.ask(create("web", { node: "n1", driver: "qemu" }));
   if (self === "n2")
     for (const observed of ["starting", "running"] as const) run.log.accept(report("web", observed, 1));
@@ -73,7 +73,7 @@ test("a target that cannot receive the memory cancels the move and ends its proc
 /** The same for a VM with a disk. */
 function movingWithDisk(self: string): Scenario {
   const run = new Scenario(self, volumeLevel);
-  for (const kind of ["mirror-volume", "send-memory", "fetch-memory"] as const) run.held.add(kind);
+  for (const kind of ["mirror-volume", "send-memory", "fetch-memory"] as const) run.deferred.add(kind);
   run.log.accept(create("web", { node: "n1", driver: "qemu", diskMib: 100 }));
   run.log.accept({ kind: "volume-made", name: name("web"), uuid: uuidFor("web"), node: "n1", made: true });
   if (self === "n1") run.handle({ kind: "changed" });
@@ -163,10 +163,10 @@ test("the target reports the disk before it asks to become the owner, and one en
 test("a target whose process ends while it reports the disk leaves the guest at the source", () => {
   const run = movingWithDisk("n2");
   run.ask({ ...begin, disk: true });
-  run.held.add("submit");
+  run.deferred.add("submit");
   run.succeed("fetch-memory", { stillMs: 5, bytes: 1 });
   run.end("web", exited("lease-expired"));
-  run.held.delete("submit");
+  run.deferred.delete("submit");
   expect(run.succeed("submit", { ok: true, index: run.log.index, value: {} })).toEqual([
     "warn: the memory of a VM could not be received",
     "submit vm-keep",

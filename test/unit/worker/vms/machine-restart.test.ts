@@ -81,12 +81,12 @@ test("an attempt of a task is not repeated, wherever the machine restarted", () 
   const failed = "submit vm-report failed its machine restarted";
   run.ask(create("task/up", { node: "n1", ...task }));
   expect(run.restart("task/up", left(exited("unknown")))).toContain(failed);
-  run.held.add("await-guest");
+  run.deferred.add("await-guest");
   run.ask(create("task/starting", { node: "n1", ...task }));
   expect(run.restart("task/starting")).toContain("submit vm-report failed its run directory is gone");
-  run.held.add("submit");
+  run.deferred.add("submit");
   run.ask(create("task/launched", { node: "n1", ...task }));
-  run.held.delete("submit");
+  run.deferred.delete("submit");
   expect(run.restart("task/launched", left(exited("unknown")))).toContain(failed);
   expect(run.pass(600_000)).toEqual([]);
 });

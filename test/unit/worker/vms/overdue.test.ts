@@ -65,7 +65,7 @@ test("a guest is left running when its watchdog has had the kill budget since th
 
 test("a sighting says nothing about an entry that was applied while the driver looked", () => {
   const run = leased();
-  run.held.add("sight");
+  run.deferred.add("sight");
   sightAt(run, 46_000);
   run.ask({ kind: "vm-set", name: name("web"), settings: { priority: 3 } });
   const sighting = { aliveMs: 46_000, runs: true, untilMs: 1e9 };
@@ -94,7 +94,7 @@ test.each([
 test("the terms of a restart's old rows do not shorten the deadline that the earlier daemon has given", () => {
   const run = leased();
   run.nowMs = 60_000;
-  run.held.add("catch-up");
+  run.deferred.add("catch-up");
   run.restart("web", { ...found, sighting: { aliveMs: 60_000, runs: true, untilMs: 301_000, renewedMs: 1_000 } });
   const version = run.log.state.leases.get("n1")!.epoch;
   run.ask({ kind: "terms-set", node: "n1", version, ...terms, leaseMs: 300_000, usualMs: 20_000, by: "earlier" });
@@ -106,7 +106,7 @@ test("the terms of a restart's old rows do not shorten the deadline that the ear
 test("an adopted process that was overdue gets a line, also if the lease is renewed afterwards", () => {
   const run = leased();
   run.nowMs = 28_000;
-  run.held.add("catch-up");
+  run.deferred.add("catch-up");
   run.restart("web", { ...found, sighting: { aliveMs: 28_000, runs: true, untilMs: 1e9, renewedMs: 1_000 } });
   run.handle({ kind: "lease-renewed", untilMs: 48_000 });
   run.succeed("catch-up");
@@ -122,7 +122,7 @@ test("a process without a record gets a line", () => {
 test("the adoption goes on when the kernel has let go of a process that belongs to another worker", () => {
   const run = new Scenario("n1", evidenceTraceLevel);
   run.log.accept(create("web", { node: "n2" }));
-  run.held.add("stop");
+  run.deferred.add("stop");
   run.restart("web", found);
   run.fail("stop", "process 7 does not end after SIGKILL");
   run.end("web", exited("host-kill"));

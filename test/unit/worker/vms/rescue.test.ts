@@ -15,7 +15,7 @@ const failure = { kind: "disk-fault", uuid, fault: "failed" } as const;
 
 function running(level = rescueLevel, replicas = 2) {
   const run = new Scenario("n1", level);
-  run.held.add("watch-link");
+  run.deferred.add("watch-link");
   run.ask(create("db", { node: "n1", diskMib: 8, driver: "qemu", replicas }));
   const vm = () => getVm(run.log.state, "db")!;
   return { run, vm, advice: (fault: "failed" | "full") => textOf(faultAdvice(run.log.state, vm(), fault)) };

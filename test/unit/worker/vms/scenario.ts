@@ -34,7 +34,7 @@ export class Scenario {
   nowMs = 1_000;
   mayRun = true;
   /** Requests that wait until the test answers them. */
-  readonly held = new Set<Kind>();
+  readonly deferred = new Set<Kind>();
   /** The results of requests in this scenario. */
   readonly results = new Map<Kind, Result>();
   /** All trace lines and submitted commands so far. */
@@ -130,7 +130,7 @@ export class Scenario {
     if (effect.kind === "answer-writer") return void this.answers.set(effect.id, effect.outcome);
     if (!("id" in effect) || effect.kind === "cancel" || effect.kind === "grant-job" || "refusal" in effect) return;
     this.#open.set(effect.kind, effect.id);
-    if (this.held.has(effect.kind)) return;
+    if (this.deferred.has(effect.kind)) return;
     this.handle({ kind: "done", id: effect.id, result: this.#resultOf(effect) });
     if (effect.kind === "submit") this.handle({ kind: "changed" });
     const exit = exited("host-stop");

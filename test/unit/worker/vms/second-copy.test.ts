@@ -16,7 +16,7 @@ let started: readonly string[];
 
 beforeEach(() => {
   run = new Scenario("n1", 5);
-  run.held.add("link-copy").add("watch-link");
+  run.deferred.add("link-copy").add("watch-link");
   started = run.ask(create("db", { node: "n1", diskMib: 8, driver: "qemu", replicas: 2 }));
 });
 
@@ -28,11 +28,11 @@ test("the copy is excluded before the start, and reported only when it is linked
 
 test("a broken link stays until the exclusion is committed, and for ever if it is refused", () => {
   run.succeed("link-copy");
-  run.held.add("submit");
+  run.deferred.add("submit");
   expect(run.succeed("watch-link", "it hangs")).toEqual(["submit volume-exclude"]);
   expect(ofCopy(run.pass(60_000))).toEqual([]);
   expect(ofCopy(run.succeed("submit", { ok: false, index: 1, code: "CONFLICT", message: "other owner" }))).toEqual([]);
-  run.held.delete("submit");
+  run.deferred.delete("submit");
   expect(ofCopy(run.pass(500))).toEqual(["watch-link"]);
   expect(run.succeed("watch-link", "it hangs")).toEqual([
     "submit volume-exclude",
@@ -90,10 +90,10 @@ test("after an orderly end the copy is not excluded, unless it cannot be linked"
 
 test("a late answer to an exclusion does not unlink a later process", () => {
   run.succeed("link-copy");
-  run.held.add("submit");
+  run.deferred.add("submit");
   run.succeed("watch-link", "it hangs");
   const id = run.idOf("submit");
-  run.held.delete("submit");
+  run.deferred.delete("submit");
   run.end("db", exited("crash"));
   expect(ofCopy(run.ask({ kind: "vm-start", name: db }))).toEqual(["submit volume-exclude", "launch", "link-copy"]);
   expect(ofCopy(run.handle({ kind: "done", id, result: { ok: true, index: 1, value: {} } }))).toEqual([]);

@@ -54,7 +54,7 @@ class SharedScenario extends Scenario {
   }
 }
 
-const held: FoundVm = { kind: "running", name: "db", generation: 2, pid: 1, launchedMs: 0, isHeld: true };
+const paused: FoundVm = { kind: "running", name: "db", generation: 2, pid: 1, launchedMs: 0, awaitsAdmission: true };
 const fence = ["trace FenceWriters", "fence-writers", "trace WritersFenced", "submit writer-fence"];
 const admission = ["find-writers", "submit writer-admit", "trace AdmitWriter", "let-write"];
 const requests = (lines: readonly string[]): readonly string[] => lines.filter((line) => !line.startsWith("trace"));
@@ -85,7 +85,7 @@ describe("a start", () => {
   test("after a failover launches nothing before Ceph has confirmed the fence, and waits with the reason", () => {
     const scenario = new SharedScenario("n2").withGuestOnN1();
     scenario.cluster.failOver();
-    scenario.held.add("fence-writers");
+    scenario.deferred.add("fence-writers");
     scenario.changed();
     const { generation } = scenario.cluster.vm;
     for (let attempt = 0; attempt < 20; attempt += 1) {
@@ -104,7 +104,7 @@ describe("a start", () => {
   test("that waits for Ceph does not delay a stop", () => {
     const scenario = new SharedScenario("n2").withGuestOnN1();
     scenario.cluster.failOver();
-    scenario.held.add("fence-writers");
+    scenario.deferred.add("fence-writers");
     scenario.changed();
     expect(scenario.ask({ kind: "vm-stop", name: db, force: false })).toContain("submit vm-report stopped");
   });
@@ -113,11 +113,11 @@ describe("a start", () => {
     "does not fail with %s",
     (kind) => {
       const scenario = new SharedScenario().withVolume();
-      scenario.held.add(kind);
+      scenario.deferred.add(kind);
       scenario.start();
       expect(scenario.fail(kind, down, "POOL_UNAVAILABLE")).not.toContain("resume");
       expect(scenario.worker.poolWaits.get(uuid)).toBe(down);
-      scenario.held.clear();
+      scenario.deferred.clear();
       scenario.pass(500);
       expect(scenario.cluster.vm).toMatchObject({ observed: "running", failure: null });
     },
@@ -125,7 +125,7 @@ describe("a start", () => {
 
   test.each(["NO_LEADER", "NO_QUORUM"] as const)("does not fail with %s while it compares the image", (code) => {
     const scenario = new SharedScenario().withVolume();
-    scenario.held.add("check-volume");
+    scenario.deferred.add("check-volume");
     scenario.start();
     scenario.fail("check-volume", "no leader answers", code);
     expect(scenario.worker.poolWaits.get(uuid)).toBe("no leader answers");
@@ -133,7 +133,7 @@ describe("a start", () => {
 
   test("fails for a cause that is not Ceph, and drops the image that it has begun", () => {
     const scenario = new SharedScenario();
-    scenario.held.add("make-volume");
+    scenario.deferred.add("make-volume");
     scenario.ask(createDb());
     expect(scenario.fail("make-volume", "the image is damaged")).toContain("delete-image");
     expect(scenario.cluster.vm).toMatchObject({ observed: "failed", disk: "absent" });
@@ -142,7 +142,7 @@ describe("a start", () => {
 
   test("makes no further images while those of its former attempts cannot be deleted", () => {
     const scenario = new SharedScenario();
-    scenario.held.add("make-volume").add("delete-image");
+    scenario.deferred.add("make-volume").add("delete-image");
     scenario.ask(createDb());
     for (let attempt = 0; attempt < 5; attempt += 1) {
       scenario.fail("make-volume", down, "POOL_UNAVAILABLE");
@@ -153,18 +153,18 @@ describe("a start", () => {
 
   test("ends a process whose address is in doubt, and tries again", () => {
     const scenario = new SharedScenario().withVolume();
-    scenario.held.add("find-writers");
+    scenario.deferred.add("find-writers");
     scenario.start();
     const lines = scenario.fail("find-writers", "two clients have appeared");
     expect(requests(lines)).toEqual(["stop by force", "warn: a VM waits for its pool in Ceph"]);
-    scenario.held.clear();
+    scenario.deferred.clear();
     expect(scenario.pass(500)).toContain("launch");
     expect(scenario.cluster.vm.observed).toBe("running");
   });
 
   test("of a worker that was frozen before the admission lets nothing write", () => {
     const scenario = new SharedScenario().withVolume();
-    scenario.held.add("find-writers");
+    scenario.deferred.add("find-writers");
     scenario.start();
     scenario.cluster.failOver();
     const lines = scenario.succeed("find-writers", ["own:0/1"]);
@@ -206,10 +206,10 @@ describe("a start", () => {
 describe("a daemon that finds a held process", () => {
   test("ends it if its address was not committed", () => {
     const scenario = new SharedScenario().withVolume();
-    scenario.held.add("find-writers");
+    scenario.deferred.add("find-writers");
     scenario.start();
-    scenario.held.clear();
-    expect(requests(scenario.restart("db", held)).slice(0, 3)).toEqual(["adopt", "find-writers", "stop by force"]);
+    scenario.deferred.clear();
+    expect(requests(scenario.restart("db", paused)).slice(0, 3)).toEqual(["adopt", "find-writers", "stop by force"]);
     expect(scenario.cluster.volume.writers).toEqual([]);
     scenario.pass(500);
     expect(scenario.cluster.vm).toMatchObject({ observed: "running", generation: 3 });
@@ -217,10 +217,10 @@ describe("a daemon that finds a held process", () => {
 
   test("lets it run if its address was committed", () => {
     const scenario = new SharedScenario().withVolume();
-    scenario.held.add("let-write");
+    scenario.deferred.add("let-write");
     scenario.start();
-    scenario.held.clear();
-    const lines = requests(scenario.restart("db", held));
+    scenario.deferred.clear();
+    const lines = requests(scenario.restart("db", paused));
     expect(lines.slice(0, 4)).toEqual(["adopt", "find-writers", "let-write", "resume"]);
     expect(scenario.cluster.vm).toMatchObject({ observed: "running", generation: 2 });
   });
@@ -229,7 +229,7 @@ describe("a daemon that finds a held process", () => {
     const scenario = new SharedScenario().withVolume();
     scenario.log.accept({ kind: "vm-start", name: db });
     scenario.log.accept({ kind: "vm-stop", name: db, force: false });
-    expect(scenario.restart("db", held)).toContain("stop by force");
+    expect(scenario.restart("db", paused)).toContain("stop by force");
   });
 });
 
@@ -255,12 +255,12 @@ describe("the end of a writer", () => {
 
   test("that was killed is reported only when it is on the blocklist, but the stop does not wait for Ceph", () => {
     const scenario = running();
-    scenario.held.add("release-writers");
+    scenario.deferred.add("release-writers");
     expect(scenario.ask({ kind: "vm-stop", name: db, force: true })).toContain("trace FenceWriters");
     expect(scenario.pass(3_000)).toContain("submit vm-report stopped");
     scenario.fail("release-writers", down, "POOL_UNAVAILABLE");
     expect(scenario.cluster.volume.writers).toHaveLength(1);
-    scenario.held.clear();
+    scenario.deferred.clear();
     scenario.pass(5_000);
     expect(scenario.cluster.volume.writers).toEqual([]);
   });
@@ -275,7 +275,7 @@ describe("the end of a writer", () => {
 
   test("that is not certain leads to a fence before the next start", () => {
     const scenario = running();
-    scenario.held.add("confirm-end");
+    scenario.deferred.add("confirm-end");
     scenario.end("db", exited("crash"));
     scenario.fail("confirm-end", "the process still exists");
     scenario.results.set("find-writers", ["own:0/2"]);
@@ -306,7 +306,7 @@ describe("the target of a live migration", () => {
 
   test("gives up if it cannot be admitted, and the VM stays", () => {
     const scenario = new SharedScenario("n2").withGuestOnN1();
-    scenario.held.add("let-write");
+    scenario.deferred.add("let-write");
     scenario.ask({ kind: "vm-carry", name: db, to: "n2", disk: true });
     expect(scenario.fail("let-write", down, "POOL_UNAVAILABLE")).not.toContain("fetch-memory");
     expect(scenario.cluster.vm).toMatchObject({ owner: "n1", observed: "running" });
@@ -327,7 +327,7 @@ describe("an image", () => {
 
   test("that Ceph's trash protects stays listed, and is tried again only after an hour", () => {
     const scenario = new SharedScenario();
-    scenario.held.add("delete-image");
+    scenario.deferred.add("delete-image");
     scenario.log.accept({ kind: "shared-draft", uuid: "a", pool: big, node: "n1", diskMib: 1 });
     scenario.changed();
     scenario.fail("delete-image", "Ceph protects the image in its trash", "WRONG_STATE");
@@ -340,7 +340,7 @@ describe("an image", () => {
 
   test("that cannot be deleted does not hold up the others", () => {
     const scenario = new SharedScenario();
-    scenario.held.add("delete-image");
+    scenario.deferred.add("delete-image");
     for (const uuid of ["a", "b"])
       scenario.log.accept({ kind: "shared-draft", uuid, pool: big, node: "n1", diskMib: 1 });
     scenario.changed();
@@ -396,10 +396,10 @@ describe("what Ceph says before a turn", () => {
 
   function startedWith(survey: Partial<ImageSurvey>, level = 8): SharedScenario {
     const scenario = new SharedScenario("n1", level).withVolume();
-    scenario.held.add("read-notes");
+    scenario.deferred.add("read-notes");
     scenario.start();
     const { changedIndex } = scenario.cluster.vm;
-    scenario.held.clear();
+    scenario.deferred.clear();
     const disks = survey.disks && { disks: { ...survey.disks, changedIndex } };
     scenario.lastLines = scenario.succeed("read-notes", { addresses: [], ...survey, ...disks });
     return scenario;
@@ -443,13 +443,13 @@ describe("what Ceph says before a turn", () => {
     const scenario = new SharedScenario("n2").withGuestOnN1();
     scenario.cluster.failOver();
     scenario.cluster.fence("n2", ["n1:0/1"]);
-    scenario.held.add("fence-writers");
+    scenario.deferred.add("fence-writers");
     expect(requests(scenario.changed())).toEqual(["await-pool", "read-notes", "fence-writers"]);
   });
 
   test("a process whose cluster has lost the pool since is ended, and the VM says why", () => {
     const scenario = new SharedScenario().withVolume();
-    scenario.held.add("let-write");
+    scenario.deferred.add("let-write");
     scenario.start();
     expect(scenario.fail("let-write", "another cluster", "CONFLICT")).toContain("stop by force");
     expect(scenario.worker.poolWaits.get(uuid)).toBe("another cluster");

@@ -35,9 +35,9 @@ test.each(Object.keys(interruptions))("a VM that was ended by %s starts as a new
   const [reason, interrupt] = interruptions[cause]!;
   for (const isUp of [true, false]) {
     run = new Scenario("n1", startLevel);
-    if (!isUp) run.held.add("await-guest");
+    if (!isUp) run.deferred.add("await-guest");
     run.ask(create("web", { node: "n1", restart: never }));
-    run.held.clear();
+    run.deferred.clear();
     const lines = interrupt();
     expect(lines.indexOf("trace ReportVm 1 interrupted")).toBeGreaterThan(-1);
     expect(launches(lines)).toEqual(["trace LaunchVm 2"]);
@@ -48,10 +48,10 @@ test.each(Object.keys(interruptions))("a VM that was ended by %s starts as a new
 
 test("nothing starts until the entry is applied, and a stop that comes first holds", () => {
   run.ask(create("web", { node: "n1" }));
-  run.held.add("submit");
+  run.deferred.add("submit");
   expect(launches([...run.end("web", exited("lease-expired")), ...run.pass(60_000)])).toEqual([]);
   run.log.accept({ kind: "vm-stop", name: name("web"), force: false });
-  run.held.clear();
+  run.deferred.clear();
   const reply = run.log.run({
     kind: "vm-report",
     name: name("web"),
@@ -69,17 +69,17 @@ test("nothing starts until the entry is applied, and a stop that comes first hol
 });
 
 test("a process whose start no entry has reported counts, too", () => {
-  run.held.add("submit");
+  run.deferred.add("submit");
   run.ask(create("web", { node: "n1" }));
-  run.held.clear();
+  run.deferred.clear();
   expect(launches(run.restart("web", left("unknown")))).toEqual(["trace LaunchVm 2"]);
   expect(reasons()).toEqual(["it ended while it started"]);
 });
 
 test("a late report of an earlier daemon is noticed before the launch", () => {
-  run.held.add("bring-image");
+  run.deferred.add("bring-image");
   run.ask(create("web", { node: "n1" }));
-  run.held.clear();
+  run.deferred.clear();
   run.log.accept({
     kind: "vm-report",
     name: name("web"),
@@ -94,7 +94,7 @@ test("a late report of an earlier daemon is noticed before the launch", () => {
 });
 
 test("a program that exits while it starts and its daemon is away follows its restart policy", () => {
-  run.held.add("await-guest");
+  run.deferred.add("await-guest");
   run.ask(create("web", { node: "n1", restart: never }));
   expect(launches(run.restart("web", left("exited", 3)))).toEqual([]);
   expect(web()).toMatchObject({ generation: 1, observed: "failed", exit: { code: 3 } });
@@ -115,7 +115,7 @@ test("a resume does not boot a VM that has lost its memory without a word", () =
 });
 
 test("a guest that reboots without coming up fails at its boot deadline, over all of its generations", () => {
-  run.held.add("await-guest");
+  run.deferred.add("await-guest");
   run.ask(create("web", { node: "n1", bootDeadlineMs: 10_000 }));
   for (let boots = 0; boots < 20 && web().observed !== "failed"; boots++) {
     run.pass(4_000);

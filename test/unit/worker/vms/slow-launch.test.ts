@@ -7,7 +7,7 @@ import { Scenario } from "./scenario.ts";
 test("a renewal of the lease goes to a launch in progress, and not to one that has failed", () => {
   const run = new Scenario();
   run.handle({ kind: "lease-renewed", untilMs: 20_000 });
-  run.held.add("launch");
+  run.deferred.add("launch");
   run.ask(create("web", { node: "n1" }));
   expect(() => run.idOf("renew")).toThrow("nothing waits");
 

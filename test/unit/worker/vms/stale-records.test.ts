@@ -17,7 +17,7 @@ function running(self = "n1"): Scenario {
 test("the end of a VM that is renamed during its adoption has the new name", () => {
   const run = running();
   run.ask({ kind: "vm-stop", name: web, force: true });
-  run.held.add("adopt");
+  run.deferred.add("adopt");
   run.restart("web", { kind: "absent" });
   run.ask(rename);
   run.succeed("adopt", { kind: "ended", generation: 1, exit: exited("host-kill"), wasUp: true });
@@ -26,7 +26,7 @@ test("the end of a VM that is renamed during its adoption has the new name", () 
 
 test("a report about a VM that is renamed while its process ends has the new name, like its line", () => {
   const run = running();
-  run.held.add("stop").add("submit");
+  run.deferred.add("stop").add("submit");
   run.ask({ kind: "vm-stop", name: web, force: true });
   const { uuid, generation } = run.log.state.vms.get(web)!;
   // An earlier daemon has sent this report.
@@ -44,7 +44,7 @@ test("a report about a VM that is renamed while its process ends has the new nam
 
 test("a pause that a newer request has overtaken has no line", () => {
   const run = running();
-  run.held.add("pause");
+  run.deferred.add("pause");
   run.ask({ kind: "vm-pause", name: web });
   run.ask({ kind: "vm-resume", name: web });
   const lines = run.succeed("pause");
@@ -54,7 +54,7 @@ test("a pause that a newer request has overtaken has no line", () => {
 
 test("a process that ends while it is paused is not called paused", () => {
   const run = running();
-  run.held.add("pause");
+  run.deferred.add("pause");
   run.ask({ kind: "vm-pause", name: web });
   run.end("web", exited("crash"));
   expect(run.succeed("pause").find((line) => line.startsWith("trace"))).toBe("trace ReportVm 2 failed");
@@ -63,7 +63,7 @@ test("a process that ends while it is paused is not called paused", () => {
 test("a process that ends while it is resumed is not called starting", () => {
   const run = running();
   run.ask({ kind: "vm-pause", name: web });
-  run.held.add("ask-guest");
+  run.deferred.add("ask-guest");
   run.ask({ kind: "vm-resume", name: web });
   run.end("web", exited("crash"));
   expect(run.succeed("ask-guest", false).find((line) => line.startsWith("trace"))).toBe("trace ReportVm 3 failed");
@@ -75,7 +75,7 @@ test("no process waits for the memory of a move that has ended while its image w
   const { uuid, generation } = run.log.state.vms.get(web)!;
   const report = { kind: "vm-report", name: web, uuid, node: "n1", generation, observed: "running" } as const;
   run.ask({ ...report, exit: null, failure: null });
-  run.held.add("bring-image");
+  run.deferred.add("bring-image");
   run.ask({ kind: "vm-carry", name: web, to: "n2" });
   run.log.accept({ kind: "vm-stop", name: web, force: true });
   expect(run.succeed("bring-image")).toEqual([]);

@@ -24,11 +24,11 @@ const kills = () => eventsAfter(run.log.state, 0, 100).events.filter(({ what }) 
 
 /** Lets the guest ignore the command for `ms`, after which the driver kills it. */
 function ignore(command: Command, ms: number): readonly string[] {
-  run.held.add("stop");
+  run.deferred.add("stop");
   run.ask(command);
   run.pass(ms);
   run.end("db", exited("host-kill"));
-  run.held.clear();
+  run.deferred.clear();
   return run.succeed("stop");
 }
 
@@ -91,7 +91,7 @@ test("below level 7, the setting is refused and no kill is reported", () => {
 
 test.each([stop, restart])("a forced $kind ends a long shutdown at once, and blames no timeout", (command) => {
   start();
-  run.held.add("stop");
+  run.deferred.add("stop");
   run.ask(stop);
   const first = run.idOf("stop");
   expect(stopsIn(run.ask({ ...command, force: true }))).toEqual(["stop by force"]);
@@ -102,14 +102,14 @@ test.each([stop, restart])("a forced $kind ends a long shutdown at once, and bla
 
 test("the end of the lease does not wait for the stop timeout", () => {
   start();
-  run.held.add("stop");
+  run.deferred.add("stop");
   run.ask(stop);
   expect(stopsIn(run.handle({ kind: "lease-ended" }))).toEqual(["stop by force"]);
 });
 
 test.each([stop, restart, migrate])("a shorter grace period hastens the shutdown that $kind has begun", (command) => {
   start();
-  run.held.add("stop");
+  run.deferred.add("stop");
   run.ask(command);
   run.pass(5_000);
   expect(stopsIn(run.ask({ ...stop, graceMs: 600_000 }))).toEqual([]);
@@ -119,7 +119,7 @@ test.each([stop, restart, migrate])("a shorter grace period hastens the shutdown
 
 test("the time for a start begins after the stop timeout of a restart", () => {
   start({ stopTimeoutMs: 600_000 });
-  run.held.add("stop");
+  run.deferred.add("stop");
   run.ask(restart);
   const book = new ReservationBook(new Pace(1_000));
   const hasLapsed = (nowMs: number): boolean =>

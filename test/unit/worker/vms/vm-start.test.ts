@@ -41,7 +41,7 @@ test("a VM is not started without a lease, and starts as soon as there is one", 
 });
 
 test("a VM that is stopped during the check of its disk is not started, and has no trace line of a start", () => {
-  run.held.add("check-volume");
+  run.deferred.add("check-volume");
   expect(run.ask(create("web", { node: "n1" }))).toEqual([]);
   expect(run.ask(stop("web"))).toEqual([]);
   expect(run.succeed("check-volume")).toEqual(["trace ReportVm 2 stopped", "submit vm-report stopped"]);
@@ -49,14 +49,14 @@ test("a VM that is stopped during the check of its disk is not started, and has 
 
 test("a forced stop does not wait for a graceful one in progress", () => {
   run.ask(create("web", { node: "n1" }));
-  run.held.add("stop");
+  run.deferred.add("stop");
   expect(run.ask(stop("web"))).toEqual(["trace StopVm 2", "stop within 30000 ms"]);
   expect(run.ask(stop("web", true))).toEqual(["stop by force"]);
   expect(run.pass(1_000)).toEqual([]);
 });
 
 test("a guest that is not ready in time is ended and reported as failed", () => {
-  run.held.add("await-guest");
+  run.deferred.add("await-guest");
   run.ask(create("web", { node: "n1" }));
   expect(run.fail("await-guest", "the guest did not come up")).toEqual([
     "stop by force",
@@ -68,7 +68,7 @@ test("a guest that is not ready in time is ended and reported as failed", () => 
 });
 
 test("a program that ends during its start is reported with its exit code", () => {
-  run.held.add("await-guest");
+  run.deferred.add("await-guest");
   run.ask(create("service/web", { node: "n1", run: { argv: ["web"] } }));
   expect(run.end("service/web", exited("exited", 3), false)).toEqual([
     "trace VmEnded exited",
@@ -105,7 +105,7 @@ test("a guest is started again after each reboot", () => {
 });
 
 test("a guest that reboots before it is ready must be ready by its boot deadline", () => {
-  run.held.add("await-guest");
+  run.deferred.add("await-guest");
   run.ask(create("web", { node: "n1" }));
   const reboot = () => run.end("web", exited("guest-reset", 0), false);
   expect(reboot()).toContain("launch");
@@ -116,7 +116,7 @@ test("a guest that reboots before it is ready must be ready by its boot deadline
 });
 
 test("an attempt of a task that ended while the daemon was down is reported, and not run again", () => {
-  run.held.add("await-guest");
+  run.deferred.add("await-guest");
   run.ask(create("task/report", { node: "n1", run: { argv: ["report"] }, timeoutMs: 5_000 }));
   const ended = { kind: "ended", generation: 1, exit: exited("exited", 0), wasUp: true } as const;
   expect(run.restart("task/report", ended)).toEqual([
@@ -146,7 +146,7 @@ test("an attempt of a task ends when its time since the launch is over, also aft
 
 test("a deletion does not wait for a graceful stop in progress, and nothing else shortens that", () => {
   run.ask(create("web", { node: "n1" }));
-  run.held.add("stop");
+  run.deferred.add("stop");
   expect(run.ask({ kind: "vm-stop", name: name("web"), force: false })).toContain("stop within 30000 ms");
   expect(run.pass(1_000)).toEqual([]);
   expect(run.ask({ kind: "vm-delete", name: name("web") })).toEqual(["stop by force"]);
@@ -156,14 +156,14 @@ test("the end of the lease stops each VM once, except those that are bound to th
   run = new Scenario("n1", bondLevel);
   run.ask(create("web", { node: "n1" }));
   run.ask(create("bound", { node: "n1", failover: "never" }));
-  run.held.add("stop");
+  run.deferred.add("stop");
   run.mayRun = false;
   expect(run.handle({ kind: "lease-ended" })).toEqual(["stop by force"]);
   expect(run.handle({ kind: "lease-ended" })).toEqual([]);
 });
 
 test("no process is launched if the lease has ended during the check of its disk", () => {
-  run.held.add("check-volume");
+  run.deferred.add("check-volume");
   run.ask(create("web", { node: "n1", diskMib: 8 }));
   run.mayRun = false;
   expect(run.succeed("check-volume")).not.toContain("launch");

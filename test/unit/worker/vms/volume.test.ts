@@ -41,14 +41,14 @@ test("a disk is created and reported before the first start of its VM, and must 
   const first = run.ask(create("db", { node: "n1", diskMib: 8 }));
   expect(first.slice(0, 4)).toEqual(["make-volume", "submit volume-made", "trace LaunchVm 1", "launch"]);
   run.ask({ kind: "vm-stop", name: db, force: false });
-  run.held.add("check-volume");
+  run.deferred.add("check-volume");
   expect(run.ask({ kind: "vm-start", name: db })).toEqual([]);
   expect(run.fail("check-volume", "its disk is missing")).toContain("submit vm-report failed its disk is missing");
 });
 
 test("a running guest gets the disks that the state decides, also after a failure", () => {
   run.ask(create("db", { driver: "qemu", node: "n1", diskMib: 8 }));
-  run.held.add("fit-disks");
+  run.deferred.add("fit-disks");
   expect(run.ask({ kind: "volume-add", name: db, disk: { name: "data", diskMib: 8 } })).toEqual(["fit-disks"]);
   expect(run.fail("fit-disks", "a backup reads the disk")).toEqual([]);
   expect(run.pass(1_000)).toEqual(["fit-disks"]);
@@ -58,7 +58,7 @@ test("a running guest gets the disks that the state decides, also after a failur
 });
 
 test("a VM does not start before the report about its disk is committed", () => {
-  run.held.add("submit");
+  run.deferred.add("submit");
   expect(run.ask(create("db", { node: "n1", diskMib: 8 }))).toEqual(["make-volume", "submit volume-made"]);
 });
 
@@ -141,7 +141,7 @@ test("a worker neither copies a disk nor deletes its copy for another worker", (
 });
 
 test("a VM does not start if the report about its disk is refused", () => {
-  run.held.add("submit");
+  run.deferred.add("submit");
   run.ask(create("db", { node: "n1", diskMib: 8 }));
   expect(run.succeed("submit", { ok: false, index: 0, code: "CONFLICT", message: "moved" })).not.toContain("launch");
 });

@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import { broughtSource, pendingReturns } from "../../../../../src/machine/decisions/disks/brought-disk.ts";
 import { pendingMigrations } from "../../../../../src/machine/decisions/migrations/migration.ts";
 import type { Command } from "../../../../../src/machine/model/commands.ts";
-import { isHeldBack, viewOf } from "../../../../../src/machine/state/former-disks.ts";
+import { isStartBlocked, viewOf } from "../../../../../src/machine/state/former-disks.ts";
 import { applyMembers, applyRecovery } from "../../../../../src/machine/state/group-events.ts";
 import { requiredAction } from "../../../../../src/machine/state/required-actions.ts";
 import { digest, rowsOf, stateFromRows } from "../../../../../src/machine/state/state.ts";
@@ -220,7 +220,7 @@ describe("a VM of the recovered node", () => {
       if (requiredAction(story.vm) === "stop") log.accept(report("db", "stopped", story.vm.generation, { node: "n1" }));
     }
     expect(pendingReturns(log.state)).toEqual([]);
-    return isHeldBack(log.state, story.vm) ? null : story.vm.owner;
+    return isStartBlocked(log.state, story.vm) ? null : story.vm.owner;
   }
 
   const afterFailover = { view: viewAfter(failOver) };

@@ -9,7 +9,7 @@ import { UserError } from "../../../../../src/base/errors.ts";
 import type { DaemonConfig } from "../../../../../src/node/host/config.ts";
 import type { VmRecord } from "../../../../../src/machine/model/records.ts";
 import { openRunDirectories } from "../../../../../src/node/host/run-directories.ts";
-import { HeldVolumes } from "../../../../../src/node/worker/backups/held-volumes.ts";
+import { PointInTimeViews } from "../../../../../src/node/worker/backups/point-in-time-views.ts";
 import { IncomingVolumes } from "../../../../../src/node/worker/backups/incoming-volumes.ts";
 import { startedWorker } from "../job-worker.ts";
 
@@ -21,7 +21,7 @@ const running = {
   released: 0,
   reads: 0,
   failRead: (): void => undefined,
-  async holdVolume() {
+  async openView() {
     return {
       bytes: 5 * mebibyte,
       read: (place: number): Promise<Buffer> => {
@@ -44,9 +44,9 @@ async function worker() {
     dialNode: () => null,
   };
   const { vms, options } = await startedWorker(given, { uuid: source, handle: running });
-  const held = new HeldVolumes(options, vms);
-  const disks = new IncomingVolumes(options, held);
-  return { held, disks, uuid: randomUUID(), vms: () => readdirSync(join(root, "vms")) };
+  const views = new PointInTimeViews(options, vms);
+  const disks = new IncomingVolumes(options, views);
+  return { held: views, disks, uuid: randomUUID(), vms: () => readdirSync(join(root, "vms")) };
 }
 
 /** Begins to receive an empty disk of 5 MiB. `vms` lists the run directories. */
@@ -84,18 +84,18 @@ test("a worker reports how much of a held disk it has copied; when that fails, i
   const { held, disks, uuid, vms } = await worker();
   const end = new AbortController();
   const spec = { name: "db", driver: "qemu", diskMib: 5 };
-  const holding = held.hold({ spec, uuid: source, disk: "made" } as unknown as VmRecord, {
+  const opening = held.openView({ spec, uuid: source, disk: "made" } as unknown as VmRecord, {
     user: "",
     signal: end.signal,
   });
-  const like = (await holding.next()).value?.id ?? "";
+  const like = (await opening.next()).value?.id ?? "";
   const awaited = { uuid, bytes: 5 * mebibyte, dataBytes: 0, like, likeNodeId: "n1", copies: true };
   const copying = disks.receive(awaited, end.signal);
   await expect.poll(async () => (await copying.next()).value).toEqual({ copied: 3 * mebibyte });
   expect(vms()).toEqual([`${uuid}.incoming`]);
   // The user interrupts the command, which ends both streams. The disk is released after the last read.
   end.abort();
-  const released = holding.return(undefined);
+  const released = opening.return(undefined);
   expect(running.released).toBe(0);
   running.failRead();
   await expect(copying.next()).rejects.toMatchObject({

@@ -8,7 +8,7 @@ import { expect, onTestFinished, test } from "vitest";
 import type { VmRecord } from "../../../../../src/machine/model/records.ts";
 import type { DaemonConfig } from "../../../../../src/node/host/config.ts";
 import { openRunDirectories } from "../../../../../src/node/host/run-directories.ts";
-import { HeldVolumes } from "../../../../../src/node/worker/backups/held-volumes.ts";
+import { PointInTimeViews } from "../../../../../src/node/worker/backups/point-in-time-views.ts";
 import { Snapshots } from "../../../../../src/node/worker/backups/snapshots.ts";
 import { startedWorker } from "../job-worker.ts";
 
@@ -17,7 +17,7 @@ test("of two snapshots at the same time, one is refused and the other is complet
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
   const runs = openRunDirectories({ dataDir: root } as DaemonConfig);
   const { vms } = await startedWorker({ runs });
-  const snapshots = new Snapshots({ self: "n1", runs } as never, vms, new HeldVolumes({ self: "n1", runs }, vms));
+  const snapshots = new Snapshots({ self: "n1", runs } as never, vms, new PointInTimeViews({ self: "n1", runs }, vms));
   const vm = { uuid: randomUUID(), spec: { name: "db", driver: "qemu", diskMib: 3 } } as unknown as VmRecord;
   const { path } = runs.of(vm.uuid);
   const content = randomBytes(3 * 1024 * 1024);
@@ -35,13 +35,13 @@ test("the snapshot of a running VM ends when its machine shuts down, and leaves 
   const root = mkdtempSync(join(tmpdir(), "blixard-snapshots-"));
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
   const runs = openRunDirectories({ dataDir: root } as DaemonConfig);
-  let holds = 0;
+  let opened = 0;
   const read = async (): Promise<Buffer> => (executor.handle({ kind: "leaving" }), randomBytes(2 ** 20));
-  const holdVolume = async () => (holds++, { bytes: 3 * 2 ** 20, read, release: async () => void holds-- });
+  const openView = async () => (opened++, { bytes: 3 * 2 ** 20, read, release: async () => void opened-- });
   const uuid = randomUUID();
-  const { vms, executor } = await startedWorker({ runs }, { uuid, handle: { holdVolume } });
-  const held = new HeldVolumes({ self: "n1", runs }, vms);
-  const snapshots = new Snapshots({ self: "n1", runs } as never, vms, held);
+  const { vms, executor } = await startedWorker({ runs }, { uuid, handle: { openView } });
+  const views = new PointInTimeViews({ self: "n1", runs }, vms);
+  const snapshots = new Snapshots({ self: "n1", runs } as never, vms, views);
   const vm = { uuid, spec: { name: "db", driver: "qemu", diskMib: 3 } } as unknown as VmRecord;
   mkdirSync(runs.of(vm.uuid).path, { recursive: true });
 
@@ -49,5 +49,5 @@ test("the snapshot of a running VM ends when its machine shuts down, and leaves 
     await expect(snapshots.create(vm, name, () => undefined, { user: "" })).rejects.toThrow(
       /the machine of .* shuts down/,
     );
-  expect([holds, await snapshots.list(vm.uuid)]).toEqual([0, []]);
+  expect([opened, await snapshots.list(vm.uuid)]).toEqual([0, []]);
 });

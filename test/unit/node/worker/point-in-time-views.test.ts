@@ -8,10 +8,10 @@ import type { VmRecord } from "../../../../src/machine/model/records.ts";
 import type { DaemonConfig } from "../../../../src/node/host/config.ts";
 import { openRunDirectories } from "../../../../src/node/host/run-directories.ts";
 import { freeDeletedDisks } from "../../../../src/node/worker/disks/deleted-disks.ts";
-import { HeldVolumes } from "../../../../src/node/worker/backups/held-volumes.ts";
+import { PointInTimeViews } from "../../../../src/node/worker/backups/point-in-time-views.ts";
 import { Snapshots } from "../../../../src/node/worker/backups/snapshots.ts";
 import { FileVolume } from "../../../../src/vm/volumes/file-volume.ts";
-import { type HeldVolume, holdStillVolume } from "../../../../src/vm/snapshots/held-volume.ts";
+import { type PointInTimeView, openOfflineView } from "../../../../src/vm/snapshots/point-in-time-view.ts";
 import { FileGrowth } from "../../../../src/vm/qemu/disks/file-growth.ts";
 import { Qmp } from "../../../../src/vm/qemu/qmp-commands.ts";
 import { skipWithout } from "../../../optional-programs.ts";
@@ -40,33 +40,36 @@ async function workerWith(layout: object, changed?: Uint8Array) {
   mkdirSync(dir.path, { recursive: true });
   const path = makeSparse(join(dir.path, "disk.raw"), sizeMib, texts);
   const reads: number[] = [];
-  const holdVolume = async (): Promise<HeldVolume> => {
-    const held = await holdStillVolume(path, () => false);
-    return { ...held, changed: changed!, read: (place, total) => (reads.push(place), held.read(place, total)) };
+  const openView = async (): Promise<PointInTimeView> => {
+    const view = await openOfflineView(path, () => false);
+    return { ...view, changed: changed!, read: (place, total) => (reads.push(place), view.read(place, total)) };
   };
-  const { vms, options } = await startedWorker({ runs }, changed && { uuid, handle: { holdVolume } });
+  const { vms, options } = await startedWorker({ runs }, changed && { uuid, handle: { openView } });
   Object.assign(vms.disks, { findBeforeUse: async () => null });
-  const held = new HeldVolumes(options, vms);
+  const views = new PointInTimeViews(options, vms);
   const vm = { uuid, owner: "n1", disk: "made", spec: { name: "db", driver: "qemu", ...layout } } as VmRecord;
   const over = new AbortController();
   const client = { user: "", signal: over.signal };
 
   /** Returns the chunks with data that a backup gets of these sections. */
-  async function chunksOf(hold: ReturnType<HeldVolumes["hold"]>, sections = [[0, sizeMib]]): Promise<number[]> {
-    const { id } = (await hold.next()).value;
-    onTestFinished(async () => void (await hold.return(undefined)));
+  async function chunksOf(
+    opening: ReturnType<PointInTimeViews["openView"]>,
+    sections = [[0, sizeMib]],
+  ): Promise<number[]> {
+    const { id } = (await opening.next()).value;
+    onTestFinished(async () => void (await opening.return(undefined)));
     const found: number[] = [];
     for (const [start = 0, until = 0] of sections)
       for (let first = start; first < until;) {
         const sparse = { until, places: [], hashes: Buffer.alloc(0) };
-        for await (const piece of held.read({ id, nodeId: "n1", first, hashes: Buffer.alloc(0), sparse })) {
+        for await (const piece of views.read({ id, nodeId: "n1", first, hashes: Buffer.alloc(0), sparse })) {
           if (piece.kind === "chunk") found.push(piece.place!);
           if (piece.kind === "end") first = piece.place!;
         }
       }
     return found;
   }
-  return { dir, path, vm, vms, options, held, client, reads, chunksOf };
+  return { dir, path, vm, vms, options, held: views, client, reads, chunksOf };
 }
 
 test("the chunks that QEMU has marked are read without a search for holes", async () => {
@@ -78,12 +81,12 @@ test("the chunks that QEMU has marked are read without a search for holes", asyn
     [100, 102],
     [5_000, 5_001],
   ];
-  expect([await chunksOf(held.hold(vm, client), sections), searches()]).toEqual([[100, 5_000], 0]);
+  expect([await chunksOf(held.openView(vm, client), sections), searches()]).toEqual([[100, 5_000], 0]);
 });
 
 test("free space that a guest has discarded is marked, but not read", async () => {
   const { vm, held, client, reads, chunksOf } = await workerWith({ diskMib: sizeMib }, Buffer.alloc(sizeMib / 8, 255));
-  expect(await chunksOf(held.hold(vm, client))).toEqual(places);
+  expect(await chunksOf(held.openView(vm, client))).toEqual(places);
   expect(reads.length).toBeLessThan(100);
 });
 
@@ -98,8 +101,8 @@ test("QEMU knows which disks were deleted, so their ranges are freed without a s
 
 test("a deleted disk that is not freed yet is in no backup, clone or snapshot", async () => {
   const { dir, vm, vms, options, held, client, chunksOf } = await workerWith(afterDeletion);
-  expect(await chunksOf(held.hold(vm, client))).toEqual([0, 8_000]);
-  expect(await chunksOf(held.holdCopy(vm, client))).toEqual([0, 8_000]);
+  expect(await chunksOf(held.openView(vm, client))).toEqual([0, 8_000]);
+  expect(await chunksOf(held.openCopyView(vm, client))).toEqual([0, 8_000]);
   await new Snapshots(options, vms, held).create(vm, "later", () => undefined, client);
   expect(textsAt(join(dir.path, "snapshots/later.raw"), places)).toEqual(withoutDeleted);
 });
@@ -114,7 +117,7 @@ test("a file that is being read, or is also a snapshot, is freed later", async (
   linkSync(path, join(dir.path, "snapshots/kept.raw"));
   expect(await free()).toEqual([false, texts]);
   const volume = new FileVolume(dir);
-  expect(await chunksOf(held.holdSnapshot(vm, volume, "kept", afterDeletion, client.signal))).toEqual([0, 8_000]);
+  expect(await chunksOf(held.openSnapshotView(vm, volume, "kept", afterDeletion, client.signal))).toEqual([0, 8_000]);
   await volume.removeSnapshot("kept");
   expect(await free()).toEqual([true, withoutDeleted]);
 });

@@ -6,16 +6,16 @@ import { dirname, join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { afterAll, beforeEach, expect, test } from "vitest";
 import { PeriodFiles } from "../../../../src/checks/period-files.ts";
-import { type HeldTrace, traceCopies } from "../../../../src/trace/archive/held-file.ts";
-import { HeldStore } from "../../../../src/trace/archive/held-store.ts";
-import { HeldSurvey } from "../../../../src/trace/archive/held-survey.ts";
+import { type StoredTrace, traceCopies } from "../../../../src/trace/archive/stored-file.ts";
+import { TraceStore } from "../../../../src/trace/archive/trace-store.ts";
+import { StoredFileSurvey } from "../../../../src/trace/archive/stored-file-survey.ts";
 import { compressFile } from "../../../../src/trace/writing/compression.ts";
 import { findRuns } from "../../../../src/trace/reading/trace-files.ts";
 
 const root = mkdtempSync(join(tmpdir(), "blixard-held-"));
 const dataDir = join(root, "data");
-const store = new HeldStore(dataDir);
-const survey = new HeldSurvey(
+const store = new TraceStore(dataDir);
+const survey = new StoredFileSurvey(
   { list: ({ closedOnly }) => store.list(closedOnly), read: ({ path, offset }) => store.read(path, offset) },
   60_000,
   new AbortController().signal,
@@ -46,11 +46,11 @@ function put(path: string, content: string | Buffer): string {
 
 const first = "trace-000001-0001.jsonl";
 const second = "trace-000001-0002.jsonl";
-const held = async (closedOnly: string[] = []) => (await survey.list(["a"], closedOnly)).traces;
-const ranges = (files: readonly HeldTrace[]): string[] =>
+const stored = async (closedOnly: string[] = []) => (await survey.list(["a"], closedOnly)).traces;
+const ranges = (files: readonly StoredTrace[]): string[] =>
   files.map(({ node, firstSeq, lastSeq }) => `${node} ${firstSeq}-${lastSeq}`).sort();
 
-async function content(file: HeldTrace, offset = 0): Promise<string> {
+async function content(file: StoredTrace, offset = 0): Promise<string> {
   const pieces: Uint8Array[] = [];
   for await (const { data } of store.read(file.path, offset)) pieces.push(data);
   return gunzipSync(Buffer.concat(pieces)).toString();
@@ -66,9 +66,9 @@ test("it lists its own files and the copies of the check, with the complete line
   put(`traces/${second}`, `${lines("a", 5, 7)}{"cut`);
   put(`checkpoints/traces/b-1/${first}.gz`, gzipSync(`${lines("b", 1, 3)}{"cut`));
   put(`checkpoints/traces/c-1/${first}.gz`, "damaged\n");
-  const files = await held();
+  const files = await stored();
   expect(ranges(files)).toEqual(["a 1-4", "a 5-7", "b 1-3"]);
-  expect(ranges(await held(["a", "b"]))).toEqual(["a 1-4"]);
+  expect(ranges(await stored(["a", "b"]))).toEqual(["a 1-4"]);
   for (const file of files) expect(await content(file)).toBe(lines(file.node, file.firstSeq, file.lastSeq));
   const copy = files.find(({ node }) => node === "b")!;
   expect(await content(copy, 30)).toBe(lines("b", 1, 3).slice(30));
@@ -100,12 +100,12 @@ const expected = {
 
 test("a file in the archive is listed with its time, sent on, and hidden from a check of the data directory", async () => {
   expect(await store.add(expected, sent(gzipSync(lines("x", 1, 50))))).toBe(true);
-  const [file] = await held(["x"]);
+  const [file] = await stored(["x"]);
   expect(file).toMatchObject({ node: "x", file: first, firstSeq: 1, lastSeq: 50, timeMs: 7000 });
   expect(await content(file!)).toBe(lines("x", 1, 50));
   expect(findRuns([dataDir])).toEqual([]);
   await store.remove([file!.path], []);
-  expect(await held()).toEqual([]);
+  expect(await stored()).toEqual([]);
 });
 
 test("the archive refuses a file that is damaged, cut or of another node", async () => {
@@ -125,17 +125,17 @@ test("the copies that the check has made of a former member go after a week", as
     if (node !== "recent") utimesSync(path, old, old);
   }
   await store.remove([], ["member"]);
-  expect(ranges(await held())).toEqual(["member 1-3", "recent 1-3"]);
+  expect(ranges(await stored())).toEqual(["member 1-3", "recent 1-3"]);
 });
 
 test("a period takes the next copy of a damaged file, and drops the lines that a power cut has taken back", async () => {
   await store.add(expected, sent(gzipSync(lines("x", 1, 50))));
   await store.add({ ...expected, file: second, firstSeq: 40, lastSeq: 60 }, sent(gzipSync(lines("x", 40, 60))));
-  const offers = await held();
+  const offers = await stored();
   const damaged = join(dataDir, offers.find(({ file }) => file === first)!.path);
   writeFileSync(damaged, readFileSync(damaged).fill(0, 200, 210));
   put(`checkpoints/traces/x/${first}.gz`, gzipSync(lines("x", 1, 45)));
-  const copy = (await held()).filter(({ path }) => path.startsWith("checkpoints"));
+  const copy = (await stored()).filter(({ path }) => path.startsWith("checkpoints"));
   const directory = join(dataDir, "period");
   mkdirSync(directory);
   const files = new PeriodFiles(directory, () => 0, Infinity);

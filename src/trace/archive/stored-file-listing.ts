@@ -1,4 +1,6 @@
-/** Lists the files that a member holds (`held-file.ts`). A file that cannot be read is left out. Blocks the thread. */
+/**
+ * Lists the files that a member holds (`stored-file.ts`). A file that cannot be read is left out. Blocks the thread.
+ */
 
 import { existsSync, fstatSync, readdirSync, readSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -24,20 +26,20 @@ import {
   parseArchivedTrace,
 } from "./archive-paths.ts";
 import { extentOf } from "./file-extent.ts";
-import type { HeldCheckpoint, HeldFiles, HeldTrace } from "./held-file.ts";
+import type { StoredCheckpoint, StoredFiles, StoredTrace } from "./stored-file.ts";
 
 /** A reader waits for each part only for a limited time. */
 const filesInPart = 200;
 
 /** The last file of the nodes in `closedOnly` is left out, unless it is in the archive. */
-export function* heldFiles(dataDir: string, closedOnly: readonly string[]): Generator<HeldFiles, void, undefined> {
+export function* storedFiles(dataDir: string, closedOnly: readonly string[]): Generator<StoredFiles, void, undefined> {
   const copies = directoriesIn(dataDir, checkCopies);
   for (const directory of [ownTraces, ...copies]) yield* inParts(growingTrace(dataDir, directory, closedOnly));
   yield { traces: [], checkpoints: recentCheckpoints(dataDir) };
   yield* archivedFiles(dataDir);
 }
 
-export function* archivedFiles(dataDir: string): Generator<HeldFiles, void, undefined> {
+export function* archivedFiles(dataDir: string): Generator<StoredFiles, void, undefined> {
   for (const directory of directoriesIn(dataDir, archivedTraces)) yield* inParts(archivedTrace(dataDir, directory));
   const checkpoints = namesIn(join(dataDir, archivedCheckpoints)).flatMap((name) => {
     const path = join(archivedCheckpoints, name);
@@ -62,8 +64,8 @@ export function headerOf(path: string): TraceHeader | undefined {
   });
 }
 
-function* inParts(traces: Iterable<HeldTrace | undefined>): Generator<HeldFiles, void, undefined> {
-  let part: HeldTrace[] = [];
+function* inParts(traces: Iterable<StoredTrace | undefined>): Generator<StoredFiles, void, undefined> {
+  let part: StoredTrace[] = [];
   for (const trace of traces) {
     if (trace !== undefined) part.push(trace);
     if (part.length < filesInPart) continue;
@@ -73,7 +75,7 @@ function* inParts(traces: Iterable<HeldTrace | undefined>): Generator<HeldFiles,
   yield { traces: part, checkpoints: [] };
 }
 
-function* archivedTrace(dataDir: string, directory: string): Generator<HeldTrace | undefined> {
+function* archivedTrace(dataDir: string, directory: string): Generator<StoredTrace | undefined> {
   for (const name of namesIn(join(dataDir, directory))) {
     const path = join(directory, name);
     const named = parseArchivedTrace(name);
@@ -87,7 +89,7 @@ function* growingTrace(
   dataDir: string,
   directory: string,
   closedOnly: readonly string[],
-): Generator<HeldTrace | undefined> {
+): Generator<StoredTrace | undefined> {
   const place = join(dataDir, directory);
   const files = ifReadable(() => traceFilesIn(place)) ?? [];
   // A copy of a file is incomplete if its node has removed it meanwhile.
@@ -108,8 +110,8 @@ function described(
   dataDir: string,
   path: string,
   { node, name, seq: firstSeq, clock: firstClock }: TraceHeader,
-  content: Pick<HeldTrace, "file" | "lastSeq">,
-): HeldTrace {
+  content: Pick<StoredTrace, "file" | "lastSeq">,
+): StoredTrace {
   return inEitherForm(join(dataDir, path), (found) => {
     const { size, mtimeMs } = statSync(found);
     const bytes = found.endsWith(compressedSuffix) ? size : Math.ceil(size / compressionRatio);
@@ -126,10 +128,10 @@ function lastSeqOf(path: string): number {
 }
 
 /** A checkpoint is written, or copied from another member, after all lines that it covers. */
-function recentCheckpoints(dataDir: string): readonly HeldCheckpoint[] {
+function recentCheckpoints(dataDir: string): readonly StoredCheckpoint[] {
   return checkpointFiles(join(dataDir, lastCheckpoints)).flatMap((name) => {
     const path = join(lastCheckpoints, name);
-    const read = (descriptor: number): HeldCheckpoint | undefined => {
+    const read = (descriptor: number): StoredCheckpoint | undefined => {
       const beginning = Buffer.alloc(checkpointBeginning("0".repeat(64)).length);
       readSync(descriptor, beginning);
       const [hash] = /[0-9a-f]{64}/.exec(beginning.toString()) ?? [];

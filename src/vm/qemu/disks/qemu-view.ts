@@ -19,7 +19,7 @@ import { commonHoles, findHoles, type FoundHoles, Holes } from "../../../system/
 import { chunkBytes, lengthOf, nextDataBy } from "../../volumes/chunk-reader.ts";
 import { freeAt, sparedBytes } from "../../volumes/volume-transfer.ts";
 import type { RunDir } from "../../driver.ts";
-import type { HeldVolume } from "../../snapshots/held-volume.ts";
+import type { PointInTimeView } from "../../snapshots/point-in-time-view.ts";
 import { connectIn, volumeDirectory, volumeName, volumePath } from "../../run-directory.ts";
 import { blockNodes, rangesIn } from "./block-nodes.ts";
 import { NbdClient } from "../../volumes/nbd-client.ts";
@@ -31,8 +31,8 @@ import { grant, ownPath } from "../../confinement/confined-directory.ts";
 const nodes = { volume: volumeNode, copies: "held-copies", filter: "held-filter", held: "held" } as const;
 const device = "/machine/peripheral/disk";
 /** Socket of the NBD server in the run directory. */
-export const heldSocket = "held.sock";
-const files = { copies: "held.raw", socket: heldSocket } as const;
+export const viewSocket = "held.sock";
+const files = { copies: "held.raw", socket: viewSocket } as const;
 const roomCheckMs = 100;
 /** QEMU refuses to remove a node until the last request of its export has ended. */
 const removal = { attempts: 50, pauseMs: 100 } as const;
@@ -43,29 +43,29 @@ const removal = { attempts: 50, pauseMs: 100 } as const;
 const clusterBytes = 64 * 1024;
 
 /** `atPoint` runs `hold` while the file systems in the guest are frozen, if possible. */
-export async function holdRunningVolume(
+export async function openQemuView(
   dir: RunDir,
   qmp: Qmp,
-  atPoint: (hold: () => Promise<void>) => Promise<void>,
-): Promise<HeldVolume> {
-  const hold = new QemuHold(dir, qmp);
-  await hold.release(); // an attempt that failed may have left something
+  atPoint: (capture: () => Promise<void>) => Promise<void>,
+): Promise<PointInTimeView> {
+  const view = new QemuView(dir, qmp);
+  await view.release(); // an attempt that failed may have left something
   try {
-    await hold.prepare();
-    await atPoint(() => hold.start());
-    return await hold.open();
+    await view.prepare();
+    await atPoint(() => view.start());
+    return await view.open();
   } catch (error) {
-    await hold.release();
+    await view.release();
     throw error;
   }
 }
 
 /** Releases a volume that a former daemon held. Otherwise the temporary file would grow for as long as the VM runs. */
-export async function releaseFormerHold(dir: RunDir, qmp: Qmp): Promise<void> {
-  if ((await blockNodes(qmp)).has(nodes.filter)) await new QemuHold(dir, qmp).release();
+export async function releaseFormerView(dir: RunDir, qmp: Qmp): Promise<void> {
+  if ((await blockNodes(qmp)).has(nodes.filter)) await new QemuView(dir, qmp).release();
 }
 
-class QemuHold {
+class QemuView {
   readonly #dir: RunDir;
   readonly #qmp: Qmp;
   /** The volume and the temporary file, in this order. They are open only for the search for holes. */
@@ -107,7 +107,7 @@ class QemuHold {
     await attach(this.#qmp, nodes.filter);
   }
 
-  async open(): Promise<HeldVolume> {
+  async open(): Promise<PointInTimeView> {
     await this.#qmp.must("blockdev-add", { driver: "snapshot-access", "node-name": nodes.held, file: nodes.filter });
     const path = ownPath(this.#dir, files.socket);
     await this.#qmp.must("nbd-server-start", { addr: { type: "unix", data: { path } } });

@@ -4,7 +4,7 @@ import { rm } from "node:fs/promises";
 
 import { gapsOf, type Volume } from "../../machine/model/disks/volume-layout.ts";
 import { chunkBytes, lengthOf, zeros } from "../volumes/chunk-reader.ts";
-import type { HeldVolume } from "./held-volume.ts";
+import type { PointInTimeView } from "./point-in-time-view.ts";
 import { punchGaps } from "../volumes/volume-fitting.ts";
 import { isZero } from "../volumes/volume-transfer.ts";
 
@@ -12,27 +12,27 @@ import { isZero } from "../volumes/volume-transfer.ts";
 const toleratedZeroChunks = 64;
 
 /** Shows the ranges of deleted disks as holes, also if their worker has not freed them yet. */
-export function withoutDeletedDisks<Held extends HeldVolume>(held: Held, layout: Volume): Held {
-  const gaps = gapsOf(layout, held.bytes / chunkBytes);
-  if (gaps.length === 0) return held;
+export function withoutDeletedDisks<View extends PointInTimeView>(view: View, layout: Volume): View {
+  const gaps = gapsOf(layout, view.bytes / chunkBytes);
+  if (gaps.length === 0) return view;
   const endOfGap = (place: number): number | undefined => {
     const gap = gaps.find(({ offsetMib, diskMib }) => offsetMib <= place && place < offsetMib + diskMib);
     return gap && gap.offsetMib + gap.diskMib;
   };
-  const read: HeldVolume["read"] = async (place, total) =>
-    endOfGap(place) === undefined ? held.read(place, total) : zeros.subarray(0, lengthOf(place, total));
+  const read: PointInTimeView["read"] = async (place, total) =>
+    endOfGap(place) === undefined ? view.read(place, total) : zeros.subarray(0, lengthOf(place, total));
   const nextData = async (from: number): Promise<number> => {
     const place = endOfGap(from) ?? from;
-    const found = (await held.nextData?.(place)) ?? place;
+    const found = (await view.nextData?.(place)) ?? place;
     return endOfGap(found) === undefined ? found : nextData(found);
   };
   const shareTo = async (path: string): Promise<boolean> => {
-    if ((await held.shareTo?.(path)) !== true) return false;
+    if ((await view.shareTo?.(path)) !== true) return false;
     if (await punchGaps(path, gaps)) return true;
     await rm(path);
     return false;
   };
-  return { ...held, read, nextData, ...(held.shareTo && { shareTo }) };
+  return { ...view, read, nextData, ...(view.shareTo && { shareTo }) };
 }
 
 /**
@@ -40,18 +40,18 @@ export function withoutDeletedDisks<Held extends HeldVolume>(held: Held, layout:
  * (`system/holes.ts`). A discard marks chunks, too, such as all free space after `fstrim`. So the search is used while
  * most of the chunks that were read are zeros.
  */
-export function guidedByMarks<Held extends HeldVolume>(held: Held): Held {
-  const { changed, nextData } = held;
-  if (changed === undefined || nextData === undefined) return held;
+export function guidedByMarks<View extends PointInTimeView>(view: View): View {
+  const { changed, nextData } = view;
+  if (changed === undefined || nextData === undefined) return view;
   const isMarked = (place: number): boolean => ((changed[place >> 3] ?? 0) & (1 << (place & 7))) !== 0;
   let surplusOfZeros = 0;
   return {
-    ...held,
+    ...view,
     async read(place, total) {
-      const chunk = await held.read(place, total);
+      const chunk = await view.read(place, total);
       surplusOfZeros += isZero(chunk) ? 1 : -1;
       return chunk;
     },
     nextData: async (place) => (isMarked(place) && surplusOfZeros < toleratedZeroChunks ? place : nextData(place)),
-  } satisfies HeldVolume;
+  } satisfies PointInTimeView;
 }

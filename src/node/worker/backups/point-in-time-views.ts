@@ -18,8 +18,8 @@ import type { Grant } from "../../../shell/job-grants.ts";
 import { volumePath } from "../../../vm/run-directory.ts";
 import { FileVolume } from "../../../vm/volumes/file-volume.ts";
 import type { Freeze } from "../../../vm/guests/freeze-result.ts";
-import { guidedByMarks, withoutDeletedDisks } from "../../../vm/snapshots/held-reading.ts";
-import type { HeldVolume, WriteTracking } from "../../../vm/snapshots/held-volume.ts";
+import { guidedByMarks, withoutDeletedDisks } from "../../../vm/snapshots/view-reading.ts";
+import type { PointInTimeView, WriteTracking } from "../../../vm/snapshots/point-in-time-view.ts";
 import { canShare } from "../../../vm/snapshots/shared-file.ts";
 import { volumeOf } from "../../../vm/volumes/volume-choice.ts";
 import type { VolumeStore } from "../../../vm/volumes/volume-store.ts";
@@ -39,16 +39,16 @@ type Series = Pick<HoldDiskRequest, "series" | "since">;
 
 type Reader = JobClient & { readonly signal: AbortSignal };
 
-interface Held {
-  readonly volume: HeldVolume;
+interface OpenView {
+  readonly volume: PointInTimeView;
   /** A volume has one buffer, so reads run one after another. */
   readonly reads: SerialQueue;
 }
 
-export class HeldVolumes {
+export class PointInTimeViews {
   readonly #options: Pick<ExecutorOptions, "self" | "runs">;
   readonly #vms: LocalVms;
-  readonly #held = new Map<string, Held>();
+  readonly #views = new Map<string, OpenView>();
   /** The holds that the shutdown of the machine has ended. */
   readonly #cancelled = new Set<string>();
 
@@ -58,7 +58,7 @@ export class HeldVolumes {
   }
 
   /** Holds the volume of a VM whose owner is this worker, until the client has gone. */
-  async *hold(
+  async *openView(
     vm: VmRecord,
     client: Reader,
     { series, since }: Series = { series: "", since: "" },
@@ -89,7 +89,7 @@ export class HeldVolumes {
   }
 
   /** Holds the copy of the volume of a VM that this worker keeps, while the VM is elsewhere. */
-  async *holdCopy(vm: VmRecord, client: Reader): AsyncGenerator<Init<HeldDisk>> {
+  async *openCopyView(vm: VmRecord, client: Reader): AsyncGenerator<Init<HeldDisk>> {
     const { self: nodeId, runs } = this.#options;
     const id = randomUUID();
     const described = { id, nodeId, uuid: vm.uuid, spec: JSON.stringify(withNextSettings(vm).spec) };
@@ -97,15 +97,15 @@ export class HeldVolumes {
     try {
       const copy = new FileVolume(runs.of(vm.uuid));
       await this.#vms.disks.requireIntact(vm.uuid, copy);
-      const held = withoutDeletedDisks(await this.#holdAtRest(vm.uuid, copy), vm.spec);
-      yield* this.#serve(id, held, described, client.signal, grant);
+      const view = withoutDeletedDisks(await this.#openViewAtRest(vm.uuid, copy), vm.spec);
+      yield* this.#serve(id, view, described, client.signal, grant);
     } finally {
       grant.end();
     }
   }
 
   /** Holds a snapshot of `volume`. It never changes, so this is no job. `layout` has its disks. */
-  async *holdSnapshot(
+  async *openSnapshotView(
     vm: VmRecord,
     volume: VolumeStore,
     snapshot: string,
@@ -125,25 +125,25 @@ export class HeldVolumes {
       snapshot,
       spec: JSON.stringify(isUsable ? { ...withoutDisks, ...layout } : spec),
     };
-    const held = await volume.holdSnapshot(snapshot);
-    yield* this.#serve(id, isUsable ? withoutDeletedDisks(held, layout) : held, described, signal);
+    const view = await volume.openSnapshotView(snapshot);
+    yield* this.#serve(id, isUsable ? withoutDeletedDisks(view, layout) : view, described, signal);
   }
 
-  #holdAtRest(uuid: string, volume: VolumeStore, tracking?: WriteTracking): Promise<HeldVolume> {
+  #openViewAtRest(uuid: string, volume: VolumeStore, tracking?: WriteTracking): Promise<PointInTimeView> {
     const isInUse = (): boolean => this.#vms.hasJob(uuid, "run", "start", "delete", "restore", "resync");
-    return volume.hold(isInUse, tracking);
+    return volume.openView(isInUse, tracking);
   }
 
   async *#serve(
     id: string,
-    volume: HeldVolume & Partial<Freeze>,
+    volume: PointInTimeView & Partial<Freeze>,
     described: Init<HeldDisk> & { readonly uuid: string },
     signal: AbortSignal,
     grant?: Grant,
   ): AsyncGenerator<Init<HeldDisk>> {
     const { frozen = false, warning = "" } = volume;
     const reads = new SerialQueue();
-    this.#held.set(id, { volume, reads });
+    this.#views.set(id, { volume, reads });
     try {
       yield {
         ...described,
@@ -156,13 +156,13 @@ export class HeldVolumes {
     } finally {
       grant?.noteEnding();
       if (grant?.cancelled.aborted === true) this.#cancelled.add(id);
-      this.#held.delete(id);
+      this.#views.delete(id);
       await reads.settled();
       await volume.release();
     }
   }
 
-  async #canShare(uuid: string, volume: HeldVolume): Promise<boolean> {
+  async #canShare(uuid: string, volume: PointInTimeView): Promise<boolean> {
     const { runs } = this.#options;
     return volume.shareTo !== undefined && canShare(dirname(volumePath(runs.of(uuid))));
   }
@@ -171,13 +171,17 @@ export class HeldVolumes {
    * Runs `work` with the volume that is held as `id`, or with undefined if there is none. The volume is not released
    * before `work` has ended.
    */
-  async use<T>(id: string, work: (volume: HeldVolume | undefined) => Promise<T>): Promise<T> {
-    const held = this.#held.get(id);
-    return held === undefined ? work(undefined) : held.reads.run(() => work(held.volume));
+  async use<T>(id: string, work: (volume: PointInTimeView | undefined) => Promise<T>): Promise<T> {
+    const view = this.#views.get(id);
+    return view === undefined ? work(undefined) : view.reads.run(() => work(view.volume));
   }
 
   /** Holds the volume of a VM until the result is released. */
-  async open(vm: VmRecord, grant: VmGrant<"backup">, tracking?: WriteTracking): Promise<HeldVolume & Partial<Freeze>> {
+  async open(
+    vm: VmRecord,
+    grant: VmGrant<"backup">,
+    tracking?: WriteTracking,
+  ): Promise<PointInTimeView & Partial<Freeze>> {
     const { disks } = this.#vms;
     await disks.requireIntact(vm.uuid);
     const volume = withoutDeletedDisks(guidedByMarks(await this.#openUnchecked(vm, grant, tracking)), vm.spec);
@@ -207,28 +211,28 @@ export class HeldVolumes {
     const { self, runs } = this.#options;
     // Track changes only for `qemu`: no other driver takes over the saved dirty bitmaps before it starts a guest.
     if (handle === undefined)
-      return this.#holdAtRest(uuid, volumeOf(runs.of(uuid)), spec.driver === "qemu" ? tracking : undefined);
-    if (handle.holdVolume === undefined)
+      return this.#openViewAtRest(uuid, volumeOf(runs.of(uuid)), spec.driver === "qemu" ? tracking : undefined);
+    if (handle.openView === undefined)
       throw new UserError("WRONG_STATE", `${titleOf(spec.name)} runs, so its disk changes while it is read`, {
         node: self,
         next: `Stop it first: \`blixard vm stop ${spec.name}\`.`,
       });
-    return handle.holdVolume(tracking);
+    return handle.openView(tracking);
   }
 
   /** Sends the chunks of a section that differ from those of the caller. */
   async *read(request: HeldDiskRequest): AsyncGenerator<Init<VmDiskPiece>> {
     const { id } = request;
-    const held = this.#held.get(id);
-    if (held === undefined)
+    const view = this.#views.get(id);
+    if (view === undefined)
       throw new UserError("CONFLICT", `the hold on the disk has ended${this.#cancelled.has(id) ? leavingText : ""}`, {
         node: this.#options.self,
         next: "Run the command again.",
       });
-    const end = await held.reads.takeTurn();
+    const end = await view.reads.takeTurn();
     try {
-      for await (const piece of sectionOf(held.volume, held.volume.bytes, request)) {
-        if (piece.kind === "end") await held.volume.check();
+      for await (const piece of sectionOf(view.volume, view.volume.bytes, request)) {
+        if (piece.kind === "end") await view.volume.check();
         yield piece;
       }
     } catch (error) {

@@ -8,7 +8,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { hangMs } from "../../../../../src/base/time-limits.ts";
 import type * as copyOfDisk from "../../../../../src/vm/volumes/volume-transfer.ts";
 import { sparedBytes } from "../../../../../src/vm/volumes/volume-transfer.ts";
-import { holdRunningVolume } from "../../../../../src/vm/qemu/disks/qemu-hold.ts";
+import { openQemuView } from "../../../../../src/vm/qemu/disks/qemu-view.ts";
 import { Qmp } from "../../../../../src/vm/qemu/qmp-commands.ts";
 
 const bytes = 4 * 1024 * 1024;
@@ -75,7 +75,7 @@ function serveZeros(socket: Socket, hangs: () => boolean): void {
 
 test("a held disk is released before the log of the daemon runs out of space", async () => {
   const vm = runningVm();
-  const disk = await holdRunningVolume(vm, vm.qmp, (take) => take());
+  const disk = await openQemuView(vm, vm.qmp, (take) => take());
   expect(await disk.read(0, bytes)).toHaveLength(1024 * 1024);
   expect(vm.drive()).toBe("held-filter");
   room.bytes = sparedBytes - 1;
@@ -90,7 +90,7 @@ test("a held disk is released before the log of the daemon runs out of space", a
 
 test("several disks are held at once, by the node between them and their volume", async () => {
   const vm = runningVm("range-0", ["top", "front", "range-0"]);
-  const disk = await holdRunningVolume(vm, vm.qmp, (take) => take());
+  const disk = await openQemuView(vm, vm.qmp, (take) => take());
   expect(vm.files).toEqual(["top", "held-filter"]);
   await disk.release();
   expect(vm.files.at(-1)).toBe("top");
@@ -100,16 +100,16 @@ test("several disks are held at once, by the node between them and their volume"
 test("the disk of a running VM is not held if there is too little space", async () => {
   const vm = runningVm();
   room.bytes = sparedBytes - 1;
-  const hold = vi.fn<(take: () => Promise<void>) => Promise<void>>();
-  await expect(holdRunningVolume(vm, vm.qmp, hold)).rejects.toThrow("no free space for what the VM overwrites");
-  expect(hold).not.toHaveBeenCalled();
+  const capture = vi.fn<(take: () => Promise<void>) => Promise<void>>();
+  await expect(openQemuView(vm, vm.qmp, capture)).rejects.toThrow("no free space for what the VM overwrites");
+  expect(capture).not.toHaveBeenCalled();
   expect(existsSync(join(vm.path, "held.raw"))).toBe(false);
   expect(readdirSync(vm.path)).toEqual(["disk.raw"]);
 });
 
 test("a QEMU that hangs does not block the release of a disk", async () => {
   const vm = runningVm();
-  const disk = await holdRunningVolume(vm, vm.qmp, (take) => take());
+  const disk = await openQemuView(vm, vm.qmp, (take) => take());
   onTestFinished(() => void vi.useRealTimers());
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   const ignored = vm.hang();

@@ -35,7 +35,7 @@ export interface BackupMarks {
   arrive(marks: Uint8Array): Promise<void>;
 }
 
-export interface HeldVolume extends ChunkSource {
+export interface PointInTimeView extends ChunkSource {
   readonly bytes: number;
   /** A bit for each chunk, which is set if the chunk may differ from the hold `since`. Absent if that is not known. */
   readonly changed?: Uint8Array;
@@ -50,11 +50,11 @@ export interface HeldVolume extends ChunkSource {
   release(): Promise<void>;
 }
 
-/** Runs `hold` while the file systems in the guest are frozen, if possible. */
-export type AtPoint = (hold: () => Promise<void>) => Promise<void>;
+/** Runs `capture` while the file systems in the guest are frozen, if possible. */
+export type AtPoint = (capture: () => Promise<void>) => Promise<void>;
 
 /** Holds the volume of a VM that does not run. `isInUse` returns whether it runs now. */
-export async function holdStillVolume(path: string, isInUse: () => boolean): Promise<HeldVolume> {
+export async function openOfflineView(path: string, isInUse: () => boolean): Promise<PointInTimeView> {
   await completePatch(path);
   await syncVolume(path);
   const before = await stat(path, { bigint: true });
@@ -80,10 +80,10 @@ export function startedMeanwhile(): UserError {
 }
 
 /**
- * Holds the volume of a running VM by a copy that shares its blocks. `atPoint` runs `hold` while the file systems in
+ * Holds the volume of a running VM by a copy that shares its blocks. `atPoint` runs `capture` while the file systems in
  * the guest are frozen, if possible. Returns null if the file system cannot share the blocks of this file.
  */
-export async function holdSharedVolume(path: string, atPoint: AtPoint): Promise<HeldVolume | null> {
+export async function openReflinkView(path: string, atPoint: AtPoint): Promise<PointInTimeView | null> {
   if (!(await canShare(dirname(path)))) return null;
   const copy = join(dirname(path), "held.copy");
   await rm(copy, { force: true }); // a former daemon may have left it

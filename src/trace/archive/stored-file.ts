@@ -13,7 +13,7 @@ import { isBefore, parseTraceFileName, type TraceFileName } from "../trace-file-
 
 export const archiveDirectory = "trace-archive";
 
-export interface HeldTrace {
+export interface StoredTrace {
   /** Below the data directory of the holder. */
   readonly path: string;
   /** The id and the name of the node that has written the file. */
@@ -30,7 +30,7 @@ export interface HeldTrace {
   readonly timeMs: number;
 }
 
-export interface HeldCheckpoint {
+export interface StoredCheckpoint {
   readonly path: string;
   readonly hash: string;
   readonly bytes: number;
@@ -38,17 +38,17 @@ export interface HeldCheckpoint {
   readonly timeMs: number;
 }
 
-export interface HeldFiles {
-  readonly traces: readonly HeldTrace[];
-  readonly checkpoints: readonly HeldCheckpoint[];
+export interface StoredFiles {
+  readonly traces: readonly StoredTrace[];
+  readonly checkpoints: readonly StoredCheckpoint[];
 }
 
 /** A file with the id of the member that holds it. */
 export type Offer<File> = File & { readonly holder: string };
 
 export interface Offers {
-  readonly traces: readonly Offer<HeldTrace>[];
-  readonly checkpoints: readonly Offer<HeldCheckpoint>[];
+  readonly traces: readonly Offer<StoredTrace>[];
+  readonly checkpoints: readonly Offer<StoredCheckpoint>[];
 }
 
 /** The copies of one file, the best one first. */
@@ -59,16 +59,18 @@ export function isInArchive({ path }: { readonly path: string }): boolean {
 }
 
 /** Ids, names of files and hashes that another machine has sent become parts of paths. */
-export function isWellFormed(held: HeldTrace | HeldCheckpoint): boolean {
-  if ("hash" in held) return /^[0-9a-f]{64}$/.test(held.hash);
-  return /^[\w-]{1,64}$/.test(held.node) && held.file.endsWith(".jsonl") && parseTraceFileName(held.file) !== undefined;
+export function isWellFormed(stored: StoredTrace | StoredCheckpoint): boolean {
+  if ("hash" in stored) return /^[0-9a-f]{64}$/.test(stored.hash);
+  return (
+    /^[\w-]{1,64}$/.test(stored.node) && stored.file.endsWith(".jsonl") && parseTraceFileName(stored.file) !== undefined
+  );
 }
 
 /**
  * Groups the offers by the original file, and sorts the groups by node and age. The best copy has most lines. Among
  * equal ones it has the earliest time, which is closest to that of the original.
  */
-export function traceCopies(offers: readonly Offer<HeldTrace>[]): readonly Copies<HeldTrace>[] {
+export function traceCopies(offers: readonly Offer<StoredTrace>[]): readonly Copies<StoredTrace>[] {
   const sorted = offers.toSorted((a, b) => b.lastSeq - a.lastSeq || a.timeMs - b.timeMs);
   return grouped(sorted, ({ node, file }) => `${node} ${file}`).sort(
     ([a], [b]) => a.node.localeCompare(b.node) || compareFiles(a.file, b.file),
@@ -76,7 +78,7 @@ export function traceCopies(offers: readonly Offer<HeldTrace>[]): readonly Copie
 }
 
 /** Groups the offers by hash, and sorts the groups by age. Each begins with its earliest time. */
-export function checkpointCopies(offers: readonly Offer<HeldCheckpoint>[]): readonly Copies<HeldCheckpoint>[] {
+export function checkpointCopies(offers: readonly Offer<StoredCheckpoint>[]): readonly Copies<StoredCheckpoint>[] {
   return grouped(
     offers.toSorted((a, b) => a.timeMs - b.timeMs),
     ({ hash }) => hash,

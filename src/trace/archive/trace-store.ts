@@ -1,4 +1,4 @@
-/** The files that this member holds (`held-file.ts`). All work on them is done in a thread. */
+/** The files that this member holds (`stored-file.ts`). All work on them is done in a thread. */
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -7,20 +7,20 @@ import { startThreadBeside } from "../../system/start-thread.ts";
 import { ThreadSteps } from "../thread-steps.ts";
 import type { TracePiece } from "../transfer/trace-pieces.ts";
 import { isOffered } from "./archive-paths.ts";
-import { archiveDirectory, type HeldCheckpoint, type HeldFiles, type HeldTrace } from "./held-file.ts";
+import { archiveDirectory, type StoredCheckpoint, type StoredFiles, type StoredTrace } from "./stored-file.ts";
 
 export type StoreTask =
   | { readonly kind: "list"; readonly closedOnly: readonly string[] }
   | { readonly kind: "list-archive" }
   | { readonly kind: "read"; readonly path: string; readonly offset: number }
   | { readonly kind: "receive"; readonly data: Uint8Array; readonly isFirst: boolean }
-  | { readonly kind: "admit"; readonly expected: HeldTrace | HeldCheckpoint }
+  | { readonly kind: "admit"; readonly expected: StoredTrace | StoredCheckpoint }
   | { readonly kind: "remove"; readonly paths: readonly string[]; readonly members: readonly string[] };
 
 /** An error of the disk of this member, as opposed to one of a member that sends a file. */
 export class StoreError extends UserError {}
 
-export class HeldStore {
+export class TraceStore {
   readonly #dataDir: string;
   readonly #steps: ThreadSteps<StoreTask>;
 
@@ -40,11 +40,11 @@ export class HeldStore {
   }
 
   /** The last file of the nodes in `closedOnly` is left out, unless it is in the archive. */
-  list(closedOnly: readonly string[]): AsyncIterable<HeldFiles> {
+  list(closedOnly: readonly string[]): AsyncIterable<StoredFiles> {
     return this.#steps.run({ kind: "list", closedOnly });
   }
 
-  listArchive(): AsyncIterable<HeldFiles> {
+  listArchive(): AsyncIterable<StoredFiles> {
     return this.#steps.run({ kind: "list-archive" });
   }
 
@@ -60,7 +60,10 @@ export class HeldStore {
    * Adds a file to the archive. Calls must not overlap. Returns false if the file is damaged, or has less than
    * `expected` says. Throws `StoreError` if it cannot be written.
    */
-  async add(expected: HeldTrace | HeldCheckpoint, pieces: AsyncIterable<Pick<TracePiece, "data">>): Promise<boolean> {
+  async add(
+    expected: StoredTrace | StoredCheckpoint,
+    pieces: AsyncIterable<Pick<TracePiece, "data">>,
+  ): Promise<boolean> {
     let isFirst = true;
     for await (const { data } of pieces) {
       await this.#change({ kind: "receive", data, isFirst });

@@ -7,12 +7,12 @@ import { checkCopies, parseArchivedTrace } from "./archive-paths.ts";
 import { completeLines } from "./complete-lines.ts";
 
 /** Returns the complete lines of the file after the first `offset` bytes. A checkpoint is one line. */
-export function* heldPieces(dataDir: string, path: string, offset: number): Generator<TracePiece, void, undefined> {
+export function* storedPieces(dataDir: string, path: string, offset: number): Generator<TracePiece, void, undefined> {
   const file = parseArchivedTrace(basename(path))?.file ?? basename(path);
-  for (const content of heldContent(dataDir, path, offset)) yield { file, removedSeq: 0, ...content };
+  for (const content of contentFrom(dataDir, path, offset)) yield { file, removedSeq: 0, ...content };
 }
 
-function heldContent(dataDir: string, path: string, offset: number): Iterable<Content> {
+function contentFrom(dataDir: string, path: string, offset: number): Iterable<Content> {
   const place = join(dataDir, path);
   // The check appends to its copies, so they may end anywhere.
   if (path.startsWith(`${checkCopies}/`)) return contentAfter(completeLines(place), offset);

@@ -6,17 +6,17 @@ import { firstCopy } from "../../system/first-copy.ts";
 import { withSilenceLimit } from "../../system/silence-limit.ts";
 import type { TracePiece } from "../transfer/trace-pieces.ts";
 import {
-  type HeldCheckpoint,
-  type HeldFiles,
-  type HeldTrace,
+  type StoredCheckpoint,
+  type StoredFiles,
+  type StoredTrace,
   isWellFormed,
   type Offer,
   type Offers,
-} from "./held-file.ts";
+} from "./stored-file.ts";
 
 /** The calls `Cluster.ListHeldFiles` and `Cluster.ReadHeldFile`. */
-export interface HeldCalls {
-  list(request: { holder: string; closedOnly: string[] }, signal: AbortSignal): AsyncIterable<HeldFiles>;
+export interface StoredFileCalls {
+  list(request: { holder: string; closedOnly: string[] }, signal: AbortSignal): AsyncIterable<StoredFiles>;
   read(request: { holder: string; path: string; offset: number }, signal: AbortSignal): AsyncIterable<TracePiece>;
 }
 
@@ -27,13 +27,13 @@ export interface Survey extends Offers {
 
 const requestsAtOnce = 16;
 
-export class HeldSurvey {
-  readonly #calls: HeldCalls;
+export class StoredFileSurvey {
+  readonly #calls: StoredFileCalls;
   readonly #silenceMs: number;
   readonly #signal: AbortSignal;
 
   /** A member that sends nothing for `silenceMs` counts as silent. `signal` ends all calls, which throw its reason. */
-  constructor(calls: HeldCalls, silenceMs: number, signal: AbortSignal) {
+  constructor(calls: StoredFileCalls, silenceMs: number, signal: AbortSignal) {
     this.#calls = calls;
     this.#silenceMs = silenceMs;
     this.#signal = signal;
@@ -43,8 +43,8 @@ export class HeldSurvey {
 
   /** The last file of the nodes in `closedOnly` is left out, unless it is in an archive. */
   async list(holders: readonly string[], closedOnly: readonly string[]): Promise<Survey> {
-    const traces: Offer<HeldTrace>[] = [];
-    const checkpoints: Offer<HeldCheckpoint>[] = [];
+    const traces: Offer<StoredTrace>[] = [];
+    const checkpoints: Offer<StoredCheckpoint>[] = [];
     const silent = new Map<string, string>();
     const ask = async (holder: string): Promise<void> => {
       const request = { holder, closedOnly: [...closedOnly] };

@@ -9,7 +9,7 @@ import { withFile } from "../../system/open-file.ts";
 import { writeAll } from "../../system/write-all.ts";
 import { chunkBytes, nextDataIn } from "../volumes/chunk-reader.ts";
 import { isZero, readChunk } from "../volumes/volume-transfer.ts";
-import type { HeldVolume } from "./held-volume.ts";
+import type { PointInTimeView } from "./point-in-time-view.ts";
 
 /** Amount of data after which the file is synced and the free space is checked. */
 const sectionBytes = 64 * chunkBytes;
@@ -17,7 +17,7 @@ const sectionBytes = 64 * chunkBytes;
 /** Called with the number of copied bytes. */
 export type OnBytes = (bytes: number, total: number) => void;
 
-export interface HeldCopyOptions {
+export interface ViewCopyOptions {
   readonly onBytes: OnBytes;
   /** Throws if a file system has no room for `bytes` more. */
   readonly requireRoom: (bytes: number) => Promise<void>;
@@ -29,7 +29,7 @@ export interface HeldCopyOptions {
  * Creates the file `path`. Resolves when it is durable and has the content that the volume had when it was held. If
  * this fails, the caller deletes the file.
  */
-export async function copyHeldVolume(volume: HeldVolume, path: string, options: HeldCopyOptions): Promise<void> {
+export async function copyViewToFile(volume: PointInTimeView, path: string, options: ViewCopyOptions): Promise<void> {
   const isShared = (await volume.shareTo?.(path)) === true;
   await withFile(path, isShared ? "r+" : "wx", async (file) => {
     if (!isShared) await copyData(volume, file, options);
@@ -39,9 +39,9 @@ export async function copyHeldVolume(volume: HeldVolume, path: string, options: 
 }
 
 async function copyData(
-  volume: HeldVolume,
+  volume: PointInTimeView,
   file: Awaited<ReturnType<typeof open>>,
-  { onBytes, requireRoom, signal }: HeldCopyOptions,
+  { onBytes, requireRoom, signal }: ViewCopyOptions,
 ): Promise<void> {
   const { bytes } = volume;
   await file.truncate(bytes);
