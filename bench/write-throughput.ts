@@ -72,7 +72,7 @@ function orderOf(target: Target, clients: number, port: number): LoadOrder {
  * Returns the order of the targets. It is reversed in every second round, because each target affects the disk and
  * caches for the next.
  */
-function inTurn(round: number): readonly Target[] {
+function inOrder(round: number): readonly Target[] {
   return round % 2 === 0 ? targets : [...targets].reverse();
 }
 
@@ -112,7 +112,7 @@ async function measureAll(directory: string, clusters: ReadonlyMap<Target, Clust
   for (const clients of clientCounts) {
     const rounds = new Map<Target, Measurement[]>(targets.map((target) => [target, []]));
     for (let round = 0; round < Number(values.rounds); round++) {
-      for (const target of inTurn(round)) {
+      for (const target of inOrder(round)) {
         const cluster = clusters.get(target) as Cluster;
         const generator = generators.get(target) as LoadGenerator;
         const measured = await generator.measure(cluster, orderOf(target, clients, await cluster.leader()));

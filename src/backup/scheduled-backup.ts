@@ -25,7 +25,7 @@ import { type FileStore, isFull, type Remnant, type Removal } from "./file-store
 import { type Meter, meteredStore } from "./metered-store.ts";
 import { newFileName, parseFileName, tagOf } from "./schedule-folder.ts";
 import { openTarget, storedKey } from "./schedule-target.ts";
-import { deleteFormerCopy, testInTurn } from "./scheduled-test.ts";
+import { deleteFormerCopy, testInSlot } from "./scheduled-test.ts";
 import { prepareFolder } from "./share-check.ts";
 import { defectIn, retentionNotes, SubjectFiles } from "./subject-files.ts";
 import { VmArchive } from "./vm-archive.ts";
@@ -66,7 +66,7 @@ export async function runJob(
 ): Promise<BackupOutcome> {
   const { s3, bandwidthMib, test } = job.settings;
   if (job.encryption !== undefined) storedKey(job.encryption.key);
-  const confirm = (): Promise<void> => confirmTurn(daemon, job);
+  const confirm = (): Promise<void> => confirmSlot(daemon, job);
   await confirm();
   if (s3 === undefined) await prepareFolder(job).catch((error: unknown) => throwNamed(error, job));
   const { clusterId } = await daemon.read((asked, options) => asked.cluster.nodeStatus({}, options), confirmMs);
@@ -74,13 +74,13 @@ export async function runJob(
   const store = await openTarget(job, { beforeChange: confirm, isUnattended: true, onWait }, (target) =>
     meteredStore(target, meter, { mibPerSecond: bandwidthMib, onLongPause: () => onWait("waiting for bandwidth") }),
   );
-  const turn = new Turn({ daemon, job, clusterId, progress, confirm, store, meter });
+  const slot = new BackupSlot({ daemon, job, clusterId, progress, confirm, store, meter });
   if (test !== undefined && job.vm !== null) await deleteFormerCopy(daemon, job.key);
-  const outcome = await turn.test(await turn.backUpWithRoom());
+  const outcome = await slot.test(await slot.backUpWithRoom());
   // Delete older files only if the new backup and all that it needs of its bases were just verified.
   if (outcome.good.verifiedMs !== outcome.good.takenMs) return outcome;
   try {
-    const notes = await turn.deleteExpired(basename(outcome.good.file));
+    const notes = await slot.deleteExpired(basename(outcome.good.file));
     const note = [outcome.note, ...notes].filter(Boolean).join("; ");
     return { ...outcome, ...(note !== "" && { note }) };
   } catch (error) {
@@ -102,7 +102,7 @@ function isFullTarget(error: unknown): boolean {
   return isFull(error) && userErrorOf(error)?.place.node === undefined;
 }
 
-async function confirmTurn(daemon: DaemonSession, { key, turn }: BackupJob): Promise<void> {
+async function confirmSlot(daemon: DaemonSession, { key, turn }: BackupJob): Promise<void> {
   const { backups } = await daemon.read(
     (asked, options) => asked.cluster.listBackups({ read: { consistent: true }, prefix: key }, options),
     confirmMs,
@@ -111,7 +111,7 @@ async function confirmTurn(daemon: DaemonSession, { key, turn }: BackupJob): Pro
   throw new UserError("CONFLICT", "this worker has lost its turn for the backup");
 }
 
-interface TurnParts {
+interface SlotParts {
   readonly daemon: DaemonSession;
   readonly job: BackupJob;
   readonly clusterId: string;
@@ -123,13 +123,13 @@ interface TurnParts {
 
 type Written = BackupOutcome & { readonly good: BackupFile };
 
-class Turn {
-  readonly #parts: TurnParts;
+class BackupSlot {
+  readonly #parts: SlotParts;
   readonly #folder: string;
   readonly #tag: string;
   readonly #files: SubjectFiles;
 
-  constructor(parts: TurnParts) {
+  constructor(parts: SlotParts) {
     const { job, store, progress } = parts;
     const { settings, schedule, scheduleId, vm } = job;
     this.#parts = parts;
@@ -208,7 +208,7 @@ class Turn {
     if (settings.test === undefined || vm === null || !isWeeklyDue(vm.uuid, testedMs, takenMs))
       return { ...written, good: { ...written.good, ...(testedMs !== undefined && { testedMs }) } };
     await confirm();
-    await testInTurn(daemon, key, { vm: vm.name, file, takenMs, store }, progress);
+    await testInSlot(daemon, key, { vm: vm.name, file, takenMs, store }, progress);
     const note = [written.note, "a copy has booted from it"].filter(Boolean).join("; ");
     return { note, good: { ...written.good, testedMs: takenMs } };
   }

@@ -26,7 +26,7 @@ export async function deleteFormerCopy(daemon: DaemonSession, key: string): Prom
 }
 
 /** `key` is that of the row of the backup. */
-export async function testInTurn(
+export async function testInSlot(
   daemon: DaemonSession,
   key: string,
   file: TestedFile,

@@ -11,7 +11,7 @@ export class SerialQueue {
   }
 
   /** Acquires the queue like a lock, and returns the release function. For work that `run` cannot wrap: generators. */
-  takeTurn(): Promise<() => void> {
+  acquire(): Promise<() => void> {
     return new Promise((begin) => void this.run(() => new Promise<void>((end) => begin(end))));
   }
 

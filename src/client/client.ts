@@ -14,7 +14,7 @@ import {
 } from "./session/any-call.ts";
 import type { Connection } from "../transport/client.ts";
 import { type Session, type SessionOptions as AllSessionOptions, openSession } from "../transport/session.ts";
-import { type Destination, type DestinationOptions, connectInTurn, findDestination } from "./destination.ts";
+import { type Destination, type DestinationOptions, connectRoundRobin, findDestination } from "./destination.ts";
 import { NodeConnections, roamingConnection } from "./node-connections.ts";
 import { DaemonSession } from "./session/daemon-session.ts";
 import { namesOfFields, withOwnAdvice } from "./session/own-advice.ts";
@@ -94,7 +94,7 @@ const updateMs = 2_000;
 export async function connect(options: ConnectOptions = {}): Promise<Client> {
   const timeoutMs = checkedTimeout(options.timeoutMs ?? defaultTimeoutMs);
   const destination = await findDestination(options);
-  const nodes = new NodeConnections((turn) => connectInTurn(destination, turn, timeoutMs));
+  const nodes = new NodeConnections((attempt) => connectRoundRobin(destination, attempt, timeoutMs));
   try {
     await nodes.lend(({ cluster }) => cluster.nodeStatus({}));
   } catch (error) {

@@ -36,13 +36,13 @@ export async function findDestination({ context: given, address }: DestinationOp
   return { context, addresses, security: context?.security ?? portSecurity() };
 }
 
-/** Connects to the first node that answers. `turn` rotates the order in which the addresses are tried. */
-export function connectInTurn(
+/** Connects to the first node that answers. `attempt` rotates the order in which the addresses are tried. */
+export function connectRoundRobin(
   { context, addresses, security }: Destination,
-  turn: number,
+  attempt: number,
   timeoutMs: number,
 ): Connection {
-  const at = turn % addresses.length;
+  const at = attempt % addresses.length;
   const [first = "", ...others] = [...addresses.slice(at), ...addresses.slice(0, at)];
   if (context === null) return connectCommand(first, { timeoutMs, others });
   return connectClient(first, { timeoutMs, others, security });

@@ -21,13 +21,13 @@ interface Shared {
 }
 
 export class NodeConnections {
-  readonly #open: (turn: number) => Connection;
+  readonly #open: (attempt: number) => Connection;
   #current: Shared | undefined;
-  #turn = 0;
+  #attempt = 0;
   #isClosed = false;
 
   /** `open` connects to the first node that answers, and begins with another one in each turn. */
-  constructor(open: (turn: number) => Connection) {
+  constructor(open: (attempt: number) => Connection) {
     this.#open = open;
   }
 
@@ -66,7 +66,7 @@ export class NodeConnections {
 
   #take(): Shared {
     this.requireOpen();
-    this.#current ??= { connection: this.#open(this.#turn++), users: 0 };
+    this.#current ??= { connection: this.#open(this.#attempt++), users: 0 };
     this.#current.users += 1;
     return this.#current;
   }

@@ -2,7 +2,7 @@
 
 import { UserError } from "../base/errors.ts";
 import { DaemonSession } from "../client/session/daemon-session.ts";
-import { connectInTurn, findDestination } from "../client/destination.ts";
+import { connectRoundRobin, findDestination } from "../client/destination.ts";
 import { NodeConnections, roamingConnection } from "../client/node-connections.ts";
 import { ignore } from "../system/expected-errors.ts";
 import type { Attribute } from "./attributes.ts";
@@ -43,7 +43,7 @@ export async function linkFor(config: Values): Promise<ClusterLink> {
       notify: () => {},
       // Unlike a command, fail over to other nodes, because an apply can take minutes.
       connect: (_, options) => {
-        const nodes = new NodeConnections((turn) => connectInTurn(destination, turn, options.timeoutMs));
+        const nodes = new NodeConnections((attempt) => connectRoundRobin(destination, attempt, options.timeoutMs));
         return roamingConnection(nodes, () => nodes.close());
       },
     });

@@ -5,7 +5,7 @@
 
 import { allVoters } from "./configuration.ts";
 import type { Progress } from "./progress.ts";
-import { configurationInForce, learnersTakeTurns, type RaftState } from "./state.ts";
+import { configurationInForce, rotatesLearners, type RaftState } from "./state.ts";
 
 /**
  * Returns the time of the next tick that may have an effect if no other event arrives before. A time in the past: every
@@ -13,7 +13,7 @@ import { configurationInForce, learnersTakeTurns, type RaftState } from "./state
  */
 export function nextTickMs(state: RaftState): number {
   if (state.role !== "Leader") return state.reads.asked === null ? state.electionDeadlineMs : -Infinity;
-  if (state.transfer !== null || state.pending.length > 0 || learnersTakeTurns(state)) return -Infinity;
+  if (state.transfer !== null || state.pending.length > 0 || rotatesLearners(state)) return -Infinity;
   const { configuration } = configurationInForce(state);
   // The leader observes for how long the preferred voter is able to lead.
   if (allVoters(configuration).some(({ id, preferred }) => preferred === true && id !== state.self)) return -Infinity;

@@ -7,10 +7,10 @@
 
 import { allVoters, hasQuorum } from "./configuration.ts";
 import type { NodeId } from "./message.ts";
-import { sendToLearners } from "./learner-turns.ts";
+import { sendToLearners } from "./learner-rotation.ts";
 import type { Progress } from "./progress.ts";
 import { recordMismatch, sendAppend, sendCommitIndex } from "./replicate.ts";
-import { configurationInForce, membersWithoutTurns, type RaftState } from "./state.ts";
+import { configurationInForce, membersOutsideRotation, type RaftState } from "./state.ts";
 
 /**
  * Replace a member of this quorum only if it is this many times slower than another voter. The others get larger
@@ -20,7 +20,7 @@ const advantage = 2;
 
 /** Sends new entries to the quorum. */
 export function sendNewEntries(state: RaftState): void {
-  for (const { id } of membersWithoutTurns(state)) {
+  for (const { id } of membersOutsideRotation(state)) {
     const progress = state.progress.get(id);
     if (progress?.isSpared === false) sendAppend(state, id, progress, false);
   }
@@ -76,7 +76,7 @@ function chooseQuorum(state: RaftState): void {
     if (hasQuorum(configuration, (voter) => quorum.has(voter))) break;
     quorum.add(id);
   }
-  for (const { id } of membersWithoutTurns(state)) {
+  for (const { id } of membersOutsideRotation(state)) {
     const progress = state.progress.get(id);
     if (progress !== undefined) progress.isSpared = !quorum.has(id);
   }

@@ -4,7 +4,7 @@ import { type Entry, type EntryKind, makeEntries } from "../base/entry.ts";
 import { present } from "../base/assert.ts";
 import type { NodeId } from "./message.ts";
 import { relayRequest } from "./relay.ts";
-import { membersWithoutTurns, type RaftState, send, trace } from "./state.ts";
+import { membersOutsideRotation, type RaftState, send, trace } from "./state.ts";
 import { averageDelay, type Heartbeat, type Progress } from "./progress.ts";
 
 /** Appends entries of the current term to the leader's own log. The caller must trace and persist them. */
@@ -24,7 +24,7 @@ export function appendAsLeader(
  * take turns get nothing now.
  */
 export function broadcastAppend(state: RaftState, heartbeat: boolean): void {
-  for (const { id } of membersWithoutTurns(state)) {
+  for (const { id } of membersOutsideRotation(state)) {
     const progress = state.progress.get(id);
     if (progress !== undefined) sendAppend(state, id, progress, heartbeat);
   }

@@ -3,7 +3,7 @@
 import {
   configurationInForce,
   announceRole,
-  learnersTakeTurns,
+  rotatesLearners,
   resetElectionTimer,
   trace,
   persist,
@@ -137,9 +137,9 @@ export function syncProgress(state: RaftState): void {
     if (id === state.self || state.progress.has(id)) continue;
     state.progress.set(id, newProgress(state.log.lastIndex + 1, state.nowMs));
   }
-  const hasTurns = learnersTakeTurns(state);
+  const isRotating = rotatesLearners(state);
   for (const [id, progress] of state.progress) {
     progress.isLearner = !isVoter(configuration, id);
-    if (progress.isLearner && hasTurns) progress.isSpared = true;
+    if (progress.isLearner && isRotating) progress.isSpared = true;
   }
 }

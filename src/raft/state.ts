@@ -114,8 +114,8 @@ export interface RaftState {
   transfer: { id: number; to: NodeId; deadlineMs: number; sent: boolean; hasAll: boolean } | null;
   /** State of the transfers to the preferred leader. */
   readonly preference: PreferenceWatch;
-  /** Position of the learner with which the next tick begins (`learner-turns.ts`). */
-  learnerTurn: number;
+  /** Position of the learner with which the next tick begins (`learner-rotation.ts`). */
+  nextLearner: number;
   /** All members understand relayed entries (`relay.ts`). The caller knows it from the level of the cluster. */
   relaysEntries: boolean;
   /** Nodes that a committed configuration has removed. The caller reads them from the replicated state. */
@@ -206,7 +206,7 @@ export function restoreRaft(
     reads: noReads(),
     transfer: null,
     preference: newPreferenceWatch(),
-    learnerTurn: 0,
+    nextLearner: 0,
     relaysEntries: false,
     formerMembers: new Set(),
     ownEntryTimeMs: () => 0,
@@ -252,24 +252,24 @@ export function configurationInForce(state: RaftState): PlacedConfiguration {
   return present(state.configurations.at(-1), "there is always a configuration");
 }
 
-/** True if there are too many learners for one tick, so that they take turns (`learner-turns.ts`). */
-export function learnersTakeTurns(state: RaftState): boolean {
+/** True if there are too many learners for one tick, so that they take turns (`learner-rotation.ts`). */
+export function rotatesLearners(state: RaftState): boolean {
   return configurationInForce(state).configuration.learners.length > state.options.learnersPerTick;
 }
 
 /** Returns the members that are not served round-robin: all members, or only the voters if learners take turns. */
-export function membersWithoutTurns(state: RaftState): readonly Member[] {
+export function membersOutsideRotation(state: RaftState): readonly Member[] {
   const { configuration } = configurationInForce(state);
-  return learnersTakeTurns(state) ? allVoters(configuration) : members(configuration);
+  return rotatesLearners(state) ? allVoters(configuration) : members(configuration);
 }
 
 /** Longest time between two ticks of a leader that is not overloaded. */
 const longestTickMs = 20;
 
 /** Returns how long this node may wait for its turn; 0 if it does not take turns. */
-export function longestTurnMs(state: RaftState): number {
+export function longestRotationMs(state: RaftState): number {
   const { configuration } = configurationInForce(state);
-  if (!learnersTakeTurns(state) || isVoter(configuration, state.self)) return 0;
+  if (!rotatesLearners(state) || isVoter(configuration, state.self)) return 0;
   return Math.ceil(configuration.learners.length / state.options.learnersPerTick) * longestTickMs;
 }
 
@@ -344,7 +344,7 @@ export function recordLeaderContact(state: RaftState): void {
  */
 export function resetElectionTimer(state: RaftState): void {
   const { electionTimeoutMs } = state.options;
-  state.electionDeadlineMs = state.nowMs + electionTimeoutMs * (1 + state.random.next()) + longestTurnMs(state);
+  state.electionDeadlineMs = state.nowMs + electionTimeoutMs * (1 + state.random.next()) + longestRotationMs(state);
 }
 
 /**

@@ -55,7 +55,7 @@ function askMembership(state: RaftState, of: readonly Member[]): void {
 export function disconnected(state: RaftState, peer: NodeId): void {
   if (state.role === "Leader") return followerLost(state, peer);
   if (state.role === "Follower" && state.leader === peer)
-    campaignInTurn(state, peer, state.heardLeaderMs + state.options.electionTimeoutMs);
+    campaignInOrder(state, peer, state.heardLeaderMs + state.options.electionTimeoutMs);
 }
 
 /**
@@ -66,11 +66,11 @@ export function disconnected(state: RaftState, peer: NodeId): void {
 export function gone(state: RaftState, peer: NodeId): void {
   if (state.role !== "Follower" || state.leader !== peer || state.leaderGone) return;
   state.leaderGone = true;
-  campaignInTurn(state, peer, Math.max(state.nowMs, state.promisedUntilMs));
+  campaignInOrder(state, peer, Math.max(state.nowMs, state.promisedUntilMs));
 }
 
 /** Schedules a campaign after `freeMs`. The remaining voters campaign in the order of the configuration. */
-function campaignInTurn(state: RaftState, lost: NodeId, freeMs: number): void {
+function campaignInOrder(state: RaftState, lost: NodeId, freeMs: number): void {
   const others = allVoters(configurationInForce(state).configuration).filter(({ id }) => id !== lost);
   const place = others.findIndex(({ id }) => id === state.self);
   // Half a heartbeat, since the others may detect the failure a moment later. This replaces the random deadline, which

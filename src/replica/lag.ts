@@ -6,7 +6,7 @@
 
 import { allVoters } from "../raft/configuration.ts";
 import type { RaftEvent } from "../raft/event.ts";
-import { configurationInForce, longestTurnMs, type RaftState } from "../raft/state.ts";
+import { configurationInForce, longestRotationMs, type RaftState } from "../raft/state.ts";
 
 /** Maximum length of `#waiting`. Beyond it, the last item is replaced, which overstates the lag for a while. */
 const mostWaiting = 64;
@@ -30,7 +30,7 @@ export class Lag {
 
   #noteCommit(raft: RaftState, index: number, appliedIndex: number): void {
     const { nowMs, options } = raft;
-    const wasSilent = nowMs - this.#heardMs > 2 * options.heartbeatMs + longestTurnMs(raft);
+    const wasSilent = nowMs - this.#heardMs > 2 * options.heartbeatMs + longestRotationMs(raft);
     this.#heardMs = nowMs;
     if (wasSilent) this.#oldUntilMs ??= nowMs + options.heartbeatMs / 2;
     if (nowMs < (this.#oldUntilMs ?? 0)) return;

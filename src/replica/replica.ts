@@ -18,7 +18,7 @@ import { type Configuration, configurationOf } from "../raft/configuration.ts";
 import type { Effect, PersistEffect, RaftEvent, Refusal } from "../raft/event.ts";
 import { giveUpLease } from "../raft/lease.ts";
 import type { NodeId, RaftMessage, Role } from "../raft/message.ts";
-import { committedConfiguration, emptyRestoredState, learnersTakeTurns, restoreRaft } from "../raft/state.ts";
+import { committedConfiguration, emptyRestoredState, rotatesLearners, restoreRaft } from "../raft/state.ts";
 import type { RaftState } from "../raft/state.ts";
 import { nextTickMs } from "../raft/next-tick.ts";
 import { step } from "../raft/step.ts";
@@ -368,7 +368,7 @@ export class Replica {
       if (changed || last || entry.index % digestEvery === 0) traced.addDigest(entry.index, digest(this.#machine));
     }
     this.#write.addRows(rows, nowMs);
-    if (this.raft.role === "Leader" && traced.vmsChanged && learnersTakeTurns(this.raft))
+    if (this.raft.role === "Leader" && traced.vmsChanged && rotatesLearners(this.raft))
       this.#concerned = new Set([...this.#concerned, ...traced.workers]);
     const { index } = this.#applied;
     this.#unread.add(rows, index);

@@ -4,7 +4,7 @@
  */
 
 import { GrowingPauses } from "../base/backoff.ts";
-import { advanceBackups } from "../machine/decisions/backups/backup-turns.ts";
+import { advanceBackups } from "../machine/decisions/backups/backup-slots.ts";
 import { drainOf } from "../machine/model/placement/drain-record.ts";
 import { levelOf } from "../machine/model/level.ts";
 import type { Name, NodeId } from "../machine/model/records.ts";
@@ -116,12 +116,12 @@ export class BackupLoop {
     for (const key of mayRun() && !this.#isShuttingDown() ? backups.keys() : []) {
       const record = backups.peek(key);
       if (record?.turn?.node !== self) continue;
-      const turn = record.turn.index;
-      const id = `${key} ${turn}`;
+      const slot = record.turn.index;
+      const id = `${key} ${slot}`;
       own.add(id);
-      const running = this.#processes.get(id) ?? this.#begin(key, record, turn);
+      const running = this.#processes.get(id) ?? this.#begin(key, record, slot);
       this.#processes.set(id, running);
-      if (running.outcome !== null) reports.push({ kind: "backup-report", row: key, turn, ...running.outcome });
+      if (running.outcome !== null) reports.push({ kind: "backup-report", row: key, turn: slot, ...running.outcome });
     }
     for (const [id, running] of this.#processes) {
       if (own.has(id)) continue;
@@ -131,13 +131,13 @@ export class BackupLoop {
     return reports;
   }
 
-  #begin(key: string, { schedule, vm, uuid, runMs, good }: BackupRecord, turn: number): RunningBackup {
+  #begin(key: string, { schedule, vm, uuid, runMs, good }: BackupRecord, slot: number): RunningBackup {
     const { begin, replica, identity, log } = this.#ports;
     const { id, settings, isUsed = false, encryption } = replica.machine.schedules.get(schedule) as ScheduleRecord;
     // A restored cluster has the same schedules, and must not delete the files of the original, which may still run.
     const scheduleId = `${id}/${identity.epoch}`;
     const name = getVmByUuid(replica.machine, uuid)?.spec.name ?? vm;
-    log.info("a backup begins", { schedule, vm: name, turn });
+    log.info("a backup begins", { schedule, vm: name, turn: slot });
     return begin({
       schedule,
       scheduleId,
@@ -145,7 +145,7 @@ export class BackupLoop {
       isUsed,
       key,
       runMs,
-      turn,
+      turn: slot,
       vm: uuid === "" ? null : { name, uuid },
       level: levelOf(replica.machine),
       ...(encryption !== undefined && { encryption }),

@@ -19,7 +19,7 @@ import { aheadCopyDamage, mismatchDamage, unverifiedDamage } from "../machine/te
 import type { TracedResync } from "../trace/lines/traced-disk.ts";
 import type { GivenStamp, StampAnswer, StampPorts } from "./stamp-ports.ts";
 import { type Task, tried, wait } from "./task.ts";
-import type { Turns } from "./turns.ts";
+import type { TaskLocks } from "./task-locks.ts";
 
 /** What a resync has found in the place of the copy. */
 export interface FoundCopy {
@@ -46,11 +46,11 @@ const mayBeNewer: ReadonlySet<StampVerdict> = new Set(["newer", "unstamped", "fo
 
 export class CopyStamps {
   readonly #ports: StampPorts;
-  readonly #turns: Turns;
+  readonly #locks: TaskLocks;
 
-  constructor(ports: StampPorts, turns: Turns) {
+  constructor(ports: StampPorts, locks: TaskLocks) {
     this.#ports = ports;
-    this.#turns = turns;
+    this.#locks = locks;
   }
 
   /** Returns the mismatch of the file, after it is reported; otherwise null. */
@@ -62,7 +62,7 @@ export class CopyStamps {
 
   /** Returns the file's verdict and stamp. Also reports a mismatch, which excludes the replica unless it is newer. */
   *show(uuid: string): Task<StampAnswer> {
-    const examined = yield* this.#turns.run(uuid, this.#examine(uuid));
+    const examined = yield* this.#locks.run(uuid, this.#examine(uuid));
     if (examined === null) return { verdict: "damaged" };
     if (isMismatch(examined.verdict)) yield* tried(this.#report(uuid, examined.verdict));
     return { verdict: examined.verdict, stamp: stampIn(uuid, examined.file) };
@@ -73,7 +73,7 @@ export class CopyStamps {
     const machine = this.#ports.machine();
     if (getVmByUuid(machine, uuid)?.owner !== owner || secondCopyOf(machine, uuid)?.node !== this.#ports.self)
       throw new UserError("CONFLICT", "this worker does not expect a stamp from that one yet");
-    const answer = yield* this.#turns.run(uuid, this.#take(uuid, given));
+    const answer = yield* this.#locks.run(uuid, this.#take(uuid, given));
     if (answer.verdict !== "damaged" && isMismatch(answer.verdict)) yield* tried(this.#report(uuid, answer.verdict));
     return answer;
   }
@@ -103,7 +103,7 @@ export class CopyStamps {
    * Called when this doubtful replica differs from the owner's trusted file. Keeps it as a snapshot, and reports it.
    */
   *distrust(uuid: string): Task<void> {
-    const examined = yield* this.#turns.run(uuid, this.#examine(uuid));
+    const examined = yield* this.#locks.run(uuid, this.#examine(uuid));
     if (examined === null || !isDoubt(examined.verdict)) return;
     // After a crash, two intact copies differ, too. A file in doubt takes no stamp, so a resync follows.
     if (mayBeOnlyCopied(examined.verdict) && examined.file.note?.isSealed !== true) return;
@@ -113,7 +113,7 @@ export class CopyStamps {
 
   /** Must precede each resync and each move to this worker. Returns null if there is no intact file. */
   beforeFill(uuid: string, confirmed?: Stamp): Task<FoundCopy | null> {
-    return this.#turns.run(uuid, this.#beforeFill(uuid, confirmed));
+    return this.#locks.run(uuid, this.#beforeFill(uuid, confirmed));
   }
 
   *#beforeFill(uuid: string, confirmed: Stamp | undefined): Task<FoundCopy | null> {
@@ -143,7 +143,7 @@ export class CopyStamps {
 
   /** A resync has given the file the content that the owner's had at this stamp. */
   afterFill(uuid: string, stamp: Stamp): Task<void> {
-    return this.#turns.run(uuid, this.#afterFill(uuid, stamp));
+    return this.#locks.run(uuid, this.#afterFill(uuid, stamp));
   }
 
   *#afterFill(uuid: string, stamp: Stamp): Task<void> {

@@ -7,7 +7,7 @@ import type { ShardRecord } from "../machine/model/kv/shard-record.ts";
 import { layoutOf, shareOf } from "../machine/state/shards.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import { isVoter, members } from "../raft/configuration.ts";
-import { lagOf } from "../raft/learner-turns.ts";
+import { lagOf } from "../raft/learner-rotation.ts";
 import { committedConfiguration, configurationInForce } from "../raft/state.ts";
 import type { Replica } from "../replica/replica.ts";
 import { hasOnlyWanted, nextMemberStep, type MemberStep } from "./member-step.ts";

@@ -32,7 +32,7 @@ import {
 } from "../machine/texts/stamp-wording.ts";
 import type { GivenStamp, StampAnswer, StampPorts } from "./stamp-ports.ts";
 import { type Task, tried, wait } from "./task.ts";
-import { Turns } from "./turns.ts";
+import { TaskLocks } from "./task-locks.ts";
 
 export const tickEveryMs = 1_000;
 
@@ -72,19 +72,19 @@ interface Examined {
 
 export class OwnStamps {
   readonly #ports: StampPorts;
-  readonly #turns: Turns;
+  readonly #locks: TaskLocks;
   /** No guest may start while another check still compares its file. */
-  readonly #checks = new Turns();
+  readonly #checks = new TaskLocks();
   /** By uuid: what the replica has confirmed since the note was written. */
   readonly #confirmed = new Map<string, PlacedStamp>();
 
-  constructor(ports: StampPorts, turns: Turns) {
+  constructor(ports: StampPorts, locks: TaskLocks) {
     this.#ports = ports;
-    this.#turns = turns;
+    this.#locks = locks;
   }
 
   *show(uuid: string): Task<StampAnswer> {
-    const examined = yield* this.#turns.run(uuid, this.#examine(uuid));
+    const examined = yield* this.#locks.run(uuid, this.#examine(uuid));
     return examined === null
       ? { verdict: "damaged" }
       : { verdict: examined.verdict, stamp: stampIn(uuid, examined.file) };
@@ -101,7 +101,7 @@ export class OwnStamps {
   *#check(uuid: string, withCopy: boolean): Task<Damage | null> {
     const { self, machine } = this.#ports;
     if (recordedStamp(getVmByUuid(machine(), uuid), self) === undefined) return null;
-    const examined = yield* this.#turns.run(uuid, this.#examine(uuid));
+    const examined = yield* this.#locks.run(uuid, this.#examine(uuid));
     if (examined === null) return null;
     const { file, verdict } = examined;
     const isOnlyFile = !file.isOpen && !listCopies(machine(), uuid).some(containsData);
@@ -220,7 +220,7 @@ export class OwnStamps {
     if (vm === undefined || !hasVolume(vm.spec) || levelOf(ports.machine()) < stampLevel) return undefined;
     if (occasion === "rest" && (yield* this.check(uuid)) !== null) return undefined;
     const advance: Advance = advances[occasion];
-    const writing = this.#turns.run(uuid, this.#writeNext(uuid, occasion, isOver));
+    const writing = this.#locks.run(uuid, this.#writeNext(uuid, occasion, isOver));
     // A full disk does not stop a VM whose file has no stamp yet.
     const written = yield* recordedStamp(vm, ports.self) === undefined ? tried(writing) : writing;
     if (written === undefined) return undefined;
@@ -272,7 +272,7 @@ export class OwnStamps {
   *tick(uuid: string, hasWritten: boolean): Task<boolean> {
     const copy = copyInSync(this.#ports.machine(), { uuid });
     if (copy === undefined) return hasWritten;
-    const ticked = yield* this.#turns.run(uuid, this.#writeTick(copy, hasWritten));
+    const ticked = yield* this.#locks.run(uuid, this.#writeTick(copy, hasWritten));
     if (ticked === undefined) return hasWritten;
     if (!isSameStamp(ticked.note.stamp, this.#sharedWith(copy, ticked.note))) yield* this.#give(copy, ticked.note, {});
     return ticked.hasWritten;
@@ -306,7 +306,7 @@ export class OwnStamps {
     if (copy === undefined || levelOf(ports.machine()) < stampLevel) return undefined;
     if (recordedStamp(getVmByUuid(ports.machine(), uuid), ports.self) === undefined)
       yield* this.renew(uuid, "exclusion");
-    const ticked = isRound ? yield* this.#turns.run(uuid, this.#writeTick(copy, true)) : undefined;
+    const ticked = isRound ? yield* this.#locks.run(uuid, this.#writeTick(copy, true)) : undefined;
     let note = ticked?.note ?? (yield* wait(ports.read(uuid)))?.note;
     if (this.#isBehindAtSameRest(uuid, note)) {
       // Compare the files first: after the resync, a doubt about the replica could not be resolved.
@@ -318,7 +318,7 @@ export class OwnStamps {
 
   /** Records the stamp that the replica took in a resync round. Must finish before that round's bitmap is dropped. */
   noteFilled(uuid: string, shared: PlacedStamp): Task<void> {
-    return this.#turns.run(uuid, this.#noteFilled(uuid, shared));
+    return this.#locks.run(uuid, this.#noteFilled(uuid, shared));
   }
 
   *#noteFilled(uuid: string, shared: PlacedStamp): Task<void> {
@@ -328,7 +328,7 @@ export class OwnStamps {
 
   /** Notes in the stamp file that the log has excluded the replica, so that a loss of this entry can be detected. */
   noteRecorded(uuid: string): Task<void> {
-    return this.#turns.run(uuid, this.#noteRecorded(uuid));
+    return this.#locks.run(uuid, this.#noteRecorded(uuid));
   }
 
   *#noteRecorded(uuid: string): Task<void> {
@@ -342,7 +342,7 @@ export class OwnStamps {
 
   /** Runs `change`, with which this worker itself writes a file that may be at rest. */
   whileChanging<Value>(uuid: string, change: Task<Value>): Task<Value> {
-    return this.#turns.run(uuid, this.#change(uuid, change));
+    return this.#locks.run(uuid, this.#change(uuid, change));
   }
 
   *#change<Value>(uuid: string, change: Task<Value>): Task<Value> {

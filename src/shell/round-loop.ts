@@ -3,10 +3,10 @@
 import type { SurveyedNode } from "../machine/model/cluster/stop-refusal.ts";
 import type { Command } from "../machine/model/commands.ts";
 import type { NodeId } from "../machine/model/records.ts";
-import { type RoundRecord, runningRound, type Turn } from "../machine/model/cluster/round-record.ts";
+import { type RoundRecord, runningRound, type MaintenanceSlot } from "../machine/model/cluster/round-record.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import { needsSurvey, RoundDuty } from "../worker/duties/round-duty.ts";
-import { type CommandState, turnEffect } from "../worker/round-turn.ts";
+import { type CommandState, slotEffect } from "../worker/maintenance-slot.ts";
 import type { DepartureLoop } from "./departure-loop.ts";
 import type { LogRequests } from "./log-requests.ts";
 import { OwnSession } from "./own-session.ts";
@@ -58,8 +58,8 @@ export class RoundLoop {
   /** True from the moment when the round asks for the reboot of this machine until that has happened. */
   get isRebooting(): boolean {
     const { self, machine, boot } = this.#options;
-    const turn = runningRound(machine())?.turn;
-    return turn?.node === self && (turn.step === "reboot" || (turn.step === "rebooting" && turn.claim?.boot === boot));
+    const slot = runningRound(machine())?.turn;
+    return slot?.node === self && (slot.step === "reboot" || (slot.step === "rebooting" && slot.claim?.boot === boot));
   }
 
   /** Must be called periodically. */
@@ -71,7 +71,7 @@ export class RoundLoop {
   *#work(round: RoundRecord): Task<void> {
     const { self, machine, leadingTerm, clock, survey: ask } = this.#options;
     this.#nextMs = Infinity;
-    if (round.turn?.node === self) yield* this.#takeTurn(round, round.turn);
+    if (round.turn?.node === self) yield* this.#runSlot(round, round.turn);
     const isSurveyed = leadingTerm() !== null && needsSurvey(round);
     const survey = isSurveyed ? yield* wait(ask()) : [];
     const state = machine();
@@ -83,27 +83,27 @@ export class RoundLoop {
     this.#nextMs = clock() + (isSurveyed && runningRound(machine()) === round ? surveyEveryMs : everyMs);
   }
 
-  *#takeTurn(round: RoundRecord, turn: Turn): Task<void> {
+  *#runSlot(round: RoundRecord, slot: MaintenanceSlot): Task<void> {
     const { self, machine, sessionId, boot, settings, hasLease, departures, commands, log } = this.#options;
     const isWorker = machine().workers.has(self);
     const { maintenanceRun: mayRun, rebootCommand } = settings();
-    const effect = turnEffect({
+    const effect = slotEffect({
       round,
-      turn,
+      turn: slot,
       mayRun,
       rebootCommand,
       own: { process: sessionId, boot },
-      hasStarted: this.#started === turn.sinceIndex,
-      drain: isWorker ? departures.progressSince(turn.sinceIndex) : { kind: "over" },
+      hasStarted: this.#started === slot.sinceIndex,
+      drain: isWorker ? departures.progressSince(slot.sinceIndex) : { kind: "over" },
       isReady: !isWorker || hasLease(),
-      command: () => commands.stateOf(turn.sinceIndex),
+      command: () => commands.stateOf(slot.sinceIndex),
       isBusy: () => commands.isBusy(),
     });
     if (effect === null) return;
     if (effect.kind !== "start") return yield* this.#submit(effect);
-    this.#started = turn.sinceIndex;
-    log.info("a command of a round of maintenance starts", { step: turn.step, command: effect.script });
-    commands.start(turn.sinceIndex, effect.script);
+    this.#started = slot.sinceIndex;
+    log.info("a command of a round of maintenance starts", { step: slot.step, command: effect.script });
+    commands.start(slot.sinceIndex, effect.script);
   }
 
   /** Does not retry: a refused or lost command is derived from the state again. */

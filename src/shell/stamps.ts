@@ -8,7 +8,7 @@ import { withRollbackCheck } from "./log-rollback.ts";
 import { OwnStamps } from "./own-stamps.ts";
 import type { StampAnswer, StampPorts, StampQuestion } from "./stamp-ports.ts";
 import { type Task, wait } from "./task.ts";
-import { Turns } from "./turns.ts";
+import { TaskLocks } from "./task-locks.ts";
 
 export class Stamps {
   readonly own: OwnStamps;
@@ -17,10 +17,10 @@ export class Stamps {
 
   constructor(ports: StampPorts) {
     // One task at a time reads and changes the note of a file.
-    const turns = new Turns();
+    const locks = new TaskLocks();
     const checked = withRollbackCheck(ports);
-    this.own = new OwnStamps(checked, turns);
-    this.copies = new CopyStamps(checked, turns);
+    this.own = new OwnStamps(checked, locks);
+    this.copies = new CopyStamps(checked, locks);
     this.#ports = checked;
   }
 

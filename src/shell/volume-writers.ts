@@ -1,6 +1,6 @@
 /**
- * Lets the daemon write a volume in Ceph that no guest uses. The worker takes the steps (`worker/vms/writer-turns.ts`),
- * and writes their trace lines. All errors are `UserError`s.
+ * Lets the daemon write a volume in Ceph that no guest uses. The worker takes the steps
+ * (`worker/vms/fencing-epochs.ts`), and writes their trace lines. All errors are `UserError`s.
  *
  *     const turn = await writers.begin(image);     // all former writers are fenced
  *     try {
@@ -15,12 +15,12 @@
 
 import { present } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
-import type { SharedVolumeRecord, TurnStep } from "../machine/model/disks/shared-volume-record.ts";
+import type { SharedVolumeRecord, FencedStep } from "../machine/model/disks/shared-volume-record.ts";
 import type { VmEvent, WriterAnswer, WriterAsk } from "../worker/vms/event.ts";
 import type { Pending, Timers } from "./ports.ts";
 
 /** A fencing epoch: the right to change one image. Methods fail once the VM has a new owner, or a newer epoch began. */
-export interface Turn {
+export interface FencingEpoch {
   /** The row after the fence. If it has `replacing`, copy that snapshot back before anything else. */
   readonly volume: SharedVolumeRecord;
   /** Commits the addresses of a process that has not written yet. One process is admitted at a time. */
@@ -28,7 +28,7 @@ export interface Turn {
   /** Call it when that process has ended. If it fails or is not called, the worker does it after the turn. */
   release(addresses: readonly string[], isOrderly: boolean): Pending<void>;
   /** The outcome is final: after an error, the step has not happened, unless the daemon stops. */
-  commit(step: TurnStep): Pending<void>;
+  commit(step: FencedStep): Pending<void>;
   /** Must be called when the process has ended. Until then, the VM does not start here. */
   end(): void;
 }
@@ -61,7 +61,7 @@ export class VolumeWriters {
   }
 
   /** Waits for the end of another turn of this worker. Fails while the VM has a process here, unless it is a draft. */
-  begin(image: string, signal?: AbortSignal): Pending<Turn> {
+  begin(image: string, signal?: AbortSignal): Pending<FencingEpoch> {
     const begun = this.#lastId + 1;
     const end = (): void => this.#send(0, { kind: "end", begun });
     const giveUp = (): void => {
@@ -71,7 +71,7 @@ export class VolumeWriters {
     const nothing = (): void => {};
     const pending = this.#ask(
       { kind: "begin", image },
-      (volume): Turn => ({
+      (volume): FencingEpoch => ({
         volume: present(volume, "a turn has a row"),
         admit: (addresses) => this.#ask({ kind: "admit", begun, addresses }, nothing),
         release: (addresses, isOrderly) => this.#ask({ kind: "release", begun, addresses, isOrderly }, nothing),

@@ -81,8 +81,8 @@ export class SessionLine {
 
   /** Tries the next address for which no attempt is in progress. */
   #dial(): void {
-    const inTurn = [...this.#addresses.slice(this.#cursor), ...this.#addresses.slice(0, this.#cursor)];
-    const address = inTurn.find((one) => !this.#streams.has(one));
+    const inOrder = [...this.#addresses.slice(this.#cursor), ...this.#addresses.slice(0, this.#cursor)];
+    const address = inOrder.find((one) => !this.#streams.has(one));
     if (address === undefined) return;
     this.#cursor = this.#addresses.indexOf(address) + 1;
     const stream = new DialledStream({

@@ -44,7 +44,7 @@ export async function verifyRuns(options: VerifyOptions): Promise<VerifyResult> 
   const { paths, jobs = 1, apart = false, keepGoing = false, group, signal } = options;
   const found = runsByCluster(paths);
   const isAlone = options.continuation !== undefined || (!apart && (jobs === 1 || !isDivisible(found, options)));
-  const checked = isAlone ? checkInTurn(found, options) : checkInThreads(found, options);
+  const checked = isAlone ? checkSequentially(found, options) : checkInThreads(found, options);
   const runs: RunVerdict[] = [];
   let unjudged: readonly string[] | undefined;
   try {
@@ -104,7 +104,7 @@ export function checkpointOfPeriod(run: TraceRun): Checkpoint | undefined {
   }
 }
 
-async function* checkInTurn(runs: readonly TraceRun[], options: VerifyOptions): AsyncGenerator<RunVerdict> {
+async function* checkSequentially(runs: readonly TraceRun[], options: VerifyOptions): AsyncGenerator<RunVerdict> {
   const startedMs = performance.now();
   let before = 0;
   for (const run of runs) {

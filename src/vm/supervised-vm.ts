@@ -152,14 +152,14 @@ export class SupervisedVm implements VmHandle {
     const end = performance.now() + deadlineMs;
     const calmMs = performance.now() + calmStartMs;
     const seen = (await this.#upWatch()) ?? (async () => performance.now() >= calmMs);
-    for (let turn = 1; ; turn++) {
+    for (let attempt = 1; ; attempt++) {
       if ((await this.#isMarkedReady()) || (await seen())) return this.#markReady();
       if (this.#exit !== null) throw await this.#bootFailed(`ended before it was ready: ${this.#exit.how}`);
       const isLate = performance.now() >= end;
       if (isLate) throw await this.#bootFailed(`was not ready within ${deadlineMs} ms`);
       assert(!this.#closed, "nobody waits on a closed handle");
       // Not in every iteration, because QEMU's main loop is busy during boot.
-      const status = turn % 64 === 0 ? await this.#control.status(1_000) : null;
+      const status = attempt % 64 === 0 ? await this.#control.status(1_000) : null;
       if (status === "internal-error") throw await this.#bootFailed("stopped in the accelerator: internal-error");
       await delay(pollIntervalMs);
     }

@@ -155,7 +155,7 @@ for (;;) {
     // The daemon has ended, so no identity will be written after this.
     await within(lookMs, readIdentity);
     // During `exec` a process has no arguments for a moment, so search more than once.
-    for (let turn = 0; pid === 0 && turn < 5; turn++) {
+    for (let attempt = 0; pid === 0 && attempt < 5; attempt++) {
       search();
       if (pid === 0) await delay(20);
     }

@@ -76,13 +76,13 @@ export class Watchdog {
    */
   renew(untilMs: number): Promise<void> {
     this.#extend(untilMs);
-    return this.#inTurn(() => this.#renew());
+    return this.#withLock(() => this.#renew());
   }
 
   /** Writes the lease before a guard starts the VM. The watchdog may be started later. */
   writeLease(untilMs: number): Promise<void> {
     this.#extend(untilMs);
-    return this.#inTurn(() => this.#write());
+    return this.#withLock(() => this.#write());
   }
 
   /** Extends the lease of a VM that is being started. Before the first `writeLease` or `renew`, nothing is written. */
@@ -99,7 +99,7 @@ export class Watchdog {
   }
 
   /** Runs `work` after the earlier work, so that no older lease overwrites a newer one. */
-  #inTurn(work: () => Promise<void>): Promise<void> {
+  #withLock(work: () => Promise<void>): Promise<void> {
     this.#isWriting = true;
     return this.#queue.run(() => (this.#dismissed ? undefined : work()));
   }

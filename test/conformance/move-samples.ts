@@ -19,7 +19,7 @@ const name = "mover" as Name;
 const uuid = "uuid-of-the-mover";
 
 /** Runs the steps in order, each as soon as its condition is true. */
-function inTurn(
+function inOrder(
   { scheduler }: World,
   steps: readonly { readonly when: () => boolean; readonly act: () => void }[],
 ): void {
@@ -50,7 +50,7 @@ function play(parts: SimulationParts): void {
     leaderOf(world) !== undefined &&
     record()?.observed === observed &&
     record()?.observedGeneration === record()?.generation;
-  inTurn(world, [
+  inOrder(world, [
     {
       when: hasReported("running"),
       act: () => (source.crash("lost"), world.scheduler.after(100, () => source.start())),

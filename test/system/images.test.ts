@@ -28,7 +28,7 @@ const blobOf = (node: TestNode, content: Buffer): string => join(node.dataDir, "
 const blobsOf = (node: TestNode): readonly string[] =>
   existsSync(join(node.dataDir, "images/blobs")) ? readdirSync(join(node.dataDir, "images/blobs")).sort() : [];
 
-function turnBit(path: string): void {
+function flipBit(path: string): void {
   const content = readFileSync(path);
   content[content.length >> 1]! ^= 1;
   writeFileSync(path, content);
@@ -99,14 +99,14 @@ test("an imported image is fetched, verified and repaired by other nodes, and re
     },
   ]);
 
-  turnBit(blobOf(n2, kernel));
+  flipBit(blobOf(n2, kernel));
   rmSync(blobOf(n2, disk));
   await n1.json(["image", "pull", "data", "--node", "n2"]);
   expect(readFileSync(blobOf(n2, kernel)).equals(kernel)).toBe(true);
   expect(readFileSync(blobOf(n2, disk)).equals(disk)).toBe(true);
 
-  turnBit(blobOf(n1, kernel));
-  turnBit(blobOf(n2, kernel));
+  flipBit(blobOf(n1, kernel));
+  flipBit(blobOf(n2, kernel));
   expectRefusal(
     await n2.cli(["image", "pull", "data"]),
     1,
@@ -312,7 +312,7 @@ test.skipIf(reason !== null)(
     expectRefusal(await n1.cli(["image", "remove", "own"]), 6, "WRONG_STATE", /used by booted/);
 
     await n1.json(["vm", "stop", "booted", "--force", "--wait"]);
-    for (const node of [n1, n2]) turnBit(join(node.dataDir, "images/blobs", made.manifest.initrd.sha256));
+    for (const node of [n1, n2]) flipBit(join(node.dataDir, "images/blobs", made.manifest.initrd.sha256));
     expectRefusal(
       await n1.cli(["vm", "start", "booted", "--wait"]),
       1,

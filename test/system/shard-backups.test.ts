@@ -235,9 +235,9 @@ step("shards are founded again, and backups during splits and batches have each 
   })();
   writing.catch(() => undefined);
   await r1.ask((client) => client.cluster.setShards({ ...newId(), count: 3 }));
-  for (let turn = 0, afterwards = 0; afterwards < 6; turn += 1) {
+  for (let round = 0, afterwards = 0; afterwards < 6; round += 1) {
     const least = written;
-    const { shards } = await cluster.live[turn % 3]!.json([
+    const { shards } = await cluster.live[round % 3]!.json([
       "cluster",
       "backup",
       fileOf("busy"),

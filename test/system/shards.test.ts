@@ -160,8 +160,8 @@ step("a watch of all keys follows two splits by its position, and listings stay 
   // Each stream is left after a few messages, and the next daemon continues.
   const versions = new Map<string, number>();
   let position = first;
-  for (let turn = 0, isEnd = false; !isEnd; turn++) {
-    isEnd = await cluster.nodes[turn % 6]!.ask(async ({ kv }) => {
+  for (let round = 0, isEnd = false; !isEnd; round++) {
+    isEnd = await cluster.nodes[round % 6]!.ask(async ({ kv }) => {
       let messages = 0;
       for await (const message of kv.watch({ prefix: "/", position })) {
         for (const { key, version } of message.changes.filter((change) => /^\/count\d/.test(change.key))) {

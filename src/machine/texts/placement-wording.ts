@@ -40,7 +40,7 @@ export const placementWordings = {
 
   "passed-over": (would: string, chosen: string) => `would have ${would}; the chosen one ${chosen}`,
   "rank-room": (memoryMib: number, vms: number) => `${memoryMib} MiB free and ${vms} other VMs`,
-  "rank-turn": (turn: number) => `turn ${turn}`,
+  "rank-turn": (rank: number) => `turn ${rank}`,
   "rank-spread": (kin: number, label: string, value: string, capacity: string) =>
     `${kin} of its kind in ${label}=${value}, ${capacity}`,
   "rank-local": (label: string, capacity: string) => `${label}, ${capacity}`,

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import type { MachineCommands } from "../../shell/round-loop.ts";
 import { fallBack, isError, logUnexpected, tryOr } from "../../system/expected-errors.ts";
 import { readOptionalText, withFileSync } from "../../system/open-file.ts";
-import type { CommandState } from "../../worker/round-turn.ts";
+import type { CommandState } from "../../worker/maintenance-slot.ts";
 import { withOrdinaryOomScore } from "../../system/oom-score.ts";
 
 /** The text of the operator is an argument, and no part of this script. */

@@ -1,6 +1,6 @@
 /**
- * Runs the check of the traces on this node while it has the turn (`check-turn.ts`), or always with `--verify`. While
- * another member checks, it keeps a copy of the recorded checkpoint, to continue there. It also runs the archive
+ * Runs the check of the traces on this node while it has the turn (`checker-choice.ts`), or always with `--verify`.
+ * While another member checks, it keeps a copy of the recorded checkpoint, to continue there. It also runs the archive
  * of the traces and checkpoints (`trace-archive.ts`), even if the check is off.
  */
 
@@ -15,7 +15,7 @@ import type { TraceCheck as TraceCheckStatus } from "../../transport/messages.ge
 import type { DaemonConfig } from "../host/config.ts";
 import type { Ports } from "../host/daemon-ports.ts";
 import { TraceCheck } from "../host/trace-check.ts";
-import { checkCandidates, checkTurn } from "./check-turn.ts";
+import { checkCandidates, checkerAction } from "./checker-choice.ts";
 import { TraceArchive, type TraceArchiveOptions } from "./trace-archive.ts";
 
 export interface CheckDutyOptions
@@ -100,18 +100,18 @@ export class CheckDuty {
     const { configuration } = committedConfiguration(replica.raft);
     const candidates = checkCandidates(configuration, leader);
     const rank = candidates.indexOf(self);
-    const turn = checkTurn({
+    const action = checkerAction({
       rank,
       before: await this.#statesOf(candidates.slice(0, Math.max(0, rank))),
       misses: this.#misses,
     });
-    this.#misses = turn === "run" || turn === "wait" ? this.#misses + 1 : 0;
-    if (turn === "stop") this.#end();
+    this.#misses = action === "run" || action === "wait" ? this.#misses + 1 : 0;
+    if (action === "stop") this.#end();
     if (this.#check !== null || (rank < 0 && !isVoter(configuration, self))) return;
     await this.#ending;
-    if (turn === "run") this.#soughtHash = "";
+    if (action === "run") this.#soughtHash = "";
     await this.#fetchCheckpoint([...candidates, ...allVoters(configuration).map(({ id }) => id)]);
-    if (turn === "run" && config.checkCommand !== null && isCheckOn(replica.machine)) this.#run(config.checkCommand);
+    if (action === "run" && config.checkCommand !== null && isCheckOn(replica.machine)) this.#run(config.checkCommand);
   }
 
   /** Queries the nodes in order, and stops at the first one whose check is running. */

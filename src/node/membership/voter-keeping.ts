@@ -6,7 +6,7 @@ import { levelOf, voterLevel } from "../../machine/model/level.ts";
 import { type VoterSetting, voterSettingOf, wantedVoters } from "../../machine/state/query.ts";
 import type { HasAnswered } from "../../raft/change-guard.ts";
 import { isVoter, members } from "../../raft/configuration.ts";
-import { lagOf } from "../../raft/learner-turns.ts";
+import { lagOf } from "../../raft/learner-rotation.ts";
 import type { NodeId } from "../../raft/message.ts";
 import { committedConfiguration, configurationInForce } from "../../raft/state.ts";
 import type { Replica } from "../../replica/replica.ts";

@@ -9,7 +9,7 @@ import type { SharedVolumeRecord } from "../../machine/model/disks/shared-volume
 import type { ImageSite } from "../../shell/ceph/ceph-port.ts";
 import { noteCopy, noteDone, noteWriters } from "../../shell/ceph/claims.ts";
 import { type Task, tried, wait } from "../../shell/task.ts";
-import type { Turn, VolumeWriters } from "../../shell/volume-writers.ts";
+import type { FencingEpoch, VolumeWriters } from "../../shell/volume-writers.ts";
 import { type Client, mixture } from "../world/ceph.ts";
 import type { CephLink } from "./ceph-link.ts";
 import { imagePort } from "./ceph-port.ts";
@@ -48,75 +48,79 @@ export class ImageTools {
   }
 
   /** Creates the image of a staging volume. `finish` may commit a step in the same fencing epoch. */
-  *make(name: string, content: string, finish?: (turn: Turn) => Task<void>): Task<void> {
+  *make(name: string, content: string, finish?: (fencingEpoch: FencingEpoch) => Task<void>): Task<void> {
     const link = this.#link;
     yield* wait(link.change("creates an image", () => this.#node.world.ceph.create(name)));
-    yield* this.inTurn(name, function* (turn, client) {
+    yield* this.inFencingEpoch(name, function* (fencingEpoch, client) {
       yield* link.write(client, content);
       client.image.promised = new Set([content]);
-      if (finish !== undefined) yield* finish(turn);
+      if (finish !== undefined) yield* finish(fencingEpoch);
     });
   }
 
   /** Rolls back an unfinished replacement. */
   copyBack(name: string): Task<void> {
-    return this.inTurn(name, (turn, client) => this.#copyBack(turn, client));
+    return this.inFencingEpoch(name, (fencingEpoch, client) => this.#copyBack(fencingEpoch, client));
   }
 
   /** A rollback, or a restore in place. */
   replace(name: string, content: string): Task<void> {
-    return this.inTurn(name, (turn, client) => this.#replace(turn, client, content));
+    return this.inFencingEpoch(name, (fencingEpoch, client) => this.#replace(fencingEpoch, client, content));
   }
 
   /** Runs `steps` with a process that is the admitted writer of the image. */
-  *inTurn(name: string, steps: (turn: Turn, client: Client) => Task<void>): Task<void> {
+  *inFencingEpoch(name: string, steps: (fencingEpoch: FencingEpoch, client: Client) => Task<void>): Task<void> {
     const { world, member } = this.#node;
-    const turn = yield* wait(this.#writers.begin(name));
+    const fencingEpoch = yield* wait(this.#writers.begin(name));
     try {
       const image = yield* wait(this.#link.ask(() => world.ceph.images.get(name)));
       if (image === undefined) throw new UserError("NOT_FOUND", `Ceph has no image ${name}`);
-      yield* this.#admitted(turn, world.ceph.connect(image, member.name, 1), steps);
+      yield* this.#admitted(fencingEpoch, world.ceph.connect(image, member.name, 1), steps);
     } finally {
-      turn.end();
+      fencingEpoch.end();
     }
   }
 
-  *#admitted(turn: Turn, client: Client, steps: (turn: Turn, client: Client) => Task<void>): Task<void> {
+  *#admitted(
+    fencingEpoch: FencingEpoch,
+    client: Client,
+    steps: (fencingEpoch: FencingEpoch, client: Client) => Task<void>,
+  ): Task<void> {
     const { addresses, image } = client;
     let isOrderly = false;
     try {
-      yield* wait(turn.admit(addresses));
-      yield* noteWriters(this.site(turn.volume), addresses);
+      yield* wait(fencingEpoch.admit(addresses));
+      yield* noteWriters(this.site(fencingEpoch.volume), addresses);
       this.#node.world.ceph.beginWriting(client);
-      yield* steps(turn, client);
+      yield* steps(fencingEpoch, client);
       isOrderly = true;
     } finally {
       image.clients.delete(client);
-      yield* tried(wait(turn.release(addresses, isOrderly)));
+      yield* tried(wait(fencingEpoch.release(addresses, isOrderly)));
     }
   }
 
-  *#copyBack(turn: Turn, client: Client): Task<void> {
-    const { replacing: before } = turn.volume;
+  *#copyBack(fencingEpoch: FencingEpoch, client: Client): Task<void> {
+    const { replacing: before } = fencingEpoch.volume;
     if (before === undefined) return;
-    yield* this.#copy(turn, client, before, present(client.image.snapshots.get(before), "the snapshot exists"));
-    yield* wait(turn.commit({ kind: "shared-replaced" }));
+    yield* this.#copy(fencingEpoch, client, before, present(client.image.snapshots.get(before), "the snapshot exists"));
+    yield* wait(fencingEpoch.commit({ kind: "shared-replaced" }));
   }
 
-  *#replace(turn: Turn, client: Client, content: string): Task<void> {
-    if (turn.volume.replacing !== undefined) return yield* this.#copyBack(turn, client);
+  *#replace(fencingEpoch: FencingEpoch, client: Client, content: string): Task<void> {
+    if (fencingEpoch.volume.replacing !== undefined) return yield* this.#copyBack(fencingEpoch, client);
     const { image } = client;
     const snapshot = `before-${client.addresses.join()}`;
     yield* wait(this.#link.change("takes a snapshot", () => image.snapshots.set(snapshot, image.content)));
-    yield* wait(turn.commit({ kind: "shared-replace", snapshot }));
+    yield* wait(fencingEpoch.commit({ kind: "shared-replace", snapshot }));
     // Until `shared-replaced` is committed, a guest may find either the old or the new content.
     image.promised.add(content);
-    yield* this.#copy(turn, client, snapshot, content);
-    yield* wait(turn.commit({ kind: "shared-replaced" }));
+    yield* this.#copy(fencingEpoch, client, snapshot, content);
+    yield* wait(fencingEpoch.commit({ kind: "shared-replaced" }));
     image.promised.delete(image.snapshots.get(snapshot) ?? "");
   }
 
-  *#copy({ volume }: Turn, client: Client, before: string, content: string): Task<void> {
+  *#copy({ volume }: FencingEpoch, client: Client, before: string, content: string): Task<void> {
     const number = yield* noteCopy(this.site(volume), before);
     yield* this.#link.write(client, mixture);
     yield* this.#link.write(client, content);

@@ -32,25 +32,25 @@ export function startBackups(node: SimulatedNode, replica: Replica, target: Back
     identity: { epoch: 1 },
     mayRun: () => node.parts?.leases?.mayRun() ?? true,
     wallClock: () => node.clock.wallMs(),
-    begin: (job) => new VirtualTurn({ node, replica, requests: ports.requests, target }, job),
+    begin: (job) => new VirtualSlot({ node, replica, requests: ports.requests, target }, job),
   });
   ports.timers.every(100, () => loop.maintain());
 }
 
-interface TurnParts {
+interface SlotParts {
   readonly node: SimulatedNode;
   readonly replica: Replica;
   readonly requests: LogRequests;
   readonly target: BackupTarget;
 }
 
-class VirtualTurn implements RunningBackup {
+class VirtualSlot implements RunningBackup {
   outcome: BackupOutcome | null = null;
-  readonly #parts: TurnParts;
+  readonly #parts: SlotParts;
   readonly #job: Job;
   #isKilled = false;
 
-  constructor(parts: TurnParts, job: Job) {
+  constructor(parts: SlotParts, job: Job) {
     this.#parts = parts;
     this.#job = job;
     const failed = (error: unknown): void => {

@@ -105,7 +105,7 @@ function eachBinding(bounds: readonly CompiledBound[], branch: Run): Run {
 }
 
 /** The state that the branch of one element of `\A x \in S : A` passes to the next element. */
-interface Turn {
+interface Iteration {
   readonly outer: Frame;
   readonly bindings: readonly (readonly Value[])[];
   readonly index: number;
@@ -119,20 +119,20 @@ export function compileEvery(node: Quantifier, scope: Scope, then: Run, plan: Ac
   const inside = scope.inside();
   const bounds = compileBounds(node.bounds, scope, inside);
   const slot = inside.layout.allocate();
-  const step = (turn: Turn): boolean => {
-    const binding = turn.bindings[turn.index];
-    if (binding === undefined) return then(turn.outer);
-    const frame = turn.outer.slice();
+  const step = (iteration: Iteration): boolean => {
+    const binding = iteration.bindings[iteration.index];
+    if (binding === undefined) return then(iteration.outer);
+    const frame = iteration.outer.slice();
     bounds.forEach((bound, index) => bound.bind(frame, binding[index]!));
-    frame[slot] = turn;
+    frame[slot] = iteration;
     return body(frame);
   };
   const body = compileAction(
     node.body,
     inside,
     (frame) => {
-      const turn = frame[slot] as Turn;
-      return step({ ...turn, index: turn.index + 1 });
+      const iteration = frame[slot] as Iteration;
+      return step({ ...iteration, index: iteration.index + 1 });
     },
     plan,
   );

@@ -12,17 +12,17 @@ type Case = Extract<Expression, { kind: "case" }>;
  */
 export function compileArms(node: Case, scope: Scope): (frame: Frame) => number {
   const tests = node.arms.map((arm) => compileExpression(arm.test, scope));
-  const inTurn = (frame: Frame): number => {
+  const linearSearch = (frame: Frame): number => {
     for (let i = 0; i < tests.length; i++) if (truth(tests[i]!(frame), node.arms[i]!.test.at)) return i;
     return -1;
   };
   const common = commonSubject(node);
-  if (common === undefined) return inTurn;
+  if (common === undefined) return linearSearch;
   const { numbers } = common;
   const subject = compileExpression(common.subject, scope);
   return (frame) => {
     const value = subject(frame);
-    return typeof value === "string" ? (numbers.get(value) ?? -1) : inTurn(frame);
+    return typeof value === "string" ? (numbers.get(value) ?? -1) : linearSearch(frame);
   };
 }
 

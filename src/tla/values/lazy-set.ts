@@ -166,10 +166,10 @@ export function* combinations(sets: readonly SetValue[]): Iterable<Value[]> {
   const places = columns.map(() => 0);
   for (;;) {
     yield places.map((place, index) => columns[index]![place]!);
-    let turn = places.length - 1;
-    while (turn >= 0 && places[turn] === columns[turn]!.length - 1) places[turn--] = 0;
-    if (turn < 0) return;
-    places[turn] = places[turn]! + 1;
+    let digit = places.length - 1;
+    while (digit >= 0 && places[digit] === columns[digit]!.length - 1) places[digit--] = 0;
+    if (digit < 0) return;
+    places[digit] = places[digit]! + 1;
   }
 }
 

@@ -1,6 +1,6 @@
 /** The interface through which operations on an image read and update its record in the cluster. */
 
-import type { SharedVolumeRecord, TurnStep } from "../../machine/model/disks/shared-volume-record.ts";
+import type { SharedVolumeRecord, FencedStep } from "../../machine/model/disks/shared-volume-record.ts";
 import type { Volume } from "../../machine/model/disks/volume-layout.ts";
 
 /** A result that comes later, and can be awaited. */
@@ -9,10 +9,10 @@ interface Pending<Value> {
 }
 
 /** The right to change the image, while all former writers are fenced. See `shell/volume-writers.ts`. */
-export interface ImageTurn {
+export interface ImageFencingEpoch {
   admit(addresses: readonly string[]): Pending<void>;
   release(addresses: readonly string[], isOrderly: boolean): Pending<void>;
-  commit(step: TurnStep): Pending<void>;
+  commit(step: FencedStep): Pending<void>;
   end(): void;
 }
 
@@ -37,5 +37,5 @@ export interface ImageRecord extends ImageSteps {
   /** Throws unless this worker may make a change that needs no fencing epoch, such as a snapshot. */
   requireRight(): void;
   /** Begins a fencing epoch, after this worker's previous one has ended. Fails while the VM runs. */
-  begin(signal?: AbortSignal): Promise<ImageTurn>;
+  begin(signal?: AbortSignal): Promise<ImageFencingEpoch>;
 }

@@ -17,7 +17,7 @@ import type { NbdClient } from "../volumes/nbd-client.ts";
 import type { ChunkSet } from "./chunk-set.ts";
 import { findAddresses } from "./image-client.ts";
 import { readFrom } from "./image-reader.ts";
-import type { ImageRecord, ImageTurn } from "./image-record.ts";
+import type { ImageRecord, ImageFencingEpoch } from "./image-record.ts";
 import { ImageServer, type ServerPlace } from "./image-server.ts";
 import type { RbdImage } from "./rbd-image.ts";
 
@@ -25,7 +25,7 @@ export interface WriterSite {
   readonly image: RbdImage;
   readonly place: ServerPlace;
   readonly record: ImageRecord;
-  readonly turn: ImageTurn;
+  readonly turn: ImageFencingEpoch;
 }
 
 interface Admitted {

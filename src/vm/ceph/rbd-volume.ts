@@ -86,7 +86,7 @@ export class RbdVolume implements VolumeStore {
 
   async makeFromImage(layout: Volume, disk: ImageDisk): Promise<void> {
     if (await this.exists()) return;
-    await this.#inTurn(async (work) => {
+    await this.#inFencingEpoch(async (work) => {
       await this.#create();
       const offsetMib = imageOffsetMib(layout);
       await this.#image.grow(offsetMib * chunkBytes + (await stat(disk.path)).size);
@@ -101,7 +101,7 @@ export class RbdVolume implements VolumeStore {
 
   async fit(layout: Volume & PcSettings): Promise<void> {
     if (layout.diskMib === 0) return;
-    await this.#inTurn(async (work) => {
+    await this.#inFencingEpoch(async (work) => {
       if (await this.exists()) await this.#snapshots.removeFormerViews();
       else await this.#makeEmpty(layout);
       await fitImage(work, layout);
@@ -137,7 +137,7 @@ export class RbdVolume implements VolumeStore {
   }
 
   write(position: number, data: Uint8Array): Promise<void> {
-    return this.#inTurn((work) => ImageWriter.use(work, (writer) => writer.write(data, position)));
+    return this.#inFencingEpoch((work) => ImageWriter.use(work, (writer) => writer.write(data, position)));
   }
 
   async grow(bytes: number): Promise<void> {
@@ -165,7 +165,7 @@ export class RbdVolume implements VolumeStore {
   /** The hold is a snapshot, so the VM may start while it is read. */
   async openView(isInUse: () => boolean, tracking?: WriteTracking): Promise<PointInTimeView> {
     if (isInUse()) throw startedMeanwhile();
-    return this.#inTurn(async () => {
+    return this.#inFencingEpoch(async () => {
       if (tracking?.lasts === true) await makeRunDirectory(this.#dir);
       await this.#snapshots.removeFormerViews();
       const anchor = this.#record.stamp();
@@ -210,7 +210,7 @@ export class RbdVolume implements VolumeStore {
     await replacements.run(this.#image, async () => {
       const { replacing, isInDoubt } = this.#record.row();
       const remove = (): Promise<void> => this.#snapshots.remove(name, createdMs);
-      await (replacing === name || isInDoubt === true || isUsedByOther ? this.#inTurn(remove) : remove());
+      await (replacing === name || isInDoubt === true || isUsedByOther ? this.#inFencingEpoch(remove) : remove());
     });
   }
 
@@ -255,11 +255,11 @@ export class RbdVolume implements VolumeStore {
   #replace(content: NewContent, replacement: Replacement, options: CopyOptions): Promise<void> {
     assert(replacement.former.startsWith(formerPrefix), "`removeSnapshot` knows the snapshot by its name");
     const replace = (work: ImageWork): Promise<void> => replaceContent(work, content, replacement, options);
-    return replacements.run(this.#image, () => this.#inTurn(replace, options.signal));
+    return replacements.run(this.#image, () => this.#inFencingEpoch(replace, options.signal));
   }
 
   copyFrom(source: VolumeStore, layout: Volume, options: CopyOptions): Promise<void> {
-    return this.#inTurn(async (work) => {
+    return this.#inFencingEpoch(async (work) => {
       if (await this.exists()) throw new UserError("CONFLICT", `the image ${this.#image.spec} is not empty`);
       await this.#create();
       await this.#record.keepLayout(layout);
@@ -292,7 +292,7 @@ export class RbdVolume implements VolumeStore {
   }
 
   /** Runs `run` with exclusive write access to the image, after undoing any unfinished replacement. */
-  async #inTurn<T>(run: (work: ImageWork) => Promise<T>, signal?: AbortSignal): Promise<T> {
+  async #inFencingEpoch<T>(run: (work: ImageWork) => Promise<T>, signal?: AbortSignal): Promise<T> {
     const work = await this.#begin(signal);
     try {
       await undoOpenReplacement(work);
@@ -303,7 +303,13 @@ export class RbdVolume implements VolumeStore {
   }
 
   async #begin(signal: AbortSignal | undefined): Promise<ImageWork> {
-    const turn = await this.#record.begin(signal);
-    return { image: this.#image, place: this.#place, record: this.#record, snapshots: this.#snapshots, turn };
+    const fencingEpoch = await this.#record.begin(signal);
+    return {
+      image: this.#image,
+      place: this.#place,
+      record: this.#record,
+      snapshots: this.#snapshots,
+      turn: fencingEpoch,
+    };
   }
 }

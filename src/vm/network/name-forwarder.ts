@@ -62,7 +62,7 @@ export class NameForwarder {
 
   /** Returns the first answer of a name server that can give one; else the failure that one has sent, or null. */
   async ask(query: Buffer, question: Question, byTcp: boolean): Promise<Buffer | null> {
-    const answer = await this.#askInTurn(query, question);
+    const answer = await this.#askSequentially(query, question);
     if (answer === null || isFailure(answer.message)) return answer?.message ?? null;
     const { resolver, message } = answer;
     if (this.#resolvers.includes(resolver)) this.#resolvers = [...new Set([resolver, ...this.#resolvers])];
@@ -71,7 +71,7 @@ export class NameForwarder {
   }
 
   /** Asks the next server when one fails or is slow. The answer of a slow one still counts. */
-  #askInTurn(query: Buffer, question: Question): Promise<Answer | null> {
+  #askSequentially(query: Buffer, question: Question): Promise<Answer | null> {
     const resolvers = this.#resolvers.filter((resolver) => this.#sockets.has(anyAddressFor(resolver)));
     const open = new Set<number>();
     let failed: Answer | null = null;

@@ -2,7 +2,7 @@
 
 export interface FillPace {
   /** Must be called before each job that runs beside the guest. */
-  begin(order: JobOrder): Promise<JobTurn>;
+  begin(order: JobOrder): Promise<JobSlot>;
   /** Returns the window for the job for which the guest is stopped; null: any. */
   lastWindowBytes(): Promise<number | null>;
 }
@@ -12,7 +12,7 @@ export interface JobOrder {
   readonly isLimited: boolean;
 }
 
-export interface JobTurn {
+export interface JobSlot {
   /** Maximum bytes in flight, a power of two; null: unlimited. */
   readonly windowBytes: number | null;
   /** Returns the speed that the job may have now: 0 while another job has its turn, `Infinity` without a limit. */

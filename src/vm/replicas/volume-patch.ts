@@ -58,17 +58,17 @@ export function patchProgress(volume: string): number {
 
 /** Finishes a half-applied patch, if any. May throw `DISK_FULL`, `DISK_FAILED` or a file system error. */
 export function completePatch(volume: string): Promise<void> {
-  return inTurn(volume, () => complete(volume));
+  return withLock(volume, () => complete(volume));
 }
 
 /** Finishes a half-applied patch, then runs `work`. No patch can be committed meanwhile. */
 export function whileWhole<T>(volume: string, work: () => Promise<T>): Promise<T> {
-  return inTurn(volume, () => complete(volume).then(work));
+  return withLock(volume, () => complete(volume).then(work));
 }
 
 /** Runs `replace`, which replaces or deletes the file. First deletes a half-patched file that cannot be completed. */
 export function replacingVolume<T>(volume: string, replace: () => Promise<T>): Promise<T> {
-  return inTurn(volume, async () => {
+  return withLock(volume, async () => {
     await complete(volume).catch(async (error: unknown) => {
       if (!(await hasMark(volume))) throw error;
       // Order matters in a crash: a half-patched file must keep its marker, and the next file must not inherit it.
@@ -82,7 +82,7 @@ export function replacingVolume<T>(volume: string, replace: () => Promise<T>): P
 
 /** Deletes a patch that is not committed. */
 export function removeDraft(volume: string): Promise<void> {
-  return inTurn(volume, async () => {
+  return withLock(volume, async () => {
     if (!(await hasMark(volume))) await removePatch(volume);
   });
 }
@@ -92,7 +92,7 @@ export function removeDraft(volume: string): Promise<void> {
  * file a second name any more.
  */
 export function commitPatch(volume: string, mark: PatchMark, requireOwnFile: () => Promise<void>): Promise<void> {
-  return inTurn(volume, async () => {
+  return withLock(volume, async () => {
     await requireOwnFile();
     const writtenBytes = await measure(volume, mark);
     if (mark.chunks + mark.blocks === 0 && mark.formerBytes === mark.bytes) return;
@@ -115,7 +115,7 @@ export async function requirePatchRoom(volume: string, bytes: number): Promise<v
   );
 }
 
-function inTurn<T>(volume: string, work: () => Promise<T>): Promise<T> {
+function withLock<T>(volume: string, work: () => Promise<T>): Promise<T> {
   return queues.run(volume, () => work().finally(() => progress.delete(volume)));
 }
 

@@ -160,8 +160,8 @@ export class ClusterMirror implements ClusterState {
   async #askMembers(): Promise<void> {
     const members = membersOf(this);
     for (const node of this.statuses.keys()) if (!members.some(({ id }) => id === node)) this.statuses.delete(node);
-    const turns = Math.ceil(members.length / othersInRound);
-    const turn = this.#rounds++ % turns;
+    const batches = Math.ceil(members.length / othersInRound);
+    const batch = this.#rounds++ % batches;
     const { session, signal } = this.#link;
     const { checkOn, sharding, wantedVoters } = await session.once((daemon, options) =>
       daemon.cluster.clusterStatus({}, options),
@@ -172,7 +172,7 @@ export class ClusterMirror implements ClusterState {
     const holders = new Set(this.shards.flatMap(holdersOf));
     const due = members.filter(
       (member, at) =>
-        votes(member) || holders.has(member.id) || at % turns === turn || this.statuses.get(member.id)?.traceCheck,
+        votes(member) || holders.has(member.id) || at % batches === batch || this.statuses.get(member.id)?.traceCheck,
     );
     const withUse = Date.now() - this.#useSeenMs < 2 * surveyMs;
     const ask = async (nodeId: string): Promise<void> => {

@@ -55,7 +55,7 @@ export class LeaderDuties {
   readonly #refusals = new GrowingPauses(refusalPause.firstMs, refusalPause.lastMs);
   readonly #shutdown = new ShutdownDuty();
   readonly #validation = new ValidationDuty();
-  #turn = 0;
+  #pass = 0;
 
   constructor({ policy, noRoomPauseMs }: LeaderDutiesOptions) {
     const pace = new Pace(policy.movesPerMinute);
@@ -124,7 +124,7 @@ export class LeaderDuties {
     const pending = [
       ...this.#shutdown.step(machine, nowMs),
       ...this.#validation.step(machine, raft.currentTerm, nowMs),
-      ...pendingMigrations(machine, this.#turn++),
+      ...pendingMigrations(machine, this.#pass++),
       ...pendingReturns(machine),
     ];
     for (const command of pending.filter((one) => shutdownRefusal(machine, one) === null))

@@ -1,6 +1,7 @@
 /**
  * What the leader does in a round of maintenance (row W14): it chooses the next machine, lets a step begin when the
- * cluster can spare the machine, and ends a round that makes no progress. The machine does the rest (`round-turn.ts`).
+ * cluster can spare the machine, and ends a round that makes no progress. The machine does the rest
+ * (`maintenance-slot.ts`).
  */
 
 import { commitIndices, stopRefusal, type SurveyedNode } from "../../machine/model/cluster/stop-refusal.ts";

@@ -10,7 +10,7 @@ import type { TracedResync } from "../../trace/lines/traced-disk.ts";
 import type { RecordEffect } from "../record-effect.ts";
 import type { Refusal, WantedKind } from "./job-table.ts";
 import type { ErrorCode } from "../../base/errors.ts";
-import type { ImageSurvey, SharedVolumeRecord, TurnStep } from "../../machine/model/disks/shared-volume-record.ts";
+import type { ImageSurvey, SharedVolumeRecord, FencedStep } from "../../machine/model/disks/shared-volume-record.ts";
 
 /** What an earlier daemon left in the directory of a VM. */
 export type FoundVm =
@@ -75,10 +75,10 @@ export type JobEffect =
   | { readonly kind: "refuse-job" | "cancel-job"; readonly id: number; readonly refusal: Refusal };
 
 /** A request within the fencing epoch that the request `begun` has started (`shell/volume-writers.ts`). */
-export type TurnAsk = { readonly begun: number } & (
+export type FencedAsk = { readonly begun: number } & (
   | { readonly kind: "admit"; readonly addresses: readonly string[] }
   | { readonly kind: "release"; readonly addresses: readonly string[]; readonly isOrderly: boolean }
-  | { readonly kind: "commit"; readonly step: TurnStep }
+  | { readonly kind: "commit"; readonly step: FencedStep }
   | { readonly kind: "end" }
 );
 
@@ -86,7 +86,7 @@ export type WriterAsk =
   | ({ readonly kind: "draft" } & Pick<SharedVolumeRecord, "uuid" | "pool" | "diskMib">)
   | { readonly kind: "drop"; readonly image: string }
   | { readonly kind: "begin"; readonly image: string }
-  | TurnAsk;
+  | FencedAsk;
 
 export interface WriterAnswer {
   readonly kind: "answer-writer";

@@ -19,7 +19,7 @@ import type { LeavingVm, Process, Steps, Worker } from "./worker.ts";
 /** The target may learn of the move earlier than this node, by up to this time. */
 const knownWithinMs = 5_000;
 /** Time in which the target may abort a failed move first. The source sees only that the target has hung up. */
-const targetsTurnMs = 2_000;
+const targetGraceMs = 2_000;
 
 /** Sends the memory of a VM to the target that has asked for it. */
 export function* sendMemory(worker: Worker, question: MemoryQuestion): Steps {
@@ -87,7 +87,7 @@ function* transfer(worker: Worker, { vm, running, leaving, question, isOver }: T
     if (!(error instanceof RequestFailed)) throw error;
     worker.effects.push({ kind: "refuse-memory", question, reason: isOpen(worker, vm) ? error.message : overText });
     yield* noteSuspension(worker, running);
-    return { reason: error.message, waitMs: involvesTarget ? targetsTurnMs : 0 };
+    return { reason: error.message, waitMs: involvesTarget ? targetGraceMs : 0 };
   }
   running.isSuspended = true;
   trace(worker, { event: "SuspendVm", vm: spec.name, uuid, generation, move: migration.sinceIndex });

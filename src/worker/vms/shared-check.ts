@@ -11,7 +11,7 @@ import type { MachineState } from "../../machine/state/state.ts";
 import { forgetWaits } from "./shared-start.ts";
 import { log, request, RequestFailed, sleep, watchOnce } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
-import { accessibleRow, beginTurn, commit, dropDraft, fence, hasProcess, withImageLock } from "./writers.ts";
+import { accessibleRow, beginFencingEpoch, commit, dropDraft, fence, hasProcess, withImageLock } from "./writers.ts";
 import { ownAddresses, releaseEnded, resolveDoubt, traceImage } from "./writers.ts";
 import { isVolumeAtRest } from "../../machine/model/disks/volume-record.ts";
 
@@ -81,7 +81,7 @@ function deleterOf(machine: MachineState, { node, pool }: SharedVolumeRecord): N
 }
 
 function* deleteImage(worker: Worker, image: string): Steps {
-  yield* beginTurn(worker, image);
+  yield* beginFencingEpoch(worker, image);
   const volume = accessibleRow(worker, image);
   traceImage(worker, volume, { event: "DeleteImage" });
   try {

@@ -13,7 +13,15 @@ import { DiskDamaged } from "./damaged-start.ts";
 import type { Request } from "./event.ts";
 import { log, request, RequestFailed, sleep } from "./work.ts";
 import type { Process, Steps, Worker } from "./worker.ts";
-import { accessibleRow, beginTurn, commit, dropDraft, withImageLock, isAdmitted, makeDraft } from "./writers.ts";
+import {
+  accessibleRow,
+  beginFencingEpoch,
+  commit,
+  dropDraft,
+  withImageLock,
+  isAdmitted,
+  makeDraft,
+} from "./writers.ts";
 import { noteAdmission, refusal, resolveDoubt, rowOf } from "./writers.ts";
 
 /** The start is tried again after a pause. */
@@ -90,8 +98,10 @@ function* makeVolume(worker: Worker, { uuid, spec }: VmRecord, isOver: () => boo
   const { image } = volume;
   try {
     yield* request(worker, { kind: "make-volume", uuid, spec, volume }, isOver);
-    const turn = yield* patiently(withImageLock(worker, image, beginTurn(worker, image, isOver), isOver));
-    yield* patiently(commit(worker, { kind: "shared-use", image, node: worker.options.self, turn }));
+    const fencingEpoch = yield* patiently(
+      withImageLock(worker, image, beginFencingEpoch(worker, image, isOver), isOver),
+    );
+    yield* patiently(commit(worker, { kind: "shared-use", image, node: worker.options.self, turn: fencingEpoch }));
   } finally {
     // `shared-check.ts` drops it, unless it is in use.
     worker.drafts.delete(image);
@@ -106,13 +116,13 @@ export function startPaused(
   start: (volume: SharedVolumeRecord) => Steps<Process>,
 ): Steps<Process> {
   function* steps(): Steps<Process> {
-    const turn = yield* patiently(beginTurn(worker, image, isOver));
+    const fencingEpoch = yield* patiently(beginFencingEpoch(worker, image, isOver));
     const volume = accessibleRow(worker, image);
     if (volume.state !== "used") throw refusal(worker, "CONFLICT", phrase("image-in-other-state", image, volume.state));
     if (volume.replacing !== undefined)
       throw refusal(worker, "CONFLICT", phrase("image-half-replaced", image, volume.replacing));
     const running = yield* start(volume);
-    running.pendingAdmission = { turn };
+    running.pendingAdmission = { turn: fencingEpoch };
     return running;
   }
   return withImageLock(worker, image, steps(), isOver);
@@ -128,10 +138,10 @@ export function* admitGuest(worker: Worker, vm: VmRecord, running: Process, isOv
     addresses = yield* request(worker, { kind: "find-writers", uuid }, isOver);
     const row = rowOf(worker, image);
     if (addresses.length === 0 || !addresses.every((address) => isAdmitted(worker, row, address))) {
-      const turn = running.pendingAdmission?.turn;
-      if (turn === undefined) throw new RequestFailed("its daemon restarted before it could write");
+      const fencingEpoch = running.pendingAdmission?.turn;
+      if (fencingEpoch === undefined) throw new RequestFailed("its daemon restarted before it could write");
       const { self: node } = worker.options;
-      yield* commit(worker, { kind: "writer-admit", image, node, addresses, turn, isGuest: true });
+      yield* commit(worker, { kind: "writer-admit", image, node, addresses, turn: fencingEpoch, isGuest: true });
     }
     volume = noteAdmission(worker, image, addresses);
   } catch (error) {

@@ -17,7 +17,7 @@ import { endAll, noteEnd } from "./vm-end.ts";
 import { renewLease } from "./vm-launch.ts";
 import { advanceWorks, workBeside } from "./work.ts";
 import type { Outcome, StepContext, Worker } from "./worker.ts";
-import { receiveAsk } from "./writer-turns.ts";
+import { receiveAsk } from "./fencing-epochs.ts";
 
 /** Handles one event. It changes `worker` in place and returns the effects. */
 export function step(worker: Worker, event: VmEvent, { machine, nowMs, mayRun }: StepContext): readonly VmEffect[] {

@@ -8,7 +8,7 @@ import type { DriverName, NodeId, Sighting } from "../../machine/model/records.t
 import type { DiskFault } from "../../machine/model/disks/volume-record.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import type { KillReason } from "../../trace/lines/traced-cause.ts";
-import type { AskedJob, ProcessEnd, Result, ShutdownPhase, TurnAsk, VmEffect } from "./event.ts";
+import type { AskedJob, ProcessEnd, Result, ShutdownPhase, FencedAsk, VmEffect } from "./event.ts";
 import type { JobTable, Refusal } from "./job-table.ts";
 import type { ErrorCode } from "../../base/errors.ts";
 
@@ -118,7 +118,7 @@ export type Outcome =
   | { readonly ok: false; readonly reason: string; readonly code?: ErrorCode | undefined };
 
 /** The queued requests of one fencing epoch, in order. */
-export type TurnQueue = { readonly id: number; readonly ask: TurnAsk }[];
+export type FencingEpochQueue = { readonly id: number; readonly ask: FencedAsk }[];
 
 /** What the renewal of a lease needs to know about a process. */
 export type LeasedProcess = Pick<Process, "uuid" | "name" | "isFree" | "keepsDeadline">;
@@ -182,8 +182,8 @@ export interface Worker extends StepContext {
   readonly keptData: Set<string>;
   /** The images in Ceph on which a work is in progress (`writers.ts`). */
   readonly lockedImages: Set<string>;
-  /** The open fencing epochs of offline tools (`writer-turns.ts`), by the id of the request that began each. */
-  readonly turns: Map<number, TurnQueue>;
+  /** The open fencing epochs of offline tools (`fencing-epochs.ts`), by the id of the request that began each. */
+  readonly fencingEpochs: Map<number, FencingEpochQueue>;
   /** The drafts of this daemon with the time of their last use, and the number of those that it is committing. */
   readonly drafts: Map<string, number>;
   askedDrafts: number;
@@ -266,7 +266,7 @@ export function newWorker(options: WorkerOptions, context: StepContext): Worker 
     givingUp: new Set(),
     keptData: new Set(),
     lockedImages: new Set(),
-    turns: new Map(),
+    fencingEpochs: new Map(),
     drafts: new Map(),
     askedDrafts: 0,
     lostDrafts: new Map(),

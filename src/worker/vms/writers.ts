@@ -1,6 +1,6 @@
 /**
  * The steps by which a process becomes the only writer of an image in Ceph, and stops being one. Guests
- * (`shared-start.ts`) and the tools for volumes at rest (`writer-turns.ts`) take the same steps:
+ * (`shared-start.ts`) and the tools for volumes at rest (`fencing-epochs.ts`) take the same steps:
  *
  *     ask Ceph ──► fence ──► start the process ──► commit its addresses ──► let it write ──► release
  *
@@ -103,7 +103,7 @@ export function* resolveDoubt(worker: Worker, image: string, isOver?: () => bool
 }
 
 /** Fences all writers but the source of a live migration, and returns the new fencing epoch. Needs `withImageLock`. */
-export function* beginTurn(worker: Worker, image: string, isOver?: () => boolean): Steps<number> {
+export function* beginFencingEpoch(worker: Worker, image: string, isOver?: () => boolean): Steps<number> {
   const hadOtherDisks = yield* resolveDoubt(worker, image, isOver);
   const found = yield* survey(worker, image, isOver);
   // The disk layout has just changed, so the one that the caller has read is stale.
@@ -117,11 +117,11 @@ export function* beginTurn(worker: Worker, image: string, isOver?: () => boolean
       error: error.message,
     });
   }
-  const turn = yield* fenceAll(worker, image, found.strangers ?? [], isOver);
-  if (found.isRowOutdated === true) yield* takeReplacement(worker, image, turn, found.replacing);
+  const fencingEpoch = yield* fenceAll(worker, image, found.strangers ?? [], isOver);
+  if (found.isRowOutdated === true) yield* takeReplacement(worker, image, fencingEpoch, found.replacing);
   if (found.claimNote !== undefined)
     yield* request(worker, { kind: "note-claim", volume: accessibleRow(worker, image), ...found.claimNote }, isOver);
-  return turn;
+  return fencingEpoch;
 }
 
 function* fenceAll(worker: Worker, image: string, strangers: readonly string[], isOver?: () => boolean): Steps<number> {
@@ -130,17 +130,17 @@ function* fenceAll(worker: Worker, image: string, strangers: readonly string[], 
     const addresses = writersInTheWay(worker.machine, volume).map(({ address }) => address);
     // Check fenced writers again: an admin may have removed a blocklist entry, and 0.4.0 did not verify them.
     const fenced = volume.writers.filter(({ isFenced }) => isFenced === true).map(({ address }) => address);
-    const turn = yield* fence(worker, volume, addresses, [...fenced, ...strangers], isOver);
+    const fencingEpoch = yield* fence(worker, volume, addresses, [...fenced, ...strangers], isOver);
     // An admission that an earlier daemon has submitted may have been committed meanwhile.
-    if (writersInTheWay(worker.machine, accessibleRow(worker, image)).length === 0) return turn;
+    if (writersInTheWay(worker.machine, accessibleRow(worker, image)).length === 0) return fencingEpoch;
   }
 }
 
 /** Makes the row agree with the metadata. Another cluster may have begun a replacement, or undone that of this one. */
-function* takeReplacement(worker: Worker, image: string, turn: number, snapshot: string | undefined): Steps {
+function* takeReplacement(worker: Worker, image: string, fencingEpoch: number, snapshot: string | undefined): Steps {
   const { replacing, state } = rowOf(worker, image);
   if (state !== "used" || replacing === snapshot) return;
-  const about = { image, node: worker.options.self, turn };
+  const about = { image, node: worker.options.self, turn: fencingEpoch };
   if (replacing !== undefined) yield* commit(worker, { kind: "shared-replaced", ...about });
   if (snapshot !== undefined) yield* commit(worker, { kind: "shared-replace", ...about, snapshot });
 }

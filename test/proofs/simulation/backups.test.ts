@@ -40,13 +40,13 @@ const mistakes: Readonly<Record<string, SourceMistake>> = {
     caughtBy: [" backups$"],
   },
   "every backup gets a turn at once": {
-    file: "machine/decisions/backups/backup-turns.ts",
+    file: "machine/decisions/backups/backup-slots.ts",
     right: ".length >= parallel) return false",
     wrong: ".length > parallel) return false",
     caughtBy: ["have a turn"],
   },
   "a worker writes two backups of a schedule at once": {
-    file: "machine/decisions/backups/backup-turns.ts",
+    file: "machine/decisions/backups/backup-slots.ts",
     right: " && own.every(({ schedule }) => schedule !== name)",
     wrong: "",
     caughtBy: ["two turns of one schedule"],

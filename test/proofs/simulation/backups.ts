@@ -23,24 +23,24 @@ const settings = {
 };
 
 /** Never more than two backups are written at a time, and no two by the same worker. */
-function* watchTurns({ world }: SimulationParts, taken: Set<number>): Steps {
+function* watchSlots({ world }: SimulationParts, taken: Set<number>): Steps {
   for (let before = new Map<string, number>(); ; yield 20) {
     const machine = leaderOf(world)?.replica?.machine;
     if (machine === undefined) continue;
-    const turns = new Map(machine.backups.keys().flatMap((key) => turnOf(machine, key)));
-    if (turns.size > 2) recordProblem(world, `${turns.size} backups have a turn`);
-    const workers = new Set([...turns.keys()].map((key) => machine.backups.peek(key)!.turn!.node));
-    if (workers.size < turns.size) recordProblem(world, "a worker has two turns of one schedule");
-    for (const [key, turn] of before)
-      if (turns.get(key) !== turn && machine.backups.peek(key)?.good?.file.startsWith(`${turn}.`) !== true)
-        taken.add(turn);
-    before = turns;
+    const slots = new Map(machine.backups.keys().flatMap((key) => slotOf(machine, key)));
+    if (slots.size > 2) recordProblem(world, `${slots.size} backups have a turn`);
+    const workers = new Set([...slots.keys()].map((key) => machine.backups.peek(key)!.turn!.node));
+    if (workers.size < slots.size) recordProblem(world, "a worker has two turns of one schedule");
+    for (const [key, slot] of before)
+      if (slots.get(key) !== slot && machine.backups.peek(key)?.good?.file.startsWith(`${slot}.`) !== true)
+        taken.add(slot);
+    before = slots;
   }
 }
 
-function turnOf({ backups }: MachineState, key: string): readonly [string, number][] {
-  const turn = backups.peek(key)?.turn;
-  return turn === undefined ? [] : [[key, turn.index]];
+function slotOf({ backups }: MachineState, key: string): readonly [string, number][] {
+  const slot = backups.peek(key)?.turn;
+  return slot === undefined ? [] : [[key, slot.index]];
 }
 
 /** The last run must have a whole backup of each VM, and leave the two latest with their chains, and no more. */
@@ -84,7 +84,7 @@ export function runWithBackups(seed: number) {
   const script = (parts: SimulationParts): void => {
     const operator = new CopyOperator(parts);
     operator.run(story(operator, parts));
-    operator.run(watchTurns(parts, facts.taken));
+    operator.run(watchSlots(parts, facts.taken));
   };
   const options = { seed, nodes: 3, seconds: 200, faults: [], clients: 0, leases: true, backups: true };
   return { result: simulate({ ...options, script, isOver: () => facts.isOver }), facts };

@@ -60,7 +60,7 @@ export const cephMistakes: Readonly<Record<string, CephMistake>> = {
   },
   "a command of a former turn counts": {
     file: decisions,
-    right: "turn !== volume.turn ||",
+    right: "fencingEpoch !== volume.turn ||",
     wrong: "",
     caughtBy: ["OneWriter"],
     seed: 113,

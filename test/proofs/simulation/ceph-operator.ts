@@ -168,16 +168,18 @@ export class CephOperator extends BondOperator {
       const { image } = yield* wait(executor.writers.draft({ uuid, pool, diskMib }));
       // From here on, the laws of the simulated Ceph follow the content.
       written.delete(uuid);
-      yield* tools.make(image, "the local content", (turn) => wait(turn.commit({ kind: "shared-use" })));
+      yield* tools.make(image, "the local content", (fencingEpoch) =>
+        wait(fencingEpoch.commit({ kind: "shared-use" })),
+      );
     });
   }
 
   leaveCeph(node: SimulatedNode): Job {
     const image = this.row?.image ?? "";
     return this.#begin(node, ({ tools }) =>
-      tools.inTurn(image, function* (turn) {
+      tools.inFencingEpoch(image, function* (fencingEpoch) {
         node.host.volumes.make(uuid);
-        yield* wait(turn.commit({ kind: "shared-leave", pool: "default" as Name }));
+        yield* wait(fencingEpoch.commit({ kind: "shared-leave", pool: "default" as Name }));
       }),
     );
   }

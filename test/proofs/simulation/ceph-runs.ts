@@ -176,7 +176,7 @@ function* life(operator: CephOperator, { isLocal, ending, endMs }: Plan, counts:
 }
 
 /** Commands that the log must refuse or ignore if they come late. */
-const isAboutTurn = ({ kind }: Command): boolean => /^writer-|^shared-replace/.test(kind);
+const isAboutFencingEpoch = ({ kind }: Command): boolean => /^writer-|^shared-replace/.test(kind);
 
 /** A worker awaits each step of a replacement, and its session applies the step once. So none repeats in its turn. */
 function mayComeLate({ row }: CephOperator, command: Command): boolean {
@@ -194,7 +194,7 @@ export function cephBySeed(seed: number, untilMs = 40_000): { result: Simulation
   let isOver = false;
   const repeatLater = ({ world, trace }: SimulatedNode, effect: VmEffect): void => {
     const { chance } = world.ceph;
-    if (effect.kind !== "submit" || !isAboutTurn(effect.command) || !chance.happens(0.1)) return;
+    if (effect.kind !== "submit" || !isAboutFencingEpoch(effect.command) || !chance.happens(0.1)) return;
     const { epoch } = trace;
     world.scheduler.after(chance.between(1, chance.pick([300, 10_000])), () => {
       if (leaderOf(world)?.trace.epoch === epoch && mayComeLate(operator, effect.command))

@@ -117,13 +117,13 @@ test.each(expressions)("%s", (text) => {
   const below = numbersBelow(1);
   const nodes = [new Tables(70), new Tables(70)];
   const results = new Set<Value>();
-  for (let turn = 0; turn < 200; turn++) {
+  for (let round = 0; round < 200; round++) {
     const tables = nodes[below(2)]!;
-    for (let count = turn % 20 === 0 ? 30 : 1; count > 0; count--) tables.change(below);
+    for (let count = round % 20 === 0 ? 30 : 1; count > 0; count--) tables.change(below);
     const state = stateOf(tables);
     const found = step(state, [])!.get("result");
     const wanted = specification.successors(state, action)[0]!.get("result");
-    expect(equal(found, wanted) && equal(wanted, found), `turn ${turn}`).toBe(true);
+    expect(equal(found, wanted) && equal(wanted, found), `turn ${round}`).toBe(true);
     results.add(typeof wanted === "object" ? wanted.hash : wanted);
   }
   expect(results.size).toBeGreaterThan(1);
@@ -136,14 +136,17 @@ test.each(tallied)("the work for %s does not depend on the size of the set", (te
   // The first evaluations for each value of `limit` visit all elements.
   for (const limit of [1, 1, 1, 2, 2, 2])
     for (const tables of nodes) step(stateOf(Object.assign(tables, { limit })), []);
-  const states = Array.from({ length: 30 }, (_, turn) => (nodes[turn % 2]!.change(below), stateOf(nodes[turn % 2]!)));
+  const states = Array.from(
+    { length: 30 },
+    (_, round) => (nodes[round % 2]!.change(below), stateOf(nodes[round % 2]!)),
+  );
   expect(Math.max(...workOf(states, (state) => expect(step(state, [])).toBeDefined()))).toBeLessThan(300);
 });
 
 test("an element without a value is an error in a large set, too", () => {
   const step = specification.generated().step("Set0", 0);
   const tables = new Tables(70);
-  for (let turn = 0; turn < 3; turn++) expect(step(stateOf(tables), [])).toBeDefined();
+  for (let round = 0; round < 3; round++) expect(step(stateOf(tables), [])).toBeDefined();
   tables.rows = tables.rows.with("k5", record({ id: "k5" }));
   expect(step(stateOf(tables), [])).toBeUndefined();
 });

@@ -8,7 +8,7 @@ import { promiseOf } from "../../../src/node/host/task-promise.ts";
 import { imageSteps } from "../../../src/node/worker/ceph/shared-volumes.ts";
 import type { ImageSite } from "../../../src/shell/ceph/ceph-port.ts";
 import { releaseWriters } from "../../../src/shell/ceph/fence.ts";
-import type { ImageRecord, ImageTurn } from "../../../src/vm/ceph/image-record.ts";
+import type { ImageRecord, ImageFencingEpoch } from "../../../src/vm/ceph/image-record.ts";
 import { RbdImage } from "../../../src/vm/ceph/rbd-image.ts";
 import { RbdVolume } from "../../../src/vm/ceph/rbd-volume.ts";
 import type { VolumeStore } from "../../../src/vm/volumes/volume-store.ts";
@@ -58,18 +58,18 @@ class LoggedImage {
     return this.#cluster.row(this.#name)!;
   }
 
-  async begin(): Promise<ImageTurn> {
+  async begin(): Promise<ImageFencingEpoch> {
     const { log } = this.#cluster;
     const about = { image: this.#name, node };
     expect(unfencedWriters(this.row()), "each operation releases its writer").toEqual([]);
-    const turn = this.#cluster.fence(node, [], this.#name);
+    const fencingEpoch = this.#cluster.fence(node, [], this.#name);
     return {
-      admit: async (addresses) => void log.accept({ kind: "writer-admit", ...about, addresses, turn }),
+      admit: async (addresses) => void log.accept({ kind: "writer-admit", ...about, addresses, turn: fencingEpoch }),
       release: async (addresses, isOrderly) => {
         await promiseOf(releaseWriters(this.#site, addresses, isOrderly));
         log.accept({ kind: "writer-end", ...about, addresses });
       },
-      commit: async (step) => void log.accept({ ...step, ...about, turn }),
+      commit: async (step) => void log.accept({ ...step, ...about, turn: fencingEpoch }),
       end() {},
     };
   }

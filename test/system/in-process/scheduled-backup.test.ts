@@ -31,7 +31,7 @@ const quiet = new Progress({ write: () => true });
 let daemon: Daemon;
 let session: DaemonSession;
 let server: S3Server | undefined;
-let turn: Pick<BackupJob, "key" | "turn"> & { readonly vm: { readonly name: string; readonly uuid: string } };
+let slot: Pick<BackupJob, "key" | "turn"> & { readonly vm: { readonly name: string; readonly uuid: string } };
 let runMs = 0;
 
 async function admin(topic: string, verb: string, ...words: readonly string[]): Promise<void> {
@@ -61,7 +61,7 @@ beforeAll(async () => {
   const running = async () =>
     (await session.read((asked) => asked.cluster.listBackups({}))).backups.find(({ state }) => state === "running");
   const { key, turn: index, uuid } = await eventually(running, 60_000, "the worker has the turn");
-  turn = { key, turn: index, vm: { name: "db", uuid } };
+  slot = { key, turn: index, vm: { name: "db", uuid } };
   if (withoutS3 === null) server = await startS3Server(root);
 });
 afterAll(async () => {
@@ -70,7 +70,7 @@ afterAll(async () => {
   await removeWithProcesses(root);
 });
 
-const diskPath = (): string => join(dataDir, "vms", turn.vm.uuid, "disk.raw");
+const diskPath = (): string => join(dataDir, "vms", slot.vm.uuid, "disk.raw");
 
 function overwrite(path: string, position: number, data: Buffer): void {
   const file = fs.openSync(path, "r+");
@@ -91,7 +91,7 @@ function targetIn(kind: string, schedule: string) {
   const folder = join(s3 === undefined ? root : join(server!.bucket, "site"), schedule);
   const settings = { all: true, cluster: false, minutes: [0], zone: "UTC", to, local: true, ...(s3 && { s3 }) };
   const job = {
-    ...turn,
+    ...slot,
     schedule,
     scheduleId: "id",
     isUsed: false,
@@ -203,7 +203,7 @@ describe.for(["a directory", "S3"])("in %s", (kind) => {
 
     // The backup of a VM that is in the schedule may be in progress.
     await admin("backup", "run", schedule);
-    await begin("db", job.scheduleId, { tag: tagOf(turn.vm.uuid) });
+    await begin("db", job.scheduleId, { tag: tagOf(slot.vm.uuid) });
     const prune = (...flags: readonly string[]) =>
       blixard("backup", "prune", schedule, "--addr", daemon.address, ...flags);
     expect((await prune("--deleted", "--dry-run")).stdout).toMatch(/^d +0 B +.*\/d\./m);

@@ -19,13 +19,13 @@ test("the steps of a turn name its beginning, and a refusal is an error with its
   const client = new AbortController();
   const begun = writers.begin("vm-1", client.signal);
   writers.carryOut({ kind: "answer-writer", id: 1, outcome: { ok: true, volume } });
-  const turn = await begun;
+  const fencingEpoch = await begun;
   // The process of the tool may still run, so only its caller ends the turn.
   client.abort();
-  const admitted = Promise.resolve(turn.admit(["a:0/1"]));
+  const admitted = Promise.resolve(fencingEpoch.admit(["a:0/1"]));
   writers.carryOut({ kind: "answer-writer", id: 2, outcome: { ok: false, code: "CONFLICT", message: "too late" } });
   await expect(admitted).rejects.toMatchObject({ code: "CONFLICT", message: "too late" });
-  turn.end();
+  fencingEpoch.end();
   expect(events).toMatchObject([
     { ask: { kind: "begin" } },
     { ask: { kind: "admit", begun: 1 } },

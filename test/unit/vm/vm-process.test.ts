@@ -87,9 +87,9 @@ test("a process that becomes another program again and again is always known", {
   try {
     const pid = child.pid ?? 0;
     const startTime = processState(pid)?.startTime ?? "";
-    for (let turn = 0; turn < 4_000; turn++)
+    for (let round = 0; round < 4_000; round++)
       expect(recognize({ name: "web", uuid, generation: 1, pid, startTime })).toBe("same");
-    for (let turn = 0; turn < 100; turn++) expect(findVmProcess(uuid, directory)?.pid).toBe(pid);
+    for (let round = 0; round < 100; round++) expect(findVmProcess(uuid, directory)?.pid).toBe(pid);
   } finally {
     child.kill("SIGKILL");
     await once(child, "exit");

@@ -16,7 +16,7 @@ import { listVms } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import type { Text } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
-import { advanceBackups, backupEvent } from "./backup-turns.ts";
+import { advanceBackups, backupEvent } from "./backup-slots.ts";
 import { covers, holdersField, isLeftOut } from "./scheduled-vms.ts";
 
 type Of<Kind> = Extract<BackupCommand, { kind: Kind }>;
@@ -73,7 +73,7 @@ function decideSchedule(state: MachineState, command: Of<"backup-schedule">, { d
     { table: "schedule", key: name, record },
     scheduleEvent(name, before === undefined ? "scheduled" : "changed", phrase("schedule-to", to)),
     ...rowsExcept(state, name, subjects),
-    ...(isNewKey ? takeTurns(state, subjects) : []),
+    ...(isNewKey ? revokeSlots(state, subjects) : []),
   );
 }
 
@@ -91,7 +91,7 @@ function encryptionOf(
 }
 
 /** Revokes the slots of running backups, so that those that began unencrypted start again. */
-function takeTurns(state: MachineState, subjects: ReadonlyMap<string, Subject>): readonly Write[] {
+function revokeSlots(state: MachineState, subjects: ReadonlyMap<string, Subject>): readonly Write[] {
   return [...subjects.keys()].flatMap((key): readonly Write[] => {
     const was = state.backups.get(key);
     if (was?.turn === undefined) return [];

@@ -20,10 +20,10 @@ import { clusterKey, type MachineState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { decideLayout } from "./image-disks.ts";
 import { unassignedSharedMib } from "../placement/pool-room.ts";
-import { accessRefusal, sharedWrite, turnRefusal } from "./writers.ts";
+import { accessRefusal, sharedWrite, fencingEpochRefusal } from "./writers.ts";
 
 type Of<K extends SharedVolumeCommand["kind"]> = Extract<SharedVolumeCommand, { kind: K }>;
-type TurnCommand = Extract<SharedVolumeCommand, { turn: number }>;
+type FencedCommand = Extract<SharedVolumeCommand, { turn: number }>;
 
 export function decideSharedVolume(state: MachineState, command: SharedVolumeCommand, moment: Moment): Decision {
   if (command.kind === "shared-draft") return decideDraft(state, command, moment);
@@ -37,8 +37,8 @@ export function decideSharedVolume(state: MachineState, command: SharedVolumeCom
   if (volume === undefined) return refuse("NOT_FOUND", "image-unknown", image);
   if (volume.state !== (command.kind === "shared-use" ? "draft" : "used"))
     return refuse("WRONG_STATE", "image-in-other-state", image, volume.state);
-  const refusal = accessRefusal(state, volume, node) ?? turnRefusal(state, volume, command.turn);
-  return refusal ?? decideInTurn(state, volume, command, moment.index);
+  const refusal = accessRefusal(state, volume, node) ?? fencingEpochRefusal(state, volume, command.turn);
+  return refusal ?? decideInFencingEpoch(state, volume, command, moment.index);
 }
 
 function decideDraft(state: MachineState, command: Of<"shared-draft">, { index, dateMs }: Moment): Decision {
@@ -99,7 +99,12 @@ function decideDeleted(state: MachineState, volume: SharedVolumeRecord): Decisio
   return written({ table: "shared-volume", key: image, record: null });
 }
 
-function decideInTurn(state: MachineState, volume: SharedVolumeRecord, command: TurnCommand, index: number): Decision {
+function decideInFencingEpoch(
+  state: MachineState,
+  volume: SharedVolumeRecord,
+  command: FencedCommand,
+  index: number,
+): Decision {
   const vm = getVmByUuid(state, volume.uuid);
   if (vm?.owner !== command.node || vm.desired === "deleted") return outdated(volume);
   const other = unfencedWriters(volume).find(({ node }) => node !== command.node);
@@ -147,7 +152,7 @@ function decideUse(
   const former = sharedVolumeOf(state, vm);
   if (former === undefined)
     return vm.disk === "made" ? written(...used, formerFile(vm, index), event) : outdated(draft);
-  const refusal = turnRefusal(state, former, formerTurn) ?? mixtureRefusal(former);
+  const refusal = fencingEpochRefusal(state, former, formerTurn) ?? mixtureRefusal(former);
   return refusal ?? written(...used, dropWrite(former, vm.owner), event);
 }
 

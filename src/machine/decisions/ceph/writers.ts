@@ -47,10 +47,14 @@ export function accessRefusal(state: MachineState, volume: SharedVolumeRecord, n
 }
 
 /** Returns why the fencing epoch `turn` is stale, or null. A live migration ends the owner's epoch. */
-export function turnRefusal(state: MachineState, volume: SharedVolumeRecord, turn: number): Refused | null {
+export function fencingEpochRefusal(
+  state: MachineState,
+  volume: SharedVolumeRecord,
+  fencingEpoch: number,
+): Refused | null {
   if (volume.isInDoubt === true) return refuse("WRONG_STATE", "image-in-doubt", volume.image);
   const migration = userOf(state, volume)?.migration;
-  const isOver = turn !== volume.turn || (migration?.live === true && turn < migration.sinceIndex);
+  const isOver = fencingEpoch !== volume.turn || (migration?.live === true && fencingEpoch < migration.sinceIndex);
   return isOver ? refuse("CONFLICT", "image-turn-over", volume.image) : null;
 }
 
@@ -100,7 +104,7 @@ function decideAdmit(
   index: number,
 ): Decision {
   const { image, node, addresses, turn, isGuest = false } = command;
-  const late = turnRefusal(state, volume, turn);
+  const late = fencingEpochRefusal(state, volume, turn);
   if (late !== null) return late;
   if (volume.state === "dropped" || (isGuest && volume.state === "draft"))
     return refuse("WRONG_STATE", "image-in-other-state", image, volume.state);

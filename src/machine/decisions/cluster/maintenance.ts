@@ -91,7 +91,7 @@ function decideStep(state: MachineState, round: RoundRecord, command: Of<"mainte
   if (!isDue || turn?.step !== from || (turn?.node ?? node) !== node)
     return refuse("CONFLICT", "round-changed", command.round);
   const step = from === undefined ? "drain" : stepAfter(from, round.settings);
-  if (step === undefined) return endTurn(state, { ...rest, done: [...round.done, node] }, node);
+  if (step === undefined) return endSlot(state, { ...rest, done: [...round.done, node] }, node);
   const claimed = claim === undefined ? {} : { claim: { process: claim.process, boot: claim.boot } };
   const record: RoundRecord = { ...rest, turn: { node, step, sinceIndex: index, ...claimed } };
   const what = stepEvents[step];
@@ -108,7 +108,7 @@ function workerWrites(state: MachineState, { turn, settings }: RoundRecord, inde
   return turn?.step === "return" && drainOf(worker)?.by === "maintenance" ? [rowOf(withReturn(worker, index))] : [];
 }
 
-function endTurn(state: MachineState, round: RoundRecord, node: NodeId): Decision {
+function endSlot(state: MachineState, round: RoundRecord, node: NodeId): Decision {
   const event = eventOf(round, "machine-done", node);
   if (round.machines.some((one) => !round.done.includes(one.node) && !state.former.has(one.node)))
     return written({ table: "round", key: roundKey, record: round }, event);

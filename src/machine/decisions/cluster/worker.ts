@@ -147,8 +147,8 @@ function decideAdmin(state: MachineState, command: AdminCommand, index: number):
   }
   const needed = admin === "draining" && worker.admin === "active" ? copyRefusal(state, { kind: "drain", node }) : null;
   if (needed !== null) return needed;
-  const turn = runningRound(state)?.turn;
-  if (admin === "active" && turn?.node === node && turn.step !== "return")
+  const slot = runningRound(state)?.turn;
+  if (admin === "active" && slot?.node === node && slot.step !== "return")
     return refuse("CONFLICT", "worker-in-round", worker.name);
   const record = administered(state, worker, command, index);
   if (record.admin === worker.admin && JSON.stringify(record.drain) === JSON.stringify(worker.drain))

@@ -229,10 +229,10 @@ function failed(vm: VmRecord, failure: Phrase): Partial<VmRecord> {
 
 /**
  * Returns the commands that the leader must propose for VMs that are to move, for tasks and waiting VMs, and for
- * workers that are being drained. Each command may be repeated. `turn` counts the calls: a large drain is examined in
+ * workers that are being drained. Each command may be repeated. `pass` counts the calls: a large drain is examined in
  * parts, one in each.
  */
-export function pendingMigrations(state: MachineState, turn = 0): readonly MigrationCommand[] {
+export function pendingMigrations(state: MachineState, pass = 0): readonly MigrationCommand[] {
   const draining = state.workers.keys().filter((node) => state.workers.get(node)?.admin === "draining");
   const moves: MigrationCommand[] = [...pendingTaskSteps(state), ...pendingAdmissions(state)];
   if (draining.length === 0 && state.migrating.size === 0) return moves;
@@ -240,7 +240,7 @@ export function pendingMigrations(state: MachineState, turn = 0): readonly Migra
     const vm = state.vms.get(name);
     if (vm !== undefined && isFree(vm)) moves.push(...pendingSwitch(state, vm));
   }
-  for (const node of draining) moves.push(...pendingDrainMigrations(state, node, turn));
+  for (const node of draining) moves.push(...pendingDrainMigrations(state, node, pass));
   return moves;
 }
 
@@ -264,7 +264,7 @@ function pendingSwitch(state: MachineState, vm: VmRecord): readonly MigrationCom
 export const drainPartLength = 100;
 export const drainMigrationsAtOnce = 16;
 
-function pendingDrainMigrations(state: MachineState, node: NodeId, turn: number): readonly MigrationCommand[] {
+function pendingDrainMigrations(state: MachineState, node: NodeId, pass: number): readonly MigrationCommand[] {
   if ((state.usage.get(node)?.vms ?? 0) === 0) {
     const hasCopies = copiesInDrain(state, node).next().done !== true || strandedCopies(state, node).length > 0;
     const isEmpty = !hasCopies && snapshotsInDrain(state, node).length === 0;
@@ -283,7 +283,7 @@ function pendingDrainMigrations(state: MachineState, node: NodeId, turn: number)
     (!mayHaveData(vm) || (vm.disk === "made" && !state.former.has(node))) &&
     ((vm.desired === "running" && movesRunning) || vm.desired === "stopped");
   const vms = listVms(state, node);
-  const first = (turn % Math.max(1, Math.ceil(vms.length / drainPartLength))) * drainPartLength;
+  const first = (pass % Math.max(1, Math.ceil(vms.length / drainPartLength))) * drainPartLength;
   return vms
     .slice(first, first + drainPartLength)
     .filter((vm) => movable(vm) && !("accepted" in placeElsewhere(state, vm)))

@@ -14,7 +14,7 @@ import type { NodeId, Placement, Rejection, VmRecord, VmSpec, WorkerRecord } fro
 import { isStartBlocked } from "../../state/former-disks.ts";
 import type { MachineState } from "../../state/state.ts";
 import { firmwareMissing, machineMissing } from "../vms/processor.ts";
-import { compareAble, labelMissing, Ranking, turnAfter, type Able } from "./strategy.ts";
+import { compareAble, labelMissing, Ranking, roundRobinCursorAfter, type Able } from "./strategy.ts";
 import { bridgeMissing } from "../../model/networks/vm-network.ts";
 import { noUsage, type Usage } from "../../state/views.ts";
 import { neededSize, withNextSettings } from "../../model/vms/vm-size.ts";
@@ -125,7 +125,10 @@ function placeBest(state: MachineState, spec: VmSpec, not?: NodeId, objection?: 
   };
   return {
     placement,
-    writes: strategy === "round-robin" ? [{ table: "mark", key: "turn", record: turnAfter(state, best.name) }] : [],
+    writes:
+      strategy === "round-robin"
+        ? [{ table: "mark", key: "turn", record: roundRobinCursorAfter(state, best.name) }]
+        : [],
   };
 }
 

@@ -34,13 +34,13 @@ type Ranked = Pick<Able, "rank" | "words">;
 export class Ranking {
   readonly #policy: PlacementPolicy;
   readonly #affinity: Affinity;
-  readonly #turns: ReadonlyMap<NodeId, number>;
+  readonly #roundRobinRanks: ReadonlyMap<NodeId, number>;
   readonly #similarByValue: ReadonlyMap<string, number>;
 
   constructor(state: MachineState, spec: VmSpec, affinity: Affinity) {
     this.#policy = spec.place ?? { strategy: "most-available" };
     this.#affinity = affinity;
-    this.#turns = this.#policy.strategy === "round-robin" ? turnsOf(state) : new Map();
+    this.#roundRobinRanks = this.#policy.strategy === "round-robin" ? roundRobinRanks(state) : new Map();
     this.#similarByValue =
       this.#policy.strategy === "spread" ? similarByValue(state, affinity, this.#policy.label ?? "") : new Map();
   }
@@ -67,8 +67,8 @@ export class Ranking {
       case "bin-pack":
         return { rank: [score, -vms], words: capacity };
       case "round-robin": {
-        const turn = this.#turns.get(worker.node) ?? 0;
-        return { rank: [turn], words: phrase("rank-turn", turn + 1) };
+        const rank = this.#roundRobinRanks.get(worker.node) ?? 0;
+        return { rank: [rank], words: phrase("rank-turn", rank + 1) };
       }
       case "spread": {
         const value = labelValue(worker.labels, label) ?? "";
@@ -108,7 +108,7 @@ export function compareAble(one: Able, other: Able): number {
  * Returns for each worker how many others have their turn before it. The mark `turn` contains the position, by name, of
  * the next worker.
  */
-function turnsOf(state: MachineState): ReadonlyMap<NodeId, number> {
+function roundRobinRanks(state: MachineState): ReadonlyMap<NodeId, number> {
   const workers = state.workers.keys().map((node) => state.workers.get(node) as WorkerRecord);
   workers.sort((one, other) => (one.name < other.name ? -1 : 1));
   const next = (state.marks.get("turn") ?? 0) % Math.max(1, workers.length);
@@ -131,7 +131,7 @@ function similarByValue(state: MachineState, affinity: Affinity, key: string): R
  * Returns the new value of the mark `turn` after round-robin has chosen the worker `name`: the position, by name, of
  * the next worker.
  */
-export function turnAfter(state: MachineState, name: Name): number {
+export function roundRobinCursorAfter(state: MachineState, name: Name): number {
   const names = state.workers
     .keys()
     .map((node) => (state.workers.get(node) as WorkerRecord).name)

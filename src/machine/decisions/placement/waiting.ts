@@ -58,7 +58,7 @@ export function decideAdmit(state: MachineState, { name, uuid, generation }: Of<
 export function pendingAdmissions(state: MachineState): readonly (Of<"vm-preempt"> | Of<"vm-admit">)[] {
   if (state.queued.size === 0) return [];
   const steps: (Of<"vm-preempt"> | Of<"vm-admit">)[] = [];
-  for (const vm of inTurn(state)) {
+  for (const vm of inQueueOrder(state)) {
     const by = vm.spec.name;
     for (const { spec, uuid, generation } of victimsLeft(state, vm))
       steps.push({ kind: "vm-preempt", name: spec.name, uuid, generation, by });
@@ -68,7 +68,7 @@ export function pendingAdmissions(state: MachineState): readonly (Of<"vm-preempt
   return steps;
 }
 
-function inTurn(state: MachineState): readonly VmRecord[] {
+function inQueueOrder(state: MachineState): readonly VmRecord[] {
   const waiting = [...state.queued].sort().map((name) => state.vms.get(name) as VmRecord);
   const since = (vm: VmRecord): number => vm.waiting?.sinceIndex ?? 0;
   return waiting.sort((one, other) => priorityOf(other.spec) - priorityOf(one.spec) || since(one) - since(other));

@@ -32,7 +32,7 @@ export interface RoundMachine {
   readonly name: Name;
 }
 
-export interface Turn {
+export interface MaintenanceSlot {
   readonly node: NodeId;
   readonly step: RoundStep;
   /** Index of the entry that began the step. */
@@ -48,7 +48,7 @@ export interface RoundRecord {
   readonly machines: readonly RoundMachine[];
   readonly done: readonly NodeId[];
   /** Absent between two machines. It stays if the round ends early. */
-  readonly turn?: Turn;
+  readonly turn?: MaintenanceSlot;
   readonly end?: { readonly outcome: "done" | "failed" | "stopped" | "cancelled"; readonly reason: string };
 }
 
@@ -63,7 +63,7 @@ export type RoundCommand =
       readonly round: number;
       readonly node: NodeId;
       readonly from?: RoundStep;
-      readonly claim?: Turn["claim"];
+      readonly claim?: MaintenanceSlot["claim"];
     }
   /** `at` is the `sinceIndex` of the step that has failed, or 0 between two machines. */
   | { readonly kind: "maintenance-fail"; readonly round: number; readonly at: number; readonly reason: string }

@@ -156,7 +156,7 @@ export type BackupCommand =
       readonly vm?: Name;
       readonly due?: { readonly sinceMs: number; readonly dueMs: number; readonly hasMissed: boolean };
     }
-  /** Revokes and assigns backup slots; see `backup-turns.ts`. */
+  /** Revokes and assigns backup slots; see `backup-slots.ts`. */
   | { readonly kind: "backup-advance" }
   | {
       readonly kind: "backup-report";

@@ -71,7 +71,7 @@ export interface ImageSurvey extends ImageNotes {
 }
 
 /** A step that the worker with the present fencing epoch commits. */
-export type TurnStep =
+export type FencedStep =
   /** The draft becomes the VM's volume. `formerTurn` is the fencing epoch in which the present image was copied. */
   | { readonly kind: "shared-use"; readonly formerTurn?: number }
   /** The VM has its volume in this local pool of its owner, and the image is dropped. */
@@ -110,7 +110,7 @@ export type SharedVolumeCommand =
       readonly node: NodeId;
       readonly diskMib: number;
     }
-  | (AboutImage & TurnStep & { readonly turn: number })
+  | (AboutImage & FencedStep & { readonly turn: number })
   /** Gives the VM the disks of its image, unless it has changed since the entry `changedIndex`. */
   | (AboutImage & { readonly kind: "shared-layout"; readonly layout: Volume; readonly changedIndex: number })
   /** The first command gives up a draft. With the second, a worker reports that it has deleted a dropped image. */
@@ -137,11 +137,11 @@ export const isVolumeLayout: Check = (value) =>
   hasLayoutShape(value) ?? disksProblem({ ...(value as Volume), driver: "qemu" });
 
 const about = { kind: isMessage, image: isMessage, node: isIdentifier };
-const inTurn = { ...about, turn: isCount(1) };
+const inFencingEpoch = { ...about, turn: isCount(1) };
 
 export const writerShapes: readonly (readonly [WriterCommand["kind"], Shape])[] = [
   ["writer-fence", shape({ ...about, addresses: areAnyAddresses })],
-  ["writer-admit", shape({ ...inTurn, addresses: areAddresses }, { isGuest: isTrue })],
+  ["writer-admit", shape({ ...inFencingEpoch, addresses: areAddresses }, { isGuest: isTrue })],
   ["writer-end", shape({ ...about, addresses: areAddresses })],
   ["writer-found", shape({ ...about, addresses: areAnyAddresses }, { replacing: isMessage })],
 ];
@@ -151,10 +151,10 @@ export const sharedVolumeShapes: readonly (readonly [SharedVolumeCommand["kind"]
     "shared-draft",
     shape({ kind: isMessage, uuid: isIdentifier, pool: isName, node: isIdentifier, diskMib: isCount(1) }),
   ],
-  ["shared-use", shape(inTurn, { formerTurn: isCount(1) })],
-  ["shared-leave", shape({ ...inTurn, pool: isName })],
-  ["shared-replace", shape({ ...inTurn, snapshot: isMessage })],
-  ["shared-replaced", shape(inTurn)],
+  ["shared-use", shape(inFencingEpoch, { formerTurn: isCount(1) })],
+  ["shared-leave", shape({ ...inFencingEpoch, pool: isName })],
+  ["shared-replace", shape({ ...inFencingEpoch, snapshot: isMessage })],
+  ["shared-replaced", shape(inFencingEpoch)],
   ["shared-layout", shape({ ...about, layout: isVolumeLayout, changedIndex: isCount(0) })],
   ["shared-drop", shape(about)],
   ["shared-deleted", shape(about)],

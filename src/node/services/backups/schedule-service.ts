@@ -3,7 +3,7 @@
 import { nextRunMs } from "../../../schedule/due-runs.ts";
 import { TimeZone, zoneProblem } from "../../../schedule/time-zone.ts";
 import { UserError } from "../../../base/errors.ts";
-import { workerFor } from "../../../machine/decisions/backups/backup-turns.ts";
+import { workerFor } from "../../../machine/decisions/backups/backup-slots.ts";
 import { covers, isLeftOut } from "../../../machine/decisions/backups/scheduled-vms.ts";
 import {
   backupLevel,

@@ -16,7 +16,7 @@ import type { MaintenancePlan, MaintenanceRequest, MaintenanceStatus } from "../
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { needsSurvey, pendingMachines, roundWait } from "../../../worker/duties/round-duty.ts";
-import { settingProblem } from "../../../worker/round-turn.ts";
+import { settingProblem } from "../../../worker/maintenance-slot.ts";
 import { type SurveyedMember, surveyMembers, type SurveyParts } from "../cluster/member-survey.ts";
 import { movePlanView, planned, type PlanParts } from "./move-plans.ts";
 import { type Asked, executeAsked, memberTimeOf, readAs, requireLevel, type ServiceParts } from "../service-parts.ts";
@@ -87,7 +87,7 @@ async function planOf(parts: Parts, asked: MaintenanceRequest, context: CallCont
   const machines = pendingMachines(machine, { machines: all, done: [] }, raft.leader);
   const problems: Text[] = runningRound(machine) === undefined ? [] : [phrase("round-running")];
   const plans: WorkloadPlan[] = [];
-  const turns = [] as MaintenancePlan["turns"][number][];
+  const slots = [] as MaintenancePlan["turns"][number][];
   for (const [at, { node, name }] of machines.entries()) {
     const worker = machine.workers.get(node);
     const own = isEmptied(worker) ? drainOf(worker) : undefined;
@@ -96,12 +96,12 @@ async function planOf(parts: Parts, asked: MaintenanceRequest, context: CallCont
     const moves = await planned(parts, planDrain(machine, node, drain, { avoidsRestartOn }));
     plans.push(...moves.filter(({ action, waits }) => action !== "stay" || waits !== undefined));
     const unprotected = settings.reboot ? unprotectedWithout(machine, node, moves) : [];
-    turns.push({ name, unprotected: unprotected.slice(0, namedLimit), unprotectedCount: unprotected.length });
+    slots.push({ name, unprotected: unprotected.slice(0, namedLimit), unprotectedCount: unprotected.length });
     problems.push(...memberProblems(survey, node, settings), ...moves.flatMap((move) => moveProblems(move, settings)));
   }
   const named = problems.slice(0, namedLimit);
   const plan: MaintenancePlan = {
-    turns,
+    turns: slots,
     moves: movePlanView(machine, plans),
     problems: named.map((problem) => textOf(problem)),
     problemPhrases: named.map(phraseField),

@@ -229,7 +229,7 @@ export class PointInTimeViews {
         node: this.#options.self,
         next: "Run the command again.",
       });
-    const end = await view.reads.takeTurn();
+    const end = await view.reads.acquire();
     try {
       for await (const piece of sectionOf(view.volume, view.volume.bytes, request)) {
         if (piece.kind === "end") await view.volume.check();

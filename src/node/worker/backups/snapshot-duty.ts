@@ -57,7 +57,7 @@ export class SnapshotDuty {
     if (!this.#isActive()) return;
     if (monotonicClock() >= this.#reportAtMs) {
       this.#reportAtMs = Infinity;
-      void this.#reportInTurn().then(() => (this.#reportAtMs = monotonicClock() + reportEveryMs));
+      void this.#reportSerially().then(() => (this.#reportAtMs = monotonicClock() + reportEveryMs));
     }
     if (monotonicClock() >= this.#fetchAtMs) {
       this.#fetchAtMs = Infinity;
@@ -67,7 +67,7 @@ export class SnapshotDuty {
 
   /** Reports a change of the snapshots of a VM. If that fails, `maintain` repeats it. */
   noteChange(uuid: string): Promise<void> {
-    return this.#reportInTurn(uuid);
+    return this.#reportSerially(uuid);
   }
 
   /** Returns the room that the snapshots of each VM took at the last look, by uuid. */
@@ -86,7 +86,7 @@ export class SnapshotDuty {
     return !this.#stopped.signal.aborted && levelOf(machine()) >= snapshotLevel && machine().workers.has(self);
   }
 
-  #reportInTurn(changed?: string): Promise<void> {
+  #reportSerially(changed?: string): Promise<void> {
     return this.#reports
       .run(() => this.#report(changed))
       .catch((error: unknown) => this.#options.log.debug("snapshots are not reported yet", { error: String(error) }));

@@ -18,7 +18,7 @@ import { layoutOf } from "../../../machine/model/disks/snapshot-layout.ts";
 import { getVmByUuid, workerName } from "../../../machine/state/query.ts";
 import { sharedVolumeOf } from "../../../machine/state/shared-volumes.ts";
 import { textOf } from "../../../machine/texts/wording.ts";
-import type { Turn } from "../../../shell/volume-writers.ts";
+import type { FencingEpoch } from "../../../shell/volume-writers.ts";
 import { ignore, logUnexpected } from "../../../system/expected-errors.ts";
 import { FileVolume } from "../../../vm/volumes/file-volume.ts";
 import { hasDraftMark, removeDraftMark, setDraftMark } from "../../../vm/pools/draft-mark.ts";
@@ -43,30 +43,36 @@ export class SharedMove {
     const { machine, runs, sharedVolumes } = this.#options;
     const present = sharedVolumeOf(machine(), vm);
     if (present === undefined) return this.#toImage(vm, new FileVolume(runs.of(vm.uuid)), pool, copying);
-    const copy = (source: VolumeStore, turn: Turn): Promise<void> =>
+    const copy = (source: VolumeStore, fencingEpoch: FencingEpoch): Promise<void> =>
       machine().sharedPools.has(pool)
-        ? this.#toImage(vm, source, pool, copying, turn.volume)
-        : this.#toFiles(vm, source, pool, copying, turn);
-    return sharedVolumes.inTurn(present, copy, copying.signal);
+        ? this.#toImage(vm, source, pool, copying, fencingEpoch.volume)
+        : this.#toFiles(vm, source, pool, copying, fencingEpoch);
+    return sharedVolumes.inFencingEpoch(present, copy, copying.signal);
   }
 
   /** If the source is a Ceph image, `former` is its row in the fencing epoch of this move. */
   async #toImage(vm: VmRecord, source: VolumeStore, pool: Name, copying: CopyOptions, former?: SharedVolumeRecord) {
     const { sharedVolumes } = this.#options;
     const draft = await sharedVolumes.draft(vm.uuid, pool, vm.spec.diskMib);
-    const fill = async (target: VolumeStore, turn: Turn): Promise<void> => {
+    const fill = async (target: VolumeStore, fencingEpoch: FencingEpoch): Promise<void> => {
       await this.#copy(vm, source, target, copying);
-      await turn.commit({ kind: "shared-use", ...(former && { formerTurn: former.turn }) });
+      await fencingEpoch.commit({ kind: "shared-use", ...(former && { formerTurn: former.turn }) });
     };
     try {
-      await sharedVolumes.inTurn(draft.row, fill, copying.signal);
+      await sharedVolumes.inFencingEpoch(draft.row, fill, copying.signal);
     } catch (error) {
       await draft.drop().catch(ignore("no-quorum")); // the worker also drops a draft that stays idle
       throw error;
     }
   }
 
-  async #toFiles(vm: VmRecord, source: VolumeStore, pool: Name, copying: CopyOptions, turn: Turn): Promise<void> {
+  async #toFiles(
+    vm: VmRecord,
+    source: VolumeStore,
+    pool: Name,
+    copying: CopyOptions,
+    fencingEpoch: FencingEpoch,
+  ): Promise<void> {
     const dir = this.#options.runs.of(vm.uuid, pool);
     const target = new FileVolume(dir);
     await this.#requireNoFiles(vm, target);
@@ -77,7 +83,7 @@ export class SharedMove {
       await this.#deleteDraft(vm.uuid).catch(logUnexpected); // the mark stays, so `settle` tries again
       throw error;
     }
-    await turn.commit({ kind: "shared-leave", pool });
+    await fencingEpoch.commit({ kind: "shared-leave", pool });
     await removeDraftMark(dir);
   }
 
@@ -116,7 +122,7 @@ export class SharedMove {
     if (vm?.owner !== self || volume === undefined || ownCopyRefusal(machine(), vm) !== null)
       return removeDraftMark(runs.of(uuid));
     // The new fencing epoch makes the log refuse a late entry of the interrupted move.
-    await sharedVolumes.inTurn(volume, async (image) => {
+    await sharedVolumes.inFencingEpoch(volume, async (image) => {
       if (getVmByUuid(machine(), uuid)?.sharedImage === volume.image && (await image.exists()))
         await this.#deleteDraft(uuid);
     });

@@ -15,7 +15,7 @@ import { phrase, phrasedError } from "../../../machine/texts/wording.ts";
 import type { ImageSite } from "../../../shell/ceph/ceph-port.ts";
 import { noteCopy, noteDone, noteWriters, readClaimed } from "../../../shell/ceph/claims.ts";
 import { keepLayout } from "../../../shell/ceph/image-layout.ts";
-import type { Turn, VolumeWriters } from "../../../shell/volume-writers.ts";
+import type { FencingEpoch, VolumeWriters } from "../../../shell/volume-writers.ts";
 import type { CephRunner } from "../../../vm/ceph/ceph-runner.ts";
 import type { ImageRecord, ImageSteps } from "../../../vm/ceph/image-record.ts";
 import { removeFormerServers, type ServerPlace } from "../../../vm/ceph/image-server.ts";
@@ -80,17 +80,17 @@ export class SharedVolumes {
   }
 
   /** Runs `work` with a store whose operations all share one fencing epoch. */
-  async inTurn<T>(
+  async inFencingEpoch<T>(
     row: SharedVolumeRecord,
-    work: (store: VolumeStore, turn: Turn) => Promise<T>,
+    work: (store: VolumeStore, fencingEpoch: FencingEpoch) => Promise<T>,
     signal?: AbortSignal,
   ): Promise<T> {
-    const turn = await this.#options.writers().begin(row.image, signal);
+    const fencingEpoch = await this.#options.writers().begin(row.image, signal);
     try {
-      const store = this.#open(row, async () => ({ ...turn, end: () => undefined }));
-      return await work(store, turn);
+      const store = this.#open(row, async () => ({ ...fencingEpoch, end: () => undefined }));
+      return await work(store, fencingEpoch);
     } finally {
-      turn.end();
+      fencingEpoch.end();
     }
   }
 

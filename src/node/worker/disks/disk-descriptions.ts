@@ -15,7 +15,7 @@ import type { ExecutorOptions } from "../executor-options.ts";
 type Options = Pick<ExecutorOptions, "self" | "runs" | "pools" | "machine" | "log">;
 
 /** Number of disks after which the review yields, so that the daemon answers heartbeats and calls. */
-const disksInTurn = 100;
+const disksPerTurn = 100;
 
 export class DiskDescriptions {
   readonly #options: Options;
@@ -35,7 +35,7 @@ export class DiskDescriptions {
     const present = new Set(uuids);
     for (const uuid of this.#written.keys()) if (!present.has(uuid)) this.#written.delete(uuid);
     for (const [at, uuid] of uuids.entries()) {
-      if (at % disksInTurn === 0) await nextTurn();
+      if (at % disksPerTurn === 0) await nextTurn();
       await this.update(uuid);
     }
     this.#isReviewing = false;

@@ -45,7 +45,7 @@ export type SubmitReport = (command: Command) => Promise<unknown>;
 const checkEveryMs = 5_000;
 const reviewEveryMs = 1_000;
 /** Number of directories after which the review yields, so that the daemon answers heartbeats and calls. */
-const directoriesInTurn = 100;
+const directoriesPerTurn = 100;
 /** A daemon that starts waits so long for its pools, because the VMs that it adopts need them. */
 const firstCheckMs = 2_000;
 /** Each report is an entry of the log, so a smaller change of the free space is not reported. */
@@ -182,7 +182,7 @@ export class PoolDuty {
     const uuids = (this.#hasPools() ? await runs.list() : []).map(uuidOf);
     void this.descriptions.review(uuids);
     for (const [at, uuid] of uuids.entries()) {
-      if (at % directoriesInTurn === 0) await nextTurn();
+      if (at % directoriesPerTurn === 0) await nextTurn();
       this.#mover.maintain(uuid);
       const pool = this.#mover.poolOf(uuid);
       if (pool !== undefined && pool !== (this.#recordedPool(uuid) ?? pool)) stored.push({ uuid, pool });

@@ -66,7 +66,7 @@ export class TunnelKeys {
     if (peers.length === 0 && this.#peers.size === 0) return;
     this.#peers = new Map(peers.map((peer) => [peer.node, peer]));
     const { esp } = this.#options;
-    await this.#inTurn(async () => {
+    await this.#withLock(async () => {
       await esp.demand();
       const present = await esp.associations();
       const needed = new Set<Association>();
@@ -93,7 +93,7 @@ export class TunnelKeys {
     const peer = this.#peers.get(node);
     if (peer === undefined) throw new UserError("WRONG_STATE", "the other worker has not joined the network yet");
     if (lacksKey) peer.askAtMs = 0;
-    return this.#inTurn(async () => {
+    return this.#withLock(async () => {
       const present = along(peer.in, await esp.associations());
       await esp.delete(present.filter((association) => association.spi !== spi));
       if (!renew && present.some((association) => association.spi === spi)) return { spi: 0, key: "" };
@@ -142,13 +142,13 @@ export class TunnelKeys {
 
   async #fetch(peer: Peer): Promise<void> {
     const { esp, ask, clock } = this.#options;
-    const present = await this.#inTurn(() => esp.associations());
+    const present = await this.#withLock(() => esp.associations());
     const former = along(peer.out, present);
     const renew = clock() >= peer.renewAtMs || former.length > 1;
     const lacksKey = along(peer.in, present).length === 0;
     const key = await ask(peer.node, { spi: former[0]?.spi ?? 0, renew, lacksKey });
     if (key.key === "") return;
-    await this.#inTurn(async () => {
+    await this.#withLock(async () => {
       if (this.#peers.get(peer.node) !== peer) return;
       await esp.add(peer.out, key);
       await esp.delete(former);
@@ -156,7 +156,7 @@ export class TunnelKeys {
     });
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+  #withLock<T>(work: () => Promise<T>): Promise<T> {
     if (this.#isStopped) return Promise.reject(new UserError("WRONG_STATE", "the daemon stops"));
     return this.#queue.run(work);
   }

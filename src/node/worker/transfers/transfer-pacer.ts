@@ -6,7 +6,7 @@
 import { isLoopback } from "../../../base/loopback-address.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
 import { parseAddress } from "../../../transport/address.ts";
-import type { FillPace, JobOrder, JobTurn } from "../../../vm/replicas/fill-pace.ts";
+import type { FillPace, JobOrder, JobSlot } from "../../../vm/replicas/fill-pace.ts";
 import { type BurstSize, measureBurstSize, unmeasuredBurstSize } from "./burst-size.ts";
 import { SendPath, sleep } from "./send-path.ts";
 import { SendSchedule } from "./send-schedule.ts";
@@ -34,7 +34,7 @@ interface JobQueue {
   readonly burst: Promise<BurstSize>;
   /** The first one runs. */
   readonly jobs: { readonly isLimited: boolean }[];
-  turnEndMs: number;
+  slotEndMs: number;
   /** The resyncs that use `burst`. */
   users: number;
 }
@@ -47,7 +47,7 @@ const burstS = 0.25;
 const mostBurstBytes = 16 * 1024 * 1024;
 /** Streams keep their share of the limit for this time after their last portion. */
 const streamingMs = 1_000;
-const turnMs = 2_000;
+const slotMs = 2_000;
 
 export class TransferPacer {
   readonly #parts: PacerParts;
@@ -123,7 +123,7 @@ export class TransferPacer {
   }
 
   #joinQueue(to: NodeId): JobQueue {
-    const queue = this.#queues.get(to) ?? { burst: this.#measure(to), jobs: [], turnEndMs: 0, users: 0 };
+    const queue = this.#queues.get(to) ?? { burst: this.#measure(to), jobs: [], slotEndMs: 0, users: 0 };
     this.#queues.set(to, queue);
     queue.users += 1;
     return queue;
@@ -142,23 +142,23 @@ export class TransferPacer {
     );
   }
 
-  async #beginJob(queue: JobQueue, { isLimited }: JobOrder): Promise<JobTurn> {
+  async #beginJob(queue: JobQueue, { isLimited }: JobOrder): Promise<JobSlot> {
     const { clock, bytesPerSecond } = this.#parts;
     const burst = await queue.burst;
     const job = { isLimited };
     const { jobs } = queue;
-    if (jobs.push(job) === 1) queue.turnEndMs = clock() + turnMs;
+    if (jobs.push(job) === 1) queue.slotEndMs = clock() + slotMs;
     return {
       windowBytes: windowOf(burst, isLimited && bytesPerSecond() < Infinity),
       bytesPerSecond: () => {
-        if (clock() >= queue.turnEndMs) {
+        if (clock() >= queue.slotEndMs) {
           jobs.push(...jobs.splice(0, 1));
-          queue.turnEndMs = clock() + turnMs;
+          queue.slotEndMs = clock() + slotMs;
         }
         return jobs[0] !== job ? 0 : isLimited ? this.#share() : Infinity;
       },
       end: () => {
-        if (jobs[0] === job) queue.turnEndMs = clock() + turnMs;
+        if (jobs[0] === job) queue.slotEndMs = clock() + slotMs;
         jobs.splice(jobs.indexOf(job), 1);
       },
     };

@@ -6,7 +6,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 
 import { fallBack, sleep } from "../../../system/expected-errors.ts";
-import type { FillPace, JobTurn } from "../../replicas/fill-pace.ts";
+import type { FillPace, JobSlot } from "../../replicas/fill-pace.ts";
 import { bitmapBytes } from "./changed-blocks.ts";
 import { type QmpArguments, QmpError } from "../qmp-commands.ts";
 
@@ -56,17 +56,17 @@ export class PacedJobs {
 
   async #paced(kind: JobKind, job: RunJob): Promise<void> {
     if (this.#pace === undefined) return job({});
-    const turn = await this.#pace.begin({ isLimited: this.#isLimited });
+    const slot = await this.#pace.begin({ isLimited: this.#isLimited });
     const over = new AbortController();
     let adjusting = Promise.resolve();
     try {
-      let bytesPerSecond = turn.bytesPerSecond();
-      for (; bytesPerSecond === 0; bytesPerSecond = turn.bytesPerSecond()) await delay(adjustEveryMs);
-      adjusting = this.#adjust(turn, bytesPerSecond, over.signal);
-      await job({ ...windowArguments(kind, turn.windowBytes), speed: speedOf(bytesPerSecond) });
+      let bytesPerSecond = slot.bytesPerSecond();
+      for (; bytesPerSecond === 0; bytesPerSecond = slot.bytesPerSecond()) await delay(adjustEveryMs);
+      adjusting = this.#adjust(slot, bytesPerSecond, over.signal);
+      await job({ ...windowArguments(kind, slot.windowBytes), speed: speedOf(bytesPerSecond) });
     } finally {
       over.abort();
-      turn.end();
+      slot.end();
       await adjusting;
     }
   }
@@ -74,11 +74,11 @@ export class PacedJobs {
   /**
    * Keeps the job at its allowed speed. Retries commands, which QEMU refuses before the job starts or after it ends.
    */
-  async #adjust(turn: JobTurn, first: number, over: AbortSignal): Promise<void> {
+  async #adjust(slot: JobSlot, first: number, over: AbortSignal): Promise<void> {
     let bytesPerSecond = first;
     let isPaused = false;
     while (await sleep(adjustEveryMs, { signal: over })) {
-      const wanted = turn.bytesPerSecond();
+      const wanted = slot.bytesPerSecond();
       if (wanted !== 0 && wanted !== bytesPerSecond) {
         if (await this.#try("block-job-set-speed", { device: this.#id, speed: speedOf(wanted) }))
           bytesPerSecond = wanted;

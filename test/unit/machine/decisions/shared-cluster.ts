@@ -95,9 +95,9 @@ export class SharedCluster {
     return this.log.index;
   }
 
-  admission(node: string, address: string, turn: number, isGuest = true): Command {
+  admission(node: string, address: string, fencingEpoch: number, isGuest = true): Command {
     const { image } = this.volume;
-    return { kind: "writer-admit", image, node, addresses: [address], turn, ...(isGuest && { isGuest }) };
+    return { kind: "writer-admit", image, node, addresses: [address], turn: fencingEpoch, ...(isGuest && { isGuest }) };
   }
 
   report(observed: "running" | "stopped" | "gone"): void {

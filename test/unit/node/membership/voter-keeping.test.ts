@@ -56,7 +56,7 @@ async function settle(voters: string, learners: string, silent = "", { level = 4
     requests,
     log: { info() {}, debug() {} },
   } as unknown as ConstructorParameters<typeof VoterKeeping>[0]);
-  for (let turn = 0; turn < 50; turn++) {
+  for (let round = 0; round < 50; round++) {
     keeping.maintain();
     for (let wait = 0; wait < 10; wait++) await Promise.resolve();
   }

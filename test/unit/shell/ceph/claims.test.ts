@@ -157,9 +157,15 @@ describe("a copier that was frozen leaves no replacement open that nobody closes
   function copying() {
     const bench = new TwoClusters();
     const { cluster } = bench;
-    const turn = cluster.fence("n1");
-    cluster.log.accept(cluster.admission("n1", "n1:0/99", turn, false));
-    cluster.log.accept({ kind: "shared-replace", image: cluster.volume.image, node: "n1", turn, snapshot: "before-1" });
+    const fencingEpoch = cluster.fence("n1");
+    cluster.log.accept(cluster.admission("n1", "n1:0/99", fencingEpoch, false));
+    cluster.log.accept({
+      kind: "shared-replace",
+      image: cluster.volume.image,
+      node: "n1",
+      turn: fencingEpoch,
+      snapshot: "before-1",
+    });
     return { bench, copier: bench.begin(bench.former, (site) => noteCopy(site, "before-1")) };
   }
 
@@ -168,10 +174,10 @@ describe("a copier that was frozen leaves no replacement open that nobody closes
       const { bench, copier } = copying();
       const { isOver } = copier.steps(count);
       const { cluster, image } = bench;
-      const turn = cluster.fence("n1", ["n1:0/99"]);
+      const fencingEpoch = cluster.fence("n1", ["n1:0/99"]);
       const number = nextCopyNumber(image.notes);
       image.notes.set(`copy.${number}`, "before-1").set(`done.${number}`, "yes");
-      cluster.log.accept({ kind: "shared-replaced", image: image.name, node: "n1", turn });
+      cluster.log.accept({ kind: "shared-replaced", image: image.name, node: "n1", turn: fencingEpoch });
       copier.steps(Infinity);
       expect(openReplacement(image.notes)).toBeUndefined();
       return isOver;

@@ -11,7 +11,7 @@ import { calls } from "../../../../src/web/server/calls.ts";
 import { Fields } from "../../../../src/web/server/fields.ts";
 import { Departures } from "../../../../src/worker/departures.ts";
 import { RoundDuty } from "../../../../src/worker/duties/round-duty.ts";
-import { turnEffect, type TurnView } from "../../../../src/worker/round-turn.ts";
+import { slotEffect, type SlotView } from "../../../../src/worker/maintenance-slot.ts";
 import { name } from "../../machine/machine-log.ts";
 import { DrainedCluster } from "../drained-cluster.ts";
 
@@ -50,18 +50,18 @@ function lead(nowMs = 0, term = 1): void {
 }
 
 /** Lets the machine act that has its turn. Returns the command that it starts. */
-function act(more: Partial<TurnView> = {}): string | null {
-  const turn = round().turn!;
+function act(more: Partial<SlotView> = {}): string | null {
+  const slot = round().turn!;
   const view = { state: cluster.state, nowMs: 0, guestOf: () => undefined, isReachable: () => true };
-  const effect = turnEffect({
+  const effect = slotEffect({
     round: round(),
-    turn,
+    turn: slot,
     own: { process: "first", boot: "1" },
     hasStarted: false,
     isReady: true,
     mayRun: true,
     rebootCommand: "reboot",
-    drain: new Departures(turn.node).step(view).progress,
+    drain: new Departures(slot.node).step(view).progress,
     command: () => ({ kind: "ended", status: 0, output: "" }),
     isBusy: () => false,
     ...more,

@@ -79,24 +79,24 @@ test(`under any faults each VM is backed up once, by its worker, two at a time (
     stage.log.accept(scheduling("other", { all: false, vms: ["a", "b"], cluster: false }));
     const dues = [stage.due(), stage.due("other")];
     for (const due of dues) stage.log.accept(due);
-    const turns: Stage["running"] = [];
+    const slots: Stage["running"] = [];
     for (const [kind, choice] of drawn) {
       const { log } = stage;
       if (kind === "lease") stage.toggleLease(nodes[choice % 3]!);
       // A new leader may repeat what the former one has proposed.
       if (kind === "due") expect(log.refuse(dues[choice % 2]!)).toMatch(/^CONFLICT/);
       if (kind === "restart") expect(digest((stage.log = MachineLog.restarted(log)).state)).toBe(digest(log.state));
-      const reporter = turns.at(-1 - (choice % 4));
+      const reporter = slots.at(-1 - (choice % 4));
       if (kind === "good" && reporter !== undefined) {
         const { key, turn } = reporter;
-        const hasTurn = log.state.backups.get(key)?.turn?.index === turn!.index;
-        expect(log.run({ kind: "backup-report", row: key, turn: turn!.index, good }).ok).toBe(hasTurn);
-        refused += Number(!hasTurn);
+        const hasSlot = log.state.backups.get(key)?.turn?.index === turn!.index;
+        expect(log.run({ kind: "backup-report", row: key, turn: turn!.index, good }).ok).toBe(hasSlot);
+        refused += Number(!hasSlot);
       }
       if (kind !== "advance") continue;
       log.accept({ kind: "backup-advance" });
       const { running } = stage;
-      turns.push(...running);
+      slots.push(...running);
       expect(running.length).toBeLessThanOrEqual(2);
       expect(new Set(running.map(({ vm }) => vm)).size).toBe(running.length);
       for (const { vm, turn } of running) {
@@ -226,20 +226,20 @@ test("a schedule backs up alone only its own VMs, and only from level 6 on", () 
 });
 
 test("at level 6 each worker has its own turns, within the limit of the schedule", () => {
-  const turnsWith = (parallel: number | undefined, ...more: readonly string[]): readonly string[] => {
+  const slotsWith = (parallel: number | undefined, ...more: readonly string[]): readonly string[] => {
     const stage = new Stage(6);
     stage.log.accept(scheduling("nightly", { cluster: false, ...(parallel && { parallel }) }));
     for (const other of more) stage.log.accept(scheduling(other, { cluster: false }));
     for (const schedule of ["nightly", ...more]) stage.log.accept(stage.due(schedule));
     for (const _ of [1, 2]) stage.log.accept({ kind: "backup-advance" });
-    const turns = stage.running.map(({ turn }) => turn!.node).toSorted();
+    const slots = stage.running.map(({ turn }) => turn!.node).toSorted();
     stage.finish();
     expect(stage.events("written")).toHaveLength(vms.length * (1 + more.length));
-    return turns;
+    return slots;
   };
-  expect(turnsWith(undefined)).toEqual(nodes);
-  expect([turnsWith(1).length, turnsWith(2).length]).toEqual([1, 2]);
-  expect(turnsWith(undefined, "second", "third")).toEqual(["n1", "n1", "n2", "n2", "n3"]);
+  expect(slotsWith(undefined)).toEqual(nodes);
+  expect([slotsWith(1).length, slotsWith(2).length]).toEqual([1, 2]);
+  expect(slotsWith(undefined, "second", "third")).toEqual(["n1", "n1", "n2", "n2", "n3"]);
 });
 
 test("a worker writes at most two backups at a time, for all schedules together", () => {

@@ -121,10 +121,10 @@ test("the event of a backup belongs to its VM, although another one has got the 
   log.accept({ kind: "lease-acquire", node: "n1", epoch: 0, leaseMs: 10_000, killBudgetMs: 5_000 });
   run();
   log.accept({ kind: "backup-advance" });
-  const turn = log.index;
+  const slot = log.index;
   rename("db", "orders");
   add("db", "bank", "stranger");
-  log.accept({ kind: "backup-report", row: "nightly/first", turn, failure: "/mnt/shop is full" });
+  log.accept({ kind: "backup-report", row: "nightly/first", turn: slot, failure: "/mnt/shop is full" });
   expect(lastEvents()).toMatchObject([{ what: "failed", vmUuid: "first", project: "shop" }]);
 });
 

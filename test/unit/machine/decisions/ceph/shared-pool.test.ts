@@ -128,12 +128,12 @@ describe("a recovered cluster", () => {
     const cluster = SharedCluster.withStoppedVm();
     const { log } = cluster;
     const about = { image: cluster.volume.image, node: "n1" };
-    const turn = cluster.fence("n1");
-    log.accept({ kind: "shared-replace", ...about, turn, snapshot: "before-closed-since" });
+    const fencingEpoch = cluster.fence("n1");
+    log.accept({ kind: "shared-replace", ...about, turn: fencingEpoch, snapshot: "before-closed-since" });
     cluster.recover();
     log.accept({ kind: "pool-confirm", name: big });
     expect(log.refuse({ kind: "writer-fence", ...about, addresses: [] })).toContain("has not been read");
-    expect(log.refuse(cluster.admission("n1", "a:0/2", turn, false))).toContain("has not been read");
+    expect(log.refuse(cluster.admission("n1", "a:0/2", fencingEpoch, false))).toContain("has not been read");
     log.accept({ kind: "writer-found", ...about, addresses: ["b:0/7"] });
     expect(cluster.volume.replacing).toBeUndefined();
     log.accept({ kind: "writer-found", ...about, addresses: ["c:0/8"], replacing: "before-late" });

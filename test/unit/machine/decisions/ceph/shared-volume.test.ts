@@ -206,8 +206,10 @@ describe("an image", () => {
     log.accept(cluster.reassignment());
     expect([cluster.vm, cluster.row(image)?.state, log.state.copies.size]).toEqual([undefined, "dropped", 0]);
     expect(log.refuse(deleted)).toContain("a:0/1 may still write");
-    const turn = cluster.fence("n2", ["a:0/1"], image);
-    expect(log.refuse({ kind: "writer-admit", image, node: "n2", addresses: ["b:0/1"], turn })).toContain("deleted");
+    const fencingEpoch = cluster.fence("n2", ["a:0/1"], image);
+    expect(log.refuse({ kind: "writer-admit", image, node: "n2", addresses: ["b:0/1"], turn: fencingEpoch })).toContain(
+      "deleted",
+    );
     cluster.expectSameAfterRestart();
     log.accept(deleted);
     expect(log.accept(deleted)).toEqual({ changed: false });
@@ -233,9 +235,9 @@ describe("an image", () => {
     const { log } = cluster;
     const image = cluster.draft();
     const admit = { kind: "writer-admit", image, node: "n1", addresses: ["a:0/1"] } as const;
-    const turn = cluster.fence("n1", [], image);
-    expect(log.refuse({ ...admit, turn, isGuest: true })).toContain("is not complete");
-    log.accept({ ...admit, turn });
+    const fencingEpoch = cluster.fence("n1", [], image);
+    expect(log.refuse({ ...admit, turn: fencingEpoch, isGuest: true })).toContain("is not complete");
+    log.accept({ ...admit, turn: fencingEpoch });
     expect(log.refuse({ kind: "shared-drop", image, node: "n2" })).toMatch(/^CONFLICT/);
     cluster.expire("n1");
     log.accept({ kind: "shared-drop", image, node: "n2" });
@@ -284,9 +286,9 @@ describe("a move between pools", () => {
     const cluster = withLocalVm();
     cluster.log.accept(setStorage("big"));
     const image = cluster.draft();
-    const turn = cluster.fence("n1", [], image);
+    const fencingEpoch = cluster.fence("n1", [], image);
     cluster.log.accept(command);
-    cluster.log.refuse({ kind: "shared-use", image, node: "n1", turn });
+    cluster.log.refuse({ kind: "shared-use", image, node: "n1", turn: fencingEpoch });
     expect(cluster.vm.disk).toBe("made");
   });
 
@@ -305,16 +307,22 @@ describe("a move between pools", () => {
     const cluster = SharedCluster.withStoppedVm();
     const { log } = cluster;
     const { image } = cluster.volume;
-    const leave = (turn: number): Command => ({ kind: "shared-leave", image, node: "n1", turn, pool: name("default") });
+    const leave = (fencingEpoch: number): Command => ({
+      kind: "shared-leave",
+      image,
+      node: "n1",
+      turn: fencingEpoch,
+      pool: name("default"),
+    });
     expect(log.refuse(leave(cluster.fence("n1")))).toContain("has changed");
     log.accept(setStorage(null));
     const late = leave(cluster.fence("n1"));
-    const turn = cluster.fence("n1");
+    const fencingEpoch = cluster.fence("n1");
     expect(log.refuse(late)).toContain("another operation has begun");
-    log.accept({ kind: "shared-replace", image, node: "n1", turn, snapshot: "before-1" });
-    expect(log.refuse(leave(turn))).toContain("must be copied back");
-    log.accept({ kind: "shared-replaced", image, node: "n1", turn });
-    log.accept(leave(turn));
+    log.accept({ kind: "shared-replace", image, node: "n1", turn: fencingEpoch, snapshot: "before-1" });
+    expect(log.refuse(leave(fencingEpoch))).toContain("must be copied back");
+    log.accept({ kind: "shared-replaced", image, node: "n1", turn: fencingEpoch });
+    log.accept(leave(fencingEpoch));
     expect([cluster.vm.disk, cluster.vm.sharedImage, cluster.vm.storedIn]).toEqual(["made", undefined, undefined]);
     expect(cluster.row(image)?.state).toBe("dropped");
     cluster.expectSameAfterRestart();

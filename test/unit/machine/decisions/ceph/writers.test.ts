@@ -21,9 +21,9 @@ test("a new owner is admitted only after the former writer is fenced", () => {
   const { log } = cluster;
   const owner = cluster.failOver();
   expect(log.refuse(cluster.admission(owner, "b:0/1", cluster.fence(owner)))).toContain("a:0/1 may still write");
-  const turn = cluster.fence(owner, ["a:0/1"]);
-  expect(log.refuse(cluster.admission(owner, "a:0/1", turn))).toContain("is blocklisted");
-  log.accept(cluster.admission(owner, "b:0/1", turn));
+  const fencingEpoch = cluster.fence(owner, ["a:0/1"]);
+  expect(log.refuse(cluster.admission(owner, "a:0/1", fencingEpoch))).toContain("is blocklisted");
+  log.accept(cluster.admission(owner, "b:0/1", fencingEpoch));
   expect(cluster.volume.writers).toEqual([
     { address: "a:0/1", node: "n1", isFenced: true },
     { address: "b:0/1", node: owner },
@@ -52,14 +52,20 @@ test("an admission that comes after a newer turn is refused, also if the VM has 
 test("a turn has one process at a time, and a guest ends it", () => {
   const cluster = SharedCluster.withStoppedVm();
   const { log } = cluster;
-  const turn = cluster.fence("n1");
-  log.accept(cluster.admission("n1", "a:0/1", turn, false));
-  expect(log.refuse(cluster.admission("n1", "a:0/2", turn))).toContain("a:0/1 may still write");
+  const fencingEpoch = cluster.fence("n1");
+  log.accept(cluster.admission("n1", "a:0/1", fencingEpoch, false));
+  expect(log.refuse(cluster.admission("n1", "a:0/2", fencingEpoch))).toContain("a:0/1 may still write");
   log.accept(ended(cluster, "n1", "a:0/1"));
-  log.accept(cluster.admission("n1", "a:0/2", turn));
+  log.accept(cluster.admission("n1", "a:0/2", fencingEpoch));
   expect(cluster.volume.admittedIndex).toBe(log.index);
   log.accept(ended(cluster, "n1", "a:0/2"));
-  const open: Command = { kind: "shared-replace", image: cluster.volume.image, node: "n1", turn, snapshot: "before-1" };
+  const open: Command = {
+    kind: "shared-replace",
+    image: cluster.volume.image,
+    node: "n1",
+    turn: fencingEpoch,
+    snapshot: "before-1",
+  };
   expect(log.refuse(open)).toContain("another operation has begun");
 });
 
@@ -103,10 +109,10 @@ test("no guest starts while a replacement is open, and only the present turn clo
   cluster.fence("n1");
   expect(log.refuse({ kind: "shared-replaced", ...about })).toContain("another operation has begun");
   const node = cluster.failOver();
-  const turn = cluster.fence(node);
-  expect(log.refuse(cluster.admission(node, "b:0/1", turn))).toContain("before-1 must be copied back");
-  log.accept(cluster.admission(node, "b:0/1", turn, false));
-  log.accept({ kind: "shared-replaced", ...about, node, turn });
+  const fencingEpoch = cluster.fence(node);
+  expect(log.refuse(cluster.admission(node, "b:0/1", fencingEpoch))).toContain("before-1 must be copied back");
+  log.accept(cluster.admission(node, "b:0/1", fencingEpoch, false));
+  log.accept({ kind: "shared-replaced", ...about, node, turn: fencingEpoch });
   log.accept(cluster.admission(node, "b:0/2", cluster.fence(node, ["b:0/1"])));
 });
 

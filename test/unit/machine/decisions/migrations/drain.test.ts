@@ -73,7 +73,7 @@ test("a large drain moves a few VMs at a time, also those behind hundreds that c
       start: false,
     } as Command);
   drain();
-  const turns = [0, 1, 2, 3].map((turn) => pendingMigrations(log.state, turn));
-  expect(turns.map(({ length }) => length)).toEqual([0, 0, 16, 0]);
-  expect(turns[2]?.[0]).toEqual({ kind: "vm-migrate", name: "vm-1200" });
+  const passes = [0, 1, 2, 3].map((pass) => pendingMigrations(log.state, pass));
+  expect(passes.map(({ length }) => length)).toEqual([0, 0, 16, 0]);
+  expect(passes[2]?.[0]).toEqual({ kind: "vm-migrate", name: "vm-1200" });
 });

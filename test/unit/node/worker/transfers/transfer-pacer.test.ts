@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { sleep } from "../../../../../src/node/worker/transfers/send-path.ts";
 import { type Flow, type PacerParts, TransferPacer } from "../../../../../src/node/worker/transfers/transfer-pacer.ts";
-import type { JobTurn } from "../../../../../src/vm/replicas/fill-pace.ts";
+import type { JobSlot } from "../../../../../src/vm/replicas/fill-pace.ts";
 
 const mib = 2 ** 20;
 const megabit = 125_000;
@@ -153,12 +153,12 @@ describe("without a limit", () => {
 });
 
 /** Begins a job that never ends by itself. */
-async function job(pacer: TransferPacer, to: string, isLimited = true): Promise<JobTurn> {
-  const turn = new Promise<JobTurn>((resolve) => {
+async function job(pacer: TransferPacer, to: string, isLimited = true): Promise<JobSlot> {
+  const slot = new Promise<JobSlot>((resolve) => {
     void pacer.resync(to, (pace) => new Promise(() => void pace.begin({ isLimited }).then(resolve)));
   });
   await rates(10);
-  return turn;
+  return slot;
 }
 
 describe("the limit", () => {
@@ -221,16 +221,16 @@ describe("a resync", () => {
   });
 
   test("keeps the defaults of QEMU on a fast link", async () => {
-    const turn = await job(pacerOn(new Link(10_000, 1)), "n2");
-    expect([turn.windowBytes, turn.bytesPerSecond()]).toEqual([null, Infinity]);
+    const slot = await job(pacerOn(new Link(10_000, 1)), "n2");
+    expect([slot.windowBytes, slot.bytesPerSecond()]).toEqual([null, Infinity]);
   });
 
   test("takes turns with the others to the same node", async () => {
     const pacer = pacerOn(new Link(10, 1));
-    const turns = [await job(pacer, "n2"), await job(pacer, "n2"), await job(pacer, "n2")];
-    const ran = new Set<JobTurn>();
+    const slots = [await job(pacer, "n2"), await job(pacer, "n2"), await job(pacer, "n2")];
+    const ran = new Set<JobSlot>();
     for (let second = 0; second < 6; second += 1) {
-      const running = turns.filter((turn) => turn.bytesPerSecond() > 0);
+      const running = slots.filter((slot) => slot.bytesPerSecond() > 0);
       expect(running).toHaveLength(1);
       ran.add(running[0]!);
       await rates(1);

@@ -5,10 +5,18 @@
 
 import { unreachable } from "../../base/assert.ts";
 import type { SharedVolumeRecord } from "../../machine/model/disks/shared-volume-record.ts";
-import type { TurnAsk, WriterAnswer, WriterAsk } from "./event.ts";
+import type { FencedAsk, WriterAnswer, WriterAsk } from "./event.ts";
 import { RequestFailed, workBeside } from "./work.ts";
-import type { Steps, TurnQueue, Worker } from "./worker.ts";
-import { accessibleRow, beginTurn, commit, dropDraft, hasProcess, withImageLock, makeDraft } from "./writers.ts";
+import type { Steps, FencingEpochQueue, Worker } from "./worker.ts";
+import {
+  accessibleRow,
+  beginFencingEpoch,
+  commit,
+  dropDraft,
+  hasProcess,
+  withImageLock,
+  makeDraft,
+} from "./writers.ts";
 import { noteAdmission, ownAddresses, release, rowOf, traceImage } from "./writers.ts";
 
 export function receiveAsk(worker: Worker, id: number, ask: WriterAsk): void {
@@ -18,9 +26,9 @@ export function receiveAsk(worker: Worker, id: number, ask: WriterAsk): void {
     case "drop":
       return workBeside(worker, answering(worker, id, dropDraft(worker, ask.image)));
     case "begin":
-      return workBeside(worker, runTurn(worker, id, ask.image));
+      return workBeside(worker, runFencingEpoch(worker, id, ask.image));
     default: {
-      const queue = worker.turns.get(ask.begun);
+      const queue = worker.fencingEpochs.get(ask.begun);
       if (queue !== undefined) return void queue.push({ id, ask });
       answer(worker, id, { ok: false, code: "CONFLICT", message: "the work on the volume has ended" });
     }
@@ -50,41 +58,47 @@ function* whenReady<T>(worker: Worker, steps: Steps<T>): Steps<T> {
   return yield* steps;
 }
 
-function* runTurn(worker: Worker, id: number, image: string): Steps {
-  const queue: TurnQueue = [];
+function* runFencingEpoch(worker: Worker, id: number, image: string): Steps {
+  const queue: FencingEpochQueue = [];
   const isOver = (): boolean => queue.some(({ ask }) => ask.kind === "end");
-  worker.turns.set(id, queue);
+  worker.fencingEpochs.set(id, queue);
   try {
-    yield* whenReady(worker, withImageLock(worker, image, serveTurn(worker, id, image, queue, isOver), isOver));
+    yield* whenReady(worker, withImageLock(worker, image, serveFencingEpoch(worker, id, image, queue, isOver), isOver));
   } catch (error) {
     answerFailure(worker, id, error);
   }
-  worker.turns.delete(id);
+  worker.fencingEpochs.delete(id);
   if (worker.drafts.has(image)) worker.drafts.set(image, worker.nowMs);
   for (const late of queue) if (late.ask.kind !== "end") receiveAsk(worker, late.id, late.ask);
 }
 
-function* serveTurn(worker: Worker, id: number, image: string, queue: TurnQueue, isOver: () => boolean): Steps {
+function* serveFencingEpoch(
+  worker: Worker,
+  id: number,
+  image: string,
+  queue: FencingEpochQueue,
+  isOver: () => boolean,
+): Steps {
   const { uuid, state } = rowOf(worker, image);
   if (state === "dropped") throw new RequestFailed(`the volume ${image} in Ceph is being deleted`, "WRONG_STATE");
   if (state === "used" && hasProcess(worker, uuid))
     throw new RequestFailed("the VM runs, so no other process may write its disks", "WRONG_STATE");
-  const turn = yield* beginTurn(worker, image, isOver);
-  const volume = { ...accessibleRow(worker, image), turn };
+  const fencingEpoch = yield* beginFencingEpoch(worker, image, isOver);
+  const volume = { ...accessibleRow(worker, image), turn: fencingEpoch };
   traceImage(worker, volume, { event: "OpenImage" });
   answer(worker, id, { ok: true, volume });
   for (;;) {
     const next = queue.shift();
     if (next === undefined) yield;
     else if (next.ask.kind === "end") return;
-    else yield* answering(worker, next.id, stepInTurn(worker, volume, next.ask));
+    else yield* answering(worker, next.id, stepInFencingEpoch(worker, volume, next.ask));
   }
 }
 
-function* stepInTurn(
+function* stepInFencingEpoch(
   worker: Worker,
   { image, turn }: SharedVolumeRecord,
-  ask: Exclude<TurnAsk, { kind: "end" }>,
+  ask: Exclude<FencedAsk, { kind: "end" }>,
 ): Steps {
   const { self: node } = worker.options;
   switch (ask.kind) {

@@ -3,7 +3,7 @@
 import type { Task } from "./task.ts";
 
 /** Runs one task at a time for each key. */
-export class Turns {
+export class TaskLocks {
   /** The queued tasks by key. A key is present while one of its tasks runs. */
   readonly #waiting = new Map<string, (() => void)[]>();
 

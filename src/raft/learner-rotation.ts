@@ -9,19 +9,19 @@ import type { Member } from "./configuration.ts";
 import type { NodeId } from "./message.ts";
 import { chooseRelay } from "./relay.ts";
 import { sendAppend, sendCommitIndex } from "./replicate.ts";
-import { configurationInForce, learnersTakeTurns, type RaftState } from "./state.ts";
+import { configurationInForce, rotatesLearners, type RaftState } from "./state.ts";
 
 /** Sends the learners whose turn it is all entries that they have not got, and the commit index. */
 export function sendToLearners(state: RaftState): void {
-  const hasTurns = learnersTakeTurns(state);
-  const relay = hasTurns ? chooseRelay(state) : null;
+  const isRotating = rotatesLearners(state);
+  const relay = isRotating ? chooseRelay(state) : null;
   for (const { id } of nextLearners(state)) {
     const progress = state.progress.get(id);
     if (progress === undefined) continue;
     // If entries of an earlier turn may be lost, the leader sends the next ones itself.
     const isCurrent = progress.inflight.length === 0;
     // A learner that takes turns gets no other heartbeat.
-    if (progress.isSpared || hasTurns) sendAppend(state, id, progress, hasTurns, isCurrent ? relay : null);
+    if (progress.isSpared || isRotating) sendAppend(state, id, progress, isRotating, isCurrent ? relay : null);
     sendCommitIndex(state, id);
     progress.dueIndex = state.log.lastIndex;
   }
@@ -30,10 +30,10 @@ export function sendToLearners(state: RaftState): void {
 /** Returns the learners whose turn it is at this tick. */
 function nextLearners(state: RaftState): readonly Member[] {
   const { learners } = configurationInForce(state).configuration;
-  if (!learnersTakeTurns(state)) return learners;
-  const first = state.learnerTurn % learners.length;
+  if (!rotatesLearners(state)) return learners;
+  const first = state.nextLearner % learners.length;
   const end = first + state.options.learnersPerTick;
-  state.learnerTurn = end;
+  state.nextLearner = end;
   return [...learners.slice(first, end), ...learners.slice(0, Math.max(0, end - learners.length))];
 }
 
@@ -45,5 +45,5 @@ export function lagOf(state: RaftState, id: NodeId): number {
   const { lastIndex } = state.log;
   const { dueIndex = lastIndex, matchIndex = 0 } = state.progress.get(id) ?? {};
   if (matchIndex === 0) return Infinity;
-  return Math.max(0, (learnersTakeTurns(state) ? dueIndex : lastIndex) - matchIndex);
+  return Math.max(0, (rotatesLearners(state) ? dueIndex : lastIndex) - matchIndex);
 }

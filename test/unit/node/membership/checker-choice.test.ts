@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { checkCandidates, checkTurn } from "../../../../src/node/membership/check-turn.ts";
+import { checkCandidates, checkerAction } from "../../../../src/node/membership/checker-choice.ts";
 import type { Member } from "../../../../src/raft/configuration.ts";
 
 const members = (ids: string): readonly Member[] => [...ids].map((id) => ({ id, name: id, address: "" }));
@@ -24,5 +24,5 @@ test.each([
   [2, [null, null], 1, "wait"],
   [2, [null, null], 2, "run"],
 ])("rank %i after %j with %i misses: %s", (rank, before, misses, expected) => {
-  expect(checkTurn({ rank, before, misses })).toBe(expected);
+  expect(checkerAction({ rank, before, misses })).toBe(expected);
 });

@@ -1,6 +1,11 @@
 /** What a machine does in its own turn of a round of maintenance (row W14, `round-record.ts`). */
 
-import { machineName, type RoundCommand, type RoundRecord, type Turn } from "../machine/model/cluster/round-record.ts";
+import {
+  machineName,
+  type RoundCommand,
+  type RoundRecord,
+  type MaintenanceSlot,
+} from "../machine/model/cluster/round-record.ts";
 import type { DrainProgress } from "./departures.ts";
 
 /** What has become of a command that this machine has started. `lost`: it has no process and no exit status. */
@@ -8,11 +13,11 @@ export type CommandState =
   | { readonly kind: "running" | "lost" }
   | { readonly kind: "ended"; readonly status: number; readonly output: string };
 
-export interface TurnView {
+export interface SlotView {
   readonly round: RoundRecord;
-  readonly turn: Turn;
+  readonly turn: MaintenanceSlot;
   /** Identifies this process of the daemon, and this boot of its machine. */
-  readonly own: NonNullable<Turn["claim"]>;
+  readonly own: NonNullable<MaintenanceSlot["claim"]>;
   /** Whether this process has started the command of this step. */
   readonly hasStarted: boolean;
   /** From the settings of the node. */
@@ -27,7 +32,7 @@ export interface TurnView {
   readonly isBusy: () => boolean;
 }
 
-export type TurnEffect = RoundCommand | { readonly kind: "start"; readonly script: string } | null;
+export type SlotEffect = RoundCommand | { readonly kind: "start"; readonly script: string } | null;
 
 /** Returns why the settings of a node do not allow the round, or null. */
 export function settingProblem(
@@ -43,7 +48,7 @@ export function settingProblem(
     : null;
 }
 
-export function turnEffect(view: TurnView): TurnEffect {
+export function slotEffect(view: SlotView): SlotEffect {
   const { round, turn, own, drain, mayRun, rebootCommand } = view;
   const name = machineName(round, turn.node);
   const next = { kind: "maintenance-step", round: round.sinceIndex, node: turn.node, from: turn.step } as const;

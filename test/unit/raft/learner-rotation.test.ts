@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import type { Effect } from "../../../src/raft/event.ts";
-import { lagOf } from "../../../src/raft/learner-turns.ts";
+import { lagOf } from "../../../src/raft/learner-rotation.ts";
 import { logOf, member, sent, TestMember, voters } from "./member.ts";
 
 const learners = ["l1", "l2", "l3", "l4", "l5"];

@@ -22,7 +22,7 @@ import type { Text } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
 
 /** Maximum number of concurrent backups of all schedules: per worker, or below `largeBackupLevel` per cluster. */
-const mostTurns = 2;
+const mostSlots = 2;
 
 type Row = readonly [key: string, record: BackupRecord];
 
@@ -53,12 +53,12 @@ export function advanceBackups(state: MachineState, moment: Moment): readonly Wr
       events.push(backupEvent(state, record, "missing", text, vm?.owner));
     }
   }
-  for (const [key, record] of turnsFor(state, ready, running, moment.index)) rows.set(key, record);
+  for (const [key, record] of slotsFor(state, ready, running, moment.index)) rows.set(key, record);
   return [...[...rows].map(([key, record]): Write => ({ table: "backup", key, record })), ...events];
 }
 
 /** The oldest backup is renewed first, so runs that take too long do not always leave out the same VMs. */
-function turnsFor(state: MachineState, ready: Row[], running: readonly BackupRecord[], index: number): readonly Row[] {
+function slotsFor(state: MachineState, ready: Row[], running: readonly BackupRecord[], index: number): readonly Row[] {
   const given: Row[] = [];
   const isFree = levelOf(state) < largeBackupLevel ? isFreeInCluster : isFreeOnWorker;
   const active = [...running];
@@ -78,7 +78,7 @@ function turnsFor(state: MachineState, ready: Row[], running: readonly BackupRec
 }
 
 function isFreeInCluster(active: readonly BackupRecord[]): boolean {
-  return active.length < mostTurns;
+  return active.length < mostSlots;
 }
 
 /** A worker writes one backup per schedule at a time, so the schedule's bandwidth limit applies per worker. */
@@ -86,7 +86,7 @@ function isFreeOnWorker(active: readonly BackupRecord[], node: NodeId, name: str
   const { parallel = scheduleLimits.defaultParallel } = state.schedules.peek(name)?.settings ?? {};
   if (active.filter(({ schedule }) => schedule === name).length >= parallel) return false;
   const own = active.filter(({ turn }) => turn?.node === node);
-  return own.length < mostTurns && own.every(({ schedule }) => schedule !== name);
+  return own.length < mostSlots && own.every(({ schedule }) => schedule !== name);
 }
 
 /** Any worker can write the state of the cluster. After a failure the next one tries. */

@@ -17,7 +17,7 @@ export function checkCandidates(configuration: Configuration, leader: NodeId): r
   return others.length === 0 ? ids : others.slice(0, mostCandidates);
 }
 
-export interface Turn {
+export interface Candidacy {
   /** The place of this node among the candidates, from 0; -1 if it is none. */
   readonly rank: number;
   /** The states of the checks of the candidates before it; null for one that does not answer or does not check. */
@@ -27,7 +27,7 @@ export interface Turn {
 }
 
 /** `wait`: no preceding candidate runs a check, but each node waits `rank` polls, so that they take over in order. */
-export function checkTurn({ rank, before, misses }: Turn): "run" | "stop" | "keep" | "wait" {
+export function checkerAction({ rank, before, misses }: Candidacy): "run" | "stop" | "keep" | "wait" {
   if (rank < 0 || before.some((state) => state === "following" || state === "violation")) return "stop";
   if (before.includes("starting")) return "keep";
   return misses >= rank ? "run" : "wait";
