@@ -10,10 +10,10 @@ import type { Copying } from "./copy-settings.ts";
 export async function poolOfCopy(
   daemon: DaemonSession,
   { storage }: Pick<VmSpec, "storage">,
-): Promise<Pick<Copying, "lacksPool" | "isPoolShared">> {
+): Promise<Pick<Copying, "lacksPool" | "isCephPool">> {
   if (storage === undefined || (await isUserOfProjects(daemon))) return {};
   const pools = await daemon.read(listedPools);
   if (pools === null) return {};
   const pool = pools.find(({ name }) => name === storage);
-  return { lacksPool: pool === undefined, isPoolShared: pool !== undefined && pool.kind !== "directory" };
+  return { lacksPool: pool === undefined, isCephPool: pool !== undefined && pool.kind !== "directory" };
 }

@@ -24,7 +24,7 @@ export interface Copying extends Wishes {
   /** No worker of the cluster has the pool of the original. */
   readonly lacksPool?: boolean;
   /** All workers reach the pool of the copy, and its storage keeps the replicas. */
-  readonly isPoolShared?: boolean;
+  readonly isCephPool?: boolean;
   /** Returns whether the original is in the cluster. */
   readonly isBeside: () => Promise<boolean>;
   /** Returns why the cluster would not create this VM now, or null. */
@@ -103,7 +103,7 @@ const rules: Readonly<Record<Exclude<SettingName, SameInCopies>, Rule | typeof s
   replicas: {
     part: ({ replicas = 1 }) => (replicas > 1 ? "the replica" : ""),
     without: (spec) => patched(spec, { replicas: null }),
-    verdict: ({ isPoolShared }) => (isPoolShared === true ? "drop" : "keep"),
+    verdict: ({ isCephPool }) => (isCephPool === true ? "drop" : "keep"),
     reason: "all workers reach its pool, whose storage keeps the replicas",
   },
   cdrom: {

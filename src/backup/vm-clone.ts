@@ -59,12 +59,12 @@ export async function cloneVm(
       name,
     } as VmSpec;
     const { spec: original, leftOut: closed } = await copyInProject(daemon, same, options);
-    const { isPoolShared = false } = await poolOfCopy(daemon, original);
+    const { isCephPool = false } = await poolOfCopy(daemon, original);
     const { spec, leftOut } = await copyOf(original, {
       publish,
       address: false,
       isClone: true,
-      isPoolShared,
+      isCephPool,
       skipsUserData: view.bytes > 0 && !runsUserData,
       isBeside: () => Promise.resolve(true),
       refusalOf: (wanted) => placeRefusal(daemon, wanted, node),

@@ -80,14 +80,14 @@ export async function restoreVm(
     ...fitted.spec,
     ...(head.image === undefined ? {} : await provideImage(daemon, archive, head.image, progress)),
   };
-  const { lacksPool = false, isPoolShared = false } = await poolOfCopy(daemon, original);
+  const { lacksPool = false, isCephPool = false } = await poolOfCopy(daemon, original);
   const { spec, leftOut } = await copyOf(original, {
     publish,
     address,
     isClone: false,
     // A backup may be restored in another cluster.
     lacksPool: storage === undefined && lacksPool,
-    isPoolShared,
+    isCephPool,
     isBeside: () => hasOriginal(daemon, head),
     refusalOf: (wanted) => placeRefusal(daemon, wanted, node),
   });

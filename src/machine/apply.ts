@@ -84,11 +84,11 @@ import { withPools } from "./decisions/disks/pool-laws.ts";
 import { rightsRefusal } from "./decisions/access/project-rights.ts";
 import { withProjectIds } from "./decisions/access/project-ids.ts";
 import { withScheduledVms } from "./decisions/backups/scheduled-vms.ts";
-import { decideSharedPool } from "./decisions/ceph/shared-pool.ts";
-import { decideSharedVolume } from "./decisions/ceph/shared-volume.ts";
+import { decideCephPool } from "./decisions/ceph/ceph-pool.ts";
+import { decideCephVolume } from "./decisions/ceph/ceph-volume.ts";
 import { decideWriter } from "./decisions/ceph/writers.ts";
-import { isSharedPoolCommand } from "./model/disks/shared-pool-record.ts";
-import { isSharedVolumeCommand, isWriterCommand } from "./model/disks/shared-volume-record.ts";
+import { isCephPoolCommand } from "./model/disks/ceph-pool-record.ts";
+import { isCephVolumeCommand, isWriterCommand } from "./model/disks/ceph-volume-record.ts";
 import { isValidationCommand } from "./model/cluster/validation-record.ts";
 import { decideValidation, testGuestRefusal } from "./decisions/cluster/validation.ts";
 
@@ -377,8 +377,8 @@ function decideByKind(state: MachineState, command: Command, moment: Moment, new
       if (isSpanningCommand(command)) return decideSpanning(state, command, index);
       if (isNotifyCommand(command)) return decideNotify(state, command, moment);
       if (isMaintenanceCommand(command)) return decideMaintenance(state, command, index);
-      if (isSharedPoolCommand(command)) return decideSharedPool(state, command);
-      if (isSharedVolumeCommand(command)) return decideSharedVolume(state, command, moment);
+      if (isCephPoolCommand(command)) return decideCephPool(state, command);
+      if (isCephVolumeCommand(command)) return decideCephVolume(state, command, moment);
       if (isValidationCommand(command)) return decideValidation(state, command, index);
       if (isWriterCommand(command)) return decideWriter(state, command, index);
       return isBackupCommand(command) ? decideBackup(state, command, moment) : decideOther(state, command, moment);

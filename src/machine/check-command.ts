@@ -70,8 +70,8 @@ import { isWorkerSnapshots } from "./model/disks/snapshot-record.ts";
 import { shutdownShapes } from "./model/cluster/shutdown-record.ts";
 import { areStoredVolumes, areWorkerPools } from "./model/disks/pool-record.ts";
 import { areProjects } from "./model/access/project-rights.ts";
-import { sharedPoolShapes } from "./model/disks/shared-pool-record.ts";
-import { sharedVolumeShapes, writerShapes } from "./model/disks/shared-volume-record.ts";
+import { cephPoolShapes } from "./model/disks/ceph-pool-record.ts";
+import { cephVolumeShapes, writerShapes } from "./model/disks/ceph-volume-record.ts";
 import { validationShapes } from "./model/cluster/validation-record.ts";
 
 const voterLimit = 99;
@@ -317,8 +317,8 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ["volume-replace", shape({ ...ownerFields, reason: isMessage })],
   ...damageShapes,
   ...formerShapes,
-  ...sharedPoolShapes,
-  ...sharedVolumeShapes,
+  ...cephPoolShapes,
+  ...cephVolumeShapes,
   ...writerShapes,
   ["volume-forget", shape({ kind: isKind, uuid: isIdentifier, node: isIdentifier })],
   ["volume-dropped", shape({ kind: isKind, uuid: isIdentifier, node: isIdentifier })],

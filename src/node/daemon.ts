@@ -66,7 +66,7 @@ import { parseAddress } from "../transport/address.ts";
 import { Groups } from "./shards/groups.ts";
 import { Shards } from "./shards/shards.ts";
 import { CephPools } from "./worker/ceph/ceph-pools.ts";
-import { localPoolOf, SharedVolumes } from "./worker/ceph/shared-volumes.ts";
+import { localPoolOf, CephVolumes } from "./worker/ceph/ceph-volumes.ts";
 
 export type { DaemonOptions } from "./host/config.ts";
 export type { Daemon } from "./running-daemon.ts";
@@ -162,7 +162,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const cephPools = new CephPools({ ...node, dataDir: config.dataDir });
   const { drivers, probes } = await probedDrivers(config, { images, qemu, cephPools }, confines, log.for("qemu"));
   const pools = await openPools(config, log.for("disks"));
-  const sharedVolumes: SharedVolumes = new SharedVolumes({
+  const cephVolumes: CephVolumes = new CephVolumes({
     ...node,
     dataDir: config.dataDir,
     epoch: () => node.identity.epoch,
@@ -171,11 +171,11 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     runDirectory: (uuid) => runs.of(uuid),
     runner: (pool) => cephPools.runner(pool),
   });
-  await sharedVolumes.removeRemains();
+  await cephVolumes.removeRemains();
   const runs = openRunDirectories(config, {
     pools,
     poolOf: (uuid) => localPoolOf(node.machine(), uuid),
-    sharedVolume: (uuid) => sharedVolumes.storeOf(uuid),
+    cephVolume: (uuid) => cephVolumes.storeOf(uuid),
   });
   const networking = networksOf(node, requests, confines, log.for("networks"));
   const executor: LocalExecutor = new LocalExecutor({
@@ -184,7 +184,7 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     runs,
     pools,
     cephPools,
-    sharedVolumes,
+    cephVolumes,
     images,
     networks: networking.networks,
     requests,

@@ -21,7 +21,7 @@ import { SnapshotSender } from "./host/snapshot-sender.ts";
 import { groupName } from "../machine/model/kv/shard-layout.ts";
 import type { ShardQuestion, Shards } from "./shards/shards.ts";
 import type { ScrubProgress } from "../vm/replicas/scrub-progress.ts";
-import { sharedVolumeShapes, writerShapes } from "../machine/model/disks/shared-volume-record.ts";
+import { cephVolumeShapes, writerShapes } from "../machine/model/disks/ceph-volume-record.ts";
 import type { DiskFault } from "../machine/model/disks/volume-record.ts";
 
 /** Data about a VM that only its worker has. */
@@ -181,7 +181,7 @@ const ownCommands: ReadonlySet<string> = new Set<Command["kind"] | Question["kin
   "volume-replace",
   "volume-damage",
   "volume-stamp",
-  ...[...sharedVolumeShapes, ...writerShapes].map(([kind]) => kind),
+  ...[...cephVolumeShapes, ...writerShapes].map(([kind]) => kind),
   "former-disks",
   "former-joined",
   "image-hold",

@@ -6,8 +6,8 @@ import type { Applied } from "../machine/apply.ts";
 import { decodeEnvelope } from "../machine/envelope.ts";
 import type { Command } from "../machine/model/commands.ts";
 import type { Write } from "../machine/model/decision.ts";
-import { isSharedVolumeCommand, isWriterCommand } from "../machine/model/disks/shared-volume-record.ts";
-import { isConfirmed, listSharedVolumes } from "../machine/state/shared-volumes.ts";
+import { isCephVolumeCommand, isWriterCommand } from "../machine/model/disks/ceph-volume-record.ts";
+import { isConfirmed, listCephVolumes } from "../machine/state/ceph-volumes.ts";
 import type { MachineState } from "../machine/state/state.ts";
 import type { TracedImageChange, TracedPoolChange } from "../trace/lines/traced-image.ts";
 
@@ -32,8 +32,8 @@ export class ImageLines {
   /** Call it when the state is restored, or a snapshot has replaced it. */
   restart(machine: MachineState): void {
     this.#images.clear();
-    for (const { image, uuid, pool } of listSharedVolumes(machine)) this.#images.set(image, { uuid, pool });
-    this.#pools = new Set(machine.sharedPools.keys());
+    for (const { image, uuid, pool } of listCephVolumes(machine)) this.#images.set(image, { uuid, pool });
+    this.#pools = new Set(machine.cephPools.keys());
   }
 
   /** Returns what an entry that was just applied to `machine` has changed. */
@@ -48,8 +48,8 @@ export class ImageLines {
     };
   }
 
-  #imageChange({ sharedVolumes }: MachineState, cause: Cause, image: string): TracedImageChange {
-    const record = sharedVolumes.get(image);
+  #imageChange({ cephVolumes }: MachineState, cause: Cause, image: string): TracedImageChange {
+    const record = cephVolumes.get(image);
     const { uuid, pool } = record ?? present(this.#images.get(image), "a row that is deleted has existed");
     if (record === undefined) this.#images.delete(image);
     else this.#images.set(image, { uuid, pool });
@@ -75,14 +75,14 @@ export class ImageLines {
    */
   #poolChange(machine: MachineState, { index, op }: Cause, pool: string): readonly TracedPoolChange[] {
     const isNew = !this.#pools.has(pool);
-    if (machine.sharedPools.has(pool)) this.#pools.add(pool);
+    if (machine.cephPools.has(pool)) this.#pools.add(pool);
     else this.#pools.delete(pool);
     return (isNew || op === "pool-confirm") && isConfirmed(machine, pool) ? [{ index, pool }] : [];
   }
 }
 
 function causeOf(index: number, command: Command): Cause {
-  const node = isWriterCommand(command) || isSharedVolumeCommand(command) ? command.node : "";
+  const node = isWriterCommand(command) || isCephVolumeCommand(command) ? command.node : "";
   const isGuest = command.kind === "writer-admit" && command.isGuest === true;
   return { index, op: command.kind, node, ...(isGuest && { guest: true }) };
 }

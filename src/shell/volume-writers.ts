@@ -15,14 +15,14 @@
 
 import { present } from "../base/assert.ts";
 import { UserError } from "../base/errors.ts";
-import type { SharedVolumeRecord, FencedStep } from "../machine/model/disks/shared-volume-record.ts";
+import type { CephVolumeRecord, FencedStep } from "../machine/model/disks/ceph-volume-record.ts";
 import type { VmEvent, WriterAnswer, WriterAsk } from "../worker/vms/event.ts";
 import type { Pending, Timers } from "./ports.ts";
 
 /** A fencing epoch: the right to change one image. Methods fail once the VM has a new owner, or a newer epoch began. */
 export interface FencingEpoch {
   /** The row after the fence. If it has `replacing`, copy that snapshot back before anything else. */
-  readonly volume: SharedVolumeRecord;
+  readonly volume: CephVolumeRecord;
   /** Commits the addresses of a process that has not written yet. One process is admitted at a time. */
   admit(addresses: readonly string[]): Pending<void>;
   /** Call it when that process has ended. If it fails or is not called, the worker does it after the turn. */
@@ -51,7 +51,7 @@ export class VolumeWriters {
    * Commits the row of an image that may then be made. `vm-create` with `hasDisk` or the step `shared-use` makes it the
    * volume of its VM. Otherwise it is dropped: by `drop`, after an hour without a turn, or when the daemon restarts.
    */
-  draft({ uuid, pool, diskMib }: Pick<SharedVolumeRecord, "uuid" | "pool" | "diskMib">): Pending<SharedVolumeRecord> {
+  draft({ uuid, pool, diskMib }: Pick<CephVolumeRecord, "uuid" | "pool" | "diskMib">): Pending<CephVolumeRecord> {
     return this.#ask({ kind: "draft", uuid, pool, diskMib }, (volume) => present(volume, "a draft has a row"));
   }
 
@@ -95,7 +95,7 @@ export class VolumeWriters {
     for (const id of this.#open.keys()) this.#settle(id, daemonStops);
   }
 
-  #ask<Value>(ask: WriterAsk, valueOf: (volume?: SharedVolumeRecord) => Value, onSettled?: () => void): Pending<Value> {
+  #ask<Value>(ask: WriterAsk, valueOf: (volume?: CephVolumeRecord) => Value, onSettled?: () => void): Pending<Value> {
     const id = ++this.#lastId;
     const waiting: Settle[] = [];
     let known: WriterAnswer["outcome"] | undefined;

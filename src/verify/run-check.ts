@@ -24,7 +24,7 @@ import { MissingEnd, otherCause, type Overview, overviewOf, rollbackAdvice } fro
 import { PowerCuts, type Refusal } from "./gaps/power-cuts.ts";
 import { CutTraces, unknownNodes, withUnknown } from "./gaps/removed-lines.ts";
 import { ShardCheck } from "./shard-check.ts";
-import { SharedNames } from "./explanations/shared-names.ts";
+import { DuplicateNames } from "./explanations/duplicate-names.ts";
 import type { TraceSpecification } from "./trace-specification.ts";
 import type { ContextLine, Examined, Finding, RejectedVerdict, UndecidedVerdict, Verdict } from "./verdict.ts";
 import type { RunCheckOptions, Share } from "./check-options.ts";
@@ -57,7 +57,7 @@ export interface RunLines {
 interface CheckParts {
   readonly options: RunCheckOptions;
   readonly examination: Examination;
-  readonly names: SharedNames;
+  readonly names: DuplicateNames;
   readonly powerCuts: PowerCuts;
   readonly cut: CutTraces;
   readonly gaps: KnownGaps;
@@ -124,7 +124,7 @@ export async function checkRun(
     const common: CheckParts = {
       options,
       examination,
-      names: new SharedNames(nodes, continuation?.members),
+      names: new DuplicateNames(nodes, continuation?.members),
       powerCuts: new PowerCuts({
         mayLoseLines: run.mayLoseLines === true,
         continuation,

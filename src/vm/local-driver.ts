@@ -109,11 +109,11 @@ class LocalDriver implements VmDriver {
     if (running !== null) return running;
 
     const volume = this.#volumeOf(spec, dir);
-    const hasFile = spec.diskMib > 0 && !volume.isShared;
-    assert(!volume.isShared || waits !== true, "a live migration sends no shared volume");
+    const hasFile = spec.diskMib > 0 && !volume.isInCeph;
+    assert(!volume.isInCeph || waits !== true, "a live migration sends no shared volume");
     if (hasFile && waits === false) await requireVolume(dir, spec);
     if (hasFile && waits === "in-place") await requireWholeCopy(dir, spec);
-    if (volume.isShared && waits === "in-place") await requireGrown(volume, spec);
+    if (volume.isInCeph && waits === "in-place") await requireGrown(volume, spec);
     this.#assertEnded(uuid);
     await clearRunDirectory(dir);
     if (hasFile) await makeVolumeDirectory(dir, uuid);
@@ -172,7 +172,7 @@ class LocalDriver implements VmDriver {
 
   #volumeOf({ name }: VmSpec, dir: RunDir): VolumeStore {
     const volume = volumeOf(dir);
-    if (!volume.isShared || this.#mechanism.opensSharedVolumes === true) return volume;
+    if (!volume.isInCeph || this.#mechanism.opensCephVolumes === true) return volume;
     throw new UserError("INVALID_ARGUMENT", `${titleOf(name)}: the driver ${this.name} cannot open a disk on Ceph`, {
       next: "Use the driver qemu, or a local pool.",
     });

@@ -99,7 +99,7 @@ export interface Mechanism {
   /** Name of the socket of the guest's serial line in the run directory, if there is one. */
   readonly consoleSocket?: string;
   /** Whether its processes can open a shared volume, and wait for their admission. Default: no. */
-  readonly opensSharedVolumes?: boolean;
+  readonly opensCephVolumes?: boolean;
   probe(): Promise<Probe>;
   /**
    * Checks the specification, prepares the files that the VM needs in `dir`, and returns the command. With `waits`, the

@@ -18,14 +18,14 @@ export async function listedPools(asked: Connection, options: CallOptions): Prom
 }
 
 export function poolWarnings(pools: readonly PoolView[]): readonly string[] {
-  const shared = pools.filter(({ kind }) => kind === "ceph");
-  const names = [...new Set(shared.map(({ name }) => name))];
+  const inCeph = pools.filter(({ kind }) => kind === "ceph");
+  const names = [...new Set(inCeph.map(({ name }) => name))];
   return [
     ...pools.filter(({ kind }) => kind !== "ceph").flatMap(directoryWarning),
     ...names.flatMap((name) =>
       cephWarnings(
         name,
-        shared.filter((pool) => pool.name === name),
+        inCeph.filter((pool) => pool.name === name),
       ),
     ),
   ];

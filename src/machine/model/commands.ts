@@ -41,8 +41,8 @@ import type { Rescue } from "./disks/volume-record.ts";
 import type { WorkerSnapshots } from "./disks/snapshot-record.ts";
 import type { StopCommand, StopReport } from "./vms/stop-timeout.ts";
 import type { StoredVolume, WorkerPool } from "./disks/pool-record.ts";
-import type { SharedPoolCommand } from "./disks/shared-pool-record.ts";
-import type { SharedVolumeCommand, WriterCommand } from "./disks/shared-volume-record.ts";
+import type { CephPoolCommand } from "./disks/ceph-pool-record.ts";
+import type { CephVolumeCommand, WriterCommand } from "./disks/ceph-volume-record.ts";
 import type { ValidationCommand } from "./cluster/validation-record.ts";
 
 /** One operation on the tree (row S1). `ifVersion` 0 means that the key must be absent. */
@@ -402,8 +402,8 @@ export type Command =
   | StopReport
   | AddressReport
   | VolumeCommand
-  | SharedPoolCommand
-  | SharedVolumeCommand
+  | CephPoolCommand
+  | CephVolumeCommand
   | WriterCommand
   | DamageCommand
   | FormerCommand

@@ -31,8 +31,8 @@ import type { AcknowledgementRecord } from "./cluster/violation-record.ts";
 import type { IncidentRecord, TargetRecord } from "./cluster/incident-record.ts";
 import type { RoundRecord } from "./cluster/round-record.ts";
 import type { LayoutRecord, ShardRecord, ShareRecord } from "./kv/shard-record.ts";
-import type { SharedPoolRecord } from "./disks/shared-pool-record.ts";
-import type { SharedVolumeRecord } from "./disks/shared-volume-record.ts";
+import type { CephPoolRecord } from "./disks/ceph-pool-record.ts";
+import type { CephVolumeRecord } from "./disks/ceph-volume-record.ts";
 
 /** One row to write; null deletes it. A decision contains each row at most once. */
 export type Write =
@@ -43,8 +43,8 @@ export type Write =
   | { readonly table: "worker"; readonly key: NodeId; readonly record: WorkerRecord | null }
   | { readonly table: "image"; readonly key: string; readonly record: ImageRecord | null }
   | { readonly table: "copy"; readonly key: string; readonly record: CopyRecord | null }
-  | { readonly table: "shared-pool"; readonly key: string; readonly record: SharedPoolRecord | null }
-  | { readonly table: "shared-volume"; readonly key: string; readonly record: SharedVolumeRecord | null }
+  | { readonly table: "shared-pool"; readonly key: string; readonly record: CephPoolRecord | null }
+  | { readonly table: "shared-volume"; readonly key: string; readonly record: CephVolumeRecord | null }
   | { readonly table: "former-worker"; readonly key: NodeId; readonly record: FormerWorkerRecord }
   | { readonly table: "former-disk"; readonly key: string; readonly record: FormerDiskRecord | null }
   | { readonly table: "project"; readonly key: string; readonly record: ProjectRecord | null }

@@ -289,7 +289,7 @@ export interface VmRecord {
    */
   readonly disk?: VolumeState;
   readonly storedIn?: StoredIn;
-  /** Only while the volume is shared: the key of its row (`shared-volume-record.ts`). */
+  /** Only while the volume is shared: the key of its row (`ceph-volume-record.ts`). */
   readonly sharedImage?: string;
   /** Only while the volume is given up: the worker of the copy from which the VM starts. */
   readonly source?: NodeId;

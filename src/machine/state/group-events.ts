@@ -16,7 +16,7 @@ import { copyKey } from "../model/disks/volume-record.ts";
 import { listCopies } from "./query.ts";
 import { carryOut } from "./write.ts";
 import { shareOf } from "./shards.ts";
-import { sharedRecoveryEvents, sharedRecoveryWrites } from "./shared-recovery.ts";
+import { cephRecoveryEvents, cephRecoveryWrites } from "./ceph-recovery.ts";
 
 /** A member of the group, with the fields that events show. */
 export interface PlacedMember {
@@ -110,7 +110,7 @@ export function applyRecovery(
     runningRound(state) === undefined
       ? []
       : [{ kind: "cluster", what: "maintenance-cancelled", subject: "round", node: null, text: "" }];
-  const happened = [recovered, ...cancelled, ...memberEvents(before, [after]), ...sharedRecoveryEvents(state)];
+  const happened = [recovered, ...cancelled, ...memberEvents(before, [after]), ...cephRecoveryEvents(state)];
   const changes = changeState(state, entry, happened, leaving(before, [after]));
   const store = state as Store;
   const workers = recordLostWorkers(store, after.id, lost, entry.index - 1);
@@ -120,7 +120,7 @@ export function applyRecovery(
 
 function setCephAside(store: Store): readonly RowChange[] {
   const changes: RowChange[] = [];
-  for (const write of sharedRecoveryWrites(store)) carryOut(store, write, changes);
+  for (const write of cephRecoveryWrites(store)) carryOut(store, write, changes);
   return changes;
 }
 

@@ -45,9 +45,9 @@ import type { NetworkRecord } from "../model/networks/network-record.ts";
 import type { RoundRecord } from "../model/cluster/round-record.ts";
 import type { BatchRecord } from "../model/commands.ts";
 import type { LayoutRecord, ShardRecord, ShareRecord } from "../model/kv/shard-record.ts";
-import type { SharedPoolRecord } from "../model/disks/shared-pool-record.ts";
-import type { SharedVolumeRecord } from "../model/disks/shared-volume-record.ts";
-import { viewSharedVolume } from "./shared-views.ts";
+import type { CephPoolRecord } from "../model/disks/ceph-pool-record.ts";
+import type { CephVolumeRecord } from "../model/disks/ceph-volume-record.ts";
+import { viewCephVolume } from "./ceph-views.ts";
 
 /** Read access to the state, for everything except `apply`. */
 export interface MachineState {
@@ -68,8 +68,8 @@ export interface MachineState {
   /** Copies of volumes other than the primary ones, by `copyKey`. */
   readonly copies: ReadableTable<CopyRecord>;
   /** Pools in Ceph by their name, and volumes in them by the name of the image. */
-  readonly sharedPools: ReadableTable<SharedPoolRecord>;
-  readonly sharedVolumes: ReadableTable<SharedVolumeRecord>;
+  readonly cephPools: ReadableTable<CephPoolRecord>;
+  readonly cephVolumes: ReadableTable<CephVolumeRecord>;
   readonly projects: ReadableTable<ProjectRecord>;
   readonly networks: ReadableTable<NetworkRecord>;
   /** By subject, such as `node/UUID`. */
@@ -176,8 +176,8 @@ export interface Store extends MachineState {
   readonly tokens: Table<TokenRecord>;
   readonly images: Table<ImageRecord>;
   readonly copies: Table<CopyRecord>;
-  readonly sharedPools: Table<SharedPoolRecord>;
-  readonly sharedVolumes: Table<SharedVolumeRecord>;
+  readonly cephPools: Table<CephPoolRecord>;
+  readonly cephVolumes: Table<CephVolumeRecord>;
   readonly projects: Table<ProjectRecord>;
   readonly networks: Table<NetworkRecord>;
   readonly credentials: Table<CredentialRecord>;
@@ -357,8 +357,8 @@ function emptyStore(): Store {
     tokens: new Table("token", json<TokenRecord>(), sum),
     images: new Table("image", json<ImageRecord>(), sum),
     copies: new Table("copy", json<CopyRecord>(), sum),
-    sharedPools: new Table("shared-pool", json<SharedPoolRecord>(), sum),
-    sharedVolumes: new Table("shared-volume", json<SharedVolumeRecord>(), sum),
+    cephPools: new Table("shared-pool", json<CephPoolRecord>(), sum),
+    cephVolumes: new Table("shared-volume", json<CephVolumeRecord>(), sum),
     networks: new Table("network", json<NetworkRecord>(), sum),
     projects: new Table("project", json<ProjectRecord>(), sum),
     credentials: new Table("credential", json<CredentialRecord>(), sum),
@@ -434,7 +434,7 @@ function loadRow(
     case "copy":
       return viewCopy(store, undefined, store.copies.load(key, text));
     case "shared-volume":
-      return viewSharedVolume(store, undefined, store.sharedVolumes.load(key, text));
+      return viewCephVolume(store, undefined, store.cephVolumes.load(key, text));
     default: {
       const plain = tables.get(table);
       if (plain === undefined) throw new Error("no such table in this version");

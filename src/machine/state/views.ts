@@ -17,7 +17,7 @@ import { reservedSpecs } from "../model/vms/vm-size.ts";
 import { shareOf } from "../model/access/project-record.ts";
 import { portNic } from "../model/networks/nic.ts";
 import { type FailoverViews, viewFailover, viewFailoverCopy } from "./failover-loads.ts";
-import { viewPoolUsage } from "./shared-views.ts";
+import { viewPoolUsage } from "./ceph-views.ts";
 
 /**
  * Resources in use on a worker: processors and memory by reservations, disk by all VMs that are placed there. The disk

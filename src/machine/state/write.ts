@@ -10,7 +10,7 @@ import { type ReservationRecord, startWithinMs } from "../model/placement/reserv
 import { neededSize, type VmSize } from "../model/vms/vm-size.ts";
 import { viewCopy, viewReservation, viewVm } from "./views.ts";
 import { type Claims, claimsOf } from "../model/networks/vm-claims.ts";
-import { viewSharedVolume } from "./shared-views.ts";
+import { viewCephVolume } from "./ceph-views.ts";
 
 /** The requested and the observed state of a VM. */
 export interface VmState {
@@ -88,8 +88,8 @@ export function carryOut(store: Store, write: Write, changes: RowChange[]): void
       viewCopy(store, store.copies.get(key), write.record ?? undefined);
       return void changes.push(put(store.copies, write));
     case "shared-volume":
-      viewSharedVolume(store, store.sharedVolumes.get(key), write.record ?? undefined);
-      return void changes.push(put(store.sharedVolumes, write));
+      viewCephVolume(store, store.cephVolumes.get(key), write.record ?? undefined);
+      return void changes.push(put(store.cephVolumes, write));
     case "reservation":
       viewReservation(store, store.reservations.get(key), write.record ?? undefined);
       return void changes.push(put(store.reservations, write));
@@ -116,7 +116,7 @@ const plainTables = {
   login: "logins",
   "former-worker": "formerWorkers",
   "former-disk": "formerDisks",
-  "shared-pool": "sharedPools",
+  "shared-pool": "cephPools",
   schedule: "schedules",
   backup: "backups",
   cluster: "cluster",

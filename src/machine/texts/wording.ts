@@ -29,7 +29,7 @@ import type { Phrase, Text, Value, Wording } from "./phrase.ts";
 import { poolWordings } from "./pool-wording.ts";
 import { projectWordings } from "./project-wording.ts";
 import { shardWordings } from "./shard-wording.ts";
-import { sharedWordings } from "./shared-wording.ts";
+import { cephWordings } from "./ceph-wording.ts";
 import { answerWordings } from "./answer-wording.ts";
 import { type ErrorCode, type ErrorPlace, UserError } from "../../base/errors.ts";
 import { validationWordings } from "./validation-wording.ts";
@@ -51,7 +51,7 @@ const wordings = {
   ...processorWordings,
   ...projectWordings,
   ...poolWordings,
-  ...sharedWordings,
+  ...cephWordings,
   ...shardWordings,
   ...answerWordings,
 };

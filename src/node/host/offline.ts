@@ -8,7 +8,7 @@ import type { Member } from "../../raft/configuration.ts";
 import { boundTo } from "../../machine/decisions/failover/bond.ts";
 import { mayHaveData } from "../../machine/decisions/disks/local-volume.ts";
 import { listVms, listWorkers } from "../../machine/state/query.ts";
-import { isOnSharedPool, listSharedPools } from "../../machine/state/shared-volumes.ts";
+import { isOnCephPool, listCephPools } from "../../machine/state/ceph-volumes.ts";
 import { nodeSubject } from "../../machine/model/access/credential-record.ts";
 import { credentialLevel, lastLevel, levelOf, newestLevel } from "../../machine/model/level.ts";
 import { mergedShards, type GroupStates } from "../../machine/merged-shards.ts";
@@ -293,11 +293,11 @@ async function found(
   const bound = byWorker((node) => boundTo(machine, node));
   const disks = byWorker((node) =>
     listVms(machine, node)
-      .filter((vm) => mayHaveData(vm) && !isOnSharedPool(machine, vm))
+      .filter((vm) => mayHaveData(vm) && !isOnCephPool(machine, vm))
       .map(({ spec }) => spec.name),
   );
   const formerWorkers = former.map((worker) => worker.name).sort();
-  const unconfirmedPools = listSharedPools(machine).map((pool) => pool.name);
+  const unconfirmedPools = listCephPools(machine).map((pool) => pool.name);
   const done = { dataDir, name, nodeId, clusterId: clusterId ?? "", epoch, index, term, bound, formerWorkers, disks };
   return unconfirmedPools.length === 0 ? done : { ...done, unconfirmedPools };
 }

@@ -67,7 +67,7 @@ interface VolumePlaces {
   /** Returns the pool of this machine in which the files of a VM belong. */
   readonly poolOf: (uuid: string) => Name;
   /** Returns the volume of a VM if it is in Ceph. */
-  readonly sharedVolume?: (uuid: string) => VolumeStore | null;
+  readonly cephVolume?: (uuid: string) => VolumeStore | null;
 }
 
 /** Without `storage`, no pool is checked, and none gets new files. */
@@ -80,8 +80,8 @@ export function openRunDirectories({ dataDir }: Pick<DaemonConfig, "dataDir">, s
         const pool = chosen ?? storage?.poolOf(uuid) ?? defaultPool;
         return pool === defaultPool ? null : pool;
       };
-      const sharedVolume = (): VolumeStore | null => storage?.sharedVolume?.(uuid) ?? null;
-      return { ...runDirectory(parent, uuid), pools: storage?.pools.access(wanted), sharedVolume };
+      const cephVolume = (): VolumeStore | null => storage?.cephVolume?.(uuid) ?? null;
+      return { ...runDirectory(parent, uuid), pools: storage?.pools.access(wanted), cephVolume };
     },
     linkedTo: async (pool) =>
       (await readdir(parent).catch(fallBack([], "absent"))).filter((name) =>

@@ -41,8 +41,8 @@ import { lagOf } from "../requests/freshness.ts";
 import { groupName } from "../../machine/model/kv/shard-layout.ts";
 import { snapshotMibIn } from "../../machine/decisions/placement/pool-room.ts";
 import { defaultPool, presentPoolOf } from "../../machine/model/disks/pool-record.ts";
-import { isOnSharedPool } from "../../machine/state/shared-volumes.ts";
-import { poolWait, sharedPoolOutage } from "./disks/pool-view.ts";
+import { isOnCephPool } from "../../machine/state/ceph-volumes.ts";
+import { poolWait, cephPoolOutage } from "./disks/pool-view.ts";
 import { phraseField } from "../../base/phrase.ts";
 import type { Text } from "../../machine/texts/phrase.ts";
 
@@ -173,7 +173,7 @@ export function vmView(
     here.bridgeWarnings === undefined ? {} : { bridgeWarnings: here.bridgeWarnings },
     record.damages === undefined ? {} : { damages: damageViews(machine, record) },
     vm.storedIn === undefined ? {} : { storedIn: vm.storedIn.pool, storageFailure: here.storageFailure },
-    isOnSharedPool(machine, vm) ? { sharedPool: presentPoolOf(vm) } : {},
+    isOnCephPool(machine, vm) ? { sharedPool: presentPoolOf(vm) } : {},
     moveDetails(machine, vm),
   );
   // If an object began with a spread and got more fields, V8 would leave 7 kB of old garbage for each VM of a list.
@@ -360,6 +360,6 @@ export function workerNames(machine: MachineState): ReadonlyMap<string, string> 
 }
 
 function waitText(machine: MachineState, vm: VmRecord, wait: string): string {
-  const outage = sharedPoolOutage(machine, vm);
+  const outage = cephPoolOutage(machine, vm);
   return outage === null ? `waits for ${wait}` : `waits for ${wait}; ${outage}`;
 }

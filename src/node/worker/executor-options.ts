@@ -10,7 +10,7 @@ import type { RunDirectories } from "../host/run-directories.ts";
 import type { CephPools } from "./ceph/ceph-pools.ts";
 import type { LocalImages } from "./local-images.ts";
 import type { LocalNetworks } from "./networks/local-networks.ts";
-import type { SharedVolumes } from "./ceph/shared-volumes.ts";
+import type { CephVolumes } from "./ceph/ceph-volumes.ts";
 import type { TransferPacer } from "./transfers/transfer-pacer.ts";
 import type { VmCount } from "../metrics/vm-count.ts";
 
@@ -20,7 +20,7 @@ export interface ExecutorOptions extends Ports<"self" | "machine" | "requests" |
   readonly runs: RunDirectories;
   readonly pools: MachinePools;
   readonly cephPools: CephPools;
-  readonly sharedVolumes: SharedVolumes;
+  readonly cephVolumes: CephVolumes;
   readonly images: Pick<LocalImages, "recordOf" | "ensure" | "cdOf" | "cdPath">;
   readonly networks: Pick<LocalNetworks, "prepare" | "connect" | "reach">;
   /** The end of the log at the start of this daemon, and an index that the next daemon must find. */

@@ -37,7 +37,7 @@ import { VmShutdown } from "./vm-shutdown.ts";
 import { CopyLinks } from "./replicas/copy-links.ts";
 import type { LinkCopyRequest } from "../../transport/messages.generated.ts";
 import { CephOutages } from "./ceph/ceph-outages.ts";
-import { SharedRequests } from "./ceph/shared-requests.ts";
+import { CephRequests } from "./ceph/ceph-requests.ts";
 import { PoolDuty } from "./disks/pool-duty.ts";
 import { promiseOf } from "../host/task-promise.ts";
 import { VolumeMover } from "./disks/volume-mover.ts";
@@ -62,7 +62,7 @@ export class LocalExecutor {
   readonly #images: VmImages;
   readonly #mover: VolumeMover;
   readonly #copyKeeper: CopyKeeper;
-  readonly #shared: SharedRequests;
+  readonly #cephRequests: CephRequests;
   readonly #outages: CephOutages;
   /** The uuids of the VMs whose volumes a live migration is sending. */
   readonly #mirroring = new Set<string>();
@@ -88,7 +88,7 @@ export class LocalExecutor {
       (uuid) => void this.snapshotDuty.noteChange(uuid),
     );
     this.shutdown = new VmShutdown(options, this.#vms, () => this.#executor);
-    this.#shared = new SharedRequests(options, this.#vms);
+    this.#cephRequests = new CephRequests(options, this.#vms);
     this.#outages = new CephOutages(options, this.#vms);
     this.#images = new VmImages(options.images);
     this.transfers = new VolumeTransfers(options, this.#vms);
@@ -211,7 +211,7 @@ export class LocalExecutor {
     try {
       const spec = getVmByUuid(this.#options.machine(), uuid)?.spec;
       if (handle === undefined || spec === undefined) return null;
-      await this.#options.sharedVolumes.storeOf(uuid)?.requireLayout?.(spec);
+      await this.#options.cephVolumes.storeOf(uuid)?.requireLayout?.(spec);
       if (handle.fitDisks !== undefined) return await handle.fitDisks(spec);
       return { names: disksOf(spec).map(({ name }) => name), reason: `the driver ${spec.driver} cannot do that now` };
     } finally {
@@ -323,9 +323,9 @@ export class LocalExecutor {
       case "read-notes":
       case "note-claim":
       case "delete-image":
-        return this.#shared.perform(request);
+        return this.#cephRequests.perform(request);
       case "fit-disks":
-        await this.#options.sharedVolumes.storeOf(request.uuid)?.requireLayout?.(request.spec);
+        await this.#options.cephVolumes.storeOf(request.uuid)?.requireLayout?.(request.spec);
         return this.#vms.perform(request);
       case "await-guest":
       case "resume":

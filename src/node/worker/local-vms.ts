@@ -5,7 +5,7 @@ import { atNode, UserError } from "../../base/errors.ts";
 import { briefMs, hangMs, within } from "../../base/time-limits.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
 import type { DriverName } from "../../machine/model/records.ts";
-import type { SharedVolumeRecord } from "../../machine/model/disks/shared-volume-record.ts";
+import type { CephVolumeRecord } from "../../machine/model/disks/ceph-volume-record.ts";
 import { portNic } from "../../machine/model/networks/nic.ts";
 import { wantsSecondCopy } from "../../machine/model/disks/volume-record.ts";
 import type { Executor } from "../../shell/executor.ts";
@@ -26,7 +26,7 @@ import type { JobKind } from "../../worker/vms/job-table.ts";
 import type { VmDriver, VmHandle } from "../../vm/driver.ts";
 import { probeOf, type ProbeOnce, type Reach } from "../../vm/guests/health-probe.ts";
 import { type VolumeHome, volumeOf } from "../../vm/volumes/volume-choice.ts";
-import type { FoundVm, Request, Result, SharedRequest } from "../../worker/vms/event.ts";
+import type { FoundVm, Request, Result, CephImageRequest } from "../../worker/vms/event.ts";
 import type { VmHere } from "../peers.ts";
 import { BridgeChecks } from "./networks/bridge-checks.ts";
 import { type DiskCheckOptions, DiskChecks } from "./disks/disk-checks.ts";
@@ -67,10 +67,10 @@ type LocalRequest = Exclude<
   | { kind: "catch-up" | "submit" | "bring-image" | "fetch-memory" | "send-memory" | "mirror-volume" | "copy-volume" }
   | { kind: "link-copy" | "join-copy" | "fill-copy" | "watch-link" | "unlink-copy" | "keep-image" | "bring-cd" }
   | { kind: "await-pool" | "advance-stamp" }
-  | SharedRequest
+  | CephImageRequest
 >;
 
-type LocalVmsOptions = DiskCheckOptions & Pick<ExecutorOptions, "drivers" | "networks" | "sharedVolumes">;
+type LocalVmsOptions = DiskCheckOptions & Pick<ExecutorOptions, "drivers" | "networks" | "cephVolumes">;
 
 /** What a job may do with the process beyond `WatchedVm`. */
 interface Powers {
@@ -341,9 +341,9 @@ export class LocalVms {
   }
 
   /** Ties the directory to the Ceph volume of the request, even if the state later names another one, or none. */
-  #directoryFor({ uuid, volume }: { readonly uuid: string; readonly volume?: SharedVolumeRecord }): VolumeHome {
-    const { runs, sharedVolumes } = this.#options;
-    return volume === undefined ? runs.of(uuid) : { ...runs.of(uuid), sharedVolume: () => sharedVolumes.store(volume) };
+  #directoryFor({ uuid, volume }: { readonly uuid: string; readonly volume?: CephVolumeRecord }): VolumeHome {
+    const { runs, cephVolumes } = this.#options;
+    return volume === undefined ? runs.of(uuid) : { ...runs.of(uuid), cephVolume: () => cephVolumes.store(volume) };
   }
 
   async #launch(request: Extract<Request, { kind: "launch" }>): Promise<{ readonly launchedMs: number }> {

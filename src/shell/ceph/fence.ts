@@ -9,7 +9,7 @@
  */
 
 import { UserError } from "../../base/errors.ts";
-import { type SharedVolumeRecord, unfencedWriters } from "../../machine/model/disks/shared-volume-record.ts";
+import { type CephVolumeRecord, unfencedWriters } from "../../machine/model/disks/ceph-volume-record.ts";
 import { workerName } from "../../machine/state/query.ts";
 import { type Task, tried, wait } from "../task.ts";
 import type { Blocklist, ImageSite, Notes } from "./ceph-port.ts";
@@ -36,7 +36,7 @@ interface Fence {
 /** Returns when Ceph refuses all these clients for long enough, and their locks are broken. */
 export function* fenceWriters(
   site: ImageSite,
-  volume: SharedVolumeRecord,
+  volume: CephVolumeRecord,
   addresses: readonly string[],
   others: readonly string[] = [],
 ): Task<void> {

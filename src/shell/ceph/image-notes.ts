@@ -11,7 +11,7 @@
  */
 
 import { parseJson } from "../../base/json.ts";
-import { isVolumeLayout } from "../../machine/model/disks/shared-volume-record.ts";
+import { isVolumeLayout } from "../../machine/model/disks/ceph-volume-record.ts";
 import { layoutOf } from "../../machine/model/disks/snapshot-layout.ts";
 import { disksOf, type Volume } from "../../machine/model/disks/volume-layout.ts";
 import type { Notes } from "./ceph-port.ts";

@@ -1,15 +1,15 @@
 /** Carries out the requests of the worker about volumes in Ceph. */
 
 import { UserError } from "../../base/errors.ts";
-import type { SharedVolumeRecord } from "../../machine/model/disks/shared-volume-record.ts";
+import type { CephVolumeRecord } from "../../machine/model/disks/ceph-volume-record.ts";
 import { noteGuest, performOnImage } from "../../shell/ceph/image-requests.ts";
 import { type Task, wait } from "../../shell/task.ts";
-import type { Request, Result, SharedRequest } from "../../worker/vms/event.ts";
+import type { Request, Result, CephImageRequest } from "../../worker/vms/event.ts";
 import type { ImageTools } from "./image-tools.ts";
 import type { SimulatedNode } from "./node.ts";
 
 type VolumeRequest = Extract<Request, { kind: "check-volume" | "make-volume" }>;
-export type CephRequest = SharedRequest | (VolumeRequest & { readonly volume: SharedVolumeRecord });
+export type CephRequest = CephImageRequest | (VolumeRequest & { readonly volume: CephVolumeRecord });
 
 export function isCephRequest(request: Request): request is CephRequest {
   return request.kind === "find-writers" || (request.kind !== "launch" && "volume" in request);

@@ -5,7 +5,7 @@
 
 import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
-import type { SharedVolumeRecord } from "../../machine/model/disks/shared-volume-record.ts";
+import type { CephVolumeRecord } from "../../machine/model/disks/ceph-volume-record.ts";
 import type { ImageSite } from "../../shell/ceph/ceph-port.ts";
 import { noteCopy, noteDone, noteWriters } from "../../shell/ceph/claims.ts";
 import { type Task, tried, wait } from "../../shell/task.ts";
@@ -30,7 +30,7 @@ export class ImageTools {
     this.#writers = writers;
   }
 
-  site({ image, pool }: SharedVolumeRecord): ImageSite {
+  site({ image, pool }: CephVolumeRecord): ImageSite {
     const node = this.#node;
     const { machine } = present(node.replica ?? undefined, "a worker has a replica");
     return {

@@ -10,7 +10,7 @@ import type { Objection } from "../group-checker.ts";
 import { withNames } from "./node-names.ts";
 import type { TraceSpecification } from "../trace-specification.ts";
 import type { BrokenLaw, Explanation, Finding } from "../verdict.ts";
-import { firstWrongEntry, sharedClaim, vmsOf } from "./named-vms.ts";
+import { firstWrongEntry, duplicateClaim, vmsOf } from "./named-vms.ts";
 import { reasons, refusedSteps } from "./refused-steps.ts";
 
 const mostVms = 3;
@@ -78,7 +78,7 @@ const claimsOfLaw: Readonly<Record<string, "addresses" | "ports">> = {
 /** The step is allowed, and an invariant or property is false after it. */
 function ofInvariant(line: TraceLine, step: string, { law, after }: Extract<Objection, { kind: "broken" }>): Cause {
   const kind = claimsOfLaw[law];
-  const shared = kind === undefined || line.event !== "Apply" ? undefined : sharedClaim(line, after, kind);
+  const shared = kind === undefined || line.event !== "Apply" ? undefined : duplicateClaim(line, after, kind);
   if (shared === undefined) return { law, facts: `${step}, which breaks the rule "${lawWords(law)}"` };
   const [vm, other] = shared.vms;
   return { law, facts: `${line.node} gives \`${vm}\` ${shared.claim}, which \`${other}\` has` };

@@ -99,7 +99,7 @@ function upTo(line: ApplyLine, index: number): object {
 }
 
 /** Returns a VM that the line gives an address or a port, and another VM that has it in `after`. */
-export function sharedClaim(
+export function duplicateClaim(
   line: ApplyLine,
   after: State,
   kind: "addresses" | "ports",

@@ -17,7 +17,7 @@ import { PowerCuts, type Refusal } from "../gaps/power-cuts.ts";
 import { CutTraces, unknownNodes, withUnknown } from "../gaps/removed-lines.ts";
 import { constantsFor } from "../run-check.ts";
 import { ShardCheck } from "../shard-check.ts";
-import { SharedNames } from "../explanations/shared-names.ts";
+import { DuplicateNames } from "../explanations/duplicate-names.ts";
 import type { TraceSpecification } from "../trace-specification.ts";
 import { withMoreServers } from "../checkpoints/more-servers.ts";
 import type { RunCheckOptions } from "../check-options.ts";
@@ -34,7 +34,7 @@ export class StreamChecker {
   readonly #options: RunCheckOptions;
   readonly #examination: Examination;
   readonly #groups = new Map<string, GroupChecker>();
-  #names = new SharedNames([]);
+  #names = new DuplicateNames([]);
   #servers: ReadonlySet<string> = new Set();
   #lost: ReadonlySet<string> = new Set();
   /** Ids of the nodes that were found to be lost, besides those in the options. */
@@ -169,7 +169,7 @@ export class StreamChecker {
     this.#examination.warnings.push(...lostGaps.map(({ text }) => text));
     this.#lost = lost;
     for (const node of this.cut.ids) if (!this.#servers.has(node)) this.shards.loseTrack(node);
-    this.#names = new SharedNames(nodes, continuation?.members);
+    this.#names = new DuplicateNames(nodes, continuation?.members);
     const former = this.#servers;
     const { specDirectory, module = "BlixardTrace", interpret } = this.#options;
     const constants = (this.constants = constantsFor(servers, lost, this.cut.ids));

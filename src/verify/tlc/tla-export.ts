@@ -29,7 +29,7 @@ import { Examination } from "../explanations/examination.ts";
 import { KnownGaps } from "../gaps/known-gaps.ts";
 import { LostSoFar, lostText } from "../gaps/lost-nodes.ts";
 import { ShardCheck, shardsModule } from "../shard-check.ts";
-import { SharedNames } from "../explanations/shared-names.ts";
+import { DuplicateNames } from "../explanations/duplicate-names.ts";
 import { SmallNumbers } from "./small-numbers.ts";
 import {
   chunkHead,
@@ -132,7 +132,7 @@ async function exportGroups(
   const examination = new Examination();
   const shards = new ShardCheck(options, examination, addStep);
   for (const node of cut) shards.loseTrack(node);
-  const names = new SharedNames(nodes);
+  const names = new DuplicateNames(nodes);
   for (const placed of lines) {
     const { line } = placed;
     // The exported lines contain no headers, so TLC cannot check the names.

@@ -1,6 +1,6 @@
 /** The interface through which operations on an image read and update its record in the cluster. */
 
-import type { SharedVolumeRecord, FencedStep } from "../../machine/model/disks/shared-volume-record.ts";
+import type { CephVolumeRecord, FencedStep } from "../../machine/model/disks/ceph-volume-record.ts";
 import type { Volume } from "../../machine/model/disks/volume-layout.ts";
 
 /** A result that comes later, and can be awaited. */
@@ -31,7 +31,7 @@ export interface ImageSteps {
 
 export interface ImageRecord extends ImageSteps {
   /** Returns the row in this worker's applied state. Throws if the row is deleted. */
-  row(): SharedVolumeRecord;
+  row(): CephVolumeRecord;
   /** Returns a token that changes with each admission of a writer, and never repeats. */
   stamp(): string;
   /** Throws unless this worker may make a change that needs no fencing epoch, such as a snapshot. */

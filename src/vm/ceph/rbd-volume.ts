@@ -54,7 +54,7 @@ const replacements = new SerialQueues<RbdImage>();
 const mibOf = (bytes: number): number => Math.ceil(bytes / chunkBytes);
 
 export class RbdVolume implements VolumeStore {
-  readonly isShared = true;
+  readonly isInCeph = true;
   readonly #dir: RunDir;
   readonly #image: RbdImage;
   readonly #place: ServerPlace;

@@ -11,7 +11,7 @@ import { SerialQueue } from "../../base/serial-queue.ts";
 import { hungDaemonMs, within } from "../../base/time-limits.ts";
 import type { PoolAccess } from "../driver.ts";
 import { writeJson } from "../run-directory.ts";
-import { canShare } from "../snapshots/shared-file.ts";
+import { canReflink } from "../snapshots/reflink.ts";
 import { isFileError } from "../volumes/volume-transfer.ts";
 import { findNodeDirectories, type NodeDirectory } from "./node-directories.ts";
 import { makePoolDirectory, poolDirectory, type PoolMarker, removePoolDirectory, spaceAt } from "./pool-directory.ts";
@@ -130,7 +130,7 @@ export class MachinePools {
       const { space, ...added } = await inTime(path, async () => {
         const notes = await examinePoolPath(path, this.#options.dataDir);
         if (isNew) await makePoolDirectory(directory, { cluster, node, pool: name });
-        return { notes, sharesBlocks: await canShare(directory), space: await spaceAt(directory) };
+        return { notes, sharesBlocks: await canReflink(directory), space: await spaceAt(directory) };
       });
       const usableMib = Math.min(space.totalMib, space.freeMib + (asked.foundMib ?? 0));
       const listed = { name, path, directory, sizeMib: asked.sizeMib ?? (isNew ? usableMib : present.sizeMib) };

@@ -8,7 +8,7 @@ import { ignore } from "../../system/expected-errors.ts";
 import { daemonFileThreads, fileThreads } from "../../system/file-threads.ts";
 
 /** Network and cluster file systems. The kernel of a worker that has lost its lease can still write to them. */
-const sharedTypes =
+const networkFileSystems =
   /^(?:nfs4?|cifs|smb3|ceph|9p|afs|lustre|beegfs|gpfs|gfs2|ocfs2|fuse\.(?:sshfs|glusterfs|ceph-fuse|rclone|s3fs|juicefs))$/;
 const volatileTypes = /^(?:tmpfs|ramfs)$/;
 const mostPathLength = 200;
@@ -35,7 +35,7 @@ export async function examinePoolPath(path: string, dataDir: string, mounts?: st
       next: `Name a directory outside of ${dataDir}.`,
     });
   const type = fileSystemOf(real, mounts ?? (await readFile("/proc/self/mounts", "utf8")));
-  if (sharedTypes.test(type))
+  if (networkFileSystems.test(type))
     throw new UserError(
       "INVALID_ARGUMENT",
       `${path} is on a network file system (${type}), where a failed worker could still write after a failover`,

@@ -50,7 +50,7 @@ interface MachineBase {
   /** The file of the volume, relative to the run directory. Default: that of a VM without a pool. */
   readonly volumeFile?: string;
   /** The protocol node of a shared volume, in place of the file. The guest then waits for `cont`. */
-  readonly sharedNode?: object | undefined;
+  readonly cephNode?: object | undefined;
   /** QEMU bypasses the page cache for the volume (`direct-io.ts`). */
   readonly isDirect?: boolean;
   /** The guest does not run until the VM has received its memory. */
@@ -144,9 +144,9 @@ export function qemuArguments(machine: QemuMachine): readonly string[] {
     ...(boot === undefined ? [] : [...isoArguments(machine.iso), ...(machine.seed === false ? [] : seedDisk)]),
     ...(boot === undefined ? [] : agentPort(own(guestAgentSocket))),
     ...(waits !== false ? ["-incoming", `unix:${own(memorySocket)}`] : []),
-    ...(waits !== false || machine.sharedNode !== undefined ? ["-S"] : []),
+    ...(waits !== false || machine.cephNode !== undefined ? ["-S"] : []),
     // Only QEMU may write the final TPM state to a volume in Ceph, so QEMU must stay after the guest's shutdown.
-    ...(machine.sharedNode !== undefined && pc.tpm === true ? ["-no-shutdown"] : []),
+    ...(machine.cephNode !== undefined && pc.tpm === true ? ["-no-shutdown"] : []),
     "-sandbox", sandbox,
   ];
 }
@@ -295,18 +295,18 @@ export const rangePrefix = "range-";
  *     device ── range-100 ──┘
  */
 function volumeArguments(bus: Bus, volume: Volume, machine: MachineBase): readonly string[] {
-  const { waits, isDirect, sharedNode, volumeFile: file = volumeFile } = machine;
+  const { waits, isDirect, cephNode, volumeFile: file = volumeFile } = machine;
   const filename = waits === true ? join(dirname(file), arrivingVolume) : file;
   const own =
-    sharedNode === undefined
+    cephNode === undefined
       ? volumeBlockdev(volumeNode, filename, isDirect)
-      : rawOver(volumeNode, connectionOf(sharedNode, connectionNodes.first));
+      : rawOver(volumeNode, connectionOf(cephNode, connectionNodes.first));
   const top = ["-blockdev", JSON.stringify(own)];
   if (bus === "device" && volume.disks === undefined)
     return [...top, "-device", option({ driver: "virtio-blk-device", ...singleDisk, ...onError })];
   return [
     ...top,
-    ...(sharedNode === undefined ? [] : ["-blockdev", JSON.stringify(connectionOf(sharedNode, connectionNodes.spare))]),
+    ...(cephNode === undefined ? [] : ["-blockdev", JSON.stringify(connectionOf(cephNode, connectionNodes.spare))]),
     "-blockdev",
     JSON.stringify(frontOf(volumeNode)),
     ...controllers[bus],
@@ -326,7 +326,7 @@ export function volumeBlockdev(node: string, filename: string, isDirect = false)
   return rawOver(node, file);
 }
 
-/** Each connection to a shared volume has an address of its own. `shared-growth.ts` explains the spare one. */
+/** Each connection to a shared volume has an address of its own. `ceph-growth.ts` explains the spare one. */
 export const connectionNodes = { first: `${volumeNode}-file`, spare: "spare" } as const;
 
 /** Returns how often a QEMU with these arguments opens its shared volume. */
@@ -336,8 +336,8 @@ export function connectionsIn(argv: readonly string[]): number {
 }
 
 /** With `direct`, Ceph's library has no cache: a write is durable when it is done, and both connections see it. */
-function connectionOf(sharedNode: object, node: string): object {
-  return { ...sharedNode, "node-name": node, discard: "unmap", cache: { direct: true } };
+function connectionOf(cephNode: object, node: string): object {
+  return { ...cephNode, "node-name": node, discard: "unmap", cache: { direct: true } };
 }
 
 /** `file` is a node, or the name of one. */

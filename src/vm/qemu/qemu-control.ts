@@ -24,7 +24,7 @@ import { connectIn } from "../run-directory.ts";
 import { commandLine } from "../vm-process.ts";
 import { volumeOf } from "../volumes/volume-choice.ts";
 import { OpenedFile } from "./disks/opened-file.ts";
-import { QemuAdmission, usesSharedVolume } from "./disks/qemu-admission.ts";
+import { QemuAdmission, usesCephVolume } from "./disks/qemu-admission.ts";
 import { screenSocket } from "./qemu-arguments.ts";
 import { openQemuView, releaseFormerView } from "./disks/qemu-view.ts";
 import { describeProcess } from "./qemu-description.ts";
@@ -110,7 +110,7 @@ export class QemuControl implements VmControl {
       onEvent: (event) => this.#noteEvent(event),
       onLoss: hint,
     });
-    if (usesSharedVolume(dir)) this.admission = new QemuAdmission(dir, identity, pause, () => this.#qmp.runState());
+    if (usesCephVolume(dir)) this.admission = new QemuAdmission(dir, identity, pause, () => this.#qmp.runState());
     else this.#file = new OpenedFile(dir, pid);
     this.#ask = (this.admission ?? this.#file)?.guard(this.#connection.ask) ?? this.#connection.ask;
     const qmp = new Qmp(this.#ask);

@@ -105,15 +105,15 @@ export function qemuDriver(options: QemuDriverOptions): VmDriver {
   return localDriver({
     name: "qemu",
     consoleSocket: "serial.sock",
-    opensSharedVolumes: true,
+    opensCephVolumes: true,
     probe: () => probe(options),
     async prepare(spec, uuid, dir, waits = false) {
       const taken = await takeRestingMarks(dir);
-      const { isShared } = volumeOf(dir);
-      if (taken !== null && waits === false && !isShared) marks.set(dir.path, taken);
+      const { isInCeph } = volumeOf(dir);
+      if (taken !== null && waits === false && !isInCeph) marks.set(dir.path, taken);
       const isConfining = options.confines?.() === true;
       const command = await prepare({ ...options, userNetwork, isConfining }, spec, uuid, dir, waits);
-      if (isShared) await awaitAdmission(dir, connectionsIn(command.argv));
+      if (isInCeph) await awaitAdmission(dir, connectionsIn(command.argv));
       return isConfining ? inScope(command, spec, uuid) : command;
     },
     copyImageDisk: async (spec, dir) => {
@@ -194,7 +194,7 @@ async function prepare(
   requireMemory(spec, image);
   if (image.ready !== undefined) await writeFile(join(dir.path, "ready.line"), image.ready, { mode: 0o600 });
   const store = volumeOf(dir);
-  if (image.disk !== undefined && !waits && !store.isShared) await ownDisk(spec, image.disk, dir);
+  if (image.disk !== undefined && !waits && !store.isInCeph) await ownDisk(spec, image.disk, dir);
   const accel = options.accel ?? (await detectAccelerator());
   const images = options.cacheDirectory;
   const rights = options.isConfining
@@ -210,7 +210,7 @@ async function prepare(
   const model = await options.models?.(spec, waits !== false);
   const extras = options.extras?.(spec, waits !== false) ?? [];
   const hasVhost = accel === "kvm" && extras.includes("vhost") && (await canOpen(vhostDevice));
-  const isDirect = !store.isShared && (await prepareDirectIo(program(options), spec, dir, waits));
+  const isDirect = !store.isInCeph && (await prepareDirectIo(program(options), spec, dir, waits));
   const volumeFile = volumeName(dir);
   const machine = {
     name,
@@ -221,7 +221,7 @@ async function prepare(
     memoryMib,
     volume,
     volumeFile,
-    sharedNode: store.isShared ? store.blockNode() : undefined,
+    cephNode: store.isInCeph ? store.blockNode() : undefined,
     isDirect,
     waits,
     nics,
@@ -336,11 +336,11 @@ async function openUserNetwork(
 ): Promise<NetworkAccess> {
   const { userNetwork, guestAccess, admitsCeph, isServedHere } = options;
   if (guestAccess !== true) return { isolated: "the worker runs with --isolate-guests" };
-  const { isShared } = volumeOf(dir);
-  const needsServerHere = async (): Promise<boolean> => isShared && (await isServedHere?.(uuid)) === true;
+  const { isInCeph } = volumeOf(dir);
+  const needsServerHere = async (): Promise<boolean> => isInCeph && (await isServedHere?.(uuid)) === true;
   if (admitsCeph?.() !== true && (await needsServerHere()))
     return isolatedForCeph("the upgrade of the cluster was not finished");
-  await setMarksCeph(dir, isShared);
+  await setMarksCeph(dir, isInCeph);
   const access = await userNetwork.open(dir.path);
   if ("isolated" in access || access.cephObstacle === null || !(await needsServerHere())) return access;
   await userNetwork.leave(dir.path, false);

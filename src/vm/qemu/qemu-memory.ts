@@ -21,7 +21,7 @@ import type { MemoryProgress, OnProgress, RunDir, SendOptions, VmMemory } from "
 import type { PointInTimeView } from "../snapshots/point-in-time-view.ts";
 import { closeIn, connectIn, listenIn } from "../run-directory.ts";
 import { DiskMirror } from "./disks/disk-mirror.ts";
-import { usesSharedVolume } from "./disks/qemu-admission.ts";
+import { usesCephVolume } from "./disks/qemu-admission.ts";
 import { memorySocket } from "./qemu-arguments.ts";
 import type { QemuLink } from "./replicas/qemu-link.ts";
 import { isQmpError, type Qmp, QmpError } from "./qmp-commands.ts";
@@ -170,7 +170,7 @@ export class QemuMemory implements VmMemory {
       this.#hasBegun = true;
       this.#pause.add("leaving");
     });
-    const hasTargetAll = this.#disk.isActive || linkedSince !== undefined || usesSharedVolume(this.#dir);
+    const hasTargetAll = this.#disk.isActive || linkedSince !== undefined || usesCephVolume(this.#dir);
     if (!hasTargetAll && (await this.#disk.exists()))
       throw new UserError("DRIVER_FAILED", "the disk of the VM was not sent");
     const isLossy = await this.#missesChanges();

@@ -12,7 +12,7 @@ import { chunkBytes, ChunkReader } from "../volumes/chunk-reader.ts";
 import { completePatch } from "../replicas/volume-patch.ts";
 import { type ChunkSource, syncVolume } from "../volumes/volume-transfer.ts";
 import type { SnapshotDescription } from "./snapshot-description.ts";
-import { canShare, shareFile } from "./shared-file.ts";
+import { canReflink, reflinkFile } from "./reflink.ts";
 
 /** Asks the driver to track the guest's writes between the backups of a series. */
 export interface WriteTracking {
@@ -44,7 +44,7 @@ export interface PointInTimeView extends ChunkSource {
   /**
    * Creates a file with this content that shares its blocks. Returns false and creates nothing if that is impossible.
    */
-  shareTo?(path: string): Promise<boolean>;
+  reflinkTo?(path: string): Promise<boolean>;
   /** Makes this content a snapshot of its volume without a copy. Only the store that holds the volume calls it. */
   keepAs?(name: string, description: SnapshotDescription): Promise<void>;
   release(): Promise<void>;
@@ -70,7 +70,7 @@ export async function openOfflineView(path: string, isInUse: () => boolean): Pro
       if (!isInUse() && now.ino === before.ino && now.mtimeNs === before.mtimeNs && now.size === before.size) return;
       throw startedMeanwhile();
     },
-    shareTo: (to) => shareFile(path, to),
+    reflinkTo: (to) => reflinkFile(path, to),
     release: () => reader.close(),
   };
 }
@@ -84,15 +84,15 @@ export function startedMeanwhile(): UserError {
  * the guest are frozen, if possible. Returns null if the file system cannot share the blocks of this file.
  */
 export async function openReflinkView(path: string, atPoint: AtPoint): Promise<PointInTimeView | null> {
-  if (!(await canShare(dirname(path)))) return null;
+  if (!(await canReflink(dirname(path)))) return null;
   const copy = join(dirname(path), "held.copy");
   await rm(copy, { force: true }); // a former daemon may have left it
   // A reflink first writes back dirty pages while the guest waits. Sync now, so that few are left.
   await syncVolume(path);
   try {
-    let isShared = false;
-    await atPoint(async () => void (isShared = await shareFile(path, copy)));
-    if (!isShared) return null;
+    let isReflinked = false;
+    await atPoint(async () => void (isReflinked = await reflinkFile(path, copy)));
+    if (!isReflinked) return null;
     const file = await open(copy, "r");
     // The open file has no name, so nothing is left of it when this process ends.
     const content = `/proc/self/fd/${file.fd}`;
@@ -103,7 +103,7 @@ export async function openReflinkView(path: string, atPoint: AtPoint): Promise<P
       read: (place, total) => reader.read(place, total),
       nextData: reader.nextData,
       check: () => Promise.resolve(),
-      shareTo: (to) => shareFile(content, to),
+      reflinkTo: (to) => reflinkFile(content, to),
       async release() {
         await reader.close();
         await file.close();

@@ -30,9 +30,9 @@ export interface ViewCopyOptions {
  * this fails, the caller deletes the file.
  */
 export async function copyViewToFile(volume: PointInTimeView, path: string, options: ViewCopyOptions): Promise<void> {
-  const isShared = (await volume.shareTo?.(path)) === true;
-  await withFile(path, isShared ? "r+" : "wx", async (file) => {
-    if (!isShared) await copyData(volume, file, options);
+  const isReflinked = (await volume.reflinkTo?.(path)) === true;
+  await withFile(path, isReflinked ? "r+" : "wx", async (file) => {
+    if (!isReflinked) await copyData(volume, file, options);
     await file.sync();
   });
   await volume.check();

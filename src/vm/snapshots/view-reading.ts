@@ -26,13 +26,13 @@ export function withoutDeletedDisks<View extends PointInTimeView>(view: View, la
     const found = (await view.nextData?.(place)) ?? place;
     return endOfGap(found) === undefined ? found : nextData(found);
   };
-  const shareTo = async (path: string): Promise<boolean> => {
-    if ((await view.shareTo?.(path)) !== true) return false;
+  const reflinkTo = async (path: string): Promise<boolean> => {
+    if ((await view.reflinkTo?.(path)) !== true) return false;
     if (await punchGaps(path, gaps)) return true;
     await rm(path);
     return false;
   };
-  return { ...view, read, nextData, ...(view.shareTo && { shareTo }) };
+  return { ...view, read, nextData, ...(view.reflinkTo && { reflinkTo }) };
 }
 
 /**

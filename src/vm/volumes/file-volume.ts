@@ -49,7 +49,7 @@ import type { ArrivedVolume, ImageDisk, Replacement, Rollback, VolumeDraft, Volu
 const mebibyte = 1024 * 1024;
 
 export class FileVolume implements VolumeStore {
-  readonly isShared = false;
+  readonly isInCeph = false;
   readonly #dir: RunDir;
 
   constructor(dir: RunDir) {

@@ -202,7 +202,7 @@ async function fill(
   }
   if (like === undefined) return false;
   if (copying !== undefined) await copyViewToFile(like, path, { ...copying, requireRoom });
-  else if ((await like.shareTo?.(path)) !== true) return false;
+  else if ((await like.reflinkTo?.(path)) !== true) return false;
   else await like.check();
   return true;
 }

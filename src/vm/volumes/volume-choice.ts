@@ -7,10 +7,10 @@ import type { VolumeStore } from "./volume-store.ts";
 /** A run directory as the daemon passes it. */
 export interface VolumeHome extends RunDir {
   /** Returns the volume if the replicated state has it in a pool of the cluster; otherwise null. */
-  readonly sharedVolume?: (() => VolumeStore | null) | undefined;
+  readonly cephVolume?: (() => VolumeStore | null) | undefined;
 }
 
 /** A volume can move to another pool, so call this for each operation. */
 export function volumeOf(dir: VolumeHome): VolumeStore {
-  return dir.sharedVolume?.() ?? new FileVolume(dir);
+  return dir.cephVolume?.() ?? new FileVolume(dir);
 }

@@ -62,7 +62,7 @@ export interface VolumeDraft {
 
 export interface VolumeStore {
   /** Whether other workers reach the same volume. */
-  readonly isShared: boolean;
+  readonly isInCeph: boolean;
 
   exists(): Promise<boolean>;
   /** In bytes. Also while a guest runs. */

@@ -4,9 +4,9 @@ import { isExpired } from "../../machine/decisions/failover/lease.ts";
 import { incidentKey, type Problem } from "../../machine/model/cluster/incident-record.ts";
 import { poolOn, type WorkerPool } from "../../machine/model/disks/pool-record.ts";
 import type { WorkerRecord } from "../../machine/model/records.ts";
-import type { SharedPoolRecord } from "../../machine/model/disks/shared-pool-record.ts";
+import type { CephPoolRecord } from "../../machine/model/disks/ceph-pool-record.ts";
 import { listWorkers } from "../../machine/state/query.ts";
-import { listSharedPools } from "../../machine/state/shared-volumes.ts";
+import { listCephPools } from "../../machine/state/ceph-volumes.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { fillingProblem } from "./pool-problems.ts";
 
@@ -17,7 +17,7 @@ interface Report {
 
 /** Returns the problems of whole pools, and those of single workers that have an incident already. */
 export function cephProblems(machine: MachineState): readonly Problem[] {
-  return listSharedPools(machine).flatMap((row) => {
+  return listCephPools(machine).flatMap((row) => {
     const reports = reportsOn(machine, row);
     const named = { about: `ceph/${row.name}`, subject: row.name };
     const [fullest] = reports.filter(({ pool }) => pool.totalMib > 0).sort((a, b) => a.pool.freeMib - b.pool.freeMib);
@@ -32,7 +32,7 @@ export function cephProblems(machine: MachineState): readonly Problem[] {
 
 /** Returns the workers that cannot use a pool which others can. That is also so for the first seconds of an outage. */
 export function cutOffWorkers(machine: MachineState): readonly Problem[] {
-  return listSharedPools(machine).flatMap((row) => {
+  return listCephPools(machine).flatMap((row) => {
     const reports = reportsOn(machine, row);
     if (outageOf(row, reports) !== null) return [];
     return ofWorkers(reports).filter((problem) => !machine.incidents.has(incidentKey(problem)));
@@ -40,14 +40,14 @@ export function cutOffWorkers(machine: MachineState): readonly Problem[] {
 }
 
 /** The last report of a failed worker says nothing about the present. */
-function reportsOn(machine: MachineState, { name }: SharedPoolRecord): readonly Report[] {
+function reportsOn(machine: MachineState, { name }: CephPoolRecord): readonly Report[] {
   return listWorkers(machine).flatMap(({ worker }) => {
     const pool = poolOn(worker, name);
     return pool?.kind !== "ceph" || isExpired(machine, worker.node) ? [] : [{ worker, pool }];
   });
 }
 
-function outageOf({ name, isUnconfirmed }: SharedPoolRecord, reports: readonly Report[]): string | null {
+function outageOf({ name, isUnconfirmed }: CephPoolRecord, reports: readonly Report[]): string | null {
   if (isUnconfirmed === true) return `it is unconfirmed after a recovery; see \`blixard pool confirm ${name} --help\``;
   const [first] = reports;
   const isDown = first !== undefined && reports.every(({ pool }) => pool.problem !== undefined);

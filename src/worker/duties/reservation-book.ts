@@ -8,7 +8,7 @@ import { Pace } from "./pace.ts";
 import type { Name, NodeId } from "../../machine/model/records.ts";
 import type { MachineState } from "../../machine/state/state.ts";
 import { shutdownBeforeStartMs } from "../../machine/model/vms/stop-timeout.ts";
-import { isOnSharedPool } from "../../machine/state/shared-volumes.ts";
+import { isOnCephPool } from "../../machine/state/ceph-volumes.ts";
 
 /** The reason why a start is rolled back. The fields are those of the trace. */
 export interface Lapse {
@@ -54,7 +54,7 @@ export class ReservationBook {
     for (const name of [...state.unconfirmed].sort()) {
       const { vm, uuid, generation, node, ttlMs } = state.reservations.get(name) ?? { ttlMs: null };
       const record = state.vms.get(name);
-      const mayWait = record !== undefined && (staysAtWorker(record) || isOnSharedPool(state, record));
+      const mayWait = record !== undefined && (staysAtWorker(record) || isOnCephPool(state, record));
       if (ttlMs === null || vm === undefined || mayWait) continue;
       let seen = this.#seen.get(name);
       if (seen?.uuid !== uuid || seen.generation !== generation)

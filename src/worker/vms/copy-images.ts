@@ -7,7 +7,7 @@ import { nextBackoffMs } from "../../base/backoff.ts";
 import { lacksBootFiles, missingImage } from "../../machine/decisions/failover/takeover.ts";
 import type { ImageRecord } from "../../machine/model/vms/image-record.ts";
 import { getVmByUuid, listImages } from "../../machine/state/query.ts";
-import { listSharedVolumes, reachesPool } from "../../machine/state/shared-volumes.ts";
+import { listCephVolumes, reachesPool } from "../../machine/state/ceph-volumes.ts";
 import { pause } from "./second-copy.ts";
 import { log, request, RequestFailed, sleep, workBeside } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
@@ -20,10 +20,10 @@ export function watchCopyImages(worker: Worker): void {
 function missingImages({ machine, options: { self } }: Worker): readonly ImageRecord[] {
   if (!listImages(machine).some((image) => lacksBootFiles(image, self))) return [];
   const copied = [...machine.secondCopies].filter(([, node]) => node === self).map(([uuid]) => uuid);
-  const shared = listSharedVolumes(machine).filter(
+  const inCeph = listCephVolumes(machine).filter(
     ({ state, pool }) => state === "used" && reachesPool(machine, self, pool),
   );
-  return [...copied, ...shared.map(({ uuid }) => uuid)].flatMap((uuid) => {
+  return [...copied, ...inCeph.map(({ uuid }) => uuid)].flatMap((uuid) => {
     const vm = getVmByUuid(machine, uuid);
     return (vm && missingImage(machine, vm, self)) ?? [];
   });

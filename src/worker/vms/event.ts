@@ -10,7 +10,7 @@ import type { TracedResync } from "../../trace/lines/traced-disk.ts";
 import type { RecordEffect } from "../record-effect.ts";
 import type { Refusal, WantedKind } from "./job-table.ts";
 import type { ErrorCode } from "../../base/errors.ts";
-import type { ImageSurvey, SharedVolumeRecord, FencedStep } from "../../machine/model/disks/shared-volume-record.ts";
+import type { ImageSurvey, CephVolumeRecord, FencedStep } from "../../machine/model/disks/ceph-volume-record.ts";
 
 /** What an earlier daemon left in the directory of a VM. */
 export type FoundVm =
@@ -83,7 +83,7 @@ export type FencedAsk = { readonly begun: number } & (
 );
 
 export type WriterAsk =
-  | ({ readonly kind: "draft" } & Pick<SharedVolumeRecord, "uuid" | "pool" | "diskMib">)
+  | ({ readonly kind: "draft" } & Pick<CephVolumeRecord, "uuid" | "pool" | "diskMib">)
   | { readonly kind: "drop"; readonly image: string }
   | { readonly kind: "begin"; readonly image: string }
   | FencedAsk;
@@ -92,7 +92,7 @@ export interface WriterAnswer {
   readonly kind: "answer-writer";
   readonly id: number;
   readonly outcome:
-    | { readonly ok: true; readonly volume: SharedVolumeRecord | undefined }
+    | { readonly ok: true; readonly volume: CephVolumeRecord | undefined }
     | { readonly ok: false; readonly code: ErrorCode; readonly message: string };
 }
 
@@ -131,7 +131,7 @@ export type VmEvent =
 export type Waits = boolean | "in-place";
 
 /** The requests that `shell/ceph` carries out. They fail with `CONFLICT` if another cluster has the pool. */
-export type ImageRequest = { readonly volume: SharedVolumeRecord } & (
+export type ImageRequest = { readonly volume: CephVolumeRecord } & (
   | /** Compare the row with Ceph. An image that does not exist has no notes. */ { readonly kind: "read-notes" }
   /** Blocklist all these clients for years, and break their locks. `others` are probably blocklisted already. */
   | { readonly kind: "fence-writers"; readonly addresses: readonly string[]; readonly others: readonly string[] }
@@ -141,7 +141,7 @@ export type ImageRequest = { readonly volume: SharedVolumeRecord } & (
 );
 
 /** A request about a volume in Ceph. It fails with `POOL_UNAVAILABLE` if Ceph refuses or does not answer in time. */
-export type SharedRequest =
+export type CephImageRequest =
   | ImageRequest
   /** Returns the addresses of all connections of a held process. Fails if they are in doubt. */
   | { readonly kind: "find-writers"; readonly uuid: string }
@@ -150,20 +150,20 @@ export type SharedRequest =
       readonly kind: "let-write";
       readonly uuid: string;
       readonly spec: VmSpec;
-      readonly volume: SharedVolumeRecord;
+      readonly volume: CephVolumeRecord;
       readonly addresses: readonly string[];
     }
   /**
    * End the tools that an earlier daemon has left on this image. Fails unless it is certain that no process with one of
    * these addresses exists. Returns those whose process has closed the image in order.
    */
-  | { readonly kind: "confirm-end"; readonly volume: SharedVolumeRecord; readonly addresses: readonly string[] }
+  | { readonly kind: "confirm-end"; readonly volume: CephVolumeRecord; readonly addresses: readonly string[] }
   /** Delete the image, its snapshots, its namespace and its key, as far as they exist and belong to this cluster. */
-  | { readonly kind: "delete-image"; readonly volume: SharedVolumeRecord };
+  | { readonly kind: "delete-image"; readonly volume: CephVolumeRecord };
 
 /** A request. Its outcome is reported by an event `done` or `failed`. */
 export type Request =
-  | SharedRequest
+  | CephImageRequest
   /** Wait until the applied state includes everything that was committed before. */
   | { readonly kind: "catch-up" }
   | { readonly kind: "adopt"; readonly uuid: string }
@@ -181,10 +181,10 @@ export type Request =
       readonly spec: VmSpec;
       readonly hasRun: boolean;
       /** The volume is in Ceph. If a replacement is open, its snapshot must be copied back. */
-      readonly volume?: SharedVolumeRecord;
+      readonly volume?: CephVolumeRecord;
     }
   /** Create and sync the volume of a VM. An existing volume is not changed. `volume`: make this draft in Ceph. */
-  | { readonly kind: "make-volume"; readonly uuid: string; readonly spec: VmSpec; readonly volume?: SharedVolumeRecord }
+  | { readonly kind: "make-volume"; readonly uuid: string; readonly spec: VmSpec; readonly volume?: CephVolumeRecord }
   /** Give the volume its next stamp (`shell/own-stamps.ts`). */
   | { readonly kind: "advance-stamp"; readonly uuid: string; readonly occasion: "exclusion" | "rest" | "handover" }
   /** Returns whether a VM has a volume here, or ran here and therefore had one. */
@@ -230,7 +230,7 @@ export type Request =
       /** The guest waits for the link with the copy of this row, or for `unlink-copy`. */
       readonly linkedSince?: number;
       /** The process opens this image, and is held: it writes nothing before `let-write` and `resume`. */
-      readonly volume?: SharedVolumeRecord;
+      readonly volume?: CephVolumeRecord;
     }
   /** Wait until the guest has reported that it is up. Fails at the deadline. */
   | { readonly kind: "await-guest"; readonly uuid: string; readonly deadlineMs: number }

@@ -4,7 +4,7 @@
  */
 
 import { unreachable } from "../../base/assert.ts";
-import type { SharedVolumeRecord } from "../../machine/model/disks/shared-volume-record.ts";
+import type { CephVolumeRecord } from "../../machine/model/disks/ceph-volume-record.ts";
 import type { FencedAsk, WriterAnswer, WriterAsk } from "./event.ts";
 import { RequestFailed, workBeside } from "./work.ts";
 import type { Steps, FencingEpochQueue, Worker } from "./worker.ts";
@@ -39,7 +39,7 @@ function answer({ effects }: Worker, id: number, outcome: WriterAnswer["outcome"
   effects.push({ kind: "answer-writer", id, outcome });
 }
 
-function* answering(worker: Worker, id: number, steps: Steps<SharedVolumeRecord | void>): Steps {
+function* answering(worker: Worker, id: number, steps: Steps<CephVolumeRecord | void>): Steps {
   try {
     answer(worker, id, { ok: true, volume: (yield* steps) ?? undefined });
   } catch (error) {
@@ -97,7 +97,7 @@ function* serveFencingEpoch(
 
 function* stepInFencingEpoch(
   worker: Worker,
-  { image, turn }: SharedVolumeRecord,
+  { image, turn }: CephVolumeRecord,
   ask: Exclude<FencedAsk, { kind: "end" }>,
 ): Steps {
   const { self: node } = worker.options;

@@ -24,7 +24,7 @@ import { watchSecondCopies } from "./second-copy.ts";
 import { watchStoppedCopies } from "./stopped-copy.ts";
 import { watchCopyImages } from "./copy-images.ts";
 import { rescueVms } from "./rescue.ts";
-import { checkSharedVolumes } from "./shared-check.ts";
+import { checkCephVolumes } from "./ceph-check.ts";
 import { checkFenceTests } from "./fence-test.ts";
 
 export function checkVms(worker: Worker): void {
@@ -49,7 +49,7 @@ export function checkVms(worker: Worker): void {
   checkTimeLimits(worker, own);
   checkFenceTests(worker, own);
   checkVolumes(worker, own);
-  checkSharedVolumes(worker);
+  checkCephVolumes(worker);
   for (const vm of own) {
     const runs = worker.processes.has(vm.uuid);
     if (hasUnreportedEnd(vm, runs) && mayRun) workOn(worker, vm.spec.name, () => handleOwnEnd(worker, vm));

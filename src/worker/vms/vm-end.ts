@@ -14,7 +14,7 @@ import type { Process, Steps, Worker } from "./worker.ts";
 import { isOnWorker, traceDisk } from "./volume.ts";
 import { stopReportOf } from "../../machine/decisions/vms/stop-report.ts";
 import { stopTimeoutOf } from "../../machine/model/vms/stop-timeout.ts";
-import { awaitRelease } from "./shared-check.ts";
+import { awaitRelease } from "./ceph-check.ts";
 
 export function* stopVm(worker: Worker, vm: VmRecord): Steps {
   const exit = yield* endAsRequested(worker, vm, "requested");

@@ -20,9 +20,9 @@ import { isOpen } from "./live-migration.ts";
 import { noteRenewal } from "./overdue.ts";
 import { prepareCopy } from "./second-copy.ts";
 import { defaultPool, storageOf } from "../../machine/model/disks/pool-record.ts";
-import type { SharedVolumeRecord } from "../../machine/model/disks/shared-volume-record.ts";
+import type { CephVolumeRecord } from "../../machine/model/disks/ceph-volume-record.ts";
 import type { StampReport } from "../../machine/model/disks/stamp-record.ts";
-import { admitGuest, startPaused } from "./shared-start.ts";
+import { admitGuest, startPaused } from "./ceph-start.ts";
 import { traceImage } from "./writers.ts";
 
 /** The start has not failed: it is left to the next check. */
@@ -70,7 +70,7 @@ export function* admitAndResume(worker: Worker, vm: VmRecord, running: Process):
 /** The fields of `launch` that say where a guest writes, if not only to a file here. */
 interface Storage {
   readonly linkedSince?: number;
-  readonly volume?: SharedVolumeRecord;
+  readonly volume?: CephVolumeRecord;
 }
 
 function* startGuest(
@@ -104,7 +104,7 @@ export function* awaitMemory(worker: Worker, vm: LiveMigratingVm): Steps<Process
   const line = { event: "AwaitVm", vm: spec.name, uuid, generation, move: migration.sinceIndex } as const;
   const linked = migration.copy === undefined ? {} : { linkedSince: migration.sinceIndex };
   const isOver = (): boolean => !isOpen(worker, vm);
-  function* startOn(volume: SharedVolumeRecord): Steps<Process> {
+  function* startOn(volume: CephVolumeRecord): Steps<Process> {
     if (isOver()) throw new RequestFailed("the VM has a newer request");
     return yield* startProcess(worker, vm, line, generation + 1, "in-place", { volume });
   }

@@ -14,7 +14,7 @@ import { launch, admitAndResume, StartUsedUp } from "./vm-launch.ts";
 import { reportInterruption, reportOwnEnd, reportVm } from "./vm-report.ts";
 import { cancel, log, request, RequestFailed, send, trace, workBeside } from "./work.ts";
 import type { EndedProcess, Process, Steps, Worker } from "./worker.ts";
-import { delayStart, isDelay, NotAdmitted } from "./shared-start.ts";
+import { delayStart, isDelay, NotAdmitted } from "./ceph-start.ts";
 import { isTestGuest } from "../../machine/model/cluster/validation-record.ts";
 import { reportMeasurement } from "./measurements.ts";
 

@@ -24,8 +24,8 @@ import { CommandRefused, log, request, RequestFailed, sleep, workOn, trace } fro
 import type { Steps, Worker } from "./worker.ts";
 import type { VolumeTransfer } from "../../machine/model/placement/placement-record.ts";
 import type { TracedDiskStep } from "../../trace/event.ts";
-import { isOnSharedPool } from "../../machine/state/shared-volumes.ts";
-import { dropOwnDrafts, prepareSharedVolume } from "./shared-start.ts";
+import { isOnCephPool } from "../../machine/state/ceph-volumes.ts";
+import { dropOwnDrafts, prepareCephVolume } from "./ceph-start.ts";
 
 /** If the source has sent nothing for this time although it has a lease, the target cancels the move. */
 const sourceSilentMs = 60_000;
@@ -59,8 +59,8 @@ export function* prepareVolume(worker: Worker, read: VmRecord): Steps<StampRepor
   if (isTracked(worker.machine, read) && read.disk === undefined) yield* reportFormerVolume(worker, read);
   if (latestOf(worker.machine, read).disk === "made") yield* dropOwnDrafts(worker, read);
   const vm = latestOf(worker.machine, read);
-  if (isOnSharedPool(worker.machine, vm))
-    return void (yield* prepareSharedVolume(worker, read, () => isSuperseded(worker.machine, read)));
+  if (isOnCephPool(worker.machine, vm))
+    return void (yield* prepareCephVolume(worker, read, () => isSuperseded(worker.machine, read)));
   const isMade = vm.disk === "made";
   if (!isTracked(worker.machine, vm) || isMade) {
     const checked = yield* request(worker, { kind: "check-volume", uuid, spec, hasRun: isMade || hasRun(vm) });

@@ -1,6 +1,6 @@
 /**
  * The steps by which a process becomes the only writer of an image in Ceph, and stops being one. Guests
- * (`shared-start.ts`) and the tools for volumes at rest (`fencing-epochs.ts`) take the same steps:
+ * (`ceph-start.ts`) and the tools for volumes at rest (`fencing-epochs.ts`) take the same steps:
  *
  *     ask Ceph ──► fence ──► start the process ──► commit its addresses ──► let it write ──► release
  *
@@ -15,11 +15,11 @@ import {
   type DraftCreated,
   type ImageSurvey,
   mostAddresses,
-  type SharedVolumeCommand,
-  type SharedVolumeRecord,
+  type CephVolumeCommand,
+  type CephVolumeRecord,
   type WriterCommand,
-} from "../../machine/model/disks/shared-volume-record.ts";
-import { isConfirmed } from "../../machine/state/shared-volumes.ts";
+} from "../../machine/model/disks/ceph-volume-record.ts";
+import { isConfirmed } from "../../machine/state/ceph-volumes.ts";
 import { phrase, textOf } from "../../machine/texts/wording.ts";
 import type { Phrase } from "../../machine/texts/phrase.ts";
 import type { ErrorCode } from "../../base/errors.ts";
@@ -29,7 +29,7 @@ import type { Steps, Worker } from "./worker.ts";
 
 type ImageStep<Step = TracedImageStep> = Step extends unknown ? Omit<Step, "vm" | "uuid" | "pool" | "image"> : never;
 
-export function traceImage(worker: Worker, { uuid, pool, image }: SharedVolumeRecord, step: ImageStep): void {
+export function traceImage(worker: Worker, { uuid, pool, image }: CephVolumeRecord, step: ImageStep): void {
   trace(worker, { ...step, vm: "unknown", uuid, pool, image });
 }
 
@@ -37,21 +37,21 @@ export function refusal({ machine }: Worker, code: ErrorCode, text: Phrase): Req
   return new RequestFailed(textOf(text, levelOf(machine)), code);
 }
 
-export function rowOf(worker: Worker, image: string): SharedVolumeRecord {
-  const volume = worker.machine.sharedVolumes.get(image);
+export function rowOf(worker: Worker, image: string): CephVolumeRecord {
+  const volume = worker.machine.cephVolumes.get(image);
   if (volume === undefined) throw refusal(worker, "NOT_FOUND", phrase("image-unknown", image));
   return volume;
 }
 
 /** Returns the row if this worker may fence and write the image now. */
-export function accessibleRow(worker: Worker, image: string): SharedVolumeRecord {
+export function accessibleRow(worker: Worker, image: string): CephVolumeRecord {
   const volume = rowOf(worker, image);
   const refused = accessRefusal(worker.machine, volume, worker.options.self);
   if (refused !== null) throw refusal(worker, refused.code, refused.message);
   return volume;
 }
 
-export function* commit(worker: Worker, command: WriterCommand | SharedVolumeCommand): Steps<Acceptance> {
+export function* commit(worker: Worker, command: WriterCommand | CephVolumeCommand): Steps<Acceptance> {
   const reply = yield* request(worker, { kind: "submit", command });
   if (!reply.ok) throw new RequestFailed(reply.message, reply.code);
   return reply;
@@ -77,7 +77,7 @@ export function hasProcess({ processes, launching }: Worker, uuid: string): bool
   return processes.has(uuid) || [...launching].some((one) => one.uuid === uuid);
 }
 
-export function ownAddresses({ options }: Worker, { writers }: SharedVolumeRecord): readonly string[] {
+export function ownAddresses({ options }: Worker, { writers }: CephVolumeRecord): readonly string[] {
   return writers.filter(({ node }) => node === options.self).map(({ address }) => address);
 }
 
@@ -148,7 +148,7 @@ function* takeReplacement(worker: Worker, image: string, fencingEpoch: number, s
 /** Returns the index of the entry that records the fence of `addresses`. That of `others` needs no entry. */
 export function* fence(
   worker: Worker,
-  volume: SharedVolumeRecord,
+  volume: CephVolumeRecord,
   addresses: readonly string[],
   others: readonly string[] = [],
   isOver?: () => boolean,
@@ -162,7 +162,7 @@ export function* fence(
 }
 
 /** Call it right before the process may write. Throws unless the applied state has it as a writer. */
-export function noteAdmission(worker: Worker, image: string, addresses: readonly string[]): SharedVolumeRecord {
+export function noteAdmission(worker: Worker, image: string, addresses: readonly string[]): CephVolumeRecord {
   const volume = accessibleRow(worker, image);
   const fenced = addresses.find((address) => !isAdmitted(worker, volume, address));
   if (fenced !== undefined) throw refusal(worker, "CONFLICT", phrase("writer-fenced", image, fenced));
@@ -170,7 +170,7 @@ export function noteAdmission(worker: Worker, image: string, addresses: readonly
   return volume;
 }
 
-export function isAdmitted({ options }: Worker, { writers }: SharedVolumeRecord, address: string): boolean {
+export function isAdmitted({ options }: Worker, { writers }: CephVolumeRecord, address: string): boolean {
   return writers.some((one) => one.address === address && one.node === options.self && one.isFenced !== true);
 }
 
@@ -216,8 +216,8 @@ export function* release(
 /** Commits the row of a new image, which may be made afterwards. */
 export function* makeDraft(
   worker: Worker,
-  wanted: Pick<SharedVolumeRecord, "uuid" | "pool" | "diskMib">,
-): Steps<SharedVolumeRecord> {
+  wanted: Pick<CephVolumeRecord, "uuid" | "pool" | "diskMib">,
+): Steps<CephVolumeRecord> {
   const { uuid, pool, diskMib } = wanted;
   worker.askedDrafts += 1;
   try {

@@ -129,7 +129,7 @@ export function volumeContract(subject: VolumeSubject): void {
     await store.grow(3 * mebibyte);
     await store.write(0, Buffer.from("new"));
     const outcome = await marksIn(view).catch((error: unknown) => error);
-    expect(outcome).toEqual(store.isShared ? { 0: "old" } : failure("CONFLICT"));
+    expect(outcome).toEqual(store.isInCeph ? { 0: "old" } : failure("CONFLICT"));
   });
 
   test("a rollback gives each disk its former content in its present place, and newer disks keep theirs", async () => {

@@ -12,7 +12,7 @@ interface CephMistake extends SourceMistake {
 
 const steps = "worker/vms/writers.ts";
 const decisions = "machine/decisions/ceph/writers.ts";
-const recovery = "machine/state/shared-recovery.ts";
+const recovery = "machine/state/ceph-recovery.ts";
 const isUnconfirmed = "!isConfirmed(state, volume.pool)";
 
 export const cephMistakes: Readonly<Record<string, CephMistake>> = {
@@ -73,14 +73,14 @@ export const cephMistakes: Readonly<Record<string, CephMistake>> = {
     seed: 7,
   },
   "a failover drops the image": {
-    file: "machine/decisions/ceph/shared-laws.ts",
+    file: "machine/decisions/ceph/ceph-rules.ts",
     right: "if (after === null)",
     wrong: 'if (after === null || command.kind === "vm-reassign")',
     caughtBy: ["ImageHasEntry"],
     seed: 4,
   },
   "a worker deletes an image without an entry": {
-    file: "worker/vms/shared-check.ts",
+    file: "worker/vms/ceph-check.ts",
     right: 'state === "dropped" ? deleteImage : resolveDoubt',
     wrong: "deleteImage",
     caughtBy: ["ImageHasEntry"],

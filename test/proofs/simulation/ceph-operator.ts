@@ -2,8 +2,8 @@
 
 import { UserError } from "../../../src/base/errors.ts";
 import type { Name, VmSpec } from "../../../src/machine/model/records.ts";
-import type { SharedVolumeRecord } from "../../../src/machine/model/disks/shared-volume-record.ts";
-import { sharedVolumeOf } from "../../../src/machine/state/shared-volumes.ts";
+import type { CephVolumeRecord } from "../../../src/machine/model/disks/ceph-volume-record.ts";
+import { cephVolumeOf } from "../../../src/machine/state/ceph-volumes.ts";
 import type { MachineState } from "../../../src/machine/state/state.ts";
 import { claimNote } from "../../../src/shell/ceph/pool-notes.ts";
 import { run, type Task, wait } from "../../../src/shell/task.ts";
@@ -44,8 +44,8 @@ export class CephOperator extends BondOperator {
     return this.ownerOf(name);
   }
 
-  get row(): SharedVolumeRecord | undefined {
-    return this.machine && sharedVolumeOf(this.machine, this.vm(name));
+  get row(): CephVolumeRecord | undefined {
+    return this.machine && cephVolumeOf(this.machine, this.vm(name));
   }
 
   get image(): Image | undefined {

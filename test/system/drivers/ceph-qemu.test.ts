@@ -50,7 +50,7 @@ const newDriver = (more: Partial<QemuDriverOptions> = {}) =>
 class Vm {
   readonly uuid = randomUUID();
   readonly image = new RbdImage(ceph.runner(), { namespace: `blixard-${this.uuid}`, image: "disk" }, "cluster");
-  readonly dir: VolumeHome = { path: join(ceph.directory, "vms", this.uuid), sharedVolume: () => this.volume };
+  readonly dir: VolumeHome = { path: join(ceph.directory, "vms", this.uuid), cephVolume: () => this.volume };
   /** It has no row, because the driver may ask the log for nothing. */
   readonly volume = new RbdVolume(this.dir, this.image, {} as ImageRecord, { directory: join(ceph.directory, "nbd") });
   handle!: VmHandle;

@@ -3,9 +3,9 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 
-import { unfencedWriters } from "../../../src/machine/model/disks/shared-volume-record.ts";
+import { unfencedWriters } from "../../../src/machine/model/disks/ceph-volume-record.ts";
 import { promiseOf } from "../../../src/node/host/task-promise.ts";
-import { imageSteps } from "../../../src/node/worker/ceph/shared-volumes.ts";
+import { imageSteps } from "../../../src/node/worker/ceph/ceph-volumes.ts";
 import type { ImageSite } from "../../../src/shell/ceph/ceph-port.ts";
 import { releaseWriters } from "../../../src/shell/ceph/fence.ts";
 import type { ImageRecord, ImageFencingEpoch } from "../../../src/vm/ceph/image-record.ts";
@@ -22,7 +22,7 @@ import {
   withDisk,
   withLarger,
 } from "../../conformance/vm/volume-steps.ts";
-import { createDb, db, SharedCluster } from "../../unit/machine/decisions/shared-cluster.ts";
+import { createDb, db, CephCluster } from "../../unit/machine/decisions/ceph-cluster.ts";
 import { siteAt } from "../../unit/shell/ceph/ceph-bench.ts";
 import { missingForCeph, TestCeph } from "../ceph.ts";
 
@@ -32,7 +32,7 @@ let ceph: TestCeph;
 /** Takes the steps of the worker, in a cluster of its own. */
 class LoggedImage {
   readonly store: VolumeStore;
-  readonly #cluster = new SharedCluster();
+  readonly #cluster = new CephCluster();
   readonly #name: string;
   readonly image: RbdImage;
   readonly #site: ImageSite;

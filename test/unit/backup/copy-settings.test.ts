@@ -94,7 +94,7 @@ test("a copy in a pool that all workers reach has no second copy", async () => {
   const original = { ...plain, storage: "big", replicas: 2 } as unknown as VmSpec;
   const copying = { isClone: true, isBeside: async () => false, refusalOf: async () => null };
   expect((await copyOf(original, copying)).spec).toEqual(original);
-  expect(await copyOf(original, { ...copying, isPoolShared: true })).toEqual({
+  expect(await copyOf(original, { ...copying, isCephPool: true })).toEqual({
     spec: { ...plain, storage: "big" },
     leftOut: [expect.objectContaining({ setting: "replicas" })],
   });

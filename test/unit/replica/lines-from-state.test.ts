@@ -19,7 +19,7 @@ import { isVmCommand } from "../../../src/replica/traced.ts";
 import type { Line } from "../../conformance/sample-files.ts";
 import { GroupLogs, keyIn, put } from "../machine/group-logs.ts";
 import { create, worker } from "../machine/machine-log.ts";
-import { addPool, reportedPool } from "../machine/decisions/shared-cluster.ts";
+import { addPool, reportedPool } from "../machine/decisions/ceph-cluster.ts";
 import { configurationEntry, entry, group, member, TestMember, voters } from "../raft/member.ts";
 import { OneNode } from "./one-node.ts";
 
@@ -214,8 +214,8 @@ describe("if a table stores another record than the entry has decided, the line 
   });
 
   test("poolChanges", () => {
-    expect(lastLine(applied("sharedPools", {}, [addPool]), "Apply")).toHaveProperty("poolChanges");
-    expect(lastLine(applied("sharedPools", { isUnconfirmed: true }, [addPool]), "Apply")).not.toHaveProperty(
+    expect(lastLine(applied("cephPools", {}, [addPool]), "Apply")).toHaveProperty("poolChanges");
+    expect(lastLine(applied("cephPools", { isUnconfirmed: true }, [addPool]), "Apply")).not.toHaveProperty(
       "poolChanges",
     );
   });
@@ -224,7 +224,7 @@ describe("if a table stores another record than the entry has decided, the line 
     const report = { kind: "worker-report", node: "a", pools: [reportedPool(addPool.name)] } as const;
     const draft = { kind: "shared-draft", uuid: "u", pool: addPool.name, node: "a", diskMib: 8 } as const;
     const commands = [addPool, lease, worker("a", { drivers: ["qemu"] }), report, draft];
-    const line = lastLine(applied("sharedVolumes", { state: "used" }, commands), "Apply");
+    const line = lastLine(applied("cephVolumes", { state: "used" }, commands), "Apply");
     expect(line["imageChanges"]).toMatchObject([{ op: "shared-draft", state: "used" }]);
   });
 

@@ -1,12 +1,12 @@
 /** The requests of the daemon for turns on a volume in Ceph. */
 
 import { expect, test } from "vitest";
-import type { SharedVolumeRecord } from "../../../src/machine/model/disks/shared-volume-record.ts";
+import type { CephVolumeRecord } from "../../../src/machine/model/disks/ceph-volume-record.ts";
 import type { Timers } from "../../../src/shell/ports.ts";
 import { VolumeWriters } from "../../../src/shell/volume-writers.ts";
 import type { VmEvent } from "../../../src/worker/vms/event.ts";
 
-const volume = { image: "vm-1", turn: 5 } as SharedVolumeRecord;
+const volume = { image: "vm-1", turn: 5 } as CephVolumeRecord;
 
 function setUp() {
   const events: VmEvent[] = [];

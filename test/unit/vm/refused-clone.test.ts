@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { copyViewToFile } from "../../../src/vm/snapshots/view-copy.ts";
 import { openReflinkView, openOfflineView } from "../../../src/vm/snapshots/point-in-time-view.ts";
-import { canShare } from "../../../src/vm/snapshots/shared-file.ts";
+import { canReflink } from "../../../src/vm/snapshots/reflink.ts";
 import { makeSparse, scratchDirectory } from "./sparse-files.ts";
 
 /** The file system clones only empty files. */
@@ -30,7 +30,7 @@ test.for(["EAGAIN", "EINVAL"])(
     refuseClones(code);
     const directory = scratchDirectory();
     const disk = makeSparse(join(directory, "disk.raw"), 2, { 1: "row" });
-    expect(await canShare(directory)).toBe(true);
+    expect(await canReflink(directory)).toBe(true);
     expect(await openReflinkView(disk, (capture) => capture())).toBeNull();
     expect(readdirSync(directory)).toEqual(["disk.raw"]);
     const view = await openOfflineView(disk, () => false);

@@ -4,23 +4,23 @@ import type { Command, WorkerAnswered } from "../../model/commands.ts";
 import { accept, type Decision, refuse, type Refused } from "../../model/decision.ts";
 import { needsNvram } from "../../model/vms/pc-settings.ts";
 import type { VmRecord, VmSpec } from "../../model/records.ts";
-import type { SharedVolumeCommand } from "../../model/disks/shared-volume-record.ts";
+import type { CephVolumeCommand } from "../../model/disks/ceph-volume-record.ts";
 import { withNextSettings } from "../../model/vms/vm-size.ts";
 import { disksOf, type Volume, withNvramBehind } from "../../model/disks/volume-layout.ts";
 import { recordVmEvent } from "../../state/events.ts";
 import { getVmByUuid } from "../../state/query.ts";
-import { isConfirmed, sharedVolumeOf } from "../../state/shared-volumes.ts";
+import { isConfirmed, cephVolumeOf } from "../../state/ceph-volumes.ts";
 import type { MachineState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { copyOfSpec } from "../vms/vm-spec.ts";
 import { accessRefusal } from "./writers.ts";
 
-type LayoutCommand = Extract<SharedVolumeCommand, { kind: "shared-layout" }>;
+type LayoutCommand = Extract<CephVolumeCommand, { kind: "shared-layout" }>;
 
 /** Gives a VM the disks that its image has. They exist already, so the size of the pool does not limit them. */
 export function decideLayout(state: MachineState, command: LayoutCommand, index: number): Decision {
   const { image, node, layout, changedIndex } = command;
-  const volume = state.sharedVolumes.get(image);
+  const volume = state.cephVolumes.get(image);
   if (volume === undefined) return refuse("NOT_FOUND", "image-unknown", image);
   const vm = getVmByUuid(state, volume.uuid);
   if (vm?.sharedImage !== image || vm.changedIndex !== changedIndex) return refuse("CONFLICT", "image-outdated", image);
@@ -51,7 +51,7 @@ function withLayout(vm: VmRecord, layout: Volume): VmSpec {
 export function diskChangeRefusal(state: MachineState, command: Command): Refused | null {
   if (state.unsettledImages.size === 0 || !("name" in command)) return null;
   const vm = state.vms.get(command.name);
-  const volume = sharedVolumeOf(state, vm);
+  const volume = cephVolumeOf(state, vm);
   if (vm === undefined || volume?.isInDoubt !== true || !changesDisks(vm, command)) return null;
   return isConfirmed(state, volume.pool)
     ? refuse("WRONG_STATE", "disks-not-compared", vm.spec.name)

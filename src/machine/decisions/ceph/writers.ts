@@ -7,10 +7,10 @@ import { unreachable } from "../../../base/assert.ts";
 import type { WorkerAnswered } from "../../model/commands.ts";
 import { accept, type Decision, refuse, type Refused, type Write } from "../../model/decision.ts";
 import type { NodeId, VmRecord } from "../../model/records.ts";
-import { type SharedVolumeRecord, unfencedWriters } from "../../model/disks/shared-volume-record.ts";
-import type { Writer, WriterCommand } from "../../model/disks/shared-volume-record.ts";
+import { type CephVolumeRecord, unfencedWriters } from "../../model/disks/ceph-volume-record.ts";
+import type { Writer, WriterCommand } from "../../model/disks/ceph-volume-record.ts";
 import { getVmByUuid, workerName } from "../../state/query.ts";
-import { isConfirmed } from "../../state/shared-volumes.ts";
+import { isConfirmed } from "../../state/ceph-volumes.ts";
 import type { MachineState } from "../../state/state.ts";
 
 type Of<K extends WriterCommand["kind"]> = Extract<WriterCommand, { kind: K }>;
@@ -20,7 +20,7 @@ const mostFencedWriters = 64;
 
 export function decideWriter(state: MachineState, command: WriterCommand, index: number): Decision {
   const { image, node } = command;
-  const volume = state.sharedVolumes.get(image);
+  const volume = state.cephVolumes.get(image);
   if (volume === undefined) return refuse("NOT_FOUND", "image-unknown", image);
   if (command.kind === "writer-end") return decideEnd(volume, command);
   const refusal = accessRefusal(state, volume, node);
@@ -38,7 +38,7 @@ export function decideWriter(state: MachineState, command: WriterCommand, index:
 }
 
 /** Returns why this worker may neither fence nor write now, or null. During a live migration, only the target may. */
-export function accessRefusal(state: MachineState, volume: SharedVolumeRecord, node: NodeId): Refused | null {
+export function accessRefusal(state: MachineState, volume: CephVolumeRecord, node: NodeId): Refused | null {
   if (!isConfirmed(state, volume.pool)) return refuse("POOL_UNAVAILABLE", "pool-unconfirmed", volume.pool);
   if (volume.state === "dropped") return null;
   const vm = userOf(state, volume);
@@ -49,7 +49,7 @@ export function accessRefusal(state: MachineState, volume: SharedVolumeRecord, n
 /** Returns why the fencing epoch `turn` is stale, or null. A live migration ends the owner's epoch. */
 export function fencingEpochRefusal(
   state: MachineState,
-  volume: SharedVolumeRecord,
+  volume: CephVolumeRecord,
   fencingEpoch: number,
 ): Refused | null {
   if (volume.isInDoubt === true) return refuse("WRONG_STATE", "image-in-doubt", volume.image);
@@ -59,13 +59,13 @@ export function fencingEpochRefusal(
 }
 
 /** Returns the writers that must be fenced before the worker that has access gets another one. */
-export function writersInTheWay(state: MachineState, volume: SharedVolumeRecord): readonly Writer[] {
+export function writersInTheWay(state: MachineState, volume: CephVolumeRecord): readonly Writer[] {
   const vm = userOf(state, volume);
   const source = vm?.migration?.live === true ? vm.owner : undefined;
   return unfencedWriters(volume).filter(({ node }) => node !== source);
 }
 
-function userOf(state: MachineState, volume: SharedVolumeRecord): VmRecord | undefined {
+function userOf(state: MachineState, volume: CephVolumeRecord): VmRecord | undefined {
   return volume.state === "used" ? getVmByUuid(state, volume.uuid) : undefined;
 }
 
@@ -73,7 +73,7 @@ function userOf(state: MachineState, volume: SharedVolumeRecord): VmRecord | und
  * Imports the writers from the image's metadata, only once. Later, a former owner could use this to fence the process
  * of the present owner.
  */
-function decideFound(volume: SharedVolumeRecord, { addresses, replacing }: Of<"writer-found">): Decision {
+function decideFound(volume: CephVolumeRecord, { addresses, replacing }: Of<"writer-found">): Decision {
   const { isInDoubt, replacing: _, ...kept } = volume;
   if (isInDoubt !== true) return unchanged;
   const found = [...new Set(addresses)].filter((address) => !volume.writers.some((one) => one.address === address));
@@ -83,7 +83,7 @@ function decideFound(volume: SharedVolumeRecord, { addresses, replacing }: Of<"w
 
 function decideFence(
   state: MachineState,
-  volume: SharedVolumeRecord,
+  volume: CephVolumeRecord,
   { addresses }: Of<"writer-fence">,
   index: number,
 ): Decision {
@@ -99,7 +99,7 @@ function decideFence(
 
 function decideAdmit(
   state: MachineState,
-  volume: SharedVolumeRecord,
+  volume: CephVolumeRecord,
   command: Of<"writer-admit">,
   index: number,
 ): Decision {
@@ -121,17 +121,17 @@ function decideAdmit(
   return changed({ ...volume, turn: isGuest ? index : turn, admittedIndex: index, writers });
 }
 
-function decideEnd(volume: SharedVolumeRecord, { node, addresses }: Of<"writer-end">): Decision {
+function decideEnd(volume: CephVolumeRecord, { node, addresses }: Of<"writer-end">): Decision {
   const writers = volume.writers.filter((one) => one.node !== node || !addresses.includes(one.address));
   return writers.length === volume.writers.length ? unchanged : changed({ ...volume, writers });
 }
 
 const unchanged = accept({ changed: false } satisfies WorkerAnswered);
 
-export function sharedWrite(record: SharedVolumeRecord): Write {
+export function cephWrite(record: CephVolumeRecord): Write {
   return { table: "shared-volume", key: record.image, record };
 }
 
-function changed(record: SharedVolumeRecord): Decision {
-  return accept({ changed: true } satisfies WorkerAnswered, sharedWrite(record));
+function changed(record: CephVolumeRecord): Decision {
+  return accept({ changed: true } satisfies WorkerAnswered, cephWrite(record));
 }

@@ -8,13 +8,13 @@ import { backupKey } from "../../model/disks/schedule-record.ts";
 import { containsData } from "../../model/disks/volume-record.ts";
 import { listCopies, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
-import { sharedVolumeOf } from "../../state/shared-volumes.ts";
+import { cephVolumeOf } from "../../state/ceph-volumes.ts";
 
 const namedLimit = 10;
 
 /** Returns whole sentences, for a VM that cannot start from a copy in sync. */
 export function damageAdvice(state: MachineState, vm: VmRecord, { kind }: Damage): string {
-  const volume = sharedVolumeOf(state, vm);
+  const volume = cephVolumeOf(state, vm);
   if (volume !== undefined) {
     const place = `Its disks belong in the image ${volume.namespace}/${volume.image} of pool ${volume.pool}.`;
     return [place, ...copyAdvice(state, vm), backupAdvice(state, vm, "`blixard vm restore FILE`")].join(" ");

@@ -13,7 +13,7 @@ import type { MachineState } from "../../state/state.ts";
 import { exclude } from "./second-copy.ts";
 import { answerFor, noSuchVm } from "../vms/vm-answer.ts";
 import { isVolumeMade } from "../../model/disks/volume-record.ts";
-import { dropDrafts } from "../ceph/shared-laws.ts";
+import { dropDrafts } from "../ceph/ceph-rules.ts";
 
 /** Returns the VM if its owner may begin to replace its volume. Below level 7, the owner asks this by itself. */
 export function replaceableVm(state: MachineState, { name, uuid, node }: ReplaceCommand): VmRecord | Refused {

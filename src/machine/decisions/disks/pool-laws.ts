@@ -16,7 +16,7 @@ import { getVmByUuid, secondCopyOf, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { poolLack, poolUnavailable, unassignedMib } from "../placement/pool-room.ts";
-import { wantsSharedPool } from "../../state/shared-volumes.ts";
+import { wantsCephPool } from "../../state/ceph-volumes.ts";
 
 type MoveCommand = Extract<VmCommand, { kind: "vm-migrate" | "vm-carry" }>;
 
@@ -30,10 +30,10 @@ export function decideWithStorage(
   const vm = state.vms.get(name);
   if (vm === undefined) return decideMove(state);
   // A migration cannot write into Ceph. So migrating the VM, as in a drain, cancels a pending disk move to Ceph.
-  const awaitsCeph = vm.disk === "made" && wantsSharedPool(state, vm.spec);
+  const awaitsCeph = vm.disk === "made" && wantsCephPool(state, vm.spec);
   const storage = command.storage ?? (awaitsCeph ? presentPoolOf(vm) : storageOf(vm.spec));
   const staysPut = vm.disk === "shared" && storage === storageOf(vm.spec);
-  if (!staysPut && (vm.disk === "shared" || (vm.disk === "made" && wantsSharedPool(state, { storage }))))
+  if (!staysPut && (vm.disk === "shared" || (vm.disk === "made" && wantsCephPool(state, { storage }))))
     return refuse("WRONG_STATE", "move-across-ceph", name, storage);
   if (storage === storageOf(vm.spec)) return decideMove(state);
   if (!hasVolume(vm.spec)) return refuse("WRONG_STATE", "vm-without-disk", name);
@@ -62,7 +62,7 @@ export function withPools(state: MachineState, command: Command, decision: Decis
       writes.push(before === undefined ? write : { ...write, record: located(state, command, before, write.record) });
     } else if (write.table === "copy" && write.record !== null) {
       const pool = poolOfCopy(state, decision.writes, write.record);
-      writes.push({ ...write, record: inPool(write.record, state.sharedPools.has(pool) ? defaultPool : pool) });
+      writes.push({ ...write, record: inPool(write.record, state.cephPools.has(pool) ? defaultPool : pool) });
     } else writes.push(write);
   }
   return { ...decision, writes };
@@ -141,7 +141,7 @@ export function storedWrites(state: MachineState, node: NodeId, stored: readonly
     const copy = state.copies.get(key);
     const vm = getVmByUuid(state, uuid);
     // A report cannot move a volume into or out of Ceph; that takes a separate command.
-    if (state.sharedPools.has(pool)) return [];
+    if (state.cephPools.has(pool)) return [];
     if (vm?.owner !== node || vm.disk === "shared")
       return copy === undefined || storageOf(copy) === pool ? [] : [{ table: "copy", key, record: inPool(copy, pool) }];
     if (presentPoolOf(vm) === pool) return [];

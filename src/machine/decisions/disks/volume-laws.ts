@@ -14,8 +14,8 @@ import { listCopies, secondCopyOf, workerName } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import { copyKey, hasVolume, type CopyRecord } from "../../model/disks/volume-record.ts";
 import { copyWritesFor } from "./second-copy.ts";
-import { wantsSharedPool } from "../../state/shared-volumes.ts";
-import { restoredWrites, sharedSettingsRefusal, sharedWritesFor } from "../ceph/shared-laws.ts";
+import { wantsCephPool } from "../../state/ceph-volumes.ts";
+import { restoredWrites, cephSettingsRefusal, cephWritesFor } from "../ceph/ceph-rules.ts";
 
 type VmWrite = Extract<Write, { table: "vm" }>;
 
@@ -32,9 +32,9 @@ export function withVolume(state: MachineState, command: Command, decision: Deci
     writes.push(...allowed);
     if (write.table !== "vm") continue;
     const before = state.vms.get(write.formerKey ?? write.key);
-    const shared = before === undefined ? [] : sharedWritesFor(state, command, before, write.record);
-    if ("accepted" in shared) return shared;
-    writes.push(...shared);
+    const cephWrites = before === undefined ? [] : cephWritesFor(state, command, before, write.record);
+    if ("accepted" in cephWrites) return cephWrites;
+    writes.push(...cephWrites);
     if (write.record === null) continue;
     const copies = copyWritesFor(state, before, write.record, index);
     if (!("accepted" in copies)) writes.push(...copies);
@@ -48,9 +48,9 @@ function writesFor(state: MachineState, command: Command, write: VmWrite, index:
   const before = state.vms.get(write.formerKey ?? write.key);
   const { record } = write;
   if (write.formerKey !== undefined) return [write, ...renameCopies(state, write)];
-  const refusal = record === null ? null : sharedSettingsRefusal(state, before, record);
+  const refusal = record === null ? null : cephSettingsRefusal(state, before, record);
   if (refusal !== null) return refusal;
-  if (record !== null && isRestoring(command) && wantsSharedPool(state, record.spec))
+  if (record !== null && isRestoring(command) && wantsCephPool(state, record.spec))
     return restoredWrites(state, record);
   if (before === undefined)
     return record !== null && hasVolume(record.spec)

@@ -18,7 +18,7 @@ import { inFailoverOrder, mustLeave, reassignOf } from "./failover-order.ts";
 import { decideReassign } from "./lease.ts";
 import { missingImage } from "./takeover.ts";
 import { withVolume } from "../disks/volume-laws.ts";
-import { isOnSharedPool } from "../../state/shared-volumes.ts";
+import { isOnCephPool } from "../../state/ceph-volumes.ts";
 
 /** Long work that yields the cost of each step, as the number of pairs of a VM and a worker that it has examined. */
 export type Work<Result> = Generator<number, Result, undefined>;
@@ -79,7 +79,7 @@ function stayOf(state: MachineState, vm: VmRecord): FailoverOutcome {
   if (isStopped(vm)) return { vm, action: "stay", reason: "" };
   const worker = workerName(state, vm.owner);
   const disk = wantsSecondCopy(vm.spec) ? "its replica is not in sync" : "its disk has no replica";
-  const couldLeave = vm.spec.diskMib === 0 || wantsSecondCopy(vm.spec) || isOnSharedPool(state, vm);
+  const couldLeave = vm.spec.diskMib === 0 || wantsSecondCopy(vm.spec) || isOnCephPool(state, vm);
   const why = isBound(vm) && couldLeave ? "it is pinned to it" : disk;
   return { vm, action: "down", reason: `${titleOf(vm.spec.name)} waits for worker ${worker}, because ${why}` };
 }

@@ -9,7 +9,7 @@ import { neededSize, type VmSize } from "../../model/vms/vm-size.ts";
 import { failoverKind, type FailoverLoad, isInLoad, type Load, noLoad, withVm } from "../../state/failover-loads.ts";
 import type { MachineState } from "../../state/state.ts";
 import { acceptsVms } from "../placement/affinity.ts";
-import { wantsSharedPool } from "../../state/shared-volumes.ts";
+import { wantsCephPool } from "../../state/ceph-volumes.ts";
 
 /** A group of diskless VMs that must fail over, and how many such VMs fit on the other workers. */
 interface Wanted {
@@ -69,8 +69,8 @@ export class FailoverRisk {
   /** Returns the risk that the VM adds to the loss of its own worker. */
   #ownRisk(node: NodeId): number {
     const vm = this.#state.vms.get(this.#spec.name);
-    const isShared = vm?.disk === "shared" || (vm?.disk !== "made" && wantsSharedPool(this.#state, this.#spec));
-    const kind = failoverKind({ spec: this.#spec, ...(isShared && { disk: "shared" }) });
+    const isInCeph = vm?.disk === "shared" || (vm?.disk !== "made" && wantsCephPool(this.#state, this.#spec));
+    const kind = failoverKind({ spec: this.#spec, ...(isInCeph && { disk: "shared" }) });
     if (kind !== "replicated") return kind === null ? 0 : this.ofCopy(node, null);
     const copy = this.#state.secondCopies.get(vm?.uuid ?? "");
     // A VM that moves to its replica changes places with it.

@@ -9,7 +9,7 @@ import type { NodeId, VmRecord, VmSpec, WorkerRecord } from "../../model/records
 import { isOver, isTask } from "../../model/vms/task-state.ts";
 import type { VmSize } from "../../model/vms/vm-size.ts";
 import { copyInSync, isAlive, listWorkers } from "../../state/query.ts";
-import { reachesPool } from "../../state/shared-volumes.ts";
+import { reachesPool } from "../../state/ceph-volumes.ts";
 import type { MachineState } from "../../state/state.ts";
 import { acceptsVms, Affinity } from "../placement/affinity.ts";
 import { type FailoverOutcome, planFailover, type Work } from "./failover-plan.ts";

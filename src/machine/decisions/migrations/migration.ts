@@ -27,7 +27,7 @@ import type { VolumeTransfer } from "../../model/placement/placement-record.ts";
 import { copiesInDrain, strandedCopies } from "./copy-drain.ts";
 import { snapshotsInDrain } from "./snapshot-drain.ts";
 import { withoutGrace } from "../../model/vms/stop-timeout.ts";
-import { isConfirmed, sharedVolumeOf } from "../../state/shared-volumes.ts";
+import { isConfirmed, cephVolumeOf } from "../../state/ceph-volumes.ts";
 
 /** A command that the leader proposes to continue moves, drains and other tasks. */
 export type MigrationCommand =
@@ -73,7 +73,7 @@ export function decideMigrate(state: MachineState, { name, to }: Of<"vm-migrate"
 
 /** No other worker could start the VM, so a guest that has survived a recovery is not moved. */
 export function unconfirmedRefusal(state: MachineState, vm: VmRecord): Refused | null {
-  const pool = sharedVolumeOf(state, vm)?.pool;
+  const pool = cephVolumeOf(state, vm)?.pool;
   return pool === undefined || isConfirmed(state, pool) ? null : refuse("WRONG_STATE", "pool-unconfirmed", pool);
 }
 

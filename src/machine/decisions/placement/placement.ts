@@ -25,7 +25,7 @@ import { copyKey, type CopyRecord } from "../../model/disks/volume-record.ts";
 import { overlayMissing } from "../networks/network-addresses.ts";
 import { presentPoolOf, storageOf } from "../../model/disks/pool-record.ts";
 import { poolLack, poolUnavailable, unassignedMib } from "./pool-room.ts";
-import { wantsSharedPool } from "../../state/shared-volumes.ts";
+import { wantsCephPool } from "../../state/ceph-volumes.ts";
 import { awaitsPowerCut, runningValidation } from "../../state/validation.ts";
 import { isEmptied } from "../../model/placement/drain-record.ts";
 
@@ -325,10 +325,10 @@ function keptForFailover(state: MachineState, { node }: WorkerRecord, spec: VmSp
  * Ceph needs no more room when its VM gets another worker.
  */
 function withNeededPool(state: MachineState, spec: VmSpec): VmSpec {
-  const vm = state.sharedPools.size === 0 ? undefined : state.vms.get(spec.name);
-  if (vm === undefined || (vm.disk !== "shared" && !wantsSharedPool(state, spec))) return spec;
+  const vm = state.cephPools.size === 0 ? undefined : state.vms.get(spec.name);
+  if (vm === undefined || (vm.disk !== "shared" && !wantsCephPool(state, spec))) return spec;
   const storage = presentPoolOf(vm);
-  return { ...spec, storage, ...(state.sharedPools.has(storage) && { diskMib: 0 }) };
+  return { ...spec, storage, ...(state.cephPools.has(storage) && { diskMib: 0 }) };
 }
 
 /** Of two copies with the same port, the one that takes over first gets it. */

@@ -6,7 +6,7 @@ import { listCopies, listVms } from "../../state/query.ts";
 import type { MachineState } from "../../state/state.ts";
 import type { Phrase } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
-import { unsettledVolumes } from "../../state/shared-volumes.ts";
+import { unsettledVolumes } from "../../state/ceph-volumes.ts";
 
 export function poolMissing(worker: WorkerRecord, name: Name): Phrase | null {
   return name === defaultPool || poolOn(worker, name) !== undefined ? null : phrase("without-pool", name);
@@ -14,7 +14,7 @@ export function poolMissing(worker: WorkerRecord, name: Name): Phrase | null {
 
 /** Returns why the worker lacks the pool, or null. A stale report of the wrong kind (local or Ceph) does not count. */
 export function poolLack(state: MachineState, worker: WorkerRecord, name: Name): Phrase | null {
-  const isOtherKind = (poolOn(worker, name)?.kind === "ceph") !== state.sharedPools.has(name);
+  const isOtherKind = (poolOn(worker, name)?.kind === "ceph") !== state.cephPools.has(name);
   return isOtherKind ? phrase("without-pool", name) : poolMissing(worker, name);
 }
 
@@ -33,17 +33,17 @@ export function snapshotMibIn(worker: WorkerRecord, name: Name): number {
 
 /** Returns the space that no volume, copy or snapshot uses. It can be negative if the pool has shrunk. */
 export function unassignedMib(state: MachineState, worker: WorkerRecord, name: Name): number {
-  if (state.sharedPools.has(name)) return unassignedSharedMib(state, name);
+  if (state.cephPools.has(name)) return unassignedCephMib(state, name);
   const sizeMib = name === defaultPool ? worker.diskMib : (poolOn(worker, name)?.sizeMib ?? 0);
   return sizeMib - (state.usage.get(usageKey(worker.node, name))?.diskMib ?? 0) - snapshotMibIn(worker, name);
 }
 
 /** Does the same for a pool in Ceph. A draft counts until its VM exists. */
-export function unassignedSharedMib(state: MachineState, name: Name): number {
+export function unassignedCephMib(state: MachineState, name: Name): number {
   const draftsMib = unsettledVolumes(state)
     .filter((volume) => volume.pool === name && volume.state === "draft" && !state.vmUuids.has(volume.uuid))
     .reduce((sum, { diskMib }) => sum + diskMib, 0);
-  return (state.sharedPools.get(name)?.sizeMib ?? 0) - (state.poolUsage.get(name) ?? 0) - draftsMib;
+  return (state.cephPools.get(name)?.sizeMib ?? 0) - (state.poolUsage.get(name) ?? 0) - draftsMib;
 }
 
 /** Returns the VMs that have a disk or a copy in a pool of this worker, or whose disks belong there. */

@@ -25,7 +25,7 @@ import { copyOfSpec } from "./vm-spec.ts";
 import { addressWrites, withAddresses } from "../networks/network-addresses.ts";
 import { withPcSettings } from "./pc.ts";
 import { isToRun } from "../cluster/start-order.ts";
-import { wantsSharedPool } from "../../state/shared-volumes.ts";
+import { wantsCephPool } from "../../state/ceph-volumes.ts";
 
 type Command<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
 
@@ -49,7 +49,7 @@ export function decideCreate(state: MachineState, command: Command<"vm-create">,
   const taken = connectionTaken(state, spec, uuid) ?? clusterPortTaken(state, spec);
   if (taken !== null) return taken;
   // The staging image in Ceph has reserved the disk space already.
-  const need = command.hasDisk === true && wantsSharedPool(state, spec) ? { ...spec, diskMib: 0 } : spec;
+  const need = command.hasDisk === true && wantsCephPool(state, spec) ? { ...spec, diskMib: 0 } : spec;
   const placed =
     spec.timeoutMs === undefined ? placeOrPreempt(state, need, start, node, index) : placeTask(state, spec, node);
   if ("accepted" in placed) return placed;

@@ -8,7 +8,7 @@
 import { type Check, isCount, isIdentifier, isListOf, isMessage, isName, isOneOf } from "../check-value.ts";
 import { isShape, shape } from "../check-value.ts";
 import type { Name } from "../names.ts";
-import { mostSharedPools } from "./shared-pool-record.ts";
+import { mostCephPools } from "./ceph-pool-record.ts";
 
 export const defaultPool = "default" as Name;
 /** Maximum number of pools per worker. */
@@ -18,7 +18,7 @@ export const mostStoredVolumes = 200;
 
 export interface WorkerPool {
   readonly name: Name;
-  /** `directory`: only this worker reaches the files. `ceph`: a pool of the cluster (`shared-pool-record.ts`). */
+  /** `directory`: only this worker reaches the files. `ceph`: a pool of the cluster (`ceph-pool-record.ts`). */
   readonly kind: "directory" | "ceph";
   /** The directory that an admin has named, or the name of the pool in Ceph. */
   readonly path: string;
@@ -88,7 +88,7 @@ const poolShape = shape(
   { problem: isMessage },
 );
 
-const areSomePools = isListOf(isShape(poolShape), mostPools + mostSharedPools + 1);
+const areSomePools = isListOf(isShape(poolShape), mostPools + mostCephPools + 1);
 
 /** The list is empty when the last pool has been removed. */
 export const areWorkerPools: Check = (value) =>

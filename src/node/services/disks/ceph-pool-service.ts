@@ -8,7 +8,7 @@ import { isExpired } from "../../../machine/decisions/failover/lease.ts";
 import type { Command } from "../../../machine/model/commands.ts";
 import type { Name, NodeId, WorkerRecord } from "../../../machine/model/records.ts";
 import { listWorkers, workerName } from "../../../machine/state/query.ts";
-import { listSharedVolumes, reachesPool } from "../../../machine/state/shared-volumes.ts";
+import { listCephVolumes, reachesPool } from "../../../machine/state/ceph-volumes.ts";
 import { claimPool, hasLostPool } from "../../../shell/ceph/claims.ts";
 import type { AddPoolRequest, CephSource, PoolResponse } from "../../../transport/messages.generated.ts";
 import type { TryCephRequest, TryCephResponse } from "../../../transport/messages.generated.ts";
@@ -23,7 +23,7 @@ import { promiseOf } from "../../host/task-promise.ts";
 import { clientEnvelope } from "../../requests/client-envelope.ts";
 import type { PoolDuty } from "../../worker/disks/pool-duty.ts";
 import { type ServiceParts, timeoutOf } from "../service-parts.ts";
-import { sharedPoolView } from "./pool-view.ts";
+import { cephPoolView } from "./pool-view.ts";
 
 export interface CephParts extends ServiceParts {
   readonly self: { readonly id: NodeId; readonly name: string };
@@ -67,7 +67,7 @@ export async function addCephPool(
   const examiner = reaching.find(({ node }) => node === parts.self.id) ?? (reaching[0] as WorkerRecord);
   const found = await tryAt(parts, examiner.node, { ...request, examines: true }, leftMs());
   if (found.problem) throw unusable(name, [{ worker: examiner, problem: found.problem }]);
-  const sizeMib = asked.sizeMib || parts.replica.machine.sharedPools.get(name)?.sizeMib || found.freeMib;
+  const sizeMib = asked.sizeMib || parts.replica.machine.cephPools.get(name)?.sizeMib || found.freeMib;
   if (!sizeMib)
     throw new UserError("INVALID_ARGUMENT", `Ceph does not say how much capacity its pool ${cephPool} has`, {
       next: "Check with `ceph df` that a manager runs, or give --size.",
@@ -83,7 +83,7 @@ export async function addCephPool(
       `no disk was tried, because another cluster may use pool ${name}; ` +
         `this one changes nothing there until \`blixard pool confirm ${name}\` takes the disks over`,
     );
-  return { index: machine.lastIndex, pool: sharedPoolView(machine, name), notes };
+  return { index: machine.lastIndex, pool: cephPoolView(machine, name), notes };
 }
 
 export async function changeCephPool(
@@ -91,14 +91,14 @@ export async function changeCephPool(
   command: Extract<Command, { kind: "pool-remove" | "pool-confirm" }>,
   context: CallContext,
 ): Promise<Init<PoolResponse>> {
-  const before = sharedPoolView(parts.replica.machine, command.name);
+  const before = cephPoolView(parts.replica.machine, command.name);
   const endMs = monotonicClock() + timeoutOf(context);
   if (command.kind === "pool-remove" && command.leavesImages !== true)
     await waitUntil(() => !awaitsDeletions(parts, command.name), timeoutOf(context) / 2);
   if (command.kind === "pool-confirm" && before !== null) await claimAnywhere(parts, command.name, endMs);
   await submit(parts, command, context, Math.max(1, endMs - monotonicClock()));
   const { machine } = parts.replica;
-  return { index: machine.lastIndex, pool: sharedPoolView(machine, command.name) ?? before };
+  return { index: machine.lastIndex, pool: cephPoolView(machine, command.name) ?? before };
 }
 
 /**
@@ -136,8 +136,8 @@ async function claimHere(parts: CephParts, name: string): Promise<Init<TryCephRe
 
 /** Returns whether the pool has only images that a worker is deleting. That takes longer than `vm delete --wait`. */
 function awaitsDeletions({ replica: { machine } }: CephParts, name: Name): boolean {
-  const images = listSharedVolumes(machine).filter(({ pool }) => pool === name);
-  const isUsable = ["available", "filling"].includes(sharedPoolView(machine, name)?.state ?? "");
+  const images = listCephVolumes(machine).filter(({ pool }) => pool === name);
+  const isUsable = ["available", "filling"].includes(cephPoolView(machine, name)?.state ?? "");
   return isUsable && images.length > 0 && images.every(({ state }) => state === "dropped");
 }
 
@@ -153,7 +153,7 @@ export function tryCeph(parts: CephParts, asked: TryCephRequest): Promise<Init<T
     if (!asked.examines) return { problem: (await accessProblem(ceph)) ?? "" };
     // Write nothing if the pool is unconfirmed (this may be a trial recovery), or if another cluster has claimed it.
     const mayWrite = async (): Promise<boolean> =>
-      parts.replica.machine.sharedPools.get(asked.name)?.isUnconfirmed !== true &&
+      parts.replica.machine.cephPools.get(asked.name)?.isUnconfirmed !== true &&
       !(await promiseOf(hasLostPool(new PoolObject(ceph, parts.clusterId()), parts.epoch())));
     const found = await examineCeph(ceph, mayWrite);
     if ("problem" in found) return found;

@@ -49,7 +49,7 @@ async function addPool(parts: Parts, asked: AddPoolRequest, context: CallContext
       next: "Leave out --keep-disks.",
     });
   if (asked.ceph !== null) return addCephPool(parts, name, asked, context);
-  if (parts.replica.machine.sharedPools.has(name))
+  if (parts.replica.machine.cephPools.has(name))
     throw new UserError("ALREADY_EXISTS", `${name} is the name of a Ceph pool`, { next: "Choose another name." });
   const worker = workerAskedFor(parts, asked);
   const { node } = worker;
@@ -70,7 +70,7 @@ async function addPool(parts: Parts, asked: AddPoolRequest, context: CallContext
 
 async function removePool(parts: Parts, asked: RemovePoolRequest, context: CallContext): Promise<Init<PoolResponse>> {
   const name = await nameAskedFor(parts, asked, context);
-  if (parts.replica.machine.sharedPools.has(name)) {
+  if (parts.replica.machine.cephPools.has(name)) {
     if (asked.node !== "")
       throw new UserError("INVALID_ARGUMENT", `the Ceph pool ${name} belongs to the whole cluster`, {
         next: "Leave out --node.",

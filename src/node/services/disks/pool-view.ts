@@ -5,15 +5,15 @@ import {
   poolMissing,
   poolUnavailable,
   unassignedMib,
-  unassignedSharedMib,
+  unassignedCephMib,
 } from "../../../machine/decisions/placement/pool-room.ts";
 import { levelOf } from "../../../machine/model/level.ts";
 import { addedPools, defaultPool, isFilling, poolOn, presentPoolOf } from "../../../machine/model/disks/pool-record.ts";
 import type { Name, VmRecord, WorkerRecord } from "../../../machine/model/records.ts";
-import type { SharedPoolRecord } from "../../../machine/model/disks/shared-pool-record.ts";
+import type { CephPoolRecord } from "../../../machine/model/disks/ceph-pool-record.ts";
 import { hasVolume } from "../../../machine/model/disks/volume-record.ts";
 import { listWorkers } from "../../../machine/state/query.ts";
-import { isOnSharedPool, listSharedPools } from "../../../machine/state/shared-volumes.ts";
+import { isOnCephPool, listCephPools } from "../../../machine/state/ceph-volumes.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { phrase, textOf } from "../../../machine/texts/wording.ts";
 import type { PoolView } from "../../../transport/messages.generated.ts";
@@ -25,10 +25,10 @@ export function poolViews(machine: MachineState): Init<PoolView>[] {
   const local = workers.flatMap((worker) =>
     [defaultPool, ...addedPools(worker).map(({ name }) => name)].map((name) => poolView(machine, worker, name)),
   );
-  const shared = listSharedPools(machine).flatMap((pool) =>
+  const inCeph = listCephPools(machine).flatMap((pool) =>
     workers.length === 0 ? [ofCluster(machine, pool)] : workers.map((worker) => onWorker(machine, pool, worker)),
   );
-  const views = [...local, ...shared];
+  const views = [...local, ...inCeph];
   const keyOf = ({ name, worker }: Init<PoolView>): string => `${name} ${worker}`;
   return views.sort((one, other) => (keyOf(one) < keyOf(other) ? -1 : 1));
 }
@@ -54,20 +54,20 @@ export function poolView(machine: MachineState, worker: WorkerRecord, name: Name
 }
 
 /** Returns a Ceph pool without a worker. It is available if any worker can use it. */
-export function sharedPoolView(machine: MachineState, name: Name): Init<PoolView> | null {
-  const pool = machine.sharedPools.get(name);
+export function cephPoolView(machine: MachineState, name: Name): Init<PoolView> | null {
+  const pool = machine.cephPools.get(name);
   if (pool === undefined) return null;
   const views = listWorkers(machine).map(({ worker }) => onWorker(machine, pool, worker));
   const best = ["available", "filling", "unavailable"].flatMap((state) => views.filter((it) => it.state === state));
   return { ...(best[0] ?? ofCluster(machine, pool)), nodeId: "", worker: "" };
 }
 
-function ofCluster(machine: MachineState, { name, cephPool, sizeMib, isUnconfirmed }: SharedPoolRecord) {
-  const room = { sizeMib, unassignedMib: Math.max(0, unassignedSharedMib(machine, name)) };
+function ofCluster(machine: MachineState, { name, cephPool, sizeMib, isUnconfirmed }: CephPoolRecord) {
+  const room = { sizeMib, unassignedMib: Math.max(0, unassignedCephMib(machine, name)) };
   return { name, kind: "ceph", path: cephPool, state: isUnconfirmed === true ? "unconfirmed" : "unknown", ...room };
 }
 
-function onWorker(machine: MachineState, pool: SharedPoolRecord, worker: WorkerRecord): Init<PoolView> {
+function onWorker(machine: MachineState, pool: CephPoolRecord, worker: WorkerRecord): Init<PoolView> {
   const reported = poolView(machine, worker, pool.name);
   const hasReported = reported.kind === "ceph" && pool.isUnconfirmed !== true;
   return { ...reported, ...ofCluster(machine, pool), ...(hasReported && { state: reported.state ?? "" }) };
@@ -76,7 +76,7 @@ function onWorker(machine: MachineState, pool: SharedPoolRecord, worker: WorkerR
 /** Returns why the owner cannot reach the disks of a VM, or null. */
 export function poolWait(machine: MachineState, vm: VmRecord): string | null {
   const pool = presentPoolOf(vm);
-  if (machine.sharedPools.get(pool)?.isUnconfirmed === true && hasVolume(vm.spec))
+  if (machine.cephPools.get(pool)?.isUnconfirmed === true && hasVolume(vm.spec))
     return textOf(phrase("pool-unconfirmed", pool), levelOf(machine));
   const worker = pool === defaultPool || !hasVolume(vm.spec) ? undefined : machine.workers.get(vm.owner);
   const lack = worker === undefined ? null : (poolMissing(worker, pool) ?? poolUnavailable(worker, pool));
@@ -84,8 +84,8 @@ export function poolWait(machine: MachineState, vm: VmRecord): string | null {
 }
 
 /** Returns why no worker can take over a VM in Ceph, if its pool is the cause; otherwise null. */
-export function sharedPoolOutage(machine: MachineState, vm: VmRecord): string | null {
-  const pool = isOnSharedPool(machine, vm) ? sharedPoolView(machine, presentPoolOf(vm)) : null;
+export function cephPoolOutage(machine: MachineState, vm: VmRecord): string | null {
+  const pool = isOnCephPool(machine, vm) ? cephPoolView(machine, presentPoolOf(vm)) : null;
   if (pool?.state === "unconfirmed") return poolWait(machine, vm);
   return pool?.state === "unavailable" ? `no worker can use its pool ${pool.name}, which ${pool.problem}` : null;
 }

@@ -7,7 +7,7 @@ import type { VmCommand } from "../../../machine/model/commands.ts";
 import { presentPoolOf } from "../../../machine/model/disks/pool-record.ts";
 import type { Name, NodeId, VmRecord } from "../../../machine/model/records.ts";
 import { hasVolume, isVolumeMade } from "../../../machine/model/disks/volume-record.ts";
-import { wantsSharedPool } from "../../../machine/state/shared-volumes.ts";
+import { wantsCephPool } from "../../../machine/state/ceph-volumes.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 
 export interface StorageMove {
@@ -24,7 +24,7 @@ export function localMoveOf(
 ): readonly VmCommand[] | null {
   const { name } = vm.spec;
   const title = titleOf(name);
-  if (live && crossesSharedPool(state, vm, storage))
+  if (live && crossesCephPool(state, vm, storage))
     throw new UserError("WRONG_STATE", `the disks of ${title} cannot move into or out of a Ceph pool while it runs`, {
       next: "Leave out --live. The VM is then stopped while its disks and snapshots are copied.",
     });
@@ -43,7 +43,7 @@ export function localMoveOf(
   return [set, { kind: "vm-restart", name, force: false }];
 }
 
-function crossesSharedPool(state: MachineState, vm: VmRecord, storage: Name): boolean {
-  const isShared = vm.disk === "shared" || wantsSharedPool(state, { storage });
-  return isShared && isVolumeMade(vm) && presentPoolOf(vm) !== storage;
+function crossesCephPool(state: MachineState, vm: VmRecord, storage: Name): boolean {
+  const isInCeph = vm.disk === "shared" || wantsCephPool(state, { storage });
+  return isInCeph && isVolumeMade(vm) && presentPoolOf(vm) !== storage;
 }

@@ -6,7 +6,7 @@ import { volumeLevel } from "../../../machine/model/level.ts";
 import { parseWorkload } from "../../../machine/model/names.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
 import { presentPoolOf } from "../../../machine/model/disks/pool-record.ts";
-import { isOnSharedPool, unsettledVolumes } from "../../../machine/state/shared-volumes.ts";
+import { isOnCephPool, unsettledVolumes } from "../../../machine/state/ceph-volumes.ts";
 import { hasVolume, type CopyRecord } from "../../../machine/model/disks/volume-record.ts";
 import { getVmByUuid, listCopies, listVms } from "../../../machine/state/query.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
@@ -77,8 +77,8 @@ async function listVolumes(
       const name = spec.name;
       const diskMib = usedMib(spec);
       const own = view(name, uuid, owner, diskMib, disk === "absent" ? "not created" : "disk");
-      const isShared = isOnSharedPool(machine, vm);
-      volumes.push(isShared ? { ...own, nodeId: "", nodeName: "", sharedPool: presentPoolOf(vm) } : own);
+      const isInCeph = isOnCephPool(machine, vm);
+      volumes.push(isInCeph ? { ...own, nodeId: "", nodeName: "", sharedPool: presentPoolOf(vm) } : own);
       if (migration?.disk !== undefined) volumes.push(view(name, uuid, migration.disk.to, diskMib, "copying"));
     }
   }

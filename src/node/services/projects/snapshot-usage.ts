@@ -30,9 +30,9 @@ export function projectSnapshotMib(parts: VmServiceParts, project: string, conte
 /** A pool in Ceph has the snapshots of all workers, any other one only those of this worker. */
 export function poolSnapshotMib(parts: VmServiceParts, pool: Name, context: CallContext): Promise<number> {
   const { machine } = parts.replica;
-  const isShared = machine.sharedPools.has(pool);
-  const vms = listVms(machine, isShared ? undefined : parts.self).filter((vm) => presentPoolOf(vm) === pool);
-  if (isShared) return sumOver(vms, (vm) => vmSnapshotMib(parts, vm, context));
+  const isInCeph = machine.cephPools.has(pool);
+  const vms = listVms(machine, isInCeph ? undefined : parts.self).filter((vm) => presentPoolOf(vm) === pool);
+  if (isInCeph) return sumOver(vms, (vm) => vmSnapshotMib(parts, vm, context));
   const copies = listCopies(machine).filter((copy) => copy.node === parts.self && storageOf(copy) === pool);
   const uuids = new Set([...vms, ...copies].map(({ uuid }) => uuid));
   return sumOver([...uuids], async (uuid) => mibOf(await parts.snapshots.listFiles(uuid)));

@@ -77,7 +77,7 @@ export class SpareSpace {
     const { pool, diskMib, replaced, isForTeam } = arrival;
     const isTeam = isForTeam || this.#isTeam(context);
     // The log has assigned its space to a new volume in Ceph.
-    const isAssigned = replaced === undefined && this.#parts.replica.machine.sharedPools.has(pool);
+    const isAssigned = replaced === undefined && this.#parts.replica.machine.cephPools.has(pool);
     const project = replaced?.spec.project ?? "";
     const isLimited = replaced !== undefined && this.#limitOf(project) !== undefined;
     const snapshotMib = isLimited ? await this.#dataMib(replaced) : 0;
@@ -132,7 +132,7 @@ export class SpareSpace {
     const { machine } = this.#parts.replica;
     const worker = machine.workers.get(this.#parts.self);
     if (worker === undefined) return 0;
-    const reportedMib = machine.sharedPools.has(pool) ? 0 : snapshotMibIn(worker, pool);
+    const reportedMib = machine.cephPools.has(pool) ? 0 : snapshotMibIn(worker, pool);
     return unassignedMib(machine, worker, pool) + reportedMib - measuredMib;
   }
 

@@ -8,7 +8,7 @@ import { findImage } from "../../../machine/decisions/vms/image.ts";
 import type { VmCommand } from "../../../machine/model/commands.ts";
 import { bondLevel, levelOf } from "../../../machine/model/level.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
-import { wantsSharedPool } from "../../../machine/state/shared-volumes.ts";
+import { wantsCephPool } from "../../../machine/state/ceph-volumes.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { members } from "../../../raft/configuration.ts";
 import { configurationInForce } from "../../../raft/state.ts";
@@ -27,7 +27,7 @@ const knockMs = 1_500;
 export function withBoundVolume(state: MachineState, command: Create): Create {
   const { spec, volumes = [] } = command;
   if (spec.failover !== undefined || wantsSecondCopy(spec) || levelOf(state) < bondLevel) return command;
-  if (wantsSharedPool(state, spec)) return command;
+  if (wantsCephPool(state, spec)) return command;
   const image = spec.driver === "qemu" ? findImage(state, spec.image, spec.imageDigest) : undefined;
   const hasDisk = spec.diskMib > 0 || volumes.length > 0 || image?.manifest.disk !== undefined;
   return hasDisk ? { ...command, spec: { ...spec, failover: "never" } } : command;

@@ -20,7 +20,7 @@ import { FileVolume } from "../../../vm/volumes/file-volume.ts";
 import type { Freeze } from "../../../vm/guests/freeze-result.ts";
 import { guidedByMarks, withoutDeletedDisks } from "../../../vm/snapshots/view-reading.ts";
 import type { PointInTimeView, WriteTracking } from "../../../vm/snapshots/point-in-time-view.ts";
-import { canShare } from "../../../vm/snapshots/shared-file.ts";
+import { canReflink } from "../../../vm/snapshots/reflink.ts";
 import { volumeOf } from "../../../vm/volumes/volume-choice.ts";
 import type { VolumeStore } from "../../../vm/volumes/volume-store.ts";
 import { titleOf } from "../../../base/workload-name.ts";
@@ -164,7 +164,7 @@ export class PointInTimeViews {
 
   async #canShare(uuid: string, volume: PointInTimeView): Promise<boolean> {
     const { runs } = this.#options;
-    return volume.shareTo !== undefined && canShare(dirname(volumePath(runs.of(uuid))));
+    return volume.reflinkTo !== undefined && canReflink(dirname(volumePath(runs.of(uuid))));
   }
 
   /**

@@ -10,7 +10,7 @@ import type { VmRecord } from "../../../machine/model/records.ts";
 import { layoutOf } from "../../../machine/model/disks/snapshot-layout.ts";
 import type { Volume } from "../../../machine/model/disks/volume-layout.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
-import { sharedVolumeOf } from "../../../machine/state/shared-volumes.ts";
+import { cephVolumeOf } from "../../../machine/state/ceph-volumes.ts";
 import type { SectionRequest } from "../../../system/disk-section.ts";
 import { logUnexpected } from "../../../system/expected-errors.ts";
 import { FileVolume } from "../../../vm/volumes/file-volume.ts";
@@ -85,17 +85,17 @@ export class Snapshots {
   /** A snapshot of a shared volume hides a file of the same name, which is from the time before the volume moved. */
   async list(uuid: string): Promise<readonly VolumeSnapshot[]> {
     // The caller may know already that this worker has become the owner.
-    if (volumeOf(this.#runs.of(uuid)).isShared) await this.#options.requests.linearize(briefMs);
-    const shared = await this.#listShared(uuid);
+    if (volumeOf(this.#runs.of(uuid)).isInCeph) await this.#options.requests.linearize(briefMs);
+    const inCeph = await this.#listInCeph(uuid);
     const files = await this.listFiles(uuid);
-    return [...shared, ...files.filter((file) => !shared.some(({ name }) => name === file.name))];
+    return [...inCeph, ...files.filter((file) => !inCeph.some(({ name }) => name === file.name))];
   }
 
-  async #listShared(uuid: string): Promise<readonly VolumeSnapshot[]> {
+  async #listInCeph(uuid: string): Promise<readonly VolumeSnapshot[]> {
     const { machine, cephPools } = this.#options;
-    const listing = this.#ownSharedVolume(uuid)?.listSnapshots();
+    const listing = this.#ownCephVolume(uuid)?.listSnapshots();
     if (listing === undefined) return [];
-    const pool = sharedVolumeOf(machine(), getVmByUuid(machine(), uuid))?.pool;
+    const pool = cephVolumeOf(machine(), getVmByUuid(machine(), uuid))?.pool;
     const problem = pool === undefined ? null : cephPools.problem(pool);
     if (problem === null || (await settlesWithin(troubledPoolMs, listing))) return listing;
     throw new UserError("POOL_UNAVAILABLE", `pool ${pool} ${problem}`, {
@@ -111,14 +111,14 @@ export class Snapshots {
 
   /** Returns the store that has a snapshot of `list`. */
   async storeOf(uuid: string, name: string): Promise<VolumeStore> {
-    const shared = this.#ownSharedVolume(uuid);
-    const isShared = shared !== null && (await shared.listSnapshots()).some((one) => one.name === name);
-    return isShared ? shared : new FileVolume(this.#runs.of(uuid));
+    const inCeph = this.#ownCephVolume(uuid);
+    const isInCeph = inCeph !== null && (await inCeph.listSnapshots()).some((one) => one.name === name);
+    return isInCeph ? inCeph : new FileVolume(this.#runs.of(uuid));
   }
 
-  #ownSharedVolume(uuid: string): VolumeStore | null {
+  #ownCephVolume(uuid: string): VolumeStore | null {
     const volume = volumeOf(this.#runs.of(uuid));
-    return volume.isShared && getVmByUuid(this.#options.machine(), uuid)?.owner === this.#self ? volume : null;
+    return volume.isInCeph && getVmByUuid(this.#options.machine(), uuid)?.owner === this.#self ? volume : null;
   }
 
   /** Also while the VM runs. The copy ends when the client has gone. */
@@ -126,7 +126,7 @@ export class Snapshots {
     return this.#change(vm.uuid, "snapshot", client, async (grant, signal) => {
       const volume = volumeOf(this.#runs.of(vm.uuid));
       // A snapshot in Ceph is not copied through the view that hides deleted disks, so free their data first.
-      if (volume.isShared && grant.handle === undefined) await freeDeletedDisks(this.#options, this.#vms, vm);
+      if (volume.isInCeph && grant.handle === undefined) await freeDeletedDisks(this.#options, this.#vms, vm);
       const view = await this.#views.open(vm, grant);
       try {
         await volume.createSnapshot(name, view, { layout: layoutOf(vm.spec), onBytes, signal });
@@ -150,7 +150,7 @@ export class Snapshots {
       const volume = volumeOf(this.#runs.of(vm.uuid));
       // Files from the time before a volume became shared are read like those of another worker.
       const isOwn =
-        snapshot.node === this.#self && (await this.storeOf(vm.uuid, snapshot.name)).isShared === volume.isShared;
+        snapshot.node === this.#self && (await this.storeOf(vm.uuid, snapshot.name)).isInCeph === volume.isInCeph;
       const lend = <T>(use: (source: SnapshotSource) => Promise<T>): Promise<T> => remote.read(snapshot, signal, use);
       const source = isOwn ? snapshot.name : lend;
       const incomplete = await volume.rollBack({ ...replacement, snapshot: source, saved, onBytes, signal });
@@ -186,7 +186,7 @@ export class Snapshots {
     return this.#change(uuid, "restore", { user }, async (grant) => {
       const vm = await prepare();
       const volume = volumeOf(this.#runs.of(uuid));
-      if (volume.isShared === (arrived.kind === "file"))
+      if (volume.isInCeph === (arrived.kind === "file"))
         throw new UserError("CONFLICT", `VM ${vm.spec.name} has moved to another pool while its disks were sent`, {
           next: "Its disks were not replaced. Run the command again.",
         });
@@ -229,7 +229,7 @@ export class Snapshots {
     const store = await this.storeOf(uuid, name);
     await store.removeSnapshot(name, createdMs).catch(async (error: unknown) => {
       // If the cause is a read-only pool, throw that more helpful error.
-      if (!store.isShared && !(error instanceof UserError)) await confirmHome(this.#runs.of(uuid));
+      if (!store.isInCeph && !(error instanceof UserError)) await confirmHome(this.#runs.of(uuid));
       throw error;
     });
     await this.#onChange(uuid);

@@ -7,7 +7,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 
 import { getVmByUuid } from "../../../machine/state/query.ts";
-import { sharedVolumeOf } from "../../../machine/state/shared-volumes.ts";
+import { cephVolumeOf } from "../../../machine/state/ceph-volumes.ts";
 import { reportedElsewhere } from "../../../system/expected-errors.ts";
 import { probeTimeoutMs, tryWrite } from "../../../vm/ceph/ceph-probe.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
@@ -30,7 +30,7 @@ export class CephOutages {
   async outlast<T>(uuid: string, signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
     const { machine, cephPools } = this.#options;
     const vm = getVmByUuid(machine(), uuid);
-    const pool = sharedVolumeOf(machine(), vm)?.pool;
+    const pool = cephVolumeOf(machine(), vm)?.pool;
     if (pool === undefined) return attempt();
     const handle = this.#vms.handleOf(uuid);
     const isOver = (): boolean =>

@@ -7,9 +7,9 @@ import { join } from "node:path";
 import { UserError } from "../../../base/errors.ts";
 import { levelOf, localCephLevel } from "../../../machine/model/level.ts";
 import type { NodeId } from "../../../machine/model/records.ts";
-import type { SharedPoolSettings } from "../../../machine/model/disks/shared-pool-record.ts";
+import type { CephPoolSettings } from "../../../machine/model/disks/ceph-pool-record.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
-import { listSharedPools, sharedVolumeOf } from "../../../machine/state/shared-volumes.ts";
+import { listCephPools, cephVolumeOf } from "../../../machine/state/ceph-volumes.ts";
 import type { MachineState } from "../../../machine/state/state.ts";
 import { fallBack, logUnexpected, tryOr } from "../../../system/expected-errors.ts";
 import type { CephAccess } from "../../../vm/ceph/ceph-files.ts";
@@ -55,7 +55,7 @@ export class CephPools {
   /** Returns whether the Ceph that has the volume of this VM has a monitor or an OSD on this machine. */
   async servesHere(uuid: string): Promise<boolean> {
     const state = this.#options.machine();
-    const pool = sharedVolumeOf(state, getVmByUuid(state, uuid))?.pool;
+    const pool = cephVolumeOf(state, getVmByUuid(state, uuid))?.pool;
     return pool === undefined || hasServerHere(this.runner(pool));
   }
 
@@ -65,7 +65,7 @@ export class CephPools {
   }
 
   watch(name: string): CephWatch | undefined {
-    const row = this.#options.machine().sharedPools.get(name);
+    const row = this.#options.machine().cephPools.get(name);
     if (row === undefined) return undefined;
     const access = accessOf(row);
     const watch = this.#watches.get(name) ?? watchCeph(new CephRunner(join(this.#directory, name), access));
@@ -78,7 +78,7 @@ export class CephPools {
   maintain(onChange: () => void): void {
     const state = this.#options.machine();
     this.#forgetRemoved(state);
-    for (const { name } of listSharedPools(state)) {
+    for (const { name } of listCephPools(state)) {
       const watch = this.watch(name);
       if (watch === undefined || !state.workers.has(this.#options.self)) continue;
       const before = watch.problem;
@@ -102,10 +102,10 @@ export class CephPools {
   }
 
   /** Deletes the keys of removed pools, and once those that an earlier daemon has left. */
-  #forgetRemoved({ sharedPools }: MachineState): void {
+  #forgetRemoved({ cephPools }: MachineState): void {
     const names = this.#isSwept ? [...this.#watches.keys()] : this.#storedNames();
     this.#isSwept = true;
-    for (const name of names.filter((one) => !sharedPools.has(one))) {
+    for (const name of names.filter((one) => !cephPools.has(one))) {
       this.#watches.get(name)?.end();
       this.#watches.delete(name);
       this.#removeFiles(name);
@@ -123,7 +123,7 @@ export class CephPools {
   }
 }
 
-function accessOf({ name, cephPool, user, secretKey, config, fsid }: SharedPoolSettings): CephAccess {
+function accessOf({ name, cephPool, user, secretKey, config, fsid }: CephPoolSettings): CephAccess {
   return { name, cephPool, user, key: secretKey, config: { ...config, fsid } };
 }
 

@@ -94,7 +94,7 @@ export async function freeDeletedDisks({ self, runs, log }: Options, vms: LocalV
   const dir = runs.of(uuid);
   const volume = volumeOf(dir);
   if (!(await volume.exists())) return true;
-  if (volume.isShared) return !vms.hasJob(uuid, "start", "run") && volume.fit(spec).then(() => true);
+  if (volume.isInCeph) return !vms.hasJob(uuid, "start", "run") && volume.fit(spec).then(() => true);
   if (!(await hasDeletedData(dir, spec))) return true;
   // A damaged file stays as it is. The change would also hide that another program has written the file.
   if ((await (vm.owner === self ? vms.disks.findBeforeUse(uuid) : vms.disks.findInCopy(uuid))) !== null) return true;

@@ -74,13 +74,13 @@ export class DiskChecks {
    */
   async find(uuid: string, volume = this.#volumeOf(uuid)): Promise<Damage | null> {
     const damage = await this.#inspect(uuid, volume);
-    const isWritten = !volume.isShared && this.#users.isRunning(uuid) && this.stamps.isOwner(uuid);
+    const isWritten = !volume.isInCeph && this.#users.isRunning(uuid) && this.stamps.isOwner(uuid);
     return damage ?? (isWritten ? promiseOf(this.stamps.own.check(uuid)) : null);
   }
 
   async #inspect(uuid: string, volume: VolumeStore): Promise<Damage | null> {
     const damage = await volume.inspect(this.#users.isRunning(uuid));
-    if (damage !== null && !volume.isShared) await this.#handle(uuid, damage);
+    if (damage !== null && !volume.isInCeph) await this.#handle(uuid, damage);
     return damage;
   }
 
@@ -113,7 +113,7 @@ export class DiskChecks {
 
   /** Stamps a file that an operator has replaced or accepted. */
   async noteReplaced(uuid: string): Promise<void> {
-    if (!this.#volumeOf(uuid).isShared) await promiseOf(this.stamps.own.renew(uuid, "placed"));
+    if (!this.#volumeOf(uuid).isInCeph) await promiseOf(this.stamps.own.renew(uuid, "placed"));
   }
 
   async requireIntact(uuid: string, volume = this.#volumeOf(uuid)): Promise<void> {
@@ -122,7 +122,7 @@ export class DiskChecks {
     const name = getVmByUuid(this.#options.machine(), uuid)?.spec.name ?? "VM";
     throw new UserError(damage.kind === "missing" ? "NOT_FOUND" : "DISK_FAILED", damage.detail, {
       node: this.#options.self,
-      next: volume.isShared
+      next: volume.isInCeph
         ? "Check the storage of its pool. `blixard vm restore` creates a new VM from a backup."
         : `\`blixard vm restart ${name} --wait\` starts the VM from its replica, or says what is left.`,
     });
@@ -136,7 +136,7 @@ export class DiskChecks {
 
   /** Reports a read that has failed somewhere in the file. */
   async noteReadError(uuid: string, error: unknown): Promise<void> {
-    if (this.#volumeOf(uuid).isShared) return;
+    if (this.#volumeOf(uuid).isInCeph) return;
     if (error instanceof UserError && error.code === "DISK_FAILED" && (await this.find(uuid)) === null)
       await this.#tryReport(uuid, { kind: "unreadable", detail: error.message });
   }
@@ -162,7 +162,7 @@ export class DiskChecks {
 
   /** Like `find`, for a stopped VM that is about to start or move, after which its replica may be overwritten. */
   async findBeforeUse(uuid: string, volume = this.#volumeOf(uuid), withCopy = false): Promise<Damage | null> {
-    if (volume.isShared) return this.find(uuid, volume);
+    if (volume.isInCeph) return this.find(uuid, volume);
     const damage = (await this.#inspect(uuid, volume)) ?? (await this.#compareWithCopy(uuid));
     if (damage !== null) return damage;
     const { runs, machine, self } = this.#options;

@@ -17,10 +17,10 @@ import {
 import { mostStoredVolumes, presentPoolOf, storageOf } from "../../../machine/model/disks/pool-record.ts";
 import type { StoredVolume, WorkerPool } from "../../../machine/model/disks/pool-record.ts";
 import type { Name } from "../../../machine/model/records.ts";
-import type { SharedPoolRecord } from "../../../machine/model/disks/shared-pool-record.ts";
+import type { CephPoolRecord } from "../../../machine/model/disks/ceph-pool-record.ts";
 import { copyKey } from "../../../machine/model/disks/volume-record.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
-import { listSharedPools } from "../../../machine/state/shared-volumes.ts";
+import { listCephPools } from "../../../machine/state/ceph-volumes.ts";
 import { fallBack } from "../../../system/expected-errors.ts";
 import type { AddedPool, MachinePool, NewPool } from "../../../vm/pools/machine-pools.ts";
 import { type PoolSpace, spaceAt } from "../../../vm/pools/pool-directory.ts";
@@ -166,7 +166,7 @@ export class PoolDuty {
       const stored = await this.#review();
       const pools = [
         ...this.#options.pools.all.map((pool) => this.#described(pool)),
-        ...listSharedPools(machine()).flatMap((pool) => this.#describedCeph(pool) ?? []),
+        ...listCephPools(machine()).flatMap((pool) => this.#describedCeph(pool) ?? []),
         ...(await this.#fillingDefault()),
       ];
       if (stored.length === 0 && isSamePools(machine().workers.get(node)?.pools, pools)) return;
@@ -177,7 +177,7 @@ export class PoolDuty {
   /** Begins the moves that are due. Returns the files that are in another pool than the state says. */
   async #review(): Promise<readonly StoredVolume[]> {
     const { runs } = this.#options;
-    this.#mover.maintainShared();
+    this.#mover.maintainCeph();
     const stored: StoredVolume[] = [];
     const uuids = (this.#hasPools() ? await runs.list() : []).map(uuidOf);
     void this.descriptions.review(uuids);
@@ -192,7 +192,7 @@ export class PoolDuty {
 
   #hasPools(): boolean {
     const { pools, machine } = this.#options;
-    return pools.all.length > 0 || machine().sharedPools.size > 0;
+    return pools.all.length > 0 || machine().cephPools.size > 0;
   }
 
   #recordedPool(uuid: string): Name | undefined {
@@ -214,7 +214,7 @@ export class PoolDuty {
   }
 
   /** Like `#described`. */
-  #describedCeph({ name, cephPool, sizeMib }: SharedPoolRecord): WorkerPool | undefined {
+  #describedCeph({ name, cephPool, sizeMib }: CephPoolRecord): WorkerPool | undefined {
     const { problem, space = null } = this.#options.cephPools.watch(name) ?? {};
     if (problem === undefined) return this.#reported(name)?.kind === "ceph" ? this.#reported(name) : undefined;
     const sizes = { sizeMib, snapshotMib: 0, ...this.#spaceToReport(name, space) };

@@ -11,16 +11,16 @@ import { defaultPool, storageOf } from "../../../machine/model/disks/pool-record
 import type { Name, VmRecord } from "../../../machine/model/records.ts";
 import { hasVolume, isVolumeAtRest } from "../../../machine/model/disks/volume-record.ts";
 import { getVmByUuid, listVms, secondCopyOf } from "../../../machine/state/query.ts";
-import { wantsSharedPool } from "../../../machine/state/shared-volumes.ts";
+import { wantsCephPool } from "../../../machine/state/ceph-volumes.ts";
 import { endRelocation, isRelocating, relocateVolume } from "../../../vm/pools/volume-relocation.ts";
 import { CopyServer } from "../../../vm/qemu/replicas/copy-server.ts";
 import { confirmHome, hasOwnVolume, poolOf } from "../../../vm/volumes/volume-directory.ts";
 import { monotonicClock } from "../../host/clocks.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import type { LocalVms } from "../local-vms.ts";
-import { SharedMove, type SharedMoveOptions } from "../ceph/shared-move.ts";
+import { CephMove, type CephMoveOptions } from "../ceph/ceph-move.ts";
 
-type Options = SharedMoveOptions & Pick<ExecutorOptions, "pools">;
+type Options = CephMoveOptions & Pick<ExecutorOptions, "pools">;
 
 const pollMs = 500;
 const retry = { firstMs: 10_000, lastMs: 600_000 };
@@ -30,7 +30,7 @@ const mostInBackground = 2;
 export class VolumeMover {
   readonly #options: Options;
   readonly #vms: LocalVms;
-  readonly #shared: SharedMove;
+  readonly #cephMove: CephMove;
   readonly #onMoved: (uuid: string) => Promise<unknown>;
   readonly #moves = new Map<string, Promise<void>>();
   /** Why the last move of a VM has failed, and the request that it was for. */
@@ -39,13 +39,13 @@ export class VolumeMover {
   readonly #doing = new Map<string, string>();
   readonly #stopped = new AbortController();
   /** The uuids of the own VMs whose shared volumes should be in another pool. Null until they are searched again. */
-  #leavingShared: readonly string[] | null = null;
+  #leavingCeph: readonly string[] | null = null;
 
   /** `onMoved` resolves when the cluster has been told where the files are, or cannot be told now. */
   constructor(options: Options, vms: LocalVms, onMoved: (uuid: string) => Promise<unknown>) {
     this.#options = options;
     this.#vms = vms;
-    this.#shared = new SharedMove(options);
+    this.#cephMove = new CephMove(options);
     this.#onMoved = onMoved;
   }
 
@@ -74,7 +74,7 @@ export class VolumeMover {
   /** Must be called periodically for each directory. Begins a move that is due, or completes an interrupted one. */
   maintain(uuid: string): void {
     const pool = this.#targetOf(uuid);
-    const needsRest = pool !== undefined || this.#shared.isUnsettled(uuid);
+    const needsRest = pool !== undefined || this.#cephMove.isUnsettled(uuid);
     const isDue = (needsRest && this.#isIdle(uuid)) || isRelocating(this.#options.runs.of(uuid));
     if (isDue && this.#moves.size < mostInBackground && !this.#pauses.isPaused(this.#requestOf(uuid), monotonicClock()))
       void this.#move(uuid);
@@ -82,17 +82,17 @@ export class VolumeMover {
 
   /** Must be called when VMs have changed in the state. */
   wake(): void {
-    this.#leavingShared = null;
+    this.#leavingCeph = null;
   }
 
   /** Must be called periodically. Like `maintain`, for shared volumes, whose VMs may have no directory here. */
-  maintainShared(): void {
+  maintainCeph(): void {
     const { machine, self } = this.#options;
-    if (machine().sharedPools.size === 0) return;
-    this.#leavingShared ??= listVms(machine(), self)
+    if (machine().cephPools.size === 0) return;
+    this.#leavingCeph ??= listVms(machine(), self)
       .filter(({ disk, storedIn }) => disk === "shared" && storedIn !== undefined)
       .map(({ uuid }) => uuid);
-    for (const uuid of this.#leavingShared) this.maintain(uuid);
+    for (const uuid of this.#leavingCeph) this.maintain(uuid);
   }
 
   /** Throws while a move to another pool is due. Call it before a resync, whose link would prevent that move. */
@@ -117,7 +117,7 @@ export class VolumeMover {
       if (this.#leavesPool(uuid)) return { kind: "unreadable", detail: problem.message };
       await delay(pollMs, undefined, { signal: over });
     }
-    if (this.#targetOf(uuid) !== undefined || this.#shared.isUnsettled(uuid))
+    if (this.#targetOf(uuid) !== undefined || this.#cephMove.isUnsettled(uuid))
       await Promise.race([this.#move(uuid), once(over, "abort")]);
     return undefined;
   }
@@ -135,7 +135,7 @@ export class VolumeMover {
     const { machine, self } = this.#options;
     const vm = getVmByUuid(machine(), uuid);
     if (vm === undefined || vm.desired === "deleted" || vm.migration !== undefined) return undefined;
-    if (this.#involvesSharedPool(vm)) {
+    if (this.#involvesCephPool(vm)) {
       const isHurried = vm.storedIn?.failedOver === vm.generation && vm.desired !== "stopped";
       return vm.owner === self && vm.storedIn !== undefined && !isHurried ? storageOf(vm.spec) : undefined;
     }
@@ -145,8 +145,8 @@ export class VolumeMover {
     return (this.poolOf(uuid) ?? pool) === pool ? undefined : pool;
   }
 
-  #involvesSharedPool({ disk, spec }: VmRecord): boolean {
-    return disk === "shared" || wantsSharedPool(this.#options.machine(), spec);
+  #involvesCephPool({ disk, spec }: VmRecord): boolean {
+    return disk === "shared" || wantsCephPool(this.#options.machine(), spec);
   }
 
   /** Returns the key of a move for the retry pause. A new target pool or a start of the VM is thus tried at once. */
@@ -177,7 +177,7 @@ export class VolumeMover {
       // What an interrupted move has left is used by no job, so a guest may run meanwhile.
       await endRelocation(runs.of(uuid));
       if (this.#vms.launched().includes(uuid)) return;
-      await this.#shared.settle(uuid);
+      await this.#cephMove.settle(uuid);
       if (pool === undefined) return;
       await this.#vms.asJob(uuid, "relocate", ({ cancelled, noteProgress }) =>
         this.#relocate(uuid, pool, cancelled, noteProgress),
@@ -219,7 +219,7 @@ export class VolumeMover {
       else if (vm?.disk !== "shared" && (await this.#vms.disks.findInCopy(uuid)) !== null)
         throw new UserError("DISK_FAILED", "it is damaged");
       const signal = AbortSignal.any([cancelled, outdated.signal, this.#stopped.signal]);
-      if (vm !== undefined && this.#involvesSharedPool(vm)) await this.#shared.move(vm, pool, { onBytes, signal });
+      if (vm !== undefined && this.#involvesCephPool(vm)) await this.#cephMove.move(vm, pool, { onBytes, signal });
       else await relocateVolume(dir, runs.of(uuid, pool).pools?.wanted() ?? null, { onBytes, signal });
     } finally {
       clearInterval(timer);

@@ -11,7 +11,7 @@ import type { DiskFault } from "../../../machine/model/disks/volume-record.ts";
 import { ignore, isError, logUnexpected } from "../../../system/expected-errors.ts";
 import type { RunDir } from "../../driver.ts";
 import type { GuestPause } from "../guest-pause.ts";
-import { usesSharedVolume } from "./qemu-admission.ts";
+import { usesCephVolume } from "./qemu-admission.ts";
 import { type Qmp, QmpError } from "../qmp-commands.ts";
 import { volumeDirectory } from "../../volumes/volume-directory.ts";
 
@@ -104,7 +104,7 @@ export class DiskErrors {
     const trouble = this.#trouble;
     trouble.lastMs = nowMs;
     // Local free space is irrelevant for a volume in Ceph, and it has no replica that could take over.
-    if (usesSharedVolume(this.#dir)) {
+    if (usesCephVolume(this.#dir)) {
       this.#reason = "Ceph has refused to read or write its disk, and its worker tries again";
       return false;
     }

@@ -35,7 +35,7 @@ export function awaitAdmission(dir: RunDir, connections: number): Promise<void> 
 }
 
 /** Whether the last QEMU of this directory was started on a shared volume. */
-export function usesSharedVolume(dir: RunDir): boolean {
+export function usesCephVolume(dir: RunDir): boolean {
   return existsSync(join(dir.path, files.awaited));
 }
 

@@ -17,7 +17,7 @@ import {
 import type { RunDir, WaitingDisks } from "../../driver.ts";
 import { blockNodes, rangesIn } from "./block-nodes.ts";
 import { FileGrowth } from "./file-growth.ts";
-import { usesSharedVolume } from "./qemu-admission.ts";
+import { usesCephVolume } from "./qemu-admission.ts";
 import {
   type Bus,
   devicePrefix,
@@ -34,7 +34,7 @@ import {
 import type { Qmp } from "../qmp-commands.ts";
 import type { VmDisk } from "../../../machine/model/records.ts";
 import type { QemuLink } from "../replicas/qemu-link.ts";
-import { SharedGrowth } from "./shared-growth.ts";
+import { CephGrowth } from "./ceph-growth.ts";
 import { bypassNodes, growingNode, type GrowingVolume } from "./growing-volume.ts";
 
 const mebibyte = 1024 * 1024;
@@ -68,7 +68,7 @@ export class QemuDisks {
     this.#beforeBypass = beforeBypass;
     this.#link = link;
     this.#qmp = qmp.withLimit(Infinity);
-    this.#volume = usesSharedVolume(dir) ? new SharedGrowth(this.#qmp) : new FileGrowth(dir, this.#qmp);
+    this.#volume = usesCephVolume(dir) ? new CephGrowth(this.#qmp) : new FileGrowth(dir, this.#qmp);
   }
 
   /** See `VmHandle.fitDisks`. */

@@ -7,7 +7,7 @@ import { markEqual, markResting } from "../../replicas/equal-mark.ts";
 import { presentBoot } from "../../present-boot.ts";
 import { readExit, readIdentity, readJson } from "../../run-directory.ts";
 import { mayDiffer } from "./link-events.ts";
-import { usesSharedVolume } from "../disks/qemu-admission.ts";
+import { usesCephVolume } from "../disks/qemu-admission.ts";
 import { linkDirectory } from "./qemu-link.ts";
 import { endTpm } from "../tpm.ts";
 import { type LogTail, readTail } from "../../log-tail.ts";
@@ -22,7 +22,7 @@ export async function endLink(dir: RunDir): Promise<void> {
   const linked = (await readJson(own, "linked.json")) ?? {};
   const { since } = linked;
   await rm(own.path, { recursive: true, force: true });
-  const isOwn = async (): Promise<boolean> => !usesSharedVolume(dir) && (await eventsOfOrderlyEnd(dir)) !== null;
+  const isOwn = async (): Promise<boolean> => !usesCephVolume(dir) && (await eventsOfOrderlyEnd(dir)) !== null;
   const hasChanged = await endTpm(dir, isOwn);
   if (typeof since !== "number") return;
   const events = hasChanged ? null : await eventsOfOrderlyEnd(dir);

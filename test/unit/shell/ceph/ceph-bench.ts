@@ -7,7 +7,7 @@ import { run, type Task } from "../../../../src/shell/task.ts";
 import { type CephWay, imagePort } from "../../../../src/sim/node/ceph-port.ts";
 import { Ceph, type Client, type Image } from "../../../../src/sim/world/ceph.ts";
 import { Chance } from "../../../../src/sim/world/chance.ts";
-import { big, SharedCluster } from "../../machine/decisions/shared-cluster.ts";
+import { big, CephCluster } from "../../machine/decisions/ceph-cluster.ts";
 
 export function siteAt(ceph: ImagePort, state: MachineState, image: string): ImageSite {
   return {
@@ -78,7 +78,7 @@ export class Job<Value> implements CephWay {
 export interface Daemon {
   readonly self: string;
   readonly epoch: number;
-  readonly cluster: SharedCluster;
+  readonly cluster: CephCluster;
   readonly awaitedRenewals: Map<string, number>;
 }
 
@@ -86,7 +86,7 @@ export class CephBench {
   readonly time = { nowMs: 1_000_000 };
   readonly ceph = new Ceph(this.time, new Chance(1), () => {});
   /** `db` is stopped on n1. */
-  readonly cluster = SharedCluster.withStoppedVm();
+  readonly cluster = CephCluster.withStoppedVm();
   readonly image: Image;
 
   constructor() {

@@ -16,14 +16,14 @@ import { surveyImage } from "../../../../src/shell/ceph/image-survey.ts";
 import { parsePoolNotes } from "../../../../src/shell/ceph/pool-notes.ts";
 import type { Task } from "../../../../src/shell/task.ts";
 import { Chance } from "../../../../src/sim/world/chance.ts";
-import { SharedCluster } from "../../machine/decisions/shared-cluster.ts";
+import { CephCluster } from "../../machine/decisions/ceph-cluster.ts";
 import { atEachStep, CephBench, type Daemon } from "./ceph-bench.ts";
 
 const displaced = /another cluster.* has confirmed pool big last/;
 
 class TwoClusters extends CephBench {
   readonly former = this.daemon();
-  readonly restored = this.daemon("n1", 2, SharedCluster.withStoppedVm());
+  readonly restored = this.daemon("n1", 2, CephCluster.withStoppedVm());
 
   confirm(daemon: Daemon, wallMs = this.time.nowMs): void {
     this.begin(daemon, ({ ceph, epoch }) => claimPool(ceph.pool, epoch, wallMs)).finish();

@@ -12,7 +12,7 @@ import { layoutIn, layoutKeys } from "../../../../src/shell/ceph/image-notes.ts"
 import { surveyImage } from "../../../../src/shell/ceph/image-survey.ts";
 import { Chance } from "../../../../src/sim/world/chance.ts";
 import { mebibyte, sized, withDisk, withLarger, withoutDisk } from "../../../conformance/vm/volume-steps.ts";
-import { big, createDb, db, SharedCluster } from "../../machine/decisions/shared-cluster.ts";
+import { big, createDb, db, CephCluster } from "../../machine/decisions/ceph-cluster.ts";
 import { MachineLog } from "../../machine/machine-log.ts";
 import { atEachStep, CephBench } from "./ceph-bench.ts";
 
@@ -94,7 +94,7 @@ describe("an image of 0.4.0", () => {
   });
 
   test("cannot be made to look right by a change of the disks", () => {
-    const cluster = SharedCluster.withStoppedVm();
+    const cluster = CephCluster.withStoppedVm();
     const changes: readonly Command[] = [
       { kind: "volume-grow", name: db, diskMib: 70 },
       { kind: "volume-add", name: db, disk: { name: "data", diskMib: 8 } },
@@ -115,7 +115,7 @@ describe("an image of 0.4.0", () => {
 });
 
 test("the log takes the disks of the image only from the owner, and only for the VM that it has compared", () => {
-  const cluster = new SharedCluster(MachineLog.started(8));
+  const cluster = new CephCluster(MachineLog.started(8));
   const { log } = cluster;
   log.accept(createDb({ start: false }));
   cluster.use(cluster.draft());

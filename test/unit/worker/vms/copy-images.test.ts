@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import { takeoverLevel } from "../../../../src/machine/model/level.ts";
-import { createDb, pools, reportedPool, SharedCluster } from "../../machine/decisions/shared-cluster.ts";
+import { createDb, pools, reportedPool, CephCluster } from "../../machine/decisions/ceph-cluster.ts";
 import { create, name, uuidFor, worker } from "../../machine/machine-log.ts";
 import { Scenario } from "./scenario.ts";
 
@@ -28,7 +28,7 @@ test("the worker of a copy fetches the image once for all VMs, with growing paus
 
 test("a worker fetches the kernel of a VM in Ceph as soon as it reaches the pool", () => {
   const run = new Scenario("n2", 7);
-  const cluster = new SharedCluster(run.log);
+  const cluster = new CephCluster(run.log);
   run.deferred.add("keep-image");
   run.ask({ kind: "image-add", ...image, manifest: { kernel: blob, initrd: blob }, node: "n1" });
   run.ask(createDb({ image: image.name }));

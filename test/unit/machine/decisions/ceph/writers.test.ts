@@ -2,14 +2,14 @@
 
 import { expect, test } from "vitest";
 import type { Command } from "../../../../../src/machine/model/commands.ts";
-import { db, SharedCluster, uuid } from "../shared-cluster.ts";
+import { db, CephCluster, uuid } from "../ceph-cluster.ts";
 
-const ended = ({ volume: { image } }: SharedCluster, node: string, address: string): Command => {
+const ended = ({ volume: { image } }: CephCluster, node: string, address: string): Command => {
   return { kind: "writer-end", image, node, addresses: [address] };
 };
 
 test("only the owner fences and is admitted", () => {
-  const cluster = SharedCluster.withStoppedVm();
+  const cluster = CephCluster.withStoppedVm();
   const { log, volume } = cluster;
   expect(log.refuse({ kind: "writer-fence", image: volume.image, node: "n2", addresses: [] })).toContain("may not");
   expect(log.refuse(cluster.admission("n2", "b:0/1", volume.turn))).toContain("n2 may not write");
@@ -17,7 +17,7 @@ test("only the owner fences and is admitted", () => {
 });
 
 test("a new owner is admitted only after the former writer is fenced", () => {
-  const cluster = SharedCluster.withRunningVm();
+  const cluster = CephCluster.withRunningVm();
   const { log } = cluster;
   const owner = cluster.failOver();
   expect(log.refuse(cluster.admission(owner, "b:0/1", cluster.fence(owner)))).toContain("a:0/1 may still write");
@@ -32,7 +32,7 @@ test("a new owner is admitted only after the former writer is fenced", () => {
 });
 
 test("only its own worker reports the end of a writer, also when it has lost the VM", () => {
-  const cluster = SharedCluster.withRunningVm();
+  const cluster = CephCluster.withRunningVm();
   const owner = cluster.failOver();
   expect(cluster.log.accept(ended(cluster, owner, "a:0/1"))).toEqual({ changed: false });
   cluster.log.accept(ended(cluster, "n1", "a:0/1"));
@@ -40,7 +40,7 @@ test("only its own worker reports the end of a writer, also when it has lost the
 });
 
 test("an admission that comes after a newer turn is refused, also if the VM has returned", () => {
-  const cluster = SharedCluster.withStoppedVm();
+  const cluster = CephCluster.withStoppedVm();
   const late = cluster.admission("n1", "a:0/1", cluster.fence("n1"));
   cluster.migrate("n2");
   cluster.log.accept(cluster.admission("n2", "b:0/1", cluster.fence("n2"), false));
@@ -50,7 +50,7 @@ test("an admission that comes after a newer turn is refused, also if the VM has 
 });
 
 test("a turn has one process at a time, and a guest ends it", () => {
-  const cluster = SharedCluster.withStoppedVm();
+  const cluster = CephCluster.withStoppedVm();
   const { log } = cluster;
   const fencingEpoch = cluster.fence("n1");
   log.accept(cluster.admission("n1", "a:0/1", fencingEpoch, false));
@@ -70,7 +70,7 @@ test("a turn has one process at a time, and a guest ends it", () => {
 });
 
 test("the target of a live migration is admitted beside its source, and only then gets the VM", () => {
-  const cluster = SharedCluster.withRunningVm();
+  const cluster = CephCluster.withRunningVm();
   const { log } = cluster;
   const { image } = cluster.volume;
   const carry = (to: string): Command => {
@@ -101,7 +101,7 @@ test("the target of a live migration is admitted beside its source, and only the
 });
 
 test("no guest starts while a replacement is open, and only the present turn closes it", () => {
-  const cluster = SharedCluster.withStoppedVm();
+  const cluster = CephCluster.withStoppedVm();
   const { log } = cluster;
   const about = { image: cluster.volume.image, node: "n1", turn: cluster.fence("n1") };
   log.accept({ kind: "shared-replace", ...about, snapshot: "before-1" });
@@ -117,7 +117,7 @@ test("no guest starts while a replacement is open, and only the present turn clo
 });
 
 test("the row keeps only the latest fenced writers, and none of a removed worker", () => {
-  const cluster = SharedCluster.withStoppedVm();
+  const cluster = CephCluster.withStoppedVm();
   for (let nonce = 1; nonce <= 100; nonce += 1)
     cluster.log.accept(cluster.admission("n1", `a:0/${nonce}`, cluster.fence("n1", [`a:0/${nonce - 1}`])));
   expect(cluster.volume.writers).toHaveLength(65);

@@ -22,7 +22,7 @@ test("the last report about a pool stands until a new daemon has checked it", as
       machine: () => log.state,
       requests: { execute: async ({ command }: { command: Command }) => log.accept(command) },
     };
-    const mover = { maintainShared: () => undefined };
+    const mover = { maintainCeph: () => undefined };
     const duty = new PoolDuty(options as never, mover as never, { usedMib: () => new Map() } as never, {} as never);
     const problems = () => (log.state.workers.get("n1")?.pools ?? []).map(({ problem }) => problem ?? "none");
     const before = await duty.report().then(problems);

@@ -18,7 +18,7 @@ const mebibyte = 1024 * 1024;
 /** The guest stands still while QEMU frees one piece. */
 const freedMib = 64;
 
-export class SharedGrowth implements GrowingVolume {
+export class CephGrowth implements GrowingVolume {
   readonly #qmp: Qmp;
 
   constructor(qmp: Qmp) {

@@ -17,9 +17,9 @@ import {
 import { type Shape, shape } from "../check-value.ts";
 import type { Name } from "../names.ts";
 
-export const mostSharedPools = 16;
+export const mostCephPools = 16;
 
-export interface SharedPoolSettings {
+export interface CephPoolSettings {
   readonly name: Name;
   /** The id of the Ceph cluster. */
   readonly fsid: string;
@@ -35,14 +35,14 @@ export interface SharedPoolSettings {
   readonly sizeMib: number;
 }
 
-export interface SharedPoolRecord extends SharedPoolSettings {
+export interface CephPoolRecord extends CephPoolSettings {
   /** Set by a recovery, which may be a trial beside the living cluster. Nothing in Ceph may be changed meanwhile. */
   readonly isUnconfirmed?: true;
 }
 
-export type SharedPoolCommand =
+export type CephPoolCommand =
   /** Adds a pool, or changes its key, its configuration or its size. */
-  | ({ readonly kind: "pool-set" } & SharedPoolSettings)
+  | ({ readonly kind: "pool-set" } & CephPoolSettings)
   /** With `leavesImages`, the images of deleted VMs that could not be deleted stay in Ceph. */
   | { readonly kind: "pool-remove"; readonly name: Name; readonly leavesImages?: true }
   /** An admin says that the machines of the former cluster are off. */
@@ -56,7 +56,7 @@ const isConfig: Check = (value) => {
   return isListOf(isSettingName, 64)(Object.keys(value)) ?? isListOf(isSettingValue, 64)(Object.values(value));
 };
 
-export const sharedPoolShapes: readonly (readonly [SharedPoolCommand["kind"], Shape])[] = [
+export const cephPoolShapes: readonly (readonly [CephPoolCommand["kind"], Shape])[] = [
   [
     "pool-set",
     shape({
@@ -74,6 +74,6 @@ export const sharedPoolShapes: readonly (readonly [SharedPoolCommand["kind"], Sh
   ["pool-confirm", shape({ kind: isMessage, name: isName })],
 ];
 
-export function isSharedPoolCommand(command: { readonly kind: string }): command is SharedPoolCommand {
-  return sharedPoolShapes.some(([kind]) => kind === command.kind);
+export function isCephPoolCommand(command: { readonly kind: string }): command is CephPoolCommand {
+  return cephPoolShapes.some(([kind]) => kind === command.kind);
 }

@@ -1,22 +1,22 @@
 /** The steps of a worker for volumes in Ceph (row D7). */
 
 import { describe, expect, test } from "vitest";
-import type { ImageSurvey } from "../../../../src/machine/model/disks/shared-volume-record.ts";
+import type { ImageSurvey } from "../../../../src/machine/model/disks/ceph-volume-record.ts";
 import type { FoundVm, WriterAsk } from "../../../../src/worker/vms/event.ts";
-import { big, createDb, db, SharedCluster, uuid } from "../../machine/decisions/shared-cluster.ts";
+import { big, createDb, db, CephCluster, uuid } from "../../machine/decisions/ceph-cluster.ts";
 import { create } from "../../machine/machine-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
 const down = "pool big does not answer";
 
-class SharedScenario extends Scenario {
-  readonly cluster: SharedCluster;
+class CephScenario extends Scenario {
+  readonly cluster: CephCluster;
   lastLines: readonly string[] = [];
   #lastAsk = 0;
 
   constructor(self = "n1", level = 7) {
     super(self, level);
-    this.cluster = new SharedCluster(this.log);
+    this.cluster = new CephCluster(this.log);
     this.results.set("find-writers", ["own:0/1"]);
     this.results.set("confirm-end", []);
     this.results.set("read-notes", { addresses: [] });
@@ -61,7 +61,7 @@ const requests = (lines: readonly string[]): readonly string[] => lines.filter((
 
 describe("a start", () => {
   test("commits the row before the image is made, and the address before the guest runs", () => {
-    const scenario = new SharedScenario();
+    const scenario = new CephScenario();
     const lines = scenario.ask(createDb());
     expect(lines.slice(0, lines.indexOf("resume") + 1)).toEqual([
       "await-pool",
@@ -83,7 +83,7 @@ describe("a start", () => {
   });
 
   test("after a failover launches nothing before Ceph has confirmed the fence, and waits with the reason", () => {
-    const scenario = new SharedScenario("n2").withGuestOnN1();
+    const scenario = new CephScenario("n2").withGuestOnN1();
     scenario.cluster.failOver();
     scenario.deferred.add("fence-writers");
     scenario.changed();
@@ -102,7 +102,7 @@ describe("a start", () => {
   });
 
   test("that waits for Ceph does not delay a stop", () => {
-    const scenario = new SharedScenario("n2").withGuestOnN1();
+    const scenario = new CephScenario("n2").withGuestOnN1();
     scenario.cluster.failOver();
     scenario.deferred.add("fence-writers");
     scenario.changed();
@@ -112,7 +112,7 @@ describe("a start", () => {
   test.each(["await-pool", "read-notes", "check-volume", "launch", "let-write"] as const)(
     "does not fail with %s",
     (kind) => {
-      const scenario = new SharedScenario().withVolume();
+      const scenario = new CephScenario().withVolume();
       scenario.deferred.add(kind);
       scenario.start();
       expect(scenario.fail(kind, down, "POOL_UNAVAILABLE")).not.toContain("resume");
@@ -124,7 +124,7 @@ describe("a start", () => {
   );
 
   test.each(["NO_LEADER", "NO_QUORUM"] as const)("does not fail with %s while it compares the image", (code) => {
-    const scenario = new SharedScenario().withVolume();
+    const scenario = new CephScenario().withVolume();
     scenario.deferred.add("check-volume");
     scenario.start();
     scenario.fail("check-volume", "no leader answers", code);
@@ -132,27 +132,27 @@ describe("a start", () => {
   });
 
   test("fails for a cause that is not Ceph, and drops the image that it has begun", () => {
-    const scenario = new SharedScenario();
+    const scenario = new CephScenario();
     scenario.deferred.add("make-volume");
     scenario.ask(createDb());
     expect(scenario.fail("make-volume", "the image is damaged")).toContain("delete-image");
     expect(scenario.cluster.vm).toMatchObject({ observed: "failed", disk: "absent" });
-    expect(scenario.log.state.sharedVolumes.size).toBe(0);
+    expect(scenario.log.state.cephVolumes.size).toBe(0);
   });
 
   test("makes no further images while those of its former attempts cannot be deleted", () => {
-    const scenario = new SharedScenario();
+    const scenario = new CephScenario();
     scenario.deferred.add("make-volume").add("delete-image");
     scenario.ask(createDb());
     for (let attempt = 0; attempt < 5; attempt += 1) {
       scenario.fail("make-volume", down, "POOL_UNAVAILABLE");
       scenario.pass(10_000);
     }
-    expect([scenario.log.state.sharedVolumes.size, scenario.worker.poolWaits.get(uuid)]).toEqual([2, down]);
+    expect([scenario.log.state.cephVolumes.size, scenario.worker.poolWaits.get(uuid)]).toEqual([2, down]);
   });
 
   test("ends a process whose address is in doubt, and tries again", () => {
-    const scenario = new SharedScenario().withVolume();
+    const scenario = new CephScenario().withVolume();
     scenario.deferred.add("find-writers");
     scenario.start();
     const lines = scenario.fail("find-writers", "two clients have appeared");
@@ -163,7 +163,7 @@ describe("a start", () => {
   });
 
   test("of a worker that was frozen before the admission lets nothing write", () => {
-    const scenario = new SharedScenario().withVolume();
+    const scenario = new CephScenario().withVolume();
     scenario.deferred.add("find-writers");
     scenario.start();
     scenario.cluster.failOver();
@@ -173,7 +173,7 @@ describe("a start", () => {
   });
 
   test("waits while a replacement is open", () => {
-    const scenario = new SharedScenario().withVolume();
+    const scenario = new CephScenario().withVolume();
     const { image, turn } = scenario.cluster.volume;
     scenario.log.accept({ kind: "shared-replace", image, node: "n1", turn, snapshot: "before-1" });
     expect(scenario.start()).not.toContain("launch");
@@ -181,7 +181,7 @@ describe("a start", () => {
   });
 
   test("from local files first drops the copy in Ceph that a late entry could put in their place", () => {
-    const scenario = new SharedScenario();
+    const scenario = new CephScenario();
     const { log, cluster } = scenario;
     log.accept(create("db", { node: "n1", driver: "qemu", diskMib: 60, start: false }));
     log.accept({ kind: "volume-made", name: db, uuid, node: "n1", made: true });
@@ -192,7 +192,7 @@ describe("a start", () => {
   });
 
   test("after a move into Ceph first deletes the former files", () => {
-    const scenario = new SharedScenario();
+    const scenario = new CephScenario();
     const { log, cluster } = scenario;
     log.accept(create("db", { node: "n1", driver: "qemu", diskMib: 60, start: false }));
     log.accept({ kind: "volume-made", name: db, uuid, node: "n1", made: true });
@@ -205,7 +205,7 @@ describe("a start", () => {
 
 describe("a daemon that finds a held process", () => {
   test("ends it if its address was not committed", () => {
-    const scenario = new SharedScenario().withVolume();
+    const scenario = new CephScenario().withVolume();
     scenario.deferred.add("find-writers");
     scenario.start();
     scenario.deferred.clear();
@@ -216,7 +216,7 @@ describe("a daemon that finds a held process", () => {
   });
 
   test("lets it run if its address was committed", () => {
-    const scenario = new SharedScenario().withVolume();
+    const scenario = new CephScenario().withVolume();
     scenario.deferred.add("let-write");
     scenario.start();
     scenario.deferred.clear();
@@ -226,7 +226,7 @@ describe("a daemon that finds a held process", () => {
   });
 
   test("stops it without asking its guest", () => {
-    const scenario = new SharedScenario().withVolume();
+    const scenario = new CephScenario().withVolume();
     scenario.log.accept({ kind: "vm-start", name: db });
     scenario.log.accept({ kind: "vm-stop", name: db, force: false });
     expect(scenario.restart("db", paused)).toContain("stop by force");
@@ -234,8 +234,8 @@ describe("a daemon that finds a held process", () => {
 });
 
 describe("the end of a writer", () => {
-  function running(): SharedScenario {
-    const scenario = new SharedScenario().withVolume();
+  function running(): CephScenario {
+    const scenario = new CephScenario().withVolume();
     scenario.start();
     return scenario;
   }
@@ -266,7 +266,7 @@ describe("the end of a writer", () => {
   });
 
   test("on a lost worker is enforced by a fence, also if the VM is not to run", () => {
-    const scenario = new SharedScenario("n2").withGuestOnN1();
+    const scenario = new CephScenario("n2").withGuestOnN1();
     scenario.log.accept({ kind: "vm-stop", name: db, force: false });
     scenario.cluster.failOver();
     expect(scenario.changed()).toEqual(fence);
@@ -287,7 +287,7 @@ describe("the end of a writer", () => {
 
 describe("the target of a live migration", () => {
   test("is admitted before the memory comes, and fences the source only if that is lost", () => {
-    const scenario = new SharedScenario("n2").withGuestOnN1();
+    const scenario = new CephScenario("n2").withGuestOnN1();
     const lines = requests(scenario.ask({ kind: "vm-carry", name: db, to: "n2", disk: true }));
     expect(lines.slice(0, 9)).toEqual([
       "read-notes",
@@ -305,7 +305,7 @@ describe("the target of a live migration", () => {
   });
 
   test("gives up if it cannot be admitted, and the VM stays", () => {
-    const scenario = new SharedScenario("n2").withGuestOnN1();
+    const scenario = new CephScenario("n2").withGuestOnN1();
     scenario.deferred.add("let-write");
     scenario.ask({ kind: "vm-carry", name: db, to: "n2", disk: true });
     expect(scenario.fail("let-write", down, "POOL_UNAVAILABLE")).not.toContain("fetch-memory");
@@ -319,27 +319,27 @@ describe("an image", () => {
     ["n2", ["read-notes", ...fence, "trace DeleteImage", "delete-image", "submit shared-deleted"]],
     ["n3", []],
   ])("of a lost worker is fenced and deleted by the first other one: %s", (self, lines) => {
-    const scenario = new SharedScenario(self).withGuestOnN1();
+    const scenario = new CephScenario(self).withGuestOnN1();
     expect(scenario.ask({ kind: "vm-delete", name: db })).toEqual([]);
     scenario.cluster.expire("n1");
     expect(scenario.ask(scenario.cluster.reassignment())).toEqual(lines);
   });
 
   test("that Ceph's trash protects stays listed, and is tried again only after an hour", () => {
-    const scenario = new SharedScenario();
+    const scenario = new CephScenario();
     scenario.deferred.add("delete-image");
     scenario.log.accept({ kind: "shared-draft", uuid: "a", pool: big, node: "n1", diskMib: 1 });
     scenario.changed();
     scenario.fail("delete-image", "Ceph protects the image in its trash", "WRONG_STATE");
     expect(scenario.pass(3_500_000)).not.toContain("delete-image");
-    expect(scenario.log.state.sharedVolumes.size).toBe(1);
+    expect(scenario.log.state.cephVolumes.size).toBe(1);
     expect(scenario.pass(200_000)).toContain("delete-image");
     scenario.succeed("delete-image");
-    expect(scenario.log.state.sharedVolumes.size).toBe(0);
+    expect(scenario.log.state.cephVolumes.size).toBe(0);
   });
 
   test("that cannot be deleted does not hold up the others", () => {
-    const scenario = new SharedScenario();
+    const scenario = new CephScenario();
     scenario.deferred.add("delete-image");
     for (const uuid of ["a", "b"])
       scenario.log.accept({ kind: "shared-draft", uuid, pool: big, node: "n1", diskMib: 1 });
@@ -347,14 +347,14 @@ describe("an image", () => {
     scenario.fail("delete-image", "it belongs to another cluster");
     scenario.pass(1);
     scenario.succeed("delete-image");
-    expect(scenario.log.state.sharedVolumes.keys()).toEqual([expect.stringMatching(/^vm-a-/)]);
+    expect(scenario.log.state.cephVolumes.keys()).toEqual([expect.stringMatching(/^vm-a-/)]);
   });
 
   test.each([
     ["its client has been silent for an hour", "n1", 3_600_000],
     ["its worker has been lost for ten minutes", "n2", 600_000],
   ])("of a restore is deleted when %s", (_, self, ms) => {
-    const scenario = new SharedScenario(self);
+    const scenario = new CephScenario(self);
     if (self === "n1") scenario.askForTool({ kind: "draft", uuid, pool: big, diskMib: 60 });
     else {
       scenario.cluster.draft();
@@ -366,9 +366,9 @@ describe("an image", () => {
   });
 
   test("of a restore is kept while it is written, and deleted by the next daemon", () => {
-    const scenario = new SharedScenario();
+    const scenario = new CephScenario();
     scenario.askForTool({ kind: "draft", uuid, pool: big, diskMib: 60 });
-    scenario.askForTool({ kind: "begin", image: scenario.log.state.sharedVolumes.keys()[0]! });
+    scenario.askForTool({ kind: "begin", image: scenario.log.state.cephVolumes.keys()[0]! });
     expect(scenario.pass(24 * 3_600_000)).toEqual([]);
     expect(scenario.restart("db")).toContain("delete-image");
   });
@@ -376,7 +376,7 @@ describe("an image", () => {
 
 describe("after a recovery", () => {
   test("a worker does nothing in Ceph until the pool is confirmed, and then fences what the metadata names", () => {
-    const scenario = new SharedScenario().withGuestOnN1();
+    const scenario = new CephScenario().withGuestOnN1();
     scenario.cluster.recover();
     const lines = [...scenario.restart("db"), ...scenario.pass(60_000)];
     expect(lines.filter((line) => /writer|launch|notes|image/.test(line))).toEqual([]);
@@ -394,8 +394,8 @@ describe("after a recovery", () => {
 describe("what Ceph says before a turn", () => {
   const layout = { diskMib: 70, disks: [{ name: "root", port: 0, offsetMib: 0, diskMib: 70 }] };
 
-  function startedWith(survey: Partial<ImageSurvey>, level = 8): SharedScenario {
-    const scenario = new SharedScenario("n1", level).withVolume();
+  function startedWith(survey: Partial<ImageSurvey>, level = 8): CephScenario {
+    const scenario = new CephScenario("n1", level).withVolume();
     scenario.deferred.add("read-notes");
     scenario.start();
     const { changedIndex } = scenario.cluster.vm;
@@ -431,7 +431,7 @@ describe("what Ceph says before a turn", () => {
   });
 
   test("a replacement that another cluster has undone is not undone again", () => {
-    const scenario = new SharedScenario().withVolume();
+    const scenario = new CephScenario().withVolume();
     const { image, turn } = scenario.cluster.volume;
     scenario.log.accept({ kind: "shared-replace", image, node: "n1", turn, snapshot: "before-1" });
     scenario.results.set("read-notes", { addresses: [], isRowOutdated: true });
@@ -440,7 +440,7 @@ describe("what Ceph says before a turn", () => {
   });
 
   test("the entry of a writer that was fenced earlier is read back again", () => {
-    const scenario = new SharedScenario("n2").withGuestOnN1();
+    const scenario = new CephScenario("n2").withGuestOnN1();
     scenario.cluster.failOver();
     scenario.cluster.fence("n2", ["n1:0/1"]);
     scenario.deferred.add("fence-writers");
@@ -448,7 +448,7 @@ describe("what Ceph says before a turn", () => {
   });
 
   test("a process whose cluster has lost the pool since is ended, and the VM says why", () => {
-    const scenario = new SharedScenario().withVolume();
+    const scenario = new CephScenario().withVolume();
     scenario.deferred.add("let-write");
     scenario.start();
     expect(scenario.fail("let-write", "another cluster", "CONFLICT")).toContain("stop by force");
@@ -458,7 +458,7 @@ describe("what Ceph says before a turn", () => {
 
 describe("a tool", () => {
   test("is admitted like a guest, and the VM starts only after its turn", () => {
-    const scenario = new SharedScenario().withVolume();
+    const scenario = new CephScenario().withVolume();
     const begun = scenario.askForTool({ kind: "begin", image: scenario.cluster.volume.image });
     const admit = scenario.askForTool({ kind: "admit", begun, addresses: ["tool:0/1"] });
     expect(scenario.answers.get(admit)).toMatchObject({ ok: true });
@@ -472,9 +472,9 @@ describe("a tool", () => {
   });
 
   test("gets no turn beside a guest, or on another worker than the owner", () => {
-    const owner = new SharedScenario().withVolume();
+    const owner = new CephScenario().withVolume();
     owner.start();
-    const other = new SharedScenario("n2").withVolume();
+    const other = new CephScenario("n2").withVolume();
     const codes = [owner, other].map((one) =>
       one.answers.get(one.askForTool({ kind: "begin", image: one.cluster.volume.image })),
     );
@@ -483,7 +483,7 @@ describe("a tool", () => {
   });
 
   test("commits nothing after its VM has left", () => {
-    const scenario = new SharedScenario().withVolume();
+    const scenario = new CephScenario().withVolume();
     const begun = scenario.askForTool({ kind: "begin", image: scenario.cluster.volume.image });
     scenario.cluster.failOver();
     const open = scenario.askForTool({ kind: "commit", begun, step: { kind: "shared-replace", snapshot: "before-1" } });

@@ -5,19 +5,19 @@
 
 import type { Write } from "../model/decision.ts";
 import type { Happening } from "../model/records.ts";
-import type { SharedVolumeRecord } from "../model/disks/shared-volume-record.ts";
+import type { CephVolumeRecord } from "../model/disks/ceph-volume-record.ts";
 import { copyKey } from "../model/disks/volume-record.ts";
 import { phrase } from "../texts/wording.ts";
 import { getVmByUuid, listCopies } from "./query.ts";
-import { listSharedPools, listSharedVolumes } from "./shared-volumes.ts";
+import { listCephPools, listCephVolumes } from "./ceph-volumes.ts";
 import type { MachineState } from "./state.ts";
 
 /** Forgets drafts and dropped images without deleting them: a draft may be in use by now, and a drop uncommitted. */
-export function sharedRecoveryWrites(state: MachineState): readonly Write[] {
-  const pools = listSharedPools(state).map((pool): Write => {
+export function cephRecoveryWrites(state: MachineState): readonly Write[] {
+  const pools = listCephPools(state).map((pool): Write => {
     return { table: "shared-pool", key: pool.name, record: { ...pool, isUnconfirmed: true } };
   });
-  const volumes = listSharedVolumes(state).map((volume): Write => {
+  const volumes = listCephVolumes(state).map((volume): Write => {
     const record = volume.state === "used" ? { ...volume, isInDoubt: true as const } : null;
     return { table: "shared-volume", key: volume.image, record };
   });
@@ -31,13 +31,13 @@ export function sharedRecoveryWrites(state: MachineState): readonly Write[] {
 }
 
 /** Call it before the writes are carried out. */
-export function sharedRecoveryEvents(state: MachineState): readonly Happening[] {
-  const pools = listSharedPools(state).map(({ name }) => poolEvent("unconfirmed", name, phrase("pool-named", name)));
-  const left = listSharedVolumes(state).filter((volume) => volume.state !== "used");
+export function cephRecoveryEvents(state: MachineState): readonly Happening[] {
+  const pools = listCephPools(state).map(({ name }) => poolEvent("unconfirmed", name, phrase("pool-named", name)));
+  const left = listCephVolumes(state).filter((volume) => volume.state !== "used");
   return [...pools, ...left.map(imageLeftEvent)];
 }
 
-export function imageLeftEvent({ pool, namespace, image }: SharedVolumeRecord): Happening {
+export function imageLeftEvent({ pool, namespace, image }: CephVolumeRecord): Happening {
   return poolEvent("image-left", pool, phrase("image-left", namespace, image));
 }
 

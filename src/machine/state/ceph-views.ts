@@ -2,19 +2,19 @@
 
 import { defaultPool, presentPoolOf, storageOf } from "../model/disks/pool-record.ts";
 import type { NodeId, VmRecord } from "../model/records.ts";
-import type { SharedVolumeRecord } from "../model/disks/shared-volume-record.ts";
+import type { CephVolumeRecord } from "../model/disks/ceph-volume-record.ts";
 import { usedMib } from "../model/disks/volume-layout.ts";
 
-export interface SharedViews {
+export interface CephViews {
   readonly unsettledImages: Set<string>;
   readonly writtenImages: Map<NodeId, Set<string>>;
   readonly poolUsage: Map<string, number>;
 }
 
-export function viewSharedVolume(
-  { unsettledImages, writtenImages }: SharedViews,
-  before: SharedVolumeRecord | undefined,
-  after: SharedVolumeRecord | undefined,
+export function viewCephVolume(
+  { unsettledImages, writtenImages }: CephViews,
+  before: CephVolumeRecord | undefined,
+  after: CephVolumeRecord | undefined,
 ): void {
   if (before !== undefined) {
     unsettledImages.delete(before.image);
@@ -30,7 +30,7 @@ export function viewSharedVolume(
 }
 
 /** Enters or removes the room of a VM. A volume that is to move needs room in both pools. */
-export function viewPoolUsage({ poolUsage }: Pick<SharedViews, "poolUsage">, vm: VmRecord, sign: 1 | -1): void {
+export function viewPoolUsage({ poolUsage }: Pick<CephViews, "poolUsage">, vm: VmRecord, sign: 1 | -1): void {
   if (vm.spec.storage === undefined && vm.storedIn === undefined) return;
   for (const pool of new Set([storageOf(vm.spec), presentPoolOf(vm)])) {
     const mib = (poolUsage.get(pool) ?? 0) + sign * usedMib(vm.spec);

@@ -1,21 +1,21 @@
 /** Carries out the requests of the worker about volumes in Ceph. `worker/vms/writers.ts` decides their order. */
 
 import { UserError } from "../../../base/errors.ts";
-import type { SharedVolumeRecord } from "../../../machine/model/disks/shared-volume-record.ts";
+import type { CephVolumeRecord } from "../../../machine/model/disks/ceph-volume-record.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
-import { sharedVolumeOf } from "../../../machine/state/shared-volumes.ts";
+import { cephVolumeOf } from "../../../machine/state/ceph-volumes.ts";
 import { noteGuest, performOnImage } from "../../../shell/ceph/image-requests.ts";
 import { findAddresses } from "../../../vm/ceph/image-client.ts";
 import type { VmAdmission } from "../../../vm/driver.ts";
 import { closedAddresses } from "../../../vm/qemu/disks/qemu-admission.ts";
-import type { Result, SharedRequest } from "../../../worker/vms/event.ts";
+import type { Result, CephImageRequest } from "../../../worker/vms/event.ts";
 import { promiseOf } from "../../host/task-promise.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import type { LocalVms } from "../local-vms.ts";
 
-type Options = Pick<ExecutorOptions, "runs" | "machine" | "sharedVolumes">;
+type Options = Pick<ExecutorOptions, "runs" | "machine" | "cephVolumes">;
 
-export class SharedRequests {
+export class CephRequests {
   readonly #options: Options;
   readonly #vms: Pick<LocalVms, "handleOf">;
 
@@ -24,36 +24,36 @@ export class SharedRequests {
     this.#vms = vms;
   }
 
-  async perform(request: SharedRequest): Promise<Result> {
-    const { sharedVolumes } = this.#options;
+  async perform(request: CephImageRequest): Promise<Result> {
+    const { cephVolumes } = this.#options;
     switch (request.kind) {
       case "find-writers":
         return this.#find(request.uuid);
       case "let-write": {
         // Look up the process first: another one may replace it while Ceph is slow.
         const admission = this.#admissionOf(request.uuid);
-        await promiseOf(noteGuest(sharedVolumes.site(request.volume), request));
+        await promiseOf(noteGuest(cephVolumes.site(request.volume), request));
         return void (await admission.admit(request.addresses));
       }
       case "confirm-end":
         return this.#confirmEnd(request.volume, request.addresses);
       case "delete-image":
-        return void (await sharedVolumes.image(request.volume).remove());
+        return void (await cephVolumes.image(request.volume).remove());
       default:
-        return promiseOf(performOnImage(sharedVolumes.site(request.volume), request));
+        return promiseOf(performOnImage(cephVolumes.site(request.volume), request));
     }
   }
 
   async #find(uuid: string): Promise<readonly string[]> {
-    const { machine, runs, sharedVolumes } = this.#options;
-    const volume = sharedVolumeOf(machine(), getVmByUuid(machine(), uuid));
+    const { machine, runs, cephVolumes } = this.#options;
+    const volume = cephVolumeOf(machine(), getVmByUuid(machine(), uuid));
     if (volume === undefined) throw new UserError("WRONG_STATE", "the VM has no volume in Ceph any more");
     const connections = await this.#admissionOf(uuid).connections();
-    return findAddresses(runs.of(uuid), sharedVolumes.image(volume), connections);
+    return findAddresses(runs.of(uuid), cephVolumes.image(volume), connections);
   }
 
   /** Checks only QEMU: the tools that write a stopped VM's volume end with their daemon. */
-  async #confirmEnd({ uuid }: SharedVolumeRecord, addresses: readonly string[]): Promise<readonly string[]> {
+  async #confirmEnd({ uuid }: CephVolumeRecord, addresses: readonly string[]): Promise<readonly string[]> {
     const closed = await closedAddresses(this.#options.runs.of(uuid));
     return addresses.filter((address) => closed.includes(address));
   }

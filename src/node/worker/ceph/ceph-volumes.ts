@@ -7,9 +7,9 @@ import { briefMs } from "../../../base/time-limits.ts";
 import { accessRefusal } from "../../../machine/decisions/ceph/writers.ts";
 import { defaultPool, storageOf } from "../../../machine/model/disks/pool-record.ts";
 import type { Name, NodeId } from "../../../machine/model/records.ts";
-import type { SharedVolumeRecord } from "../../../machine/model/disks/shared-volume-record.ts";
+import type { CephVolumeRecord } from "../../../machine/model/disks/ceph-volume-record.ts";
 import { getVmByUuid } from "../../../machine/state/query.ts";
-import { draftsOf, isConfirmed, sharedVolumeOf, wantsSharedPool } from "../../../machine/state/shared-volumes.ts";
+import { draftsOf, isConfirmed, cephVolumeOf, wantsCephPool } from "../../../machine/state/ceph-volumes.ts";
 import { clusterKey, type MachineState } from "../../../machine/state/state.ts";
 import { phrase, phrasedError } from "../../../machine/texts/wording.ts";
 import type { ImageSite } from "../../../shell/ceph/ceph-port.ts";
@@ -27,7 +27,7 @@ import { monotonicClock, wallClock } from "../../host/clocks.ts";
 import { promiseOf } from "../../host/task-promise.ts";
 import type { Requests } from "../../requests/requests.ts";
 
-export interface SharedVolumeOptions {
+export interface CephVolumeOptions {
   readonly self: NodeId;
   readonly dataDir: string;
   readonly machine: () => MachineState;
@@ -41,21 +41,21 @@ export interface SharedVolumeOptions {
   readonly timeoutMs?: number;
 }
 
-export interface SharedDraft {
-  readonly row: SharedVolumeRecord;
+export interface CephDraft {
+  readonly row: CephVolumeRecord;
   readonly store: VolumeStore;
   /** Throws `WRONG_STATE` if the draft has become the volume of its VM. */
   drop(): Promise<void>;
 }
 
-export class SharedVolumes {
-  readonly #options: SharedVolumeOptions;
+export class CephVolumes {
+  readonly #options: CephVolumeOptions;
   readonly #place: ServerPlace;
   /** By name. Each has the key of its VM, which is expensive to fetch. */
   readonly #images = new Map<string, RbdImage>();
   readonly #awaitedRenewals = new Map<string, number>();
 
-  constructor(options: SharedVolumeOptions) {
+  constructor(options: CephVolumeOptions) {
     this.#options = options;
     this.#place = { directory: join(options.dataDir, "image-servers"), timeoutMs: options.timeoutMs };
   }
@@ -70,18 +70,18 @@ export class SharedVolumes {
     const { machine, self } = this.#options;
     const vm = getVmByUuid(machine(), uuid);
     const drafts = vm?.disk === "absent" ? draftsOf(machine(), uuid).filter(({ node }) => node === self) : [];
-    const row = sharedVolumeOf(machine(), vm) ?? drafts.sort((one, other) => indexOf(one) - indexOf(other)).at(-1);
+    const row = cephVolumeOf(machine(), vm) ?? drafts.sort((one, other) => indexOf(one) - indexOf(other)).at(-1);
     return row === undefined ? null : this.store(row);
   }
 
   /** Returns a store in which each operation that needs a fencing epoch begins and ends its own. */
-  store(row: SharedVolumeRecord): VolumeStore {
+  store(row: CephVolumeRecord): VolumeStore {
     return this.#open(row, async (signal) => this.#options.writers().begin(row.image, signal));
   }
 
   /** Runs `work` with a store whose operations all share one fencing epoch. */
   async inFencingEpoch<T>(
-    row: SharedVolumeRecord,
+    row: CephVolumeRecord,
     work: (store: VolumeStore, fencingEpoch: FencingEpoch) => Promise<T>,
     signal?: AbortSignal,
   ): Promise<T> {
@@ -95,25 +95,25 @@ export class SharedVolumes {
   }
 
   /** Commits the row of a new image, which this worker fills. */
-  async draft(uuid: string, pool: Name, diskMib: number): Promise<SharedDraft> {
+  async draft(uuid: string, pool: Name, diskMib: number): Promise<CephDraft> {
     const writers = this.#options.writers();
     const row = await writers.draft({ uuid, pool, diskMib });
     return { row, store: this.store(row), drop: async () => writers.drop(row.image) };
   }
 
-  image({ namespace, image, pool }: SharedVolumeRecord): RbdImage {
+  image({ namespace, image, pool }: CephVolumeRecord): RbdImage {
     const { machine, runner } = this.#options;
     const ceph = runner(pool);
     const known = this.#images.get(image);
     if (known?.ceph === ceph) return known;
-    for (const name of this.#images.keys()) if (!machine().sharedVolumes.has(name)) this.#images.delete(name);
+    for (const name of this.#images.keys()) if (!machine().cephVolumes.has(name)) this.#images.delete(name);
     const { clusterId } = present(machine().cluster.get(clusterKey), "an initialized cluster has an id");
     const opened = new RbdImage(ceph, { namespace, image }, clusterId);
     this.#images.set(image, opened);
     return opened;
   }
 
-  site(row: SharedVolumeRecord): ImageSite {
+  site(row: CephVolumeRecord): ImageSite {
     const { self, machine, epoch, requests } = this.#options;
     return {
       ceph: this.image(row),
@@ -129,9 +129,9 @@ export class SharedVolumes {
     };
   }
 
-  #open(first: SharedVolumeRecord, begin: ImageRecord["begin"]): VolumeStore {
+  #open(first: CephVolumeRecord, begin: ImageRecord["begin"]): VolumeStore {
     const { machine, epoch, runDirectory } = this.#options;
-    const row = (): SharedVolumeRecord => rowOf(machine(), first.image);
+    const row = (): CephVolumeRecord => rowOf(machine(), first.image);
     const steps = imageSteps(this.site(first));
     const record: ImageRecord = {
       ...steps,
@@ -152,17 +152,17 @@ export class SharedVolumes {
 /** Returns the pool of this machine that gets the new files of a VM. A VM in Ceph has only its run directory. */
 export function localPoolOf(state: MachineState, uuid: string): Name {
   const vm = getVmByUuid(state, uuid);
-  return vm === undefined || vm.disk === "shared" || wantsSharedPool(state, vm.spec) ? defaultPool : storageOf(vm.spec);
+  return vm === undefined || vm.disk === "shared" || wantsCephPool(state, vm.spec) ? defaultPool : storageOf(vm.spec);
 }
 
-function rowOf(state: MachineState, name: string): SharedVolumeRecord {
-  const row = state.sharedVolumes.get(name);
+function rowOf(state: MachineState, name: string): CephVolumeRecord {
+  const row = state.cephVolumes.get(name);
   if (row === undefined) throw phrasedError("NOT_FOUND", phrase("image-unknown", name));
   return row;
 }
 
 /** The owner also has this right during a live migration, in which only the target may fence. */
-function requireRight({ machine, self }: SharedVolumeOptions, row: SharedVolumeRecord): void {
+function requireRight({ machine, self }: CephVolumeOptions, row: CephVolumeRecord): void {
   const state = machine();
   if (row.state === "used" && getVmByUuid(state, row.uuid)?.owner === self && isConfirmed(state, row.pool)) return;
   const refusal = accessRefusal(state, row, self);
@@ -170,7 +170,7 @@ function requireRight({ machine, self }: SharedVolumeOptions, row: SharedVolumeR
 }
 
 /** The name of an image ends with the index of the entry that has created its row. */
-function indexOf({ image }: SharedVolumeRecord): number {
+function indexOf({ image }: CephVolumeRecord): number {
   return Number(image.slice(image.lastIndexOf("-") + 1));
 }
 

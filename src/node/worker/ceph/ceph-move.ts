@@ -10,13 +10,13 @@
 
 import { UserError } from "../../../base/errors.ts";
 import { briefMs } from "../../../base/time-limits.ts";
-import { ownCopyRefusal } from "../../../machine/decisions/ceph/shared-volume.ts";
+import { ownCopyRefusal } from "../../../machine/decisions/ceph/ceph-volume.ts";
 import { levelOf } from "../../../machine/model/level.ts";
 import type { Name, VmRecord } from "../../../machine/model/records.ts";
-import type { SharedVolumeRecord } from "../../../machine/model/disks/shared-volume-record.ts";
+import type { CephVolumeRecord } from "../../../machine/model/disks/ceph-volume-record.ts";
 import { layoutOf } from "../../../machine/model/disks/snapshot-layout.ts";
 import { getVmByUuid, workerName } from "../../../machine/state/query.ts";
-import { sharedVolumeOf } from "../../../machine/state/shared-volumes.ts";
+import { cephVolumeOf } from "../../../machine/state/ceph-volumes.ts";
 import { textOf } from "../../../machine/texts/wording.ts";
 import type { FencingEpoch } from "../../../shell/volume-writers.ts";
 import { ignore, logUnexpected } from "../../../system/expected-errors.ts";
@@ -26,40 +26,37 @@ import type { CopyOptions } from "../../../vm/snapshots/volume-snapshots.ts";
 import type { VolumeStore } from "../../../vm/volumes/volume-store.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 
-export type SharedMoveOptions = Pick<
-  ExecutorOptions,
-  "self" | "runs" | "machine" | "requests" | "sharedVolumes" | "log"
->;
+export type CephMoveOptions = Pick<ExecutorOptions, "self" | "runs" | "machine" | "requests" | "cephVolumes" | "log">;
 
-export class SharedMove {
-  readonly #options: SharedMoveOptions;
+export class CephMove {
+  readonly #options: CephMoveOptions;
 
-  constructor(options: SharedMoveOptions) {
+  constructor(options: CephMoveOptions) {
     this.#options = options;
   }
 
   /** If this fails, the volume stays where it is. */
   async move(vm: VmRecord, pool: Name, copying: CopyOptions): Promise<void> {
-    const { machine, runs, sharedVolumes } = this.#options;
-    const present = sharedVolumeOf(machine(), vm);
+    const { machine, runs, cephVolumes } = this.#options;
+    const present = cephVolumeOf(machine(), vm);
     if (present === undefined) return this.#toImage(vm, new FileVolume(runs.of(vm.uuid)), pool, copying);
     const copy = (source: VolumeStore, fencingEpoch: FencingEpoch): Promise<void> =>
-      machine().sharedPools.has(pool)
+      machine().cephPools.has(pool)
         ? this.#toImage(vm, source, pool, copying, fencingEpoch.volume)
         : this.#toFiles(vm, source, pool, copying, fencingEpoch);
-    return sharedVolumes.inFencingEpoch(present, copy, copying.signal);
+    return cephVolumes.inFencingEpoch(present, copy, copying.signal);
   }
 
   /** If the source is a Ceph image, `former` is its row in the fencing epoch of this move. */
-  async #toImage(vm: VmRecord, source: VolumeStore, pool: Name, copying: CopyOptions, former?: SharedVolumeRecord) {
-    const { sharedVolumes } = this.#options;
-    const draft = await sharedVolumes.draft(vm.uuid, pool, vm.spec.diskMib);
+  async #toImage(vm: VmRecord, source: VolumeStore, pool: Name, copying: CopyOptions, former?: CephVolumeRecord) {
+    const { cephVolumes } = this.#options;
+    const draft = await cephVolumes.draft(vm.uuid, pool, vm.spec.diskMib);
     const fill = async (target: VolumeStore, fencingEpoch: FencingEpoch): Promise<void> => {
       await this.#copy(vm, source, target, copying);
       await fencingEpoch.commit({ kind: "shared-use", ...(former && { formerTurn: former.turn }) });
     };
     try {
-      await sharedVolumes.inFencingEpoch(draft.row, fill, copying.signal);
+      await cephVolumes.inFencingEpoch(draft.row, fill, copying.signal);
     } catch (error) {
       await draft.drop().catch(ignore("no-quorum")); // the worker also drops a draft that stays idle
       throw error;
@@ -113,16 +110,16 @@ export class SharedMove {
 
   /** Deletes the files of an interrupted move, unless they have become the volume. No move may run meanwhile. */
   async settle(uuid: string): Promise<void> {
-    const { machine, runs, requests, self, sharedVolumes } = this.#options;
+    const { machine, runs, requests, self, cephVolumes } = this.#options;
     if (!this.isUnsettled(uuid)) return;
     await requests.linearize(briefMs);
     const vm = getVmByUuid(machine(), uuid);
-    const volume = sharedVolumeOf(machine(), vm);
+    const volume = cephVolumeOf(machine(), vm);
     // Files kept by a former owner are a recorded copy, which may be deleted only after a log entry.
     if (vm?.owner !== self || volume === undefined || ownCopyRefusal(machine(), vm) !== null)
       return removeDraftMark(runs.of(uuid));
     // The new fencing epoch makes the log refuse a late entry of the interrupted move.
-    await sharedVolumes.inFencingEpoch(volume, async (image) => {
+    await cephVolumes.inFencingEpoch(volume, async (image) => {
       if (getVmByUuid(machine(), uuid)?.sharedImage === volume.image && (await image.exists()))
         await this.#deleteDraft(uuid);
     });

@@ -5,19 +5,19 @@ import { refuse, type Refused, type Write } from "../../model/decision.ts";
 import { droppedNameLevel, levelOf } from "../../model/level.ts";
 import { presentPoolOf, storageOf } from "../../model/disks/pool-record.ts";
 import type { VmRecord } from "../../model/records.ts";
-import { unfencedWriters } from "../../model/disks/shared-volume-record.ts";
+import { unfencedWriters } from "../../model/disks/ceph-volume-record.ts";
 import { withNextSettings } from "../../model/vms/vm-size.ts";
 import { usedMib } from "../../model/disks/volume-layout.ts";
 import { copyKey, hasVolume, wantsSecondCopy } from "../../model/disks/volume-record.ts";
 import { workerName } from "../../state/query.ts";
-import { draftsOf, sharedVolumeOf, wantsSharedPool } from "../../state/shared-volumes.ts";
+import { draftsOf, cephVolumeOf, wantsCephPool } from "../../state/ceph-volumes.ts";
 import type { MachineState } from "../../state/state.ts";
-import { dropWrite, ownCopyRefusal } from "./shared-volume.ts";
-import { sharedWrite } from "./writers.ts";
+import { dropWrite, ownCopyRefusal } from "./ceph-volume.ts";
+import { cephWrite } from "./writers.ts";
 
 /** Returns why a VM cannot have these settings together with a pool in Ceph, or null. */
-export function sharedSettingsRefusal(state: MachineState, before: VmRecord | undefined, vm: VmRecord): Refused | null {
-  const isWanted = wantsSharedPool(state, vm.spec);
+export function cephSettingsRefusal(state: MachineState, before: VmRecord | undefined, vm: VmRecord): Refused | null {
+  const isWanted = wantsCephPool(state, vm.spec);
   if (!isWanted && vm.disk !== "shared") return null;
   const { name, driver } = vm.spec;
   const pool = isWanted ? storageOf(vm.spec) : presentPoolOf(before ?? vm);
@@ -35,19 +35,19 @@ export function restoredWrites(state: MachineState, vm: VmRecord): readonly Writ
   const draft = draftsOf(state, vm.uuid).findLast((one) => one.node === vm.owner && one.pool === pool);
   if (draft === undefined) return refuse("WRONG_STATE", "draft-missing", vm.spec.name, pool);
   const record: VmRecord = { ...vm, disk: "shared", sharedImage: draft.image };
-  return [{ table: "vm", key: vm.spec.name, record }, sharedWrite({ ...draft, state: "used" })];
+  return [{ table: "vm", key: vm.spec.name, record }, cephWrite({ ...draft, state: "used" })];
 }
 
 /** Returns the writes for a VM's Ceph images when the VM is deleted (`after` is null) or changes its owner. */
-export function sharedWritesFor(
+export function cephWritesFor(
   state: MachineState,
   command: Command,
   before: VmRecord,
   after: VmRecord | null,
 ): readonly Write[] | Refused {
-  if (state.sharedVolumes.size === 0 || after?.owner === before.owner) return [];
+  if (state.cephVolumes.size === 0 || after?.owner === before.owner) return [];
   const drafts = dropDrafts(state, before);
-  const volume = sharedVolumeOf(state, before);
+  const volume = cephVolumeOf(state, before);
   if (volume === undefined) return drafts;
   if (after === null) {
     const named = { ...volume, deletedVm: before.spec.name, diskMib: usedMib(before.spec) };

@@ -3,7 +3,7 @@
 import { titleOf } from "../../base/workload-name.ts";
 import type { Wording } from "./phrase.ts";
 
-export const sharedWordings = {
+export const cephWordings = {
   "ceph-pool": (pool: string, cephPool: string, fsid: string, sizeMib: number) =>
     `pool ${pool} is the pool ${cephPool} of the Ceph cluster ${fsid}, ${sizeMib} MiB`,
   "image-left": (namespace: string, image: string) =>

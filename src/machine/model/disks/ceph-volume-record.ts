@@ -25,7 +25,7 @@ export interface Writer {
   readonly isFenced?: true;
 }
 
-export interface SharedVolumeRecord {
+export interface CephVolumeRecord {
   /** The name of the image, and the key of the row. */
   readonly image: string;
   /** The Ceph namespace, which holds only this image. No name is reused, not even by a recovered cluster. */
@@ -102,7 +102,7 @@ export type WriterCommand = AboutImage &
     | ({ readonly kind: "writer-found" } & ImageNotes)
   );
 
-export type SharedVolumeCommand =
+export type CephVolumeCommand =
   | {
       readonly kind: "shared-draft";
       readonly uuid: string;
@@ -146,7 +146,7 @@ export const writerShapes: readonly (readonly [WriterCommand["kind"], Shape])[] 
   ["writer-found", shape({ ...about, addresses: areAnyAddresses }, { replacing: isMessage })],
 ];
 
-export const sharedVolumeShapes: readonly (readonly [SharedVolumeCommand["kind"], Shape])[] = [
+export const cephVolumeShapes: readonly (readonly [CephVolumeCommand["kind"], Shape])[] = [
   [
     "shared-draft",
     shape({ kind: isMessage, uuid: isIdentifier, pool: isName, node: isIdentifier, diskMib: isCount(1) }),
@@ -164,11 +164,11 @@ export function isWriterCommand(command: { readonly kind: string }): command is 
   return writerShapes.some(([kind]) => kind === command.kind);
 }
 
-export function isSharedVolumeCommand(command: { readonly kind: string }): command is SharedVolumeCommand {
-  return sharedVolumeShapes.some(([kind]) => kind === command.kind);
+export function isCephVolumeCommand(command: { readonly kind: string }): command is CephVolumeCommand {
+  return cephVolumeShapes.some(([kind]) => kind === command.kind);
 }
 
 /** Returns the writers that can still change the image. */
-export function unfencedWriters({ writers }: SharedVolumeRecord): readonly Writer[] {
+export function unfencedWriters({ writers }: CephVolumeRecord): readonly Writer[] {
   return writers.filter(({ isFenced }) => isFenced !== true);
 }

@@ -3,10 +3,10 @@
 import type { ErrorCode } from "../../base/errors.ts";
 import { storageOf } from "../../machine/model/disks/pool-record.ts";
 import type { VmRecord } from "../../machine/model/records.ts";
-import type { SharedVolumeRecord } from "../../machine/model/disks/shared-volume-record.ts";
+import type { CephVolumeRecord } from "../../machine/model/disks/ceph-volume-record.ts";
 import { usedMib } from "../../machine/model/disks/volume-layout.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
-import { draftsOf, isOnSharedPool, unsettledVolumes } from "../../machine/state/shared-volumes.ts";
+import { draftsOf, isOnCephPool, unsettledVolumes } from "../../machine/state/ceph-volumes.ts";
 import { isSuperseded, latestOf } from "../../machine/state/vm-mismatch.ts";
 import { phrase } from "../../machine/texts/wording.ts";
 import { DiskDamaged } from "./damaged-start.ts";
@@ -43,7 +43,7 @@ const mostDroppedDrafts = 2;
 
 export function isDelay({ machine }: Worker, vm: VmRecord, error: RequestFailed): boolean {
   if (error instanceof StartDelayed) return true;
-  return passingCodes.has(error.code) && isOnSharedPool(machine, latestOf(machine, vm));
+  return passingCodes.has(error.code) && isOnCephPool(machine, latestOf(machine, vm));
 }
 
 export function* delayStart(worker: Worker, vm: VmRecord, reason: string): Steps {
@@ -79,7 +79,7 @@ export function* dropOwnDrafts(worker: Worker, { uuid }: VmRecord): Steps {
 }
 
 /** Creates the image before the first start. Later it must exist. */
-export function* prepareSharedVolume(worker: Worker, vm: VmRecord, isOver: () => boolean): Steps {
+export function* prepareCephVolume(worker: Worker, vm: VmRecord, isOver: () => boolean): Steps {
   const { uuid, spec } = vm;
   const { sharedImage } = latestOf(worker.machine, vm);
   if (sharedImage === undefined) return yield* makeVolume(worker, vm, isOver);
@@ -103,7 +103,7 @@ function* makeVolume(worker: Worker, { uuid, spec }: VmRecord, isOver: () => boo
     );
     yield* patiently(commit(worker, { kind: "shared-use", image, node: worker.options.self, turn: fencingEpoch }));
   } finally {
-    // `shared-check.ts` drops it, unless it is in use.
+    // `ceph-check.ts` drops it, unless it is in use.
     worker.drafts.delete(image);
   }
 }
@@ -113,7 +113,7 @@ export function startPaused(
   worker: Worker,
   image: string,
   isOver: () => boolean,
-  start: (volume: SharedVolumeRecord) => Steps<Process>,
+  start: (volume: CephVolumeRecord) => Steps<Process>,
 ): Steps<Process> {
   function* steps(): Steps<Process> {
     const fencingEpoch = yield* patiently(beginFencingEpoch(worker, image, isOver));
@@ -133,7 +133,7 @@ export function* admitGuest(worker: Worker, vm: VmRecord, running: Process, isOv
   const { uuid } = running;
   const { sharedImage: image = "" } = latestOf(worker.machine, vm);
   let addresses: readonly string[];
-  let volume: SharedVolumeRecord;
+  let volume: CephVolumeRecord;
   try {
     addresses = yield* request(worker, { kind: "find-writers", uuid }, isOver);
     const row = rowOf(worker, image);

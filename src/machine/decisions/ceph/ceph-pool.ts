@@ -1,27 +1,23 @@
-/** Decisions about the pools in Ceph (`shared-pool-record.ts`). */
+/** Decisions about the pools in Ceph (`ceph-pool-record.ts`). */
 
 import { type Decision, refuse, type Refused, type Write, written } from "../../model/decision.ts";
 import { defaultPool, poolOn, presentPoolOf, storageOf } from "../../model/disks/pool-record.ts";
 import type { Name, VmRecord } from "../../model/records.ts";
-import {
-  mostSharedPools,
-  type SharedPoolCommand,
-  type SharedPoolRecord,
-} from "../../model/disks/shared-pool-record.ts";
+import { mostCephPools, type CephPoolCommand, type CephPoolRecord } from "../../model/disks/ceph-pool-record.ts";
 import { recordEvent } from "../../state/events.ts";
 import { listVms, listWorkers } from "../../state/query.ts";
-import { imageLeftEvent, poolEvent } from "../../state/shared-recovery.ts";
-import { listSharedPools, listSharedVolumes } from "../../state/shared-volumes.ts";
+import { imageLeftEvent, poolEvent } from "../../state/ceph-recovery.ts";
+import { listCephPools, listCephVolumes } from "../../state/ceph-volumes.ts";
 import type { MachineState } from "../../state/state.ts";
 import { phrase } from "../../texts/wording.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 
-type Of<K extends SharedPoolCommand["kind"]> = Extract<SharedPoolCommand, { kind: K }>;
+type Of<K extends CephPoolCommand["kind"]> = Extract<CephPoolCommand, { kind: K }>;
 
-export function decideSharedPool(state: MachineState, command: SharedPoolCommand): Decision {
+export function decideCephPool(state: MachineState, command: CephPoolCommand): Decision {
   if (command.kind === "pool-set") return decideSet(state, command);
   const { name } = command;
-  const pool = state.sharedPools.get(name);
+  const pool = state.cephPools.get(name);
   if (pool === undefined) return refuse("NOT_FOUND", "ceph-pool-missing", name);
   if (command.kind === "pool-remove") return decideRemove(state, command);
   const { isUnconfirmed, ...record } = pool;
@@ -32,13 +28,13 @@ export function decideSharedPool(state: MachineState, command: SharedPoolCommand
 
 function decideSet(state: MachineState, command: Of<"pool-set">): Decision {
   const { name, fsid, cephPool, user, secretKey, sizeMib } = command;
-  const before = state.sharedPools.get(name);
+  const before = state.cephPools.get(name);
   const refusal = before === undefined ? nameRefusal(state, name) : changeRefusal(state, before, command);
   if (refusal !== null) return refusal;
-  const same = listSharedPools(state).find((other) => other.name !== name && isSamePlace(other, command));
+  const same = listCephPools(state).find((other) => other.name !== name && isSamePlace(other, command));
   if (same !== undefined) return refuse("ALREADY_EXISTS", "ceph-pool-twice", cephPool, same.name);
   const config = Object.fromEntries(Object.entries(command.config).sort(([one], [other]) => (one < other ? -1 : 1)));
-  const record: SharedPoolRecord = {
+  const record: CephPoolRecord = {
     name,
     fsid,
     cephPool,
@@ -54,7 +50,7 @@ function decideSet(state: MachineState, command: Of<"pool-set">): Decision {
   return written({ table: "shared-pool", key: name, record }, event);
 }
 
-function isSamePlace(one: SharedPoolRecord, other: SharedPoolRecord): boolean {
+function isSamePlace(one: CephPoolRecord, other: CephPoolRecord): boolean {
   return one.fsid === other.fsid && one.cephPool === other.cephPool;
 }
 
@@ -65,14 +61,12 @@ function nameRefusal(state: MachineState, name: Name): Refused | null {
   if (local !== undefined) return refuse("ALREADY_EXISTS", "pool-name-local", name, `worker ${local.worker.name}`);
   const user = firstUser(state, name);
   if (user !== undefined) return refuse("ALREADY_EXISTS", "pool-name-local", name, titleOf(user.spec.name));
-  return state.sharedPools.size < mostSharedPools
-    ? null
-    : refuse("WRONG_STATE", "too-many-ceph-pools", mostSharedPools);
+  return state.cephPools.size < mostCephPools ? null : refuse("WRONG_STATE", "too-many-ceph-pools", mostCephPools);
 }
 
-function changeRefusal(state: MachineState, before: SharedPoolRecord, wanted: SharedPoolRecord): Refused | null {
+function changeRefusal(state: MachineState, before: CephPoolRecord, wanted: CephPoolRecord): Refused | null {
   const { name, cephPool, fsid } = before;
-  if (isSamePlace(before, wanted) || listSharedVolumes(state).every(({ pool }) => pool !== name)) return null;
+  if (isSamePlace(before, wanted) || listCephVolumes(state).every(({ pool }) => pool !== name)) return null;
   return refuse("WRONG_STATE", "ceph-pool-differs", name, cephPool, fsid);
 }
 
@@ -83,7 +77,7 @@ function firstUser(state: MachineState, name: Name): VmRecord | undefined {
 function decideRemove(state: MachineState, { name, leavesImages }: Of<"pool-remove">): Decision {
   const user = firstUser(state, name);
   if (user !== undefined) return refuse("WRONG_STATE", "ceph-pool-in-use", name, user.spec.name);
-  const left = listSharedVolumes(state).filter(({ pool }) => pool === name);
+  const left = listCephVolumes(state).filter(({ pool }) => pool === name);
   if (left.length > 0 && leavesImages !== true) return refuse("WRONG_STATE", "ceph-pool-has-images", name, left.length);
   return written(
     { table: "shared-pool", key: name, record: null },

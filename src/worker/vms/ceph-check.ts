@@ -1,14 +1,14 @@
 /** Starts the work on images in Ceph that no VM waits for: releases, fences of lost workers, and deletions. */
 
-import { isGone } from "../../machine/decisions/ceph/shared-volume.ts";
+import { isGone } from "../../machine/decisions/ceph/ceph-volume.ts";
 import { accessRefusal } from "../../machine/decisions/ceph/writers.ts";
 import type { NodeId, VmRecord } from "../../machine/model/records.ts";
-import { type SharedVolumeRecord, unfencedWriters } from "../../machine/model/disks/shared-volume-record.ts";
+import { type CephVolumeRecord, unfencedWriters } from "../../machine/model/disks/ceph-volume-record.ts";
 import { getVmByUuid } from "../../machine/state/query.ts";
-import { isConfirmed, reachesPool, sharedVolumeOf } from "../../machine/state/shared-volumes.ts";
-import { unsettledVolumes, volumesWrittenBy } from "../../machine/state/shared-volumes.ts";
+import { isConfirmed, reachesPool, cephVolumeOf } from "../../machine/state/ceph-volumes.ts";
+import { unsettledVolumes, volumesWrittenBy } from "../../machine/state/ceph-volumes.ts";
 import type { MachineState } from "../../machine/state/state.ts";
-import { forgetWaits } from "./shared-start.ts";
+import { forgetWaits } from "./ceph-start.ts";
 import { log, request, RequestFailed, sleep, watchOnce } from "./work.ts";
 import type { Steps, Worker } from "./worker.ts";
 import { accessibleRow, beginFencingEpoch, commit, dropDraft, fence, hasProcess, withImageLock } from "./writers.ts";
@@ -24,10 +24,10 @@ const releaseWaitMs = 3_000;
 /** Ceph's trash may protect an image for weeks, and each attempt to delete it is an entry of the log. */
 const deferredDeletionMs = 3_600_000;
 
-export function checkSharedVolumes(worker: Worker): void {
+export function checkCephVolumes(worker: Worker): void {
   const { machine, options, lockedImages } = worker;
   forgetWaits(worker);
-  if (machine.sharedVolumes.size === 0) return;
+  if (machine.cephVolumes.size === 0) return;
   for (const { image, uuid, pool } of volumesWrittenBy(machine, options.self))
     if (!lockedImages.has(image) && isConfirmed(machine, pool) && !hasProcess(worker, uuid))
       inBackground(worker, image, () => whileLocked(worker, image, releaseEnded));
@@ -68,7 +68,7 @@ function* attempt(worker: Worker, key: string, steps: Steps): Steps {
   }
 }
 
-function isDue({ machine, options, poolPauses, nowMs }: Worker, volume: SharedVolumeRecord): boolean {
+function isDue({ machine, options, poolPauses, nowMs }: Worker, volume: CephVolumeRecord): boolean {
   if (poolPauses.isPaused(volume.image, nowMs) || accessRefusal(machine, volume, options.self) !== null) return false;
   return volume.state === "dropped"
     ? deleterOf(machine, volume) === options.self
@@ -76,7 +76,7 @@ function isDue({ machine, options, poolPauses, nowMs }: Worker, volume: SharedVo
 }
 
 /** Returns the worker that deletes the image. If two briefly disagree, both delete it, which is harmless. */
-function deleterOf(machine: MachineState, { node, pool }: SharedVolumeRecord): NodeId | undefined {
+function deleterOf(machine: MachineState, { node, pool }: CephVolumeRecord): NodeId | undefined {
   return [node, ...machine.workers.keys()].find((one) => !isGone(machine, one) && reachesPool(machine, one, pool));
 }
 
@@ -99,7 +99,7 @@ function* deleteImage(worker: Worker, image: string): Steps {
  * Returns the writers on lost workers that no start will fence soon. One could change the disks of a VM that counts as
  * stopped. The other side of a live migration never writes again, but it may hold the lock of the image.
  */
-function lostWriters({ machine, options, processes }: Worker, volume: SharedVolumeRecord): readonly string[] {
+function lostWriters({ machine, options, processes }: Worker, volume: CephVolumeRecord): readonly string[] {
   const vm = getVmByUuid(machine, volume.uuid);
   const isOwn = vm?.owner === options.self && vm.sharedImage === volume.image && vm.migration === undefined;
   if (!isOwn || volume.isInDoubt === true || !isConfirmed(machine, volume.pool)) return [];
@@ -114,15 +114,15 @@ function* fenceLost(worker: Worker, image: string): Steps {
 }
 
 function forgetDrafts({ machine, drafts, lostDrafts }: Worker): void {
-  for (const image of drafts.keys()) if (machine.sharedVolumes.get(image)?.state !== "draft") drafts.delete(image);
+  for (const image of drafts.keys()) if (machine.cephVolumes.get(image)?.state !== "draft") drafts.delete(image);
   for (const image of lostDrafts.keys()) {
-    const volume = machine.sharedVolumes.get(image);
+    const volume = machine.cephVolumes.get(image);
     if (volume?.state !== "draft" || !isGone(machine, volume.node)) lostDrafts.delete(image);
   }
 }
 
 /** A draft of this worker that this daemon does not know has lost its client with the former daemon. */
-function isAbandoned(worker: Worker, volume: SharedVolumeRecord): boolean {
+function isAbandoned(worker: Worker, volume: CephVolumeRecord): boolean {
   const { machine, options, nowMs, drafts, lostDrafts } = worker;
   const { image, node, state } = volume;
   if (state !== "draft" || worker.lockedImages.has(image)) return false;
@@ -139,7 +139,7 @@ function isAbandoned(worker: Worker, volume: SharedVolumeRecord): boolean {
 /** Waits briefly until the process that has ended is no writer any more. */
 export function* awaitRelease(worker: Worker, vm: VmRecord): Steps {
   const isOver = (): boolean => {
-    const volume = sharedVolumeOf(worker.machine, vm);
+    const volume = cephVolumeOf(worker.machine, vm);
     if (volume === undefined || !isConfirmed(worker.machine, volume.pool)) return true;
     return ownAddresses(worker, volume).length === 0 || worker.poolPauses.isPaused(volume.image, worker.nowMs);
   };

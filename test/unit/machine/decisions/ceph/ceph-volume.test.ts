@@ -8,13 +8,13 @@ import { planFailover } from "../../../../../src/machine/decisions/failover/fail
 import { surveyFailovers } from "../../../../../src/machine/decisions/failover/failover-survey.ts";
 import { volumeWait } from "../../../../../src/machine/decisions/disks/local-volume.ts";
 import { pendingMigrations } from "../../../../../src/machine/decisions/migrations/migration.ts";
-import { unassignedSharedMib } from "../../../../../src/machine/decisions/placement/pool-room.ts";
+import { unassignedCephMib } from "../../../../../src/machine/decisions/placement/pool-room.ts";
 import type { Command } from "../../../../../src/machine/model/commands.ts";
 import { listCopies } from "../../../../../src/machine/state/query.ts";
 import { Pace } from "../../../../../src/worker/duties/pace.ts";
 import { ReservationBook } from "../../../../../src/worker/duties/reservation-book.ts";
 import { create, name, report, worker } from "../../machine-log.ts";
-import { addPool, big, createDb, db, pools, reportedPool, SharedCluster, uuid } from "../shared-cluster.ts";
+import { addPool, big, createDb, db, pools, reportedPool, CephCluster, uuid } from "../ceph-cluster.ts";
 
 function resultOf<Result>(work: Generator<unknown, Result, undefined>): Result {
   for (;;) {
@@ -28,15 +28,15 @@ const setStorage = (storage: string | null): Command => {
 };
 
 /** `db` is stopped on n1, in its data directory. */
-function withLocalVm(): SharedCluster {
-  const cluster = new SharedCluster();
+function withLocalVm(): CephCluster {
+  const cluster = new CephCluster();
   cluster.log.accept(create("db", { node: "n1", driver: "qemu", diskMib: 30, start: false }));
   cluster.log.accept({ kind: "volume-made", name: db, uuid, node: "n1", made: true });
   return cluster;
 }
 
 /** `db` has moved to n2, and there into Ceph. n1 keeps an older copy with a snapshot. */
-function withOlderCopy(): SharedCluster {
+function withOlderCopy(): CephCluster {
   const cluster = withLocalVm();
   const { log } = cluster;
   log.accept({ kind: "vm-migrate", name: db, to: "n2" });
@@ -51,7 +51,7 @@ function withOlderCopy(): SharedCluster {
 }
 
 /** Applies what the leader proposes, and lets the guest stop when it should. */
-function settle(cluster: SharedCluster): void {
+function settle(cluster: CephCluster): void {
   for (let round = 0; round < 5; round += 1) {
     for (const command of pendingMigrations(cluster.log.state)) cluster.log.accept(command);
     const { desired, generation, observedGeneration } = cluster.vm;
@@ -61,7 +61,7 @@ function settle(cluster: SharedCluster): void {
 
 describe("a VM in Ceph", () => {
   test("is placed only on workers that reach the pool", () => {
-    const { log } = new SharedCluster();
+    const { log } = new CephCluster();
     log.accept(pools("n1", reportedPool("big", { problem: "does not answer" })));
     log.accept(pools("n2", reportedPool("big", { kind: "directory" })));
     expect(log.refuse(createDb())).toContain("cannot use its pool big, which does not answer");
@@ -71,9 +71,9 @@ describe("a VM in Ceph", () => {
 
   test("gets no second copy and no other driver, however that is asked for", () => {
     const reason = "Ceph replicates its disks";
-    expect(new SharedCluster().log.refuse(createDb({ replicas: 2 }))).toContain(reason);
-    expect(new SharedCluster().log.refuse(createDb({ driver: "process" }))).toContain("only the driver qemu");
-    const { log } = SharedCluster.withRunningVm();
+    expect(new CephCluster().log.refuse(createDb({ replicas: 2 }))).toContain(reason);
+    expect(new CephCluster().log.refuse(createDb({ driver: "process" }))).toContain("only the driver qemu");
+    const { log } = CephCluster.withRunningVm();
     expect(log.refuse({ kind: "vm-set", name: db, settings: { replicas: 2 } })).toContain(reason);
     expect(log.refuse({ kind: "vm-set", name: db, settings: { replicas: 2, storage: null } })).toContain(reason);
     const local = withLocalVm().log;
@@ -82,7 +82,7 @@ describe("a VM in Ceph", () => {
   });
 
   test.each(["running", "stopped"])("fails over while it is %s, also if the pool has no room left", (desired) => {
-    const cluster = desired === "running" ? SharedCluster.withRunningVm() : SharedCluster.withStoppedVm();
+    const cluster = desired === "running" ? CephCluster.withRunningVm() : CephCluster.withStoppedVm();
     const { log, volume } = cluster;
     log.accept({ ...addPool, sizeMib: 10 });
     log.accept(pools("n2"));
@@ -96,7 +96,7 @@ describe("a VM in Ceph", () => {
   });
 
   test("waits for its worker if it is pinned to it", () => {
-    const cluster = SharedCluster.withRunningVm({ failover: "never" });
+    const cluster = CephCluster.withRunningVm({ failover: "never" });
     const { log } = cluster;
     expect(resultOf(planFailover(log.state, "n1"))[0]?.reason).toContain("because it is pinned to it");
     cluster.expire("n1");
@@ -106,7 +106,7 @@ describe("a VM in Ceph", () => {
   });
 
   test("counts in plans and risks of a failover like a VM without a disk", () => {
-    const cluster = SharedCluster.withRunningVm();
+    const cluster = CephCluster.withRunningVm();
     const { log } = cluster;
     expect(log.state.failoverLoads.get("n1")?.diskless.size).toBe(1);
     expect(resultOf(planFailover(log.state, "n1"))).toMatchObject([{ action: "restart" }]);
@@ -116,13 +116,13 @@ describe("a VM in Ceph", () => {
   });
 
   test("does not ask for more capacity while Ceph is down", () => {
-    const { log } = SharedCluster.withRunningVm();
+    const { log } = CephCluster.withRunningVm();
     for (const node of ["n1", "n2", "n3"]) log.accept(pools(node, reportedPool("big", { problem: "is full" })));
     expect(resultOf(surveyFailovers(log.state))).toEqual([]);
   });
 
   test("is drained without a transfer", () => {
-    const cluster = SharedCluster.withRunningVm();
+    const cluster = CephCluster.withRunningVm();
     const { log } = cluster;
     log.accept({ kind: "worker-admin", node: "n1", admin: "draining" });
     settle(cluster);
@@ -132,7 +132,7 @@ describe("a VM in Ceph", () => {
   });
 
   test("is balanced before a VM whose disk would be sent", () => {
-    const { log } = SharedCluster.withRunningVm();
+    const { log } = CephCluster.withRunningVm();
     log.accept(create("a", { node: "n1", driver: "qemu", diskMib: 10 }));
     log.accept({ kind: "volume-made", name: name("a"), uuid: "uuid-a", node: "n1", made: true });
     log.accept(report("a", "running", 1));
@@ -140,14 +140,14 @@ describe("a VM in Ceph", () => {
   });
 
   test("goes to another worker when it is preempted", () => {
-    const cluster = SharedCluster.withRunningVm();
+    const cluster = CephCluster.withRunningVm();
     cluster.log.accept(create("urgent", { node: "n1", memoryMib: 1_024, priority: 5, preempt: true }));
     settle(cluster);
     expect(cluster.vm).toMatchObject({ owner: "n2", desired: "running", disk: "shared" });
   });
 
   test("is not rolled back while its start waits, not even the first", () => {
-    const { log } = new SharedCluster();
+    const { log } = new CephCluster();
     log.accept(createDb());
     log.accept(create("other"));
     const book = new ReservationBook(new Pace(1_000));
@@ -186,7 +186,7 @@ describe("a VM in Ceph", () => {
   });
 
   test("is not told to start without its data if the image is missing", () => {
-    const { log, vm, volume } = SharedCluster.withStoppedVm();
+    const { log, vm, volume } = CephCluster.withStoppedVm();
     const advice = damageAdvice(log.state, vm, { kind: "missing", detail: "" });
     expect(advice).toContain(`${volume.namespace}/${volume.image}`);
     expect(advice).not.toContain("--accept-data-loss");
@@ -195,7 +195,7 @@ describe("a VM in Ceph", () => {
 
 describe("an image", () => {
   test("of a VM that is deleted without its worker is deleted by another one, after the fence", () => {
-    const cluster = SharedCluster.withRunningVm();
+    const cluster = CephCluster.withRunningVm();
     const { log } = cluster;
     const { image } = cluster.volume;
     const deleted: Command = { kind: "shared-deleted", image, node: "n2" };
@@ -213,11 +213,11 @@ describe("an image", () => {
     cluster.expectSameAfterRestart();
     log.accept(deleted);
     expect(log.accept(deleted)).toEqual({ changed: false });
-    expect(log.state.sharedVolumes.size).toBe(0);
+    expect(log.state.cephVolumes.size).toBe(0);
   });
 
   test("of a restore has its room before the VM exists, which then takes it", () => {
-    const cluster = new SharedCluster();
+    const cluster = new CephCluster();
     const { log } = cluster;
     const restore = (node: string) => ({ ...createDb({ node }), hasDisk: true }) as Command;
     expect(log.refuse(restore("n1"))).toContain("not in pool big any more");
@@ -226,12 +226,12 @@ describe("an image", () => {
     expect(log.refuse(restore("n2"))).toContain("not in pool big any more");
     log.accept(restore("n1"));
     expect(cluster.volume).toMatchObject({ image, state: "used" });
-    expect(unassignedSharedMib(log.state, big)).toBe(40);
+    expect(unassignedCephMib(log.state, big)).toBe(40);
     cluster.expectSameAfterRestart();
   });
 
   test("of a restore is dropped by another worker only if its own is lost, and is then not taken", () => {
-    const cluster = new SharedCluster();
+    const cluster = new CephCluster();
     const { log } = cluster;
     const image = cluster.draft();
     const admit = { kind: "writer-admit", image, node: "n1", addresses: ["a:0/1"] } as const;
@@ -252,7 +252,7 @@ describe("an image", () => {
   });
 
   test("that is half made is dropped when its VM gets another owner", () => {
-    const cluster = new SharedCluster();
+    const cluster = new CephCluster();
     cluster.log.accept(createDb());
     const image = cluster.draft();
     cluster.failOver();
@@ -299,12 +299,12 @@ describe("a move between pools", () => {
     log.accept(setStorage("big"));
     log.accept({ kind: "vm-migrate", name: db, to: "n4" });
     expect([cluster.vm.spec.storage, cluster.vm.storedIn]).toEqual([undefined, undefined]);
-    const shared = SharedCluster.withRunningVm().log;
-    expect(shared.refuse({ kind: "vm-carry", name: db, storage: name("default") })).toContain("into or out of Ceph");
+    const inCeph = CephCluster.withRunningVm().log;
+    expect(inCeph.refuse({ kind: "vm-carry", name: db, storage: name("default") })).toContain("into or out of Ceph");
   });
 
   test("out of Ceph needs the turn in which the image was read", () => {
-    const cluster = SharedCluster.withStoppedVm();
+    const cluster = CephCluster.withStoppedVm();
     const { log } = cluster;
     const { image } = cluster.volume;
     const leave = (fencingEpoch: number): Command => ({
@@ -329,7 +329,7 @@ describe("a move between pools", () => {
   });
 
   test("out of Ceph that has not happened does not hinder a failover", () => {
-    const cluster = SharedCluster.withStoppedVm();
+    const cluster = CephCluster.withStoppedVm();
     cluster.log.accept(pools("n1", reportedPool("big"), reportedPool("fast", { kind: "directory" })));
     cluster.log.accept(setStorage("fast"));
     cluster.log.accept(pools("n2"));
@@ -338,7 +338,7 @@ describe("a move between pools", () => {
   });
 
   test("to another pool in Ceph needs the turns of both images", () => {
-    const cluster = SharedCluster.withStoppedVm();
+    const cluster = CephCluster.withStoppedVm();
     const { log, volume: former } = cluster;
     log.accept({ ...addPool, name: name("next"), cephPool: "next" });
     log.accept(pools("n1", reportedPool("big"), reportedPool("next")));

@@ -19,7 +19,7 @@ import {
 import { withoutDeletedDisks } from "../../../src/vm/snapshots/view-reading.ts";
 import { IncomingVolume } from "../../../src/vm/volumes/incoming-volume.ts";
 import { runDirectory } from "../../../src/vm/run-directory.ts";
-import { canShare } from "../../../src/vm/snapshots/shared-file.ts";
+import { canReflink } from "../../../src/vm/snapshots/reflink.ts";
 
 const mib = 1024 * 1024;
 const root = mkdtempSync(join(tmpdir(), "blixard-shared-"));
@@ -127,6 +127,6 @@ describe.skipIf(!isMounted)(`disks that share their blocks${why}`, () => {
   });
 
   test("the support for shared blocks is detected for each file system", async () => {
-    expect([await canShare(place), await canShare("/dev/shm")]).toEqual([true, false]);
+    expect([await canReflink(place), await canReflink("/dev/shm")]).toEqual([true, false]);
   });
 });

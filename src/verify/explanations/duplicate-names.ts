@@ -7,7 +7,7 @@ import type { PlacedLine } from "../../trace/reading/reader.ts";
  * have the name of a dead one that is still a member. So it is an error only if both nodes write lines while both are
  * members.
  */
-export class SharedNames {
+export class DuplicateNames {
   readonly #names = new Map<string, string>();
   /** By name: the nodes with this name that are members at the same time. */
   readonly #together = new Map<string, ReadonlySet<string>>();

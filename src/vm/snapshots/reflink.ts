@@ -21,7 +21,7 @@ const refused = ["EINVAL", "EAGAIN", "EBUSY", "ETXTBSY"];
  * Creates the file `to` with the content of `from` at one point in time, also while others write to it. Returns false
  * and creates nothing if the file system cannot share blocks, or refuses this file.
  */
-export async function shareFile(from: string, to: string): Promise<boolean> {
+export async function reflinkFile(from: string, to: string): Promise<boolean> {
   try {
     await copyFile(from, to, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE_FORCE);
     return true;
@@ -32,12 +32,12 @@ export async function shareFile(from: string, to: string): Promise<boolean> {
 }
 
 /** Returns whether files in `directory` can share blocks. A particular file may still be refused. */
-export async function canShare(directory: string): Promise<boolean> {
+export async function canReflink(directory: string): Promise<boolean> {
   const trial = await mkdtemp(join(directory, "share-")).catch(recover(undefined, "EROFS"));
   if (trial === undefined) return false;
   try {
     await writeFile(join(trial, "one"), "");
-    return await shareFile(join(trial, "one"), join(trial, "other"));
+    return await reflinkFile(join(trial, "one"), join(trial, "other"));
   } finally {
     await rm(trial, { recursive: true, force: true });
   }

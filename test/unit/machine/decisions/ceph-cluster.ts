@@ -4,10 +4,10 @@ import { expect } from "vitest";
 import type { Command } from "../../../../src/machine/model/commands.ts";
 import type { WorkerPool } from "../../../../src/machine/model/disks/pool-record.ts";
 import type { VmRecord } from "../../../../src/machine/model/records.ts";
-import type { DraftCreated, SharedVolumeRecord } from "../../../../src/machine/model/disks/shared-volume-record.ts";
+import type { DraftCreated, CephVolumeRecord } from "../../../../src/machine/model/disks/ceph-volume-record.ts";
 import { applyRecovery } from "../../../../src/machine/state/group-events.ts";
 import { getVm } from "../../../../src/machine/state/query.ts";
-import { sharedVolumeOf } from "../../../../src/machine/state/shared-volumes.ts";
+import { cephVolumeOf } from "../../../../src/machine/state/ceph-volumes.ts";
 import { digest, rowsOf, stateFromRows } from "../../../../src/machine/state/state.ts";
 import { create, MachineLog, name, report, uuidFor, worker } from "../machine-log.ts";
 
@@ -38,7 +38,7 @@ export function createDb(more: Parameters<typeof create>[1] = {}): Command {
   return create("db", { node: "n1", driver: "qemu", diskMib: 60, storage: big, ...more });
 }
 
-export class SharedCluster {
+export class CephCluster {
   readonly log: MachineLog;
 
   /** n1, n2 and n3 reach the pool, and n4 does not. Their data directories have 100 MiB. */
@@ -53,16 +53,16 @@ export class SharedCluster {
   }
 
   /** `db` is stopped on n1, and has its image. */
-  static withStoppedVm(more: Parameters<typeof create>[1] = {}): SharedCluster {
-    const cluster = new SharedCluster();
+  static withStoppedVm(more: Parameters<typeof create>[1] = {}): CephCluster {
+    const cluster = new CephCluster();
     cluster.log.accept(createDb({ start: false, ...more }));
     cluster.use(cluster.draft());
     return cluster;
   }
 
   /** `db` runs on n1 with the address `a:0/1`. */
-  static withRunningVm(more: Parameters<typeof create>[1] = {}): SharedCluster {
-    const cluster = SharedCluster.withStoppedVm(more);
+  static withRunningVm(more: Parameters<typeof create>[1] = {}): CephCluster {
+    const cluster = CephCluster.withStoppedVm(more);
     cluster.log.accept({ kind: "vm-start", name: db });
     cluster.log.accept(cluster.admission("n1", "a:0/1", cluster.fence("n1")));
     cluster.report("running");
@@ -73,12 +73,12 @@ export class SharedCluster {
     return getVm(this.log.state, db)!;
   }
 
-  get volume(): SharedVolumeRecord {
-    return sharedVolumeOf(this.log.state, this.vm)!;
+  get volume(): CephVolumeRecord {
+    return cephVolumeOf(this.log.state, this.vm)!;
   }
 
-  row(image: string): SharedVolumeRecord | undefined {
-    return this.log.state.sharedVolumes.get(image);
+  row(image: string): CephVolumeRecord | undefined {
+    return this.log.state.cephVolumes.get(image);
   }
 
   draft(node = "n1", pool = big): string {

@@ -1,13 +1,13 @@
 /** Pools in Ceph in the replicated state, and what a recovery does to them (row D7). */
 
 import { describe, expect, test } from "vitest";
-import { unassignedSharedMib } from "../../../../../src/machine/decisions/placement/pool-room.ts";
+import { unassignedCephMib } from "../../../../../src/machine/decisions/placement/pool-room.ts";
 import type { Command } from "../../../../../src/machine/model/commands.ts";
 import { levels } from "../../../../../src/machine/model/level.ts";
 import { eventsAfter } from "../../../../../src/machine/state/events.ts";
 import { listCopies } from "../../../../../src/machine/state/query.ts";
 import { create, MachineLog, name } from "../../machine-log.ts";
-import { addPool, big, createDb, db, pools, reportedPool, secretKey, SharedCluster, uuid } from "../shared-cluster.ts";
+import { addPool, big, createDb, db, pools, reportedPool, secretKey, CephCluster, uuid } from "../ceph-cluster.ts";
 
 const poolEvents = ({ state }: MachineLog): readonly string[] =>
   eventsAfter(state, 0, Infinity)
@@ -23,7 +23,7 @@ describe("a pool in Ceph", () => {
   });
 
   test("is added, changed and removed, and only its own row has the key", () => {
-    const { log } = new SharedCluster();
+    const { log } = new CephCluster();
     const reordered = { fsid: "fsid-1", mon_host: "127.0.0.1" };
     expect(log.accept({ ...addPool, config: reordered })).toEqual({ changed: false });
     const local = { client: "local-1", sequence: 1, acknowledged: 1 };
@@ -41,7 +41,7 @@ describe("a pool in Ceph", () => {
   });
 
   test("takes no value that could add a line to a file, and never repeats it", () => {
-    const { log } = new SharedCluster();
+    const { log } = new CephCluster();
     const wrong = `${secretKey}\n[client]`;
     const fields = [{ secretKey: wrong }, { user: wrong }, { cephPool: "-p" }, { config: { mon_host: wrong } }];
     for (const field of [...fields, { config: { [wrong]: "1" } }]) {
@@ -52,7 +52,7 @@ describe("a pool in Ceph", () => {
   });
 
   test("has a name that no local pool has, and is added once", () => {
-    const { log } = new SharedCluster();
+    const { log } = new CephCluster();
     const other = { ...addPool, cephPool: "other" };
     log.accept(pools("n4", reportedPool("fast", { kind: "directory" })));
     expect(log.refuse({ ...other, name: name("default") })).toContain("a local pool of every worker");
@@ -64,14 +64,14 @@ describe("a pool in Ceph", () => {
   });
 
   test("takes a new key while it has images, but no other Ceph", () => {
-    const { log } = SharedCluster.withStoppedVm();
+    const { log } = CephCluster.withStoppedVm();
     expect(log.accept({ ...addPool, secretKey: "A".repeat(40) })).toEqual({ changed: true });
     expect(log.refuse({ ...addPool, fsid: "fsid-2" })).toContain("has disks in the pool vms");
     expect(log.refuse({ ...addPool, cephPool: "other" })).toContain("has disks in the pool vms");
   });
 
   test("is not removed under a VM, and leaves images only on request", () => {
-    const cluster = SharedCluster.withStoppedVm();
+    const cluster = CephCluster.withStoppedVm();
     const { log, volume } = cluster;
     const force: Command = { kind: "pool-remove", name: big, leavesImages: true };
     expect(log.refuse(force)).toContain("in use by VM db");
@@ -79,12 +79,12 @@ describe("a pool in Ceph", () => {
     cluster.report("gone");
     expect(log.refuse({ kind: "pool-remove", name: big })).toContain("still has an image");
     log.accept(force);
-    expect(log.state.sharedVolumes.size).toBe(0);
+    expect(log.state.cephVolumes.size).toBe(0);
     expect(poolEvents(log).at(-1)).toContain(`${volume.namespace}/${volume.image}`);
   });
 
   test("counts its room once, and on no worker", () => {
-    const cluster = SharedCluster.withRunningVm();
+    const cluster = CephCluster.withRunningVm();
     const { log } = cluster;
     const another = (diskMib: number): Command => create("b", { driver: "qemu", diskMib, storage: big });
     expect(log.refuse(another(41))).toContain("40 of 41 MiB in pool big");
@@ -92,14 +92,14 @@ describe("a pool in Ceph", () => {
     log.accept(another(40));
     log.accept(create("local", { node: "n1", diskMib: 100 }));
     log.accept({ kind: "vm-carry", name: db, to: "n2" });
-    expect(unassignedSharedMib(log.state, big)).toBe(0);
+    expect(unassignedCephMib(log.state, big)).toBe(0);
     cluster.expectSameAfterRestart();
   });
 });
 
 describe("a recovered cluster", () => {
   test("changes nothing in Ceph until an admin confirms the pool", () => {
-    const cluster = SharedCluster.withRunningVm();
+    const cluster = CephCluster.withRunningVm();
     const { log } = cluster;
     const { image, turn } = cluster.volume;
     cluster.recover();
@@ -125,7 +125,7 @@ describe("a recovered cluster", () => {
   });
 
   test("takes writers and replacements from the metadata, once", () => {
-    const cluster = SharedCluster.withStoppedVm();
+    const cluster = CephCluster.withStoppedVm();
     const { log } = cluster;
     const about = { image: cluster.volume.image, node: "n1" };
     const fencingEpoch = cluster.fence("n1");
@@ -147,13 +147,13 @@ describe("a recovered cluster", () => {
   });
 
   test("forgets drafts and dropped images in place of deleting them, and uses no name again", () => {
-    const original = new SharedCluster();
-    const cluster = new SharedCluster();
+    const original = new CephCluster();
+    const cluster = new CephCluster();
     const dropped = cluster.draft();
     cluster.log.accept({ kind: "shared-drop", image: dropped, node: "n1" });
     const draft = cluster.draft();
     cluster.recover();
-    expect(cluster.log.state.sharedVolumes.size).toBe(0);
+    expect(cluster.log.state.cephVolumes.size).toBe(0);
     for (const image of [dropped, draft]) expect(poolEvents(cluster.log).join()).toContain(image);
     cluster.log.accept({ kind: "pool-confirm", name: big });
     original.log.index = cluster.log.index;
@@ -164,7 +164,7 @@ describe("a recovered cluster", () => {
   });
 
   test("keeps the file that a volume has left, because it may have moved back", () => {
-    const cluster = new SharedCluster();
+    const cluster = new CephCluster();
     const { log } = cluster;
     log.accept(create("db", { node: "n1", driver: "qemu", diskMib: 60, start: false }));
     log.accept({ kind: "volume-made", name: db, uuid, node: "n1", made: true });
